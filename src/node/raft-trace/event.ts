@@ -1,5 +1,5 @@
 /**
- * A line of a Raft trace, in the form that etcd's published TLA+ trace specification reads.
+ * A line of a Raft trace, in our own format, which borrows its names from etcd's traces.
  * docs/formats/raft-trace.md says what each name means here.
  */
 export const TRACE_NAMES = [

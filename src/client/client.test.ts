@@ -173,7 +173,7 @@ describe('a node that does not serve is left', () => {
     const [first, second] = [await server(() => 'UNAVAILABLE'), await server()];
     const one = client([first.address, second.address]);
     const early = await Promise.all([one.call(put('a')), one.call(put('b'))]);
-    expect(early.map(told)).toContain('UNAVAILABLE');
+    expect(early.map(told)).toEqual(['0 ', '0 ']);
     expect(told(await one.call(put('c')))).toBe('0 ');
     const asked = first.seen.length;
     expect(told(await one.call(put('d')))).toBe('0 ');
@@ -186,4 +186,59 @@ describe('a node that does not serve is left', () => {
     expect(told(await one.call(put('a')))).toBe('UNCERTAIN');
     expect(told(await one.call(put('b')))).toBe('0 ');
   });
+});
+
+describe('a pipeline fails over', () => {
+  async function run(fateOf: (request: Seen) => Fate, requests: readonly RequestParts[]) {
+    const [first, second] = [await server(fateOf), await server()];
+    const one = client([first.address, second.address]);
+    const answers = await Promise.all(requests.map((request) => one.call(request)));
+    return { answers: answers.map(told), retried: second.seen.map(({ value }) => value) };
+  }
+
+  test('with all reads that a lost connection left unanswered', async () => {
+    expect((await run(() => 'close', [get, get, get])).answers).toEqual(['2 ', '2 ', '2 ']);
+  });
+
+  test('with an answered read, which must see the retried write before it', async () => {
+    const fateOf = ({ value }: Seen): Fate => (value === 'a' ? 'NO_LEADER' : 'answer');
+    expect((await run(fateOf, [put('a'), get])).answers).toEqual(['0 ', '1 a']);
+  });
+
+  test.each([
+    ['answer', '0 '],
+    ['UNCERTAIN', 'UNCERTAIN'],
+  ] as const)('only behind the last write that may be applied: %s', async (fate, answer) => {
+    const fateOf = ({ value }: Seen): Fate => (value === 'b' ? fate : 'UNAVAILABLE');
+    expect(await run(fateOf, ['a', 'b', 'c', 'd'].map(put))).toEqual({
+      answers: ['UNAVAILABLE', answer, '0 ', '0 '],
+      retried: ['c', 'd'],
+    });
+  });
+
+  test('ahead of calls that are made meanwhile', async () => {
+    const first = await server(({ value }) => (value === 'a' ? 'UNCERTAIN' : 'UNAVAILABLE'));
+    const second = await server();
+    const one = client([first.address, second.address]);
+    const late = one.call(put('a')).then(() => one.call(put('d')));
+    await Promise.all([one.call(put('b')), one.call(put('c')), late]);
+    expect(second.seen.map(({ value }) => value)).toEqual(['b', 'c', 'd']);
+  });
+});
+
+test('the only node that is up is asked once, and its refusal is the answer', async () => {
+  const { address, seen } = await server(() => 'NO_LEADER');
+  const one = client([await deadAddress(), address, await deadAddress()]);
+  expect([told(await one.call(get)), seen.length]).toEqual(['NO_LEADER', 1]);
+});
+
+test.each([
+  ['key', 'KEY_TOO_LARGE'],
+  ['value', 'VALUE_TOO_LARGE'],
+  ['expected', 'VALUE_TOO_LARGE'],
+])('70 MB as %s is %s, and the next request is served', async (field, code) => {
+  const one = client([(await server()).address]);
+  const large = { command: REQUEST.COMPARE_AND_SWAP, key, [field]: new Uint8Array(70e6) };
+  const answers = await Promise.all([one.call(large), one.call(put('v'))]);
+  expect(answers.map(told)).toEqual([code, '0 ']);
 });

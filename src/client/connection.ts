@@ -40,7 +40,6 @@ export class Connection {
   readonly #writer = new FrameWriter(0);
   readonly #reader = new ReplyReader();
   readonly #waiting: Waiting[] = [];
-  readonly #idle: (() => void)[] = [];
   #seq = 0;
   #silentSince = 0;
   /** The socket had no room for all that was sent. */
@@ -98,12 +97,6 @@ export class Connection {
     });
   }
 
-  /** Resolves when nothing is in flight; nothing may be sent meanwhile. */
-  drained(): Promise<void> {
-    if (this.#waiting.length === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#idle.push(resolve));
-  }
-
   close(): void {
     this.#finish('the connection was closed here');
   }
@@ -144,9 +137,7 @@ export class Connection {
       return;
     }
     this.#waiting.shift()!.resolve(answer);
-    if (this.#waiting.length > 0) return;
-    this.#stopTimer();
-    for (const resolve of this.#idle.splice(0)) resolve();
+    if (this.#waiting.length === 0) this.#stopTimer();
   }
 
   /** The node may have been heard since the timer was set. */
@@ -178,12 +169,11 @@ export class Connection {
     this.#stopTimer();
     this.#socket.destroy();
     for (const { resolve } of this.#waiting.splice(0)) resolve({ kind: 'lost', reason });
-    for (const resolve of this.#idle.splice(0)) resolve();
   }
 }
 
 /** With several addresses behind one name Node reports a list, which has no message of its own. */
-function reasonOf(error: Error): string {
+export function reasonOf(error: Error): string {
   const [first] = error instanceof AggregateError ? error.errors : [];
   return first instanceof Error ? first.message : error.message;
 }

@@ -13,6 +13,7 @@
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
+import { reasonOf } from '../../client/connection.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { NO_STATUS, ReplyReader, readRefusal } from '../../core/protocol/replies.ts';
@@ -68,7 +69,7 @@ export class Load {
     const socket = net.connect({ host, port });
     return new Promise((resolve) => {
       socket.setTimeout(this.#plan.timeoutMs, () => socket.destroy(new Error('no connection')));
-      socket.on('error', (error) => resolve(error.message));
+      socket.on('error', (error) => resolve(reasonOf(error)));
       socket.once('connect', () => {
         this.#adopt(socket);
         resolve(null);

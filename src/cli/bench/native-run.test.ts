@@ -1,5 +1,6 @@
 /** The native load against the JavaScript one: the same requests, the same counts. */
-import { describe, expect, test } from 'vitest';
+import dns from 'node:dns';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type Fate, type Seen, TinyServer } from '../../client/testing/tiny-server.ts';
 import { tinyServers } from '../../client/testing/tiny-servers.ts';
 import { bestImplementation } from '../../runtime/native/choice.ts';
@@ -98,6 +99,23 @@ describe.skipIf(addon === null)(`the native load (skipped without it: ${reason})
     expect([...server.store.keys()]).toEqual(
       Array.from({ length: 10 }, (_, key) => `key:${`${key}`.padStart(12, '0')}`),
     );
+  });
+
+  test('every address of a name is tried, and both loads say why none accepts', async () => {
+    const server = await TinyServer.open();
+    const found = [
+      { address: '::1', family: 6 },
+      { address: '127.0.0.1', family: 4 },
+    ];
+    const answer = (_: string, { all }: dns.LookupOptions, done: (...result: unknown[]) => void) =>
+      process.nextTick(done, null, all ? found : '::1', 6);
+    const lookup = vi.spyOn(dns, 'lookup').mockImplementation(answer as never);
+    onTestFinished(() => lookup.mockRestore());
+    const plan = { ...PLAN, addresses: [{ ...server.address, host: 'localhost' }], operations: 10 };
+    await run(plan).finally(() => server.close());
+    expect(server.seen.length).toBe(10);
+    expect(await runNativeShares(addon!, plan, sharesOf(plan))).toContain('::1');
+    expect(await runShares(plan, sharesOf(plan))).toContain('connect E');
   });
 
   test('where nobody listens, or a name means nothing, it says so', async () => {

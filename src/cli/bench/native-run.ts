@@ -3,8 +3,10 @@
  * and follow the same rules. Names are resolved here; everything crosses the border as flat numbers,
  * in the order that native/addon/load.cc says.
  */
-import { lookup } from 'node:dns/promises';
+import net from 'node:net';
 import { getSystemErrorMessage } from 'node:util';
+import { type Address, addressText } from '../../client/address.ts';
+import { reasonOf } from '../../client/connection.ts';
 import type { Addon, LoadHandle } from '../../runtime/native/addon.ts';
 import { BUCKETS } from './histogram.ts';
 import { zipfOf } from './keys.ts';
@@ -28,7 +30,7 @@ export async function runNativeShares(
   shares: readonly Share[],
   onProgress: OnProgress = () => {},
 ): Promise<Finding | string> {
-  const hosts = await addressesOf(shares);
+  const hosts = await addressesOf(shares, plan.timeoutMs);
   if (typeof hosts === 'string') return hosts;
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | null = null;
@@ -46,18 +48,33 @@ export async function runNativeShares(
   });
 }
 
-/** An IP address a share, or a sentence about the name that has none. */
-async function addressesOf(shares: readonly Share[]): Promise<string[] | string> {
+/** An IP address for each share, or why one cannot be reached. */
+async function addressesOf(
+  shares: readonly Share[],
+  timeoutMs: number,
+): Promise<string[] | string> {
   const known = new Map<string, string>();
-  try {
-    for (const { address } of shares) {
-      if (known.has(address.host)) continue;
-      known.set(address.host, (await lookup(address.host)).address);
-    }
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
+  for (const { address } of shares) {
+    const name = addressText(address);
+    const ip = known.get(name) ?? (await reachableIp(address, timeoutMs));
+    if (typeof ip !== 'string') return `${name}: ${reasonOf(ip)}`;
+    known.set(name, ip);
   }
-  return shares.map(({ address }) => known.get(address.host)!);
+  return shares.map(({ address }) => known.get(addressText(address))!);
+}
+
+/** A name may have several addresses. Node tries them all; the one that accepts is used. */
+function reachableIp({ host, port }: Address, timeoutMs: number): Promise<string | Error> {
+  if (net.isIP(host) > 0) return Promise.resolve(host);
+  return new Promise((resolve) => {
+    const socket = net.connect({ host, port, autoSelectFamily: true });
+    socket.setTimeout(timeoutMs, () => socket.destroy(new Error('no connection')));
+    socket.on('error', resolve);
+    socket.once('connect', () => {
+      resolve(socket.remoteAddress ?? new Error('the connection was closed'));
+      socket.destroy();
+    });
+  });
 }
 
 function planNumbers(plan: Plan): Float64Array {

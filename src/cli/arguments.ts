@@ -4,7 +4,7 @@ import { type Address, parseAddresses } from '../client/address.ts';
 import { parseInteger } from './quantities.ts';
 
 export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';
-const OUTPUT_FORMS: readonly OutputForm[] = ['table', 'json', 'jsonl', 'raw'];
+export const OUTPUT_FORMS: readonly OutputForm[] = ['table', 'json', 'jsonl', 'raw'];
 
 const DURATION = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/;
 const UNIT_MS: ReadonlyMap<string, number> = new Map([

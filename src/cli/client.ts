@@ -7,7 +7,13 @@ import type { Command } from 'commander';
 import { EXIT, type ExitStatus } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import { Client } from '../client/client.ts';
-import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
+import {
+  addresses,
+  OUTPUT_FORMS,
+  type OutputForm,
+  outputOption,
+  timeoutOption,
+} from './arguments.ts';
 import { parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
 import { runRepl } from './client/repl.ts';
@@ -23,7 +29,7 @@ const ENDED_BY_SIGPIPE = 128 + 13;
 
 interface ClientFlags {
   readonly timeout: number;
-  readonly output?: OutputForm;
+  readonly output?: OutputForm | 'text';
 }
 
 export function register(program: Command): void {
@@ -33,7 +39,7 @@ export function register(program: Command): void {
     .argument('<addresses>', 'HOST:PORT, or several with commas to try in turn', addresses)
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
     .addOption(timeoutOption(TIMEOUT_MS))
-    .addOption(outputOption('text'))
+    .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
     .addHelpText('after', '\nWords that begin with a dash stand behind a --. HELP at the prompt.')
     .action(async (to: readonly Address[], words: readonly string[], flags: ClientFlags) => {
       endQuietlyWithoutReader(ENDED_BY_SIGPIPE);
@@ -44,7 +50,7 @@ export function register(program: Command): void {
 async function talk(
   to: readonly Address[],
   words: readonly string[],
-  { timeout: timeoutMs, output = 'table' }: ClientFlags,
+  { timeout: timeoutMs, output = 'text' }: ClientFlags,
 ): Promise<ExitStatus> {
   const client = new Client({ addresses: to, timeoutMs });
   const { stdin, stdout, stderr } = process;

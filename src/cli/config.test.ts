@@ -100,3 +100,17 @@ test('a quota below what the leader stores must be forced', async () => {
   await set('quota', '1GiB', '--force', '--http', nodes.join());
   expect(follower.hosts).toHaveLength(2);
 });
+
+test('when no node answers, every address and --http are named', async () => {
+  const broken = await openDoor(({ socket }) => void socket.destroy());
+  const foreign = await openDoor((_, response) => void response.end('<html>'));
+  await runProgram(newProgram([config]), ['config', 'get', '--http', `${broken.at},${foreign.at}`]);
+  for (const part of [broken.at, foreign.at, '--http']) expect(complaints).toContain(part);
+  expect(process.exitCode).toBe(EXIT.UNAVAILABLE);
+});
+
+test("a change that ends with a proxy's error page is uncertain", async () => {
+  const proxy = await openDoor((_, response) => void response.writeHead(502).end('<html>'));
+  await setQuota(proxy.at);
+  expect(process.exitCode).toBe(EXIT.OUTCOME_UNKNOWN);
+});

@@ -9,12 +9,12 @@
  */
 import http from 'node:http';
 import { type Command, Option } from 'commander';
-import { type ErrorCode, errorRow } from '../base/errors.ts';
-import type { Address } from '../client/address.ts';
+import { type ErrorCode, errorRow, isErrorCode } from '../base/errors.ts';
+import { type Address, addressText } from '../client/address.ts';
 import { DURABILITIES } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
 import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { askPage, type Page, readMetric } from './http-door.ts';
+import { askPage, HTTP_HINT, type Page, readMetric, reasonOf } from './http-door.ts';
 import { tableText } from './output.ts';
 import { parseSize } from './quantities.ts';
 
@@ -107,23 +107,33 @@ async function tell(
   { http: nodes, output }: ConfigFlags,
   ask: (address: Address) => Promise<Page | string>,
 ): Promise<void> {
-  let last: { code: ErrorCode; detail: string } = {
-    code: 'UNAVAILABLE',
-    detail: 'no node answers',
-  };
+  let refusal: { code: ErrorCode; detail: string } | null = null;
+  const reasons: string[] = [];
   for (const address of nodes) {
     const page = await ask(address);
-    if (typeof page === 'string') {
-      last = { ...last, detail: page };
+    const body = typeof page === 'string' ? null : bodyOf(page);
+    if (typeof page === 'string' || body === null) {
+      const reason = typeof page === 'string' ? page : `not a node's answer, HTTP ${page.status}`;
+      reasons.push(`${addressText(address)}: ${reason}`);
       continue;
     }
-    const body = JSON.parse(page.body) as Record<string, unknown>;
     if (page.status === 200) return print(body, output);
     const { code, detail } = body;
-    last = { code: code as ErrorCode, detail: `${detail}` };
+    refusal = { code: code as ErrorCode, detail: `${detail}` };
     if (page.status !== 503) break;
   }
-  complain(last.code, last.detail);
+  if (refusal !== null) complain(refusal.code, refusal.detail);
+  else complain('UNAVAILABLE', `no node answers (${reasons.join('; ')})\n  ${HTTP_HINT}`);
+}
+
+/** Settings or an error; null: some other server has answered. */
+function bodyOf({ status, body }: Page): Record<string, unknown> | null {
+  try {
+    const parsed = JSON.parse(body);
+    return status === 200 || isErrorCode(parsed.code) ? parsed : null;
+  } catch {
+    return null;
+  }
 }
 
 function print(settings: Record<string, unknown>, output: OutputForm | undefined): void {
@@ -151,14 +161,21 @@ function post({ host, port }: Address, body: string, timeoutMs: number): Promise
     const signal = AbortSignal.timeout(timeoutMs);
     const options = { host, port, path: PATH, method: 'POST', headers: HEADERS, signal };
     let isConnected = false;
-    const failed = ({ message }: Error): void =>
-      resolve(isConnected ? unanswered(message) : message);
+    const failed = (error: Error): void => {
+      const reason = reasonOf(error, timeoutMs);
+      resolve(isConnected ? unanswered(reason) : reason);
+    };
     const request = http.request({ ...options, agent: false }, (response) => {
       let text = '';
       response.setEncoding('utf8').on('data', (chunk: string) => {
         text += chunk;
       });
-      response.on('end', () => resolve({ status: response.statusCode ?? 0, body: text }));
+      response.on('end', () => {
+        const page = { status: response.statusCode ?? 0, body: text };
+        // A proxy may have passed the change on before it failed.
+        const isUnknown = page.status >= 500 && bodyOf(page) === null;
+        resolve(isUnknown ? unanswered(`HTTP ${page.status}`) : page);
+      });
       response.on('error', failed);
     });
     request.on('socket', (socket) => {

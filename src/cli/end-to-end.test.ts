@@ -75,7 +75,7 @@ test('one command: answers and exit statuses', async () => {
     exit: 0,
   });
   const [value, missing, swap, number, unknown, usage] = await Promise.all([
-    kv(['client', all, 'get', 'k']),
+    kv(['client', all, '-o', 'text', 'get', 'k']),
     kv(['client', all, 'GET', 'nothing here']),
     kv(['client', all, 'CAS', 'k', 'another', 'v']),
     kv(['client', all, 'INCR', 'n', '-3']),
@@ -111,6 +111,11 @@ describe('looking at nodes', () => {
     expect(nobody).toMatchObject({ exit: 5, out: '' });
     expect(nobody!.complaints).toMatch(/^UNAVAILABLE no node can be reached/);
   });
+});
+
+test('status names --http when it is given a client port', async () => {
+  const { complaints, exit } = await kv(['status', '--http', addressOf(stage.members[0]!)]);
+  expect([complaints, exit]).toEqual([expect.stringContaining('--http HOST:PORT'), 9]);
 });
 
 test('config: settings are shown, and changed wherever the leader is', async () => {

@@ -1,11 +1,15 @@
 /** Asking a node's HTTP door (client port + 2000) and reading what it says. */
 import http from 'node:http';
 import type { Address } from '../client/address.ts';
+import { reasonOf as socketReasonOf } from '../client/connection.ts';
 
 /** P + 2000 of a node whose client port is P. */
 const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+/** What to do when no node answers. */
+export const HTTP_HINT = `Start the nodes, or name them with --http HOST:PORT (the client port + ${HTTP_PORT_OFFSET}).`;
 
 export interface Page {
   readonly status: number;
@@ -42,12 +46,11 @@ export function askPage(
   });
 }
 
-function reasonOf(error: Error, timeoutMs: number): string {
+export function reasonOf(error: Error, timeoutMs: number): string {
   if (error.name === 'AbortError' || error.name === 'TimeoutError') {
     return `no answer within ${timeoutMs} ms`;
   }
-  const [first] = error instanceof AggregateError ? error.errors : [];
-  return first instanceof Error ? first.message : error.message;
+  return socketReasonOf(error);
 }
 
 export interface Readiness {

@@ -8,7 +8,7 @@ import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { askPage, readinessOf, readMetric } from './http-door.ts';
+import { askPage, HTTP_HINT, readinessOf, readMetric } from './http-door.ts';
 import { type Column, endQuietlyWithoutReader, tableText } from './output.ts';
 
 const TIMEOUT_MS = 2000;
@@ -51,6 +51,8 @@ export function register(program: Command): void {
       const nodes = await Promise.all(http.map((address) => statusOf(address, timeout)));
       const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
       process.stdout.write(statusText(nodes, form, process.stdout));
+      if (nodes.every(({ state }) => state === 'unreachable'))
+        process.stderr.write(`${HTTP_HINT}\n`);
       const isWell = nodes.every(({ state }) => state === 'ready');
       process.exitCode = isWell ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });

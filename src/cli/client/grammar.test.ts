@@ -68,6 +68,8 @@ describe('a line', () => {
     ['GET "a"b', 'MALFORMED a blank is missing after "…"; it is: GET key [STALE]'],
     ['GET "a', 'MALFORMED the closing quote is missing; it is: GET key [STALE]'],
     ['PING x', 'MALFORMED there is more than the command takes; it is: PING'],
+    ['set a b', 'UNKNOWN_COMMAND "set"; did you mean PUT?'],
+    ['delete a', 'UNKNOWN_COMMAND "delete"; did you mean DEL?'],
     ['GTE k', 'UNKNOWN_COMMAND "GTE"; did you mean GET?'],
     ['metrix', 'UNKNOWN_COMMAND "metrix"; did you mean METRICS?'],
     ['SELECT 1', 'UNKNOWN_COMMAND "SELECT"; HELP lists what there is'],

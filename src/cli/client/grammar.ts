@@ -112,10 +112,32 @@ const ROWS: readonly CommandRow[] = [
 
 export const COMMAND_NAMES: readonly string[] = ROWS.map(({ name }) => name);
 
-/** `line` is without its line end. */
+/** What other stores call our commands. By spelling alone SET is nearest to GET. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ['SET', 'PUT'],
+  ['MSET', 'PUT'],
+  ['HSET', 'PUT'],
+  ['SETNX', 'CAS'],
+  ['DELETE', 'DEL'],
+  ['REMOVE', 'DEL'],
+  ['RM', 'DEL'],
+  ['INCRBY', 'INCR'],
+  ['DECR', 'INCR key -1'],
+  ['EXISTS', 'GET'],
+  ['INFO', 'METRICS'],
+  ['STATS', 'METRICS'],
+]);
+
+const BYTE_ORDER_MARK = toByteString('\ufeff');
+
+/**
+ * `line` is without its LF. One CR at its end belongs to the line end. Any line may begin with a
+ * byte-order mark, since scripts are joined with `cat`.
+ */
 export function parseLine(line: ByteString): Parsed {
-  const words = new LineWords(line.endsWith('\r') ? line.slice(0, -1) : line);
-  return parseCommand(words);
+  const from = line.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK.length : 0;
+  const to = line.endsWith('\r') ? -1 : line.length;
+  return parseCommand(new LineWords(line.slice(from, to)));
 }
 
 /** What Node makes of bytes that are not UTF-8 when it reads its arguments. */
@@ -159,12 +181,13 @@ function attempt<Value>(parse: () => Value): Value | string {
 
 function unknownCommand(first: Word | string): Parsed {
   if (typeof first === 'string') return mistake('MALFORMED', first);
-  const near = suggestion(first.text.toUpperCase(), COMMAND_NAMES);
+  const name = first.text.toUpperCase();
+  const near = SYNONYMS.get(name) ?? suggestion(name, COMMAND_NAMES);
   const hint = near === null ? 'HELP lists what there is' : `did you mean ${near}?`;
   return mistake('UNKNOWN_COMMAND', `"${first.text}"; ${hint}`);
 }
 
-function mistake(code: 'UNKNOWN_COMMAND' | 'MALFORMED', message: string): Parsed {
+export function mistake(code: 'UNKNOWN_COMMAND' | 'MALFORMED', message: string): Parsed {
   return { kind: 'mistake', code, message };
 }
 

@@ -24,6 +24,7 @@ const PLAIN_ESCAPES: ReadonlyMap<string, string> = new Map([
 ]);
 
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|u\{([0-9a-fA-F]{1,6})\}|([nrt0\\"]))/y;
+const UNESCAPED = /[^"\\]+/y;
 const CODE_POINT_MAX = 0x10_ffff;
 
 export interface Quoted {
@@ -40,8 +41,9 @@ export function readQuoted(line: ByteString, at: number): Quoted | string {
     const character = line[next]!;
     if (character === '"') return { text, end: next + 1 };
     if (character !== '\\') {
-      text += character;
-      next++;
+      UNESCAPED.lastIndex = next;
+      text += UNESCAPED.exec(line)![0];
+      next = UNESCAPED.lastIndex;
       continue;
     }
     ESCAPE.lastIndex = next;

@@ -1,15 +1,20 @@
 /** The prompt: a line at a time, with history, completion, and answers for eyes. */
+import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { addressText } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { VERSION } from '../version.ts';
-import { COMMAND_NAMES, parseLine } from './grammar.ts';
+import { COMMAND_NAMES, type Parsed } from './grammar.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
+import { Multiline } from './multiline.ts';
 import { toByteString } from './quoting.ts';
 import type { Speaker } from './speaker.ts';
 
 export const PROMPT = 'apex> ';
+const CONTINUATION_PROMPT = 'json> ';
+/** Beyond this many commands that wait, the terminal is not read. */
+const TYPED_AHEAD_MAX = 1024;
 
 export interface Terminal {
   readonly input: Readable;
@@ -30,11 +35,14 @@ export async function runRepl(terminal: Terminal, client: Client, speaker: Speak
     completer: complete,
     terminal: true,
   });
+  const multiline = new Multiline();
   prompt.on('history', (lines: string[]) => {
-    history = [...lines];
+    // The further lines of a value are not commands.
+    if (multiline.isOpen) lines.splice(0, lines.length, ...history);
+    else history = [...lines];
   });
-  clearOnInterrupt(prompt);
-  keepSeparators(prompt);
+  clearOnInterrupt(prompt, multiline);
+  keepSeparators(prompt, multiline);
   output.write(`apex-kv ${VERSION} at ${addressText(client.address)}; HELP lists the commands\n`);
   // The input may end while a command is under way.
   let isOpen = true;
@@ -42,17 +50,35 @@ export async function runRepl(terminal: Terminal, client: Client, speaker: Speak
     isOpen = false;
   });
   prompt.prompt();
-  for await (const line of prompt) {
-    if (!(await perform(line, client, speaker))) break;
-    if (isOpen) prompt.prompt();
+  for await (const [parsed] of commandsOf(prompt, multiline)) {
+    if (!(await perform(parsed, client, speaker))) break;
+    if (isOpen) prompt.prompt(true);
   }
   prompt.close();
   saveHistory(terminal.historyFile, history);
 }
 
+/** Lines are joined as they come, so that Ctrl-C and Tab act on what the screen shows. */
+function commandsOf(prompt: Interface, multiline: Multiline): AsyncIterable<[Parsed]> {
+  prompt.on('line', (line) => {
+    const parsed = multiline.add(toByteString(line));
+    prompt.setPrompt(parsed === null ? CONTINUATION_PROMPT : PROMPT);
+    if (parsed === null) prompt.prompt();
+    else prompt.emit('command', parsed);
+  });
+  prompt.once('close', () => cancelValue(prompt, multiline));
+  const options = { close: ['close'], highWaterMark: TYPED_AHEAD_MAX };
+  return on(prompt, 'command', options) as AsyncIterable<[Parsed]>;
+}
+
+function cancelValue(prompt: Interface, multiline: Multiline): void {
+  if (!multiline.isOpen) return;
+  prompt.setPrompt(PROMPT);
+  prompt.emit('command', multiline.cancel());
+}
+
 /** False: it is time to go. */
-async function perform(line: string, client: Client, speaker: Speaker): Promise<boolean> {
-  const parsed = parseLine(toByteString(line));
+async function perform(parsed: Parsed, client: Client, speaker: Speaker): Promise<boolean> {
   switch (parsed.kind) {
     case 'quit':
       return false;
@@ -70,15 +96,16 @@ async function perform(line: string, client: Client, speaker: Speaker): Promise<
   }
 }
 
-/** Ctrl-C empties the line, and on an empty one leaves. */
-function clearOnInterrupt(prompt: Interface): void {
+/** Ctrl-C drops the line and an open value; with neither it leaves. */
+function clearOnInterrupt(prompt: Interface, multiline: Multiline): void {
   prompt.on('SIGINT', () => {
-    if (prompt.line === '') {
+    if (prompt.line === '' && !multiline.isOpen) {
       prompt.close();
       return;
     }
     prompt.write(null, { ctrl: true, name: 'e' });
     prompt.write(null, { ctrl: true, name: 'u' });
+    cancelValue(prompt, multiline);
   });
 }
 
@@ -89,11 +116,12 @@ interface Typed {
 }
 
 /** Readline takes U+2028 and U+2029 for line ends. In a value that is pasted they are characters. */
-function keepSeparators(prompt: Interface): void {
+function keepSeparators(prompt: Interface, multiline: Multiline): void {
   const typed = prompt as unknown as Typed;
   const write = typed._ttyWrite.bind(prompt);
   typed._ttyWrite = (text, key) => {
-    if (text === '\u2028' || text === '\u2029') typed._insertString(text);
+    const isIndent = text === '\t' && multiline.isOpen;
+    if (isIndent || text === '\u2028' || text === '\u2029') typed._insertString(text);
     else write(text, key);
   };
 }

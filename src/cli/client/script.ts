@@ -7,7 +7,8 @@
  */
 import type { Readable } from 'node:stream';
 import type { Client } from '../../client/client.ts';
-import { type Parsed, parseLine } from './grammar.ts';
+import { mistake, type Parsed, parseLine } from './grammar.ts';
+import { linesOf } from './lines.ts';
 import type { Speaker } from './speaker.ts';
 
 const PIPELINE_MAX = 64;
@@ -15,7 +16,7 @@ const PIPELINE_MAX = 64;
 export async function runScript(input: Readable, client: Client, speaker: Speaker): Promise<void> {
   const order = new Order();
   for await (const line of linesOf(input)) {
-    const parsed = parseLine(line);
+    const parsed = typeof line === 'string' ? parseLine(line) : mistake('MALFORMED', line.reason);
     if (parsed.kind === 'quit') break;
     await order.push(begin(parsed, client, speaker));
   }
@@ -56,15 +57,4 @@ class Order {
   drained(): Promise<void> {
     return this.#tail;
   }
-}
-
-/** Lines as byte strings; the last one counts without a line end too. */
-async function* linesOf(input: Readable): AsyncGenerator<string> {
-  let rest = '';
-  for await (const chunk of input) {
-    const lines = (rest + (chunk as Buffer).toString('latin1')).split('\n');
-    rest = lines.pop()!;
-    yield* lines;
-  }
-  if (rest !== '') yield rest;
 }

@@ -43,7 +43,7 @@ function temporaryFolder(): string {
 }
 
 describe('a script', () => {
-  async function run(...chunks: string[]) {
+  async function run(...chunks: (string | Uint8Array)[]) {
     const stdout = new PassThrough();
     const speaker = speak(stdout);
     const input = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
@@ -63,6 +63,33 @@ describe('a script', () => {
   test('lines may be cut anywhere, and the last one needs no end', async () => {
     const { lines } = await run('PUT k', ' v\r', '\nGE', 'T k\n\n', 'PING');
     expect(lines).toEqual(['OK', 'v', 'PONG']);
+  });
+
+  const SCRIPT = 'PUT k é😀\u010a\r\nGET k\r\n';
+  const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
+
+  test.each([
+    ['UTF-8', Buffer.from(`\ufeff${SCRIPT}`)],
+    ['UTF-16LE', utf16(`\ufeff${SCRIPT}`)],
+    ['UTF-16BE', utf16(`\ufeff${SCRIPT}`).swap16()],
+  ])('%s with a byte-order mark is read, whole or byte by byte', async (_, bytes) => {
+    const expected = { lines: ['OK', 'é😀\u010a'], exit: 0 };
+    expect(await run(bytes)).toEqual(expected);
+    expect(await run(...Array.from(bytes, (byte) => Uint8Array.of(byte)))).toEqual(expected);
+  });
+
+  test.each([
+    ['without a byte-order mark', utf16(SCRIPT)],
+    ['is UTF-32', Buffer.from('fffe000050000000', 'hex')],
+    ['not valid UTF-16', utf16('\ufeffPUT k value').subarray(0, -1)],
+  ])('an unreadable encoding is one error: %s', async (cause, bytes) => {
+    expect(await run(bytes)).toEqual({ lines: [expect.stringContaining(cause)], exit: 2 });
+  });
+
+  test('one CR at the end belongs to the line end; any other is data', async () => {
+    const values = ['abc\r', 'abc\r\r', 'a\rbc', '"abc\\r"\r'];
+    const { lines } = await run(...values.map((value) => `PUT w ${value}\nGET w\n`));
+    expect(lines.filter((line) => line !== 'OK')).toEqual(['abc', 'abc\r', 'a\rbc', 'abc\r']);
   });
 
   test('a mistake is answered in its turn and stops nothing', async () => {
@@ -129,6 +156,29 @@ describe('the prompt', () => {
     const file = join(temporaryFolder(), 'history');
     const said = await type('PUT k a\u2028b\u2029c\rGET k\r', file);
     expect(said).toBe('OK\na\u2028b\u2029c\n');
+  });
+
+  test.each(['{\n\t"a": "\\"}é",\n\n  "b": [1]\n}', '[1,\n2]', '[{"a":\n1}]'])(
+    'pasted JSON is one value: %j',
+    async (json) => {
+      const file = join(temporaryFolder(), 'history');
+      const keys = `PUT k ${json}\nGET k\n`.replaceAll('\n', '\r');
+      expect(await type(keys, file)).toBe(`OK\n${json}\n`);
+      expect(loadHistory(file)).toHaveLength(2);
+    },
+  );
+
+  test.each([
+    ['PUT k {\ra: 1\r}\rGET k\r', /^MALFORMED .* must be valid JSON.*\n\(nil\)\n$/],
+    ['PUT k {\r\x03GET k\r', /^MALFORMED .* not closed.*\n\(nil\)\n$/],
+    ['PUT k {\r', /^MALFORMED .* not closed.*\n$/],
+  ])('broken JSON stores nothing: %j', async (keys, answers) => {
+    expect(await type(keys, join(temporaryFolder(), 'history'))).toMatch(answers);
+  });
+
+  test('other values with brackets end with their line', async () => {
+    const keys = ['"{"', '{"a":1}', '[draft', 'a {'].map((value) => `PUT k ${value}\r`).join('');
+    expect(await type(keys, join(temporaryFolder(), 'history'))).toBe('OK\n'.repeat(4));
   });
 
   test('the first word is completed', () => {

@@ -1,0 +1,72 @@
+/**
+ * Joins lines at the prompt: an unquoted value that opens a JSON object or array continues until
+ * its brackets close.
+ *
+ * The text decides, not the terminal's paste marks. Not every terminal sends them, and a paste of
+ * several commands must remain several commands.
+ */
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { mistake, type Parsed, parseLine } from './grammar.ts';
+import type { ByteString } from './quoting.ts';
+
+/** With a shell's quote in front it is not JSON, but its first line alone is not meant either. */
+const JSON_START =
+  /^'?(?:\[\s*)*(?:\{\s*(?:"|$)|\[\s*(?:"|$|(?:-?\d[\d.eE+-]*|true|false|null)\s*(?:,|$)))/;
+const ADVICE = 'nothing was sent. Write other text in quotes, with \\n for a line end';
+
+export class Multiline {
+  /** The first line up to its value. */
+  #command: ByteString = '';
+  #value: ByteString = '';
+  #depth = 0;
+
+  get isOpen(): boolean {
+    return this.#depth > 0;
+  }
+
+  /** The command that `line` completes; null: it needs more lines. */
+  add(line: ByteString): Parsed | null {
+    if (!this.isOpen) return this.#begin(line);
+    if (this.#value.length <= VALUE_BYTES_MAX) this.#value += `\n${line}`;
+    this.#depth += depthOf(line);
+    if (this.isOpen) return null;
+    if (this.#value.length > VALUE_BYTES_MAX) {
+      return mistake('MALFORMED', `the value has over ${VALUE_BYTES_MAX} bytes; nothing was sent`);
+    }
+    if (isJson(this.#value)) return parseLine(this.#command + this.#value);
+    return mistake('MALFORMED', `a value of several lines must be valid JSON; ${ADVICE}`);
+  }
+
+  /** Drops the open value, and returns the error to show. */
+  cancel(): Parsed {
+    this.#depth = 0;
+    return mistake('MALFORMED', `the JSON value was not closed; ${ADVICE}`);
+  }
+
+  #begin(line: ByteString): Parsed | null {
+    const parsed = parseLine(line);
+    if (parsed.kind !== 'request' || !['PUT', 'CAS', 'APPEND'].includes(parsed.name)) return parsed;
+    const value = Buffer.from(parsed.request.value!).toString('latin1');
+    const isQuoted = !line.endsWith(value);
+    if (isQuoted || !JSON_START.test(value)) return parsed;
+    this.#command = line.slice(0, -value.length);
+    this.#value = value;
+    this.#depth = depthOf(value);
+    return this.isOpen ? null : parsed;
+  }
+}
+
+/** Opening minus closing brackets, outside of strings. A JSON string never spans lines. */
+function depthOf(line: ByteString): number {
+  const bare = line.replaceAll(/\\./g, '').replaceAll(/"[^"]*"/g, '');
+  return bare.split(/[{[]/).length - bare.split(/[}\]]/).length;
+}
+
+function isJson(text: ByteString): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}

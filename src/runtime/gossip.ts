@@ -7,7 +7,7 @@
  *    time; what is sent while there is none is dropped and counted.
  */
 import type { Socket } from 'node:dgram';
-import { isIP } from 'node:net';
+import { isIP, isIPv4 } from 'node:net';
 import type { NetEvent } from '../ports/net.ts';
 import { plainBytes } from './endpoints.ts';
 import type { PeerLink } from './peer-link.ts';
@@ -20,6 +20,7 @@ const NEWS_OF_DATAGRAMS = new Set([
 export class Gossip {
   readonly #deliver: (event: NetEvent) => void;
   #socket: Socket | null = null;
+  #isIPv6 = false;
   /** Told that the socket does not work any more. */
   failed: (error: unknown) => void = () => {};
   datagramsSent = 0;
@@ -43,6 +44,7 @@ export class Gossip {
   adopt(socket: Socket): void {
     this.close();
     this.#socket = socket;
+    this.#isIPv6 = socket.address().family === 'IPv6';
     socket.on('message', (message) => {
       this.#deliver({ kind: 'gossip', bytes: plainBytes(message) });
     });
@@ -59,9 +61,11 @@ export class Gossip {
       this.datagramsDropped++;
       return;
     }
+    // Node's IPv6 sockets take an IPv4 address only in its mapped form.
+    const target = this.#isIPv6 && isIPv4(address) ? `::ffff:${address}` : address;
     this.datagramsSent++;
     try {
-      this.#socket.send(datagram, gossipPort, address, (error) => {
+      this.#socket.send(datagram, gossipPort, target, (error) => {
         if (error !== null) this.datagramsDropped++;
       });
     } catch (error) {

@@ -28,6 +28,27 @@ int open_bound(const Address& address, int type, base::UniqueFd* fd) {
   return 0;
 }
 
+// Linux reports a new connection's pending error as an error of accept(2). The listener is fine.
+bool is_connection_error(int error) {
+  switch (error) {
+    case ECONNABORTED:
+    case ECONNRESET:
+    case EHOSTDOWN:
+    case EHOSTUNREACH:
+    case ENETDOWN:
+    case ENETUNREACH:
+    case ENONET:
+    case ENOPROTOOPT:
+    case EOPNOTSUPP:
+    case EPERM:
+    case EPROTO:
+    case ETIMEDOUT:
+      return true;
+    default:
+      return false;
+  }
+}
+
 }  // namespace
 
 int open_listener(const Address& address, base::UniqueFd* fd) {
@@ -75,9 +96,9 @@ int accept_one(int listener, Address* address) {
     address->bytes = sizeof address->storage;
     const int fd = accept4(listener, address->get(), &address->bytes, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) return fd;
-    // A caller that has gone before we came is no news of the listener; the next one may wait.
-    if (errno == EINTR || errno == ECONNABORTED || errno == EPROTO) continue;
-    return errno == EWOULDBLOCK ? -EAGAIN : -errno;
+    if (errno == EINTR) continue;
+    // Retried through epoll, not here: an error that persists must not starve the other sockets.
+    return errno == EWOULDBLOCK || is_connection_error(errno) ? -EAGAIN : -errno;
   }
 }
 

@@ -30,6 +30,7 @@ enum class RecordKind : uint8_t {
   gossip = 8,         // a, b: where the datagram stands
   gossip_failed = 9,  // a: errno
   door_failed = 10,   // id: which listener; a: errno
+  half_closed = 11,   // id; the client sends no more, and stays until `close` or `reset`
 };
 
 enum class OrderKind : uint8_t {

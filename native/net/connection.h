@@ -39,7 +39,7 @@ struct Connection {
   bool is_known = false;
   bool is_connecting = false;
   bool is_paused = false;
-  // The other end has said its last; what is queued still leaves.
+  // The other end has sent its FIN. It may still read.
   bool is_read_ended = false;
   // A flushing close: nothing is taken in or accepted for sending any more.
   bool is_closing = false;

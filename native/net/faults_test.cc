@@ -4,12 +4,30 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cstdlib>
 #include <random>
 
 #include "net/poller.h"
 #include "net/testing.h"
 #include "test/check.h"
+
+namespace {
+
+// The next accept4 fails with this errno; 0: it works.
+std::atomic<int> next_accept_error{0};
+
+}  // namespace
+
+// NOLINTBEGIN: the linker's --wrap chooses these names
+extern "C" int __real_accept4(int fd, sockaddr* address, socklen_t* bytes, int flags);
+extern "C" int __wrap_accept4(int fd, sockaddr* address, socklen_t* bytes, int flags) {
+  const int error = next_accept_error.exchange(0);
+  if (error == 0) return __real_accept4(fd, address, bytes, flags);
+  errno = error;
+  return -1;
+}
+// NOLINTEND
 
 namespace {
 
@@ -39,7 +57,7 @@ TEST("of a frame whose sender goes away nothing is handed over, only the end") {
   caller.say(Bytes(frame.begin(), frame.begin() + 500));
   bench.until([&] { return bench.has(RecordKind::received, 1); });
   caller.close();
-  bench.until([&] { return bench.has(RecordKind::closed, 1); });
+  bench.until([&] { return bench.has(RecordKind::half_closed, 1); });
   CHECK_EQUAL(bench.bytes_of(1).size(), size_t{26});
 }
 
@@ -154,6 +172,31 @@ TEST("a storm of callers is taken in by and by, and the bound on sockets holds")
   bench.until([&] { return bench.has(RecordKind::received, 4); });
 }
 
+TEST("accept is retried after an error of the new connection, and the listener stays open") {
+  for (const int error : {ENETUNREACH, ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET,
+                          EHOSTUNREACH, EOPNOTSUPP, ECONNABORTED, ECONNRESET, ETIMEDOUT, EPERM}) {
+    Bench bench;
+    next_accept_error = error;
+    Caller caller(bench.open(false));
+    bench.until([&] { return !bench.seen.empty(); });
+    CHECK(bench.seen[0].kind == RecordKind::connected);
+    CHECK_EQUAL(next_accept_error.load(), 0);
+    CHECK(bench.poller->is_door_open(DoorName::clients));
+  }
+}
+
+TEST("an error of the listener itself closes it and is reported") {
+  Bench bench;
+  next_accept_error = EINVAL;
+  // Nothing is accepted before the start, so the listener cannot close during the connect.
+  const int port = bench.poller->open_door(DoorName::clients, loopback(0), false);
+  Caller caller(static_cast<uint16_t>(port));
+  bench.poller->start();
+  bench.until([&] { return !bench.seen.empty(); });
+  CHECK(bench.seen[0].kind == RecordKind::door_failed);
+  CHECK_EQUAL(bench.seen[0].number, uint64_t{EINVAL});
+}
+
 // Leaves this process no descriptor but those that it has, until its end.
 class Drought final {
  public:
@@ -238,7 +281,15 @@ TEST("random and broken bytes on many connections crash nothing and are all hand
     if (random() % 2 == 0) caller.reset();
     bench.step(1);
   }
-  bench.until([&] { return bench.poller->stats().connections == 0; });
+  size_t next = 0;
+  bench.until([&] {
+    for (; next < bench.seen.size(); next++) {
+      const Seen& one = bench.seen[next];
+      if (one.kind == RecordKind::half_closed) bench.order(OrderKind::close, one.id);
+    }
+    bench.exchange();
+    return bench.poller->stats().connections == 0;
+  });
 }
 
 }  // namespace

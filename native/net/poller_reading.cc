@@ -91,14 +91,17 @@ size_t Poller::sniff(Connection& connection, const uint8_t* bytes, size_t size) 
   return hello.bytes;
 }
 
-// A frame that was not finished is worth nothing.
+// An unfinished frame is dropped. A client may still wait for replies, so the driver closes it.
 bool Poller::end_reading(Connection& connection) {
   connection.is_read_ended = true;
   connection.held = std::vector<uint8_t>();
-  if (connection.queue.is_empty() || connection.role == Role::link) {
+  const bool is_client =
+      connection.is_known && (connection.role == Role::client || connection.role == Role::sniffed);
+  if (!is_client || (connection.is_closing && connection.queue.is_empty())) {
     drop(connection);
     return false;
   }
+  if (!connection.is_closing) batch_.add(RecordKind::half_closed, connection.id);
   update_interest(connection);
   return true;
 }

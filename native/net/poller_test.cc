@@ -148,7 +148,7 @@ TEST("who does not take a flushing close is let go when its time is over") {
   CHECK_EQUAL(bench.poller->stats().connections, uint64_t{0});
 }
 
-TEST("a half-closed client gets what is queued, then its end") {
+TEST("a half-closed client gets all that is sent until the driver closes it") {
   Bench bench;
   Caller caller(bench.open(), 4096);
   const uint64_t id = bench.announced();
@@ -159,15 +159,21 @@ TEST("a half-closed client gets what is queued, then its end") {
   }
   CHECK(bench.last_unsent(id) > 0);
   caller.half_close();
+  bench.until([&] { return bench.has(RecordKind::half_closed, id); });
+  bench.send(id, Bytes(10, 99));
+  all.insert(all.end(), 10, 99);
   Bytes heard;
   bench.until(
       [&] {
         const Bytes more = caller.hear();
         heard.insert(heard.end(), more.begin(), more.end());
-        return caller.is_ended;
+        return heard.size() == all.size();
       },
       100'000);
   CHECK(heard == all);
+  CHECK(!caller.is_ended);
+  bench.order(OrderKind::close, id);
+  bench.exchange();
   bench.until([&] { return bench.has(RecordKind::closed, id); });
 }
 

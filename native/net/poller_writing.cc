@@ -99,7 +99,7 @@ bool Poller::flush(Connection& connection) {
     drop(connection);
     return false;
   }
-  if (queue.is_empty() && connection.is_read_ended) {
+  if (queue.is_empty() && connection.is_read_ended && connection.is_closing) {
     drop(connection);
     return false;
   }

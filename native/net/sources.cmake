@@ -17,5 +17,6 @@ if(APEX_TESTS)
   endforeach()
   # A descriptor that cannot be waited for: this test program's own poll.
   target_link_options(net_net_thread_test PRIVATE -Wl,--wrap=poll)
+  target_link_options(net_faults_test PRIVATE -Wl,--wrap=accept4)
 endif()
 apex_fuzz(net delimiter)

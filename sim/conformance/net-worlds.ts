@@ -25,7 +25,9 @@ import { Streams } from '../world/streams.ts';
 export interface TestClient {
   send(bytes: Uint8Array): void;
   read(isReading: boolean): void;
-  close(reset: boolean): void;
+  reset(): void;
+  /** Sends a FIN, and goes on reading. */
+  halfClose(): void;
   /** All that has come so far, and how much that is. */
   received(): Uint8Array;
   receivedBytes(): number;
@@ -56,16 +58,21 @@ export interface NetWorld {
   readonly name: string;
   /** Why it cannot be had here; null: it can. */
   readonly missing: string | null;
-  open(): Promise<NetUnderTest>;
+  /** Real nodes listen on `host`; they always call each other at 127.0.0.1. */
+  open(host?: string): Promise<NetUnderTest>;
 }
 
 const { addon, reason } = loadAddon();
 
 export const netWorlds: readonly NetWorld[] = [
   { name: 'the simulated network', missing: null, open: openFake },
-  { name: 'the plain network', missing: null, open: () => openReal(PLAIN) },
-  { name: 'the native network', missing: reason, open: () => openReal(native(false)) },
-  { name: 'the native network on a thread', missing: reason, open: () => openReal(native(true)) },
+  { name: 'the plain network', missing: null, open: (host) => openReal(PLAIN, host) },
+  { name: 'the native network', missing: reason, open: (host) => openReal(native(false), host) },
+  {
+    name: 'the native network on a thread',
+    missing: reason,
+    open: (host) => openReal(native(true), host),
+  },
 ];
 
 const sizeOf = (pieces: readonly Uint8Array[]): number =>
@@ -122,7 +129,8 @@ async function connectFake(world: SimulatedNet, until: NetUnderTest['until']): P
   return {
     send: (bytes) => connection.send(bytes),
     read: (isReading) => connection.read(isReading),
-    close: (reset) => connection.close(reset),
+    reset: () => connection.close(true),
+    halfClose: () => connection.halfClose(),
     received: () => concatBytes(pieces),
     receivedBytes: () => sizeOf(pieces),
     isClosed: () => isClosed,
@@ -149,9 +157,12 @@ const native = (isThreaded: boolean): RealNet<NativeListeners> => ({
   open: (listeners, options) => new NativeNet({ ...options, listeners }),
 });
 
-async function openReal<Opened extends HttpDoor>(real: RealNet<Opened>): Promise<NetUnderTest> {
+async function openReal<Opened extends HttpDoor>(
+  real: RealNet<Opened>,
+  host = HOST,
+): Promise<NetUnderTest> {
   const nodes = [ONE, TWO];
-  const listeners = await Promise.all(nodes.map(() => openAnywhere(real)));
+  const listeners = await Promise.all(nodes.map(() => openAnywhere(real, host)));
   const peers = nodes.map((id, at) => {
     const { port, gossipPort } = listeners[at]!.ports;
     return { id, host: HOST, port, gossipPort };
@@ -182,9 +193,12 @@ function kept(event: NetEvent): NetEvent {
   return event.kind === 'received' ? { ...event, bytes: event.bytes.slice() } : event;
 }
 
-async function openAnywhere<Opened extends HttpDoor>(real: RealNet<Opened>): Promise<Opened> {
+async function openAnywhere<Opened extends HttpDoor>(
+  real: RealNet<Opened>,
+  host: string,
+): Promise<Opened> {
   const wanted = { port: 0, peerPort: null, gossipPort: 0, httpPort: 0 };
-  const listeners = await real.listen(HOST, wanted);
+  const listeners = await real.listen(host, wanted);
   if ('code' in listeners) throw new Error(listeners.detail);
   return listeners;
 }
@@ -209,7 +223,8 @@ function connectReal(port: number): Promise<TestClient> {
   const client: TestClient = {
     send: (bytes) => void socket.write(bytes),
     read: (isReading) => void (isReading ? socket.resume() : socket.pause()),
-    close: (reset) => void (reset ? socket.resetAndDestroy() : socket.end()),
+    reset: () => void socket.resetAndDestroy(),
+    halfClose: () => void socket.end(),
     received: () => concatBytes(pieces),
     receivedBytes: () => sizeOf(pieces),
     isClosed: () => isClosed,

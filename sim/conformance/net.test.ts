@@ -1,4 +1,5 @@
 /** The rules of src/ports/net.ts, held by the fake, the plain and the native network. */
+import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -7,6 +8,9 @@ import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
 import { type NetUnderTest, type NodeUnderTest, netWorlds, type TestClient } from './net-worlds.ts';
 
 const MIB = 1024 * 1024;
+const HAS_IPV6 = Object.values(networkInterfaces())
+  .flat()
+  .some((one) => one?.address === '::1');
 
 /** Bytes that no shift, loss or repetition leaves the same. */
 function pattern(length: number, salt = 0): Uint8Array {
@@ -124,7 +128,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       for (let n = 0; n < 3; n++) {
         const { client, id } = await connected();
         ids.push(id);
-        client.close(false);
+        client.reset();
         await net.until(() => kindsOf(net.one, id).includes('closed'));
       }
       expect(new Set(ids).size).toBe(3);
@@ -192,23 +196,59 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(kindsOf(net.one, id).at(-1)).toBe('closed');
     });
 
-    test.each([false, true])(
-      'when a client goes (reset: %s), closed is the last word',
-      async (reset) => {
+    test('when a client resets, closed is the last event', async () => {
+      const { client, id } = await connected();
+      client.send(pattern(1_000));
+      await net.until(() => bytesOf(net.one, id).length === 1_000);
+      client.reset();
+      await net.until(() => kindsOf(net.one, id).includes('closed'));
+      await net.rest();
+      expect(kindsOf(net.one, id).filter((kind) => kind === 'closed')).toHaveLength(1);
+      expect(kindsOf(net.one, id).at(-1)).toBe('closed');
+    });
+
+    const endsOf = (id: ConnectionId): string[] =>
+      kindsOf(net.one, id).filter((kind) => kind.endsWith('closed'));
+
+    test.each([0, 100_000])(
+      'a client that half-closes after %i bytes still reads',
+      async (size) => {
         const { client, id } = await connected();
-        client.send(pattern(1_000));
-        await net.until(() => bytesOf(net.one, id).length === 1_000);
-        client.close(reset);
-        await net.until(() => kindsOf(net.one, id).includes('closed'));
+        const { port } = net.one;
+        port.pause(id);
+        client.send(pattern(size));
+        client.halfClose();
         await net.rest();
-        expect(kindsOf(net.one, id).filter((kind) => kind === 'closed')).toHaveLength(1);
-        expect(kindsOf(net.one, id).at(-1)).toBe('closed');
+        port.resume(id);
+        await net.until(() => endsOf(id).length > 0);
+        expect([sizeOf(net.one, id), kindsOf(net.one, id).at(-1)]).toEqual([size, 'half-closed']);
+        const sent = pattern(MIB);
+        port.send(id, sent.subarray(0, 10));
+        await net.until(() => client.receivedBytes() === 10);
+        port.send(id, sent.subarray(10));
+        port.close(id, false);
+        await net.until(() => client.isClosed() && endsOf(id).includes('closed'));
+        expect(same(client.received(), sent)).toBe(true);
+        expect(endsOf(id)).toEqual(['half-closed', 'closed']);
       },
     );
 
+    test.each(['node', 'client'])('the %s can reset a half-closed connection', async (side) => {
+      const { client, id } = await connected();
+      client.halfClose();
+      await net.until(() => endsOf(id).length > 0);
+      if (side === 'node') net.one.port.close(id, true);
+      else client.reset();
+      await net.until(() => {
+        net.one.port.send(id, pattern(1));
+        return endsOf(id).includes('closed');
+      });
+      expect(endsOf(id)).toEqual(['half-closed', 'closed']);
+    });
+
     test('whatever is asked of a connection that is gone does nothing', async () => {
       const { client, id } = await connected();
-      client.close(false);
+      client.reset();
       await net.until(() => kindsOf(net.one, id).includes('closed'));
       const { port } = net.one;
       port.send(id, pattern(10));
@@ -276,6 +316,15 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       net.one.port.sendGossip(nodeId(2), pattern(10));
       await net.rest();
       expect(framesOf(net.two, 'peer-frame')).toHaveLength(0);
+    });
+
+    test.skipIf(!HAS_IPV6)('a node that listens on :: gossips with an IPv4 peer', async () => {
+      await net.close();
+      net = await open('::');
+      await linked();
+      net.one.port.sendGossip(nodeId(2), pattern(100));
+      await net.until(() => framesOf(net.two, 'gossip').length === 1);
+      expect(same(framesOf(net.two, 'gossip')[0]!, pattern(100))).toBe(true);
     });
 
     test('a datagram arrives as it was sent', async () => {

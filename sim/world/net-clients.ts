@@ -17,6 +17,8 @@ const CONNECT_EVENT = eventKind('connect');
 export interface ClientConnection {
   send(bytes: Uint8Array): void;
   close(reset: boolean): void;
+  /** Sends a FIN after what is queued, and goes on reading. */
+  halfClose(): void;
   /** Stops or resumes taking what the node sends. */
   read(isReading: boolean): void;
   /** Bytes sent that the node has not taken. */
@@ -123,6 +125,7 @@ export class ClientNetwork {
         isGivenUp = true;
         connection?.closeFromClient(reset);
       },
+      halfClose: () => connection?.halfCloseFromClient(),
       read: (isReading) => connection?.readAsClient(isReading),
       unsentBytes: () => connection?.unsentFromClient() ?? 0,
       takenBytes: () => connection?.takenFromClient() ?? 0,

@@ -11,6 +11,7 @@
  *    unread resets, as a kernel does.
  * 5. While a node is cut off from its clients nothing passes in either direction, ends included;
  *    all of it goes on after the heal.
+ * 6. A client that half-closes still reads. The node is told after its last byte.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
@@ -58,6 +59,7 @@ export class Connection {
   private readonly whenDry: Record<Side, (() => void) | null> = { toNode: null, toClient: null };
   private nodeEnd: ((event: NetEvent) => void) | null;
   private isClientOpen = true;
+  private isHalfClosed = false;
   private isNodePaused = false;
   private isClientReading = true;
   private isNodeClosing = false;
@@ -100,9 +102,22 @@ export class Connection {
   }
 
   sendFromClient(bytes: Uint8Array): void {
-    if (!this.isClientOpen || this.isBroken || this.nodeEnd === null) return;
+    if (!this.canClientSend()) return;
     this.pipes.toNode.push(bytes);
     this.pump('toNode');
+  }
+
+  halfCloseFromClient(): void {
+    if (!this.canClientSend()) return;
+    this.isHalfClosed = true;
+    this.whenDry.toNode = () => {
+      if (!this.isNodeClosing) this.nodeEnd?.({ kind: 'half-closed', connection: this.id });
+    };
+    this.pump('toNode');
+  }
+
+  private canClientSend(): boolean {
+    return this.isClientOpen && !this.isHalfClosed && !this.isBroken && this.nodeEnd !== null;
   }
 
   sendFromNode(bytes: Uint8Array): void {

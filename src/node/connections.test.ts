@@ -103,3 +103,35 @@ test('a connection that is to be closed is closed when its last request is answe
   answer(1, slots[1]!);
   expect(closed).toEqual([1]);
 });
+
+test('a half-closed client stays until it has taken its replies, or stops taking them', () => {
+  const [idle, stalled, steady] = [1, 2, 3];
+  const { connections, owed, closed, ask, answer } = bench(idle, stalled, steady);
+  connections.halfClosed(idle);
+  for (const id of [stalled, steady]) {
+    const slot = ask(id);
+    connections.halfClosed(id);
+    connections.flush(millis(0));
+    owed.set(id, 30);
+    answer(id, slot);
+  }
+  expect(closed).toEqual([idle]);
+  for (let now = 100; now <= 3_000; now += 100) {
+    expect(closed).not.toContain(steady);
+    owed.set(steady, owed.get(steady)! - 1);
+    connections.closeSlowReaders(millis(now));
+    connections.flush(millis(now));
+  }
+  expect([closed, connections.count]).toEqual([[idle, stalled, steady], 0]);
+});
+
+test('after large replies a half-closed client stays until the port has counted them', () => {
+  const { connections, closed, ask } = bench(1);
+  for (let n = 0; n < 5_000; n++) connections.refuse(1, ask(1), REFUSED);
+  connections.halfClosed(1);
+  connections.flush(millis(0));
+  expect(closed).toEqual([]);
+  connections.closeSlowReaders(millis(100));
+  connections.flush(millis(100));
+  expect(closed).toEqual([1]);
+});

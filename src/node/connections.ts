@@ -8,6 +8,7 @@
  *    reading pauses; whoever takes nothing for too long is closed), connections.
  * 4. All of them together may owe clients so many bytes; beyond, those to whom most is owed are closed
  *    until it is less, whether they would have taken it or not.
+ * 5. A client that half-closes is closed once it has taken all its replies, or stops taking them.
  */
 
 import type { ErrorCode } from '../base/errors.ts';
@@ -20,40 +21,25 @@ import {
   ZERO_INDEX,
 } from '../base/units.ts';
 import { ProtocolOut } from '../core/protocol/requests.ts';
-import type { ProtocolState } from '../core/protocol/state.ts';
-import { protocol } from '../core/protocol/step.ts';
 import { commandRow, FEATURE } from '../core/protocol/wire.ts';
 import type { WireFailure } from '../core/protocol/writer.ts';
 import type { ResultLane } from '../core/results.ts';
 import { isRead } from '../core/types.ts';
 import type { ConnectionId, NetPort } from '../ports/net.ts';
 import type { ConnectionLimits } from './config.ts';
+import {
+  type Connection,
+  isFinished,
+  newConnection,
+  noteReplies,
+  unsentLimit,
+} from './connection-state.ts';
 import type { Latencies } from './latencies.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
-import { SLOT, Slots } from './slots.ts';
+import { SLOT } from './slots.ts';
 
-export interface Connection {
-  readonly id: ConnectionId;
-  readonly protocol: ProtocolState;
-  readonly slots: Slots;
-  isPaused: boolean;
-  /** Not read for a while, whatever the limits say: it writes, and the log is long. */
-  isSlowed: boolean;
-  isClosing: boolean;
-  isDirty: boolean;
-  /** When something last came from the client, or was answered. */
-  activeAt: Millis;
-  /** Since when the client has owed us reading; 0 while it does not. */
-  stuckSince: number;
-  /** The newest entry of each group that a request of this connection is executed with, by group. */
-  readonly lastEntries: LogIndex[];
-  /** The newest of them with a write of it. */
-  readonly lastWrites: LogIndex[];
-  unsentBefore: number;
-  /** What was owed to it when it was last looked at: answers that it has not taken, or that wait for earlier ones. */
-  unsent: number;
-}
+export type { Connection };
 
 /** Who has its answers and asks nothing for so long is let go when the node stops. */
 const QUIET_MS = 100;
@@ -146,21 +132,7 @@ export class Connections {
       this.#net.close(id, true);
       return;
     }
-    this.#rows.set(id, {
-      id,
-      protocol: protocol.init({ connection: id, mode: 'unknown' }),
-      slots: new Slots(),
-      isPaused: false,
-      isSlowed: false,
-      isClosing: false,
-      isDirty: false,
-      activeAt: now,
-      stuckSince: 0,
-      lastEntries: [],
-      lastWrites: [],
-      unsentBefore: 0,
-      unsent: 0,
-    });
+    this.#rows.set(id, newConnection(id, now));
   }
 
   /** Bytes of a connection; its requests are rows of `out.requests` afterwards. */
@@ -169,6 +141,13 @@ export class Connections {
     if (connection === null || connection.isClosing) return;
     connection.activeAt = now;
     this.#partial.receive(connection, bytes, now);
+  }
+
+  halfClosed(id: ConnectionId): void {
+    const connection = this.find(id);
+    if (connection === null) return;
+    connection.isHalfClosed = true;
+    this.#markDirty(connection);
   }
 
   closed(id: ConnectionId): void {
@@ -289,8 +268,9 @@ export class Connections {
       connection.isDirty = false;
       if (this.#rows.get(connection.id) !== connection) continue;
       this.#writeReplies(connection);
-      connection.activeAt = now;
+      noteReplies(connection, this.#writer.takeSentBytes(), now);
       this.#applyBackPressure(connection, now);
+      if (isFinished(connection, now)) connection.isClosing = true;
       if (connection.isClosing && connection.slots.pending === 0) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
@@ -341,7 +321,8 @@ export class Connections {
 
   #applyBackPressure(connection: Connection, now: Millis): void {
     const unsent = this.#look(connection);
-    const { pipelineMax, unsentBytesMax } = this.#limits;
+    const { pipelineMax } = this.#limits;
+    const unsentBytesMax = unsentLimit(connection, this.#limits);
     const isFull =
       connection.isSlowed ||
       connection.slots.pending >= pipelineMax ||
@@ -384,9 +365,10 @@ export class Connections {
     if (connection !== null) this.#applyBackPressure(connection, now);
   }
 
-  /** Closes those who have taken nothing for too long. */
+  /** Closes those who have taken nothing for too long; the next flush checks the half-closed. */
   closeSlowReaders(now: Millis): void {
     for (const connection of this.#rows.values()) {
+      if (connection.isHalfClosed) this.#markDirty(connection);
       if (connection.stuckSince === 0) continue;
       const unsent = this.#look(connection);
       if (unsent < connection.unsentBefore) connection.stuckSince = now;

@@ -70,6 +70,11 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'received':
       node.connections.receive(event.connection, event.bytes, node.now);
       break;
+    case 'half-closed':
+      // Only a serving node watches its slow readers. Any other has just short replies to send.
+      if (node.phase === 'serving') node.connections.halfClosed(event.connection);
+      else node.connections.close(event.connection);
+      break;
     case 'closed':
       node.connections.closed(event.connection);
       break;

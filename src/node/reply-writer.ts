@@ -46,6 +46,7 @@ export class ReplyWriter {
   #lane: ResultLane | null = null;
   #from = 0;
   #to = 0;
+  #sentBytes = 0;
 
   constructor(nodeId: number, net: NetPort, local: LocalAnswers) {
     this.#net = net;
@@ -82,14 +83,26 @@ export class ReplyWriter {
     this.#sendWritten(id);
   }
 
+  /** Bytes sent since the last call. */
+  takeSentBytes(): number {
+    const bytes = this.#sentBytes;
+    this.#sentBytes = 0;
+    return bytes;
+  }
+
+  #send(id: ConnectionId, bytes: Uint8Array): void {
+    this.#sentBytes += bytes.length;
+    this.#net.send(id, bytes);
+  }
+
   #sendFrames(id: ConnectionId): void {
     if (this.#lane === null) return;
-    this.#net.send(id, this.#lane.show(this.#from, this.#to, this.#net.keepsBytes));
+    this.#send(id, this.#lane.show(this.#from, this.#to, this.#net.keepsBytes));
     this.#lane = null;
   }
 
   #sendWritten(id: ConnectionId): void {
-    if (this.#writer.pendingBytes > 0) this.#net.send(id, this.#writer.take());
+    if (this.#writer.pendingBytes > 0) this.#send(id, this.#writer.take());
   }
 
   /** False: there is no room in front of the answer, or not for this form of it. */
@@ -138,7 +151,7 @@ export class ReplyWriter {
     switch (slots.state[at]) {
       case SLOT.KEPT:
         this.#sendWritten(connection.id);
-        this.#net.send(connection.id, slots.kept[at]!);
+        this.#send(connection.id, slots.kept[at]!);
         break;
       case SLOT.FAILED:
         writeFailure(this.#writer, request, slots.failure[at]!);

@@ -37,6 +37,11 @@ export type NetEvent =
   | { readonly kind: 'connected'; readonly connection: ConnectionId; readonly address: string }
   /** The bytes are the port's: good until the turn that they came in for is over. */
   | { readonly kind: 'received'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
+  /**
+   * The client has sent its FIN: nothing more comes, but it may still read. The connection stays
+   * until the node closes it or it breaks. Over TCP, a client that has closed fully looks the same.
+   */
+  | { readonly kind: 'half-closed'; readonly connection: ConnectionId }
   /** The connection is gone; nothing more comes, nothing more can be sent. */
   | { readonly kind: 'closed'; readonly connection: ConnectionId }
   /** What was unsent has been taken. */

@@ -6,6 +6,7 @@
  * 3. A flushing close takes no more bytes in: it reads on only to see the other end close, because a
  *    kernel that closes over unread bytes resets, and the reset may overtake the last replies.
  *    A client that does not take them within `LINGER_MS` loses them.
+ * 4. A client's FIN ends only its own direction. Any other socket closes at the FIN.
  *
  * How many connections there may be, and how much may be unsent, is the node's to say.
  */
@@ -31,6 +32,16 @@ class ClientSocket {
     this.#socket = socket;
     this.#deliver = deliver;
     this.#queue = new WriteQueue(socket, () => this.#taken());
+    socket.allowHalfOpen = true;
+    socket.once('end', () => {
+      if (!this.#isClosing) deliver({ kind: 'half-closed', connection: id });
+    });
+  }
+
+  /** The socket has closed, or has turned out to be a peer's. */
+  release(): void {
+    this.#isClosing = true;
+    this.#socket.allowHalfOpen = false;
   }
 
   get unsentBytes(): number {
@@ -122,6 +133,7 @@ export class ClientSockets {
   }
 
   gone(id: ConnectionId): void {
+    this.#rows.get(id)?.release();
     if (this.#rows.delete(id)) this.#deliver({ kind: 'closed', connection: id });
   }
 }

@@ -15,6 +15,7 @@ const KINDS = [
   'gossip',
   'disk',
   'admin',
+  'half-closed',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -29,6 +30,7 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
       writer.number(event.connection).bytes(event.bytes);
       break;
     case 'closed':
+    case 'half-closed':
     case 'drained':
       writer.number(event.connection);
       break;
@@ -59,6 +61,7 @@ export function readEvent(reader: JournalReader): NodeEvent {
     case 'received':
       return { kind, connection: reader.number(), bytes: reader.bytes() };
     case 'closed':
+    case 'half-closed':
     case 'drained':
       return { kind, connection: reader.number() };
     case 'peer-frame':

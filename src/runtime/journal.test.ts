@@ -14,6 +14,7 @@ describe('the alphabet', () => {
     { kind: 'connected', connection: 7, address: '127.0.0.1:5000' },
     { kind: 'received', connection: 7, bytes: Uint8Array.of(1, 2, 3) },
     { kind: 'drained', connection: 7 },
+    { kind: 'half-closed', connection: 7 },
     { kind: 'closed', connection: 7 },
     { kind: 'peer-frame', bytes: new Uint8Array(100_000).fill(9) },
     { kind: 'peer-link', peer: nodeId(65_535), up: true },

@@ -82,7 +82,8 @@ export function closeListeners({ clients, peers, gossip, http: web }: Listeners)
 export function newHttpServer(): http.Server {
   const server = http.createServer();
   server.maxConnections = HTTP_SOCKETS_MAX;
-  return server;
+  // Without this Node closes at the client's FIN, and drops a response that is not ready yet.
+  return Object.assign(server, { httpAllowHalfOpen: true });
 }
 
 function newServer(): net.Server {

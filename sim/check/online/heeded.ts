@@ -7,6 +7,7 @@
  * 2. Who is `closed` takes no place any more.
  */
 
+import { unsentLimit } from '../../../src/node/connection-state.ts';
 import type { NodeEvent } from '../../../src/node/contract.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
@@ -39,8 +40,9 @@ export class HeededCheck {
 
 function checkRead({ connections, config, ports }: NodeState, id: ConnectionId): void {
   const connection = connections.find(id);
-  const { pipelineMax, unsentBytesMax } = config.limits;
+  const { pipelineMax } = config.limits;
   if (connection === null) return;
+  const unsentBytesMax = unsentLimit(connection, config.limits);
   // Answers that wait for earlier ones are owed, too.
   if (ports.net.unsentBytes(id) + connection.slots.keptBytes >= unsentBytesMax) return;
   const { isPaused, isSlowed, slots, stuckSince } = connection;

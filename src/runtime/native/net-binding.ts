@@ -37,6 +37,7 @@ export const RECORD = {
   GOSSIP_FAILED: 9,
   /** id: a DOOR; a: errno */
   DOOR_FAILED: 10,
+  HALF_CLOSED: 11,
 } as const;
 
 export const ORDER = {

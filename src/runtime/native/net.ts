@@ -202,6 +202,9 @@ export class NativeNet implements DaemonNet {
         this.#clients.set(id, { isClosing: false });
         this.#deliver({ kind: 'connected', connection: id, address: this.#poller.text(a, b) });
         break;
+      case RECORD.HALF_CLOSED:
+        if (this.#isOpen(id)) this.#deliver({ kind: 'half-closed', connection: id });
+        break;
       case RECORD.CLOSED:
         this.#closed(id);
         break;

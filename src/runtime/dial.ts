@@ -1,11 +1,12 @@
 /** Links over plain Node. A name is resolved through the one that all links share. */
 import net, { type LookupFunction } from 'node:net';
+import { plainBytes } from './endpoints.ts';
 import type { DialLink } from './peer-link.ts';
 
 const KEEP_ALIVE_MS = 10_000;
 
 export function plainDial(lookup: LookupFunction): DialLink {
-  return ({ host, port }, { connected, closed }) => {
+  return ({ host, port }, { connected, received, closed }) => {
     const socket = net.connect({
       host,
       port,
@@ -18,8 +19,7 @@ export function plainDial(lookup: LookupFunction): DialLink {
     socket.once('close', closed);
     // The reason is in what follows: the link is down and is dialled again.
     socket.on('error', () => {});
-    // The other end says nothing unless it refuses us, and then it closes.
-    socket.resume();
+    socket.on('data', (chunk: Buffer) => received(plainBytes(chunk)));
     return {
       get unsentBytes() {
         return socket.writableLength;

@@ -6,15 +6,17 @@
  * 1. Best effort: while the link is not up, or when its queue is full, a frame is dropped and
  *    counted. Raft repeats what matters; an old frame that waited is worth less than a new one.
  * 2. A partition does not break a TCP connection, it only slows its repetitions down, to minutes.
- *    So a link over which we send while nothing comes from that node is dialled anew.
- * 3. Whoever dials us anew has restarted, or has not heard us for a while: that it reaches us says
- *    nothing of our own link, which is dialled anew too unless it is young.
+ *    So a link reconnects when we send and neither a frame nor an answer comes from that node.
+ * 3. A node that dials us again has restarted, or has not heard us for a while. That it reaches us
+ *    says nothing of our own link, which reconnects too unless it is young.
  * 4. A name is resolved at each dial: a node may have moved.
+ * 5. Rules 2 and 3 are precautions: the link is reported down only if the new connection fails.
  *
  * What carries the bytes is a `LinkSocket`, of Node (dial.ts) or of the native helper.
  */
 import { PEER_FRAME_BYTES_MAX } from '../core/protocol/peer-frame.ts';
 import type { PeerEndpoint } from './endpoints.ts';
+import { AnswerReader, type GreetingAnswer } from './greeting-answer.ts';
 
 /** Two frames of the largest size. */
 const QUEUE_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
@@ -22,6 +24,10 @@ const DIAL_WITHIN_MS = 3000;
 const SILENCE_MS_MAX = 4000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 1000;
+/** A node that has just started may be heard after two failed dials: the last one, and one in flight. */
+const UNREACHABLE_AFTER_DIALS = 3;
+/** A node that stays silent through this many failed dials no longer counts as running. */
+const GONE_AFTER_DIALS = 6;
 
 /** One attempt to reach the other node, and the connection if it succeeds. */
 export interface LinkSocket {
@@ -38,6 +44,8 @@ export interface LinkSocket {
 export interface LinkNews {
   /** `address`: where it leads, without the port. */
   readonly connected: (address: string | null) => void;
+  /** `bytes` are valid only during the call. */
+  readonly received: (bytes: Uint8Array) => void;
   /** Comes once, last, whether it was connected or not. */
   readonly closed: () => void;
 }
@@ -59,6 +67,11 @@ export class PeerLink {
   #patience: NodeJS.Timeout | null = null;
   #redial: NodeJS.Timeout | null = null;
   #failures = 0;
+  #failuresSinceHeard = 0;
+  /** Failed dials after which the node was heard all the same. */
+  #failuresWhileRunning = 0;
+  #isRecycling = false;
+  #isReportedUp = false;
   #isClosed = false;
   /** The first send that nothing has come from the node since; null: none. */
   #unansweredSince: number | null = null;
@@ -69,16 +82,30 @@ export class PeerLink {
   framesDropped = 0;
   /** Where the last connection led; null before the first. */
   remoteAddress: string | null = null;
+  /** The newest answer on this connection; null: none. Older versions never answer. */
+  answer: GreetingAnswer | null = null;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
     this.endpoint = options.endpoint;
   }
 
+  /** The link is up, and no other node than the expected one has answered. */
+  get reachesPeer(): boolean {
+    return this.isUp && (this.answer === null || this.answer.from.node === this.endpoint.id);
+  }
+
+  /** The node keeps sending to us while our dials keep failing. */
+  get isUnreachable(): boolean {
+    return this.#failuresWhileRunning >= UNREACHABLE_AFTER_DIALS;
+  }
+
   dial(): void {
     if (this.#isClosed) return;
+    const answers = new AnswerReader();
     const socket = this.#options.dial(this.endpoint, {
       connected: (address) => this.#connected(socket, address),
+      received: (bytes) => this.#answered(answers.push(bytes)),
       closed: () => this.#lost(),
     });
     this.#socket = socket;
@@ -97,19 +124,21 @@ export class PeerLink {
   }
 
   heard(): void {
+    if (this.#failuresSinceHeard > 0) this.#failuresWhileRunning++;
+    this.#failuresSinceHeard = 0;
     this.#unansweredSince = null;
   }
 
   /** The other node has dialled us: rule 3. */
   called(now: number): void {
-    if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#socket?.destroy();
+    if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#recycle();
   }
 
   /** Called now and then: rule 2. */
   recycleIfSilent(now: number): void {
     if (this.#unansweredSince === null || now - this.#unansweredSince < SILENCE_MS_MAX) return;
     this.#unansweredSince = null;
-    this.#socket?.destroy();
+    this.#recycle();
   }
 
   /** Sends what is queued, then ends; at once with `reset`. */
@@ -120,12 +149,27 @@ export class PeerLink {
     else this.#socket?.end();
   }
 
+  #recycle(): void {
+    this.#isRecycling = true;
+    this.#socket?.destroy();
+  }
+
+  #answered(answer: GreetingAnswer | null): void {
+    if (answer === null) return;
+    this.answer = answer;
+    // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
+    if (this.reachesPeer) this.heard();
+  }
+
   #connected(socket: LinkSocket, address: string | null): void {
     this.#endPatience();
     socket.write(this.#options.greeting);
     this.remoteAddress = address;
     this.#failures = 0;
+    this.#failuresSinceHeard = 0;
+    this.#failuresWhileRunning = 0;
     this.isUp = true;
+    this.#isReportedUp = true;
     this.#upSince = performance.now();
     this.#options.changed(true);
   }
@@ -139,8 +183,17 @@ export class PeerLink {
     this.#endPatience();
     this.#socket = null;
     this.#unansweredSince = null;
-    if (this.isUp) this.#options.changed(false);
+    if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)
+      this.#failuresWhileRunning = 0;
     this.isUp = false;
+    this.answer = null;
+    if (this.#isRecycling) {
+      this.#isRecycling = false;
+      this.dial();
+      return;
+    }
+    if (this.#isReportedUp) this.#options.changed(false);
+    this.#isReportedUp = false;
     if (this.#isClosed) return;
     this.#redial = setTimeout(() => this.dial(), backoffMs(this.#failures++));
   }

@@ -1,6 +1,6 @@
 import net from 'node:net';
 import fc from 'fast-check';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { concatBytes } from '../base/bytes.ts';
 import { nodeId } from '../base/units.ts';
 import { PEER_FRAME_BYTES_MAX, PeerFrameWriter } from '../core/protocol/peer-frame.ts';
@@ -205,31 +205,58 @@ describe('a link', () => {
     link.called(performance.now() + 4_000);
     await until(() => sockets.length === 2 && link.isUp);
   });
+
+  test('that reconnects as a precaution is reported down only if that fails', async () => {
+    const { server, sockets } = await listen(0);
+    const { link, changes } = dial(portOf(server));
+    await until(() => sockets.length === 1 && link.isUp);
+    link.send(frame(8), 0);
+    link.recycleIfSilent(4_000);
+    await until(() => sockets.length === 2 && link.isUp);
+    expect(changes).toEqual([true, true]);
+    server.close();
+    link.called(performance.now() + 4_000);
+    await until(() => changes.length === 3);
+    expect(changes).toEqual([true, true, false]);
+  });
 });
 
 describe('names', () => {
-  test('are resolved one at a time, and those who ask for the same share the answer', async () => {
+  afterEach(() => void vi.useRealTimers());
+
+  /** Every name but `good` times out after ten seconds. */
+  function slowNames(): { names: NameLookup; asked: string[] } {
+    vi.useFakeTimers();
     const asked: string[] = [];
-    let answer: (() => void) | null = null;
     const names = new NameLookup((host) => {
       asked.push(host);
-      return new Promise((resolve, reject) => {
-        answer = () => (host === 'bad' ? reject(new Error('no such name')) : resolve([]));
-      });
+      if (host === 'good') return Promise.resolve([]);
+      return new Promise((_, reject) => void setTimeout(reject, 10_000, new Error('EAI_AGAIN')));
     });
-    const answers = ['bad', 'one', 'bad', 'one'].map((host) => names.resolve(host));
-    const outcomes = Promise.allSettled(answers);
-    await until(() => answer !== null);
-    expect(asked).toEqual(['bad']);
-    answer!();
-    await until(() => asked.length === 2);
-    answer!();
-    expect((await outcomes).map(({ status }) => status)).toEqual([
-      'rejected',
-      'fulfilled',
-      'rejected',
-      'fulfilled',
-    ]);
-    expect(asked).toEqual(['bad', 'one']);
+    return { names, asked };
+  }
+
+  test('do not wait for one that hangs, and callers of one name share its lookup', async () => {
+    const { names, asked } = slowNames();
+    const outcomes = Promise.allSettled(['a', 'good', 'a'].map((host) => names.resolve(host)));
+    await vi.advanceTimersByTimeAsync(0);
+    expect(asked).toEqual(['a', 'good']);
+    await vi.runAllTimersAsync();
+    const statuses = (await outcomes).map(({ status }) => status);
+    expect(statuses).toEqual(['rejected', 'fulfilled', 'rejected']);
+  });
+
+  test('that have timed out take turns, which leaves a thread for the others', async () => {
+    const { names, asked } = slowNames();
+    const askAll = () =>
+      void Promise.allSettled(['a', 'b', 'good'].map((one) => names.resolve(one)));
+    askAll();
+    await vi.runAllTimersAsync();
+    asked.length = 0;
+    askAll();
+    await vi.advanceTimersByTimeAsync(9_999);
+    expect(asked).toEqual(['good', 'a']);
+    await vi.runAllTimersAsync();
+    expect(asked).toEqual(['good', 'a', 'b']);
   });
 });

@@ -12,6 +12,7 @@ import { currentConfiguration, type RaftState } from '../core/raft/state.ts';
 import type { Member } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
+import { checkClock } from './clock-check.ts';
 import type { HelperStatus } from './supervisor.ts';
 
 /** Committed entries that a ready store may still have to apply. */
@@ -20,9 +21,6 @@ const APPLY_LAG_MAX = 10_000;
 const STALE_ANNOUNCEMENTS = 10;
 /** Without a word from the leader, or from a quorum, for so many election timeouts: not ready. */
 const QUIET_TIMEOUTS_MAX = 4;
-
-export const CLOCK_SKEWED =
-  "CLOCK_SKEW: this node's clock is far from the median of the voters' clocks; it does not campaign";
 
 export interface Check {
   readonly name: string;
@@ -283,9 +281,7 @@ function synced({ now, lastSyncedAt }: Surroundings): Check {
 
 /** Told, not judged: a node with a wrong clock serves, but does not campaign. */
 function clock(node: NodeState): Check {
-  const isSkewed = node.groups.some(({ raft }) => raft.isClockSkewed);
-  const detail = isSkewed ? CLOCK_SKEWED : "near the voters' median";
-  return { name: 'clock', isGood: true, detail };
+  return { name: 'clock', isGood: true, detail: checkClock(node).detail };
 }
 
 /** What a node says that hears peers of another cluster; null: none. */

@@ -5,11 +5,14 @@
 import { NOBODY, type NodeId } from '../base/units.ts';
 import type { Settings } from '../core/types.ts';
 import type { NodeState, Phase } from '../node/state.ts';
-import { CLOCK_SKEWED, explainNoLeader, foreignText, stateCheck } from './health.ts';
+import { checkClock } from './clock-check.ts';
+import { explainNoLeader, foreignText, stateCheck } from './health.ts';
 import type { DaemonLog } from './log.ts';
 
 /** Without a leader the log says why, this often. */
 const EXPLAIN_EVERY_MS = 5000;
+/** Checks that allocate run this often, not after every turn. */
+const CHECK_EVERY_MS = 1000;
 
 const DISK_STALLED =
   'the disk does not answer: what this node leads is handed over to whoever holds more of it';
@@ -38,6 +41,7 @@ export class Watch {
   #isDiskStalled = false;
   #foreign: string | null = null;
   #state = '';
+  #checkAt = 0;
   #explainAt: number | null = null;
   /** Entries that became committed, as this node saw it. */
   commits = 0;
@@ -59,11 +63,13 @@ export class Watch {
     this.#lookAtCluster();
     this.#lookAtRaft(now);
     this.#lookAtSettings();
-    this.#lookAtClock();
     this.#lookAtDisk();
     this.#lookForStrangers();
     this.#lookAtState();
     this.#explain(now);
+    if (now < this.#checkAt) return;
+    this.#checkAt = now + CHECK_EVERY_MS;
+    this.#lookAtClock();
   }
 
   #lookAtPhase(): void {
@@ -110,11 +116,11 @@ export class Watch {
   }
 
   #lookAtClock(): void {
-    const isSkewed = this.#node.groups.some(({ raft }) => raft.isClockSkewed);
-    if (isSkewed === this.#isClockSkewed) return;
+    const { isSkewed, detail } = checkClock(this.#node);
+    if (isSkewed === null || isSkewed === this.#isClockSkewed) return;
     this.#isClockSkewed = isSkewed;
     const line = { component: 'node', event: 'node.clock', skewed: isSkewed } as const;
-    if (isSkewed) this.#log.warn(line, CLOCK_SKEWED);
+    if (isSkewed) this.#log.warn(line, detail);
     else this.#log.info(line, "the clock is near the voters' median again");
   }
 

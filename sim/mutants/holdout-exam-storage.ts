@@ -322,10 +322,10 @@ const rows: readonly MutantRow[] = [
       {
         file: FORWARDING,
         find: `  stream.outstanding.push(batch);
-  sendBatch(node, group, stream, batch);
+  sendWaiting(node, group, stream);
 `,
         replace: `  stream.outstanding.push(batch);
-  sendBatch(node, group, stream, batch);
+  sendWaiting(node, group, stream);
   stream.gathered.giveBack({ batch: requests.batch, rows: new Rows() });
 `,
       },

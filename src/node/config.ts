@@ -64,6 +64,8 @@ export interface NodeConfig extends RaftTuning {
   readonly requestTimeoutMs: number;
   /** Messages with requests to the leader of a group, from the oldest without an answer on. */
   readonly forwardsMax: number;
+  /** With this many bytes of them unanswered, later ones wait and writing clients are not read. */
+  readonly forwardWindowBytes: number;
   /** Requests in one such message. */
   readonly forwardRowsMax: number;
   /** The leader forgets its answers to a node that has passed nothing on for so long. */
@@ -117,6 +119,8 @@ export const NODE_DEFAULTS = {
   probePeriodMs: 1000,
   requestTimeoutMs: 5000,
   forwardsMax: 256,
+  // The window plus one largest message must fit into a peer link's queue.
+  forwardWindowBytes: 16 * MIB,
   forwardRowsMax: FORWARD_ROWS_MAX,
   forwardIdleMs: 30_000,
   forwardReplyBytesMax: PEER_FRAME_BYTES_MAX - PEER_HEADER_BYTES - MESSAGE_HEAD_BYTES,

@@ -18,6 +18,8 @@ export interface ForwardStream {
   readonly leader: Member;
   readonly term: Term;
   nextSequence: number;
+  /** The last batch that was sent. Later ones wait for room in the window. */
+  sentSequence: number;
   /** How often the leader was asked how far it is, and when it last was. */
   questions: number;
   askedAt: Millis;
@@ -26,6 +28,8 @@ export interface ForwardStream {
   gatheredBytes: number;
   /** Of all requests that have no answer yet. */
   waitingBytes: number;
+  /** The part of `waitingBytes` that was sent. */
+  sentBytes: number;
 }
 
 /**
@@ -43,11 +47,13 @@ export function newStream(leader: Member, term: Term, nonce: number): ForwardStr
     leader,
     term,
     nextSequence: 1,
+    sentSequence: 0,
     questions: 0,
     askedAt: 0 as Millis,
     outstanding: [],
     gathered: new ReadGather(),
     gatheredBytes: 0,
     waitingBytes: 0,
+    sentBytes: 0,
   };
 }

@@ -8,7 +8,9 @@
  * 3. What has no answer for long is not simply sent again: a link that is merely slow would carry ever
  *    more copies. The leader is asked how far it is. Links keep the order, so what has not come before the
  *    question is lost, and so is an answer that has not come before the leader's word.
- * 4. Bounded: batches without an answer; beyond it requests are refused.
+ * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While the window
+ *    is full, later batches wait here and clients that write are not read (log-room.ts).
+ * 5. Bounded: batches and bytes without an answer; beyond that requests are refused.
  */
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
 import { decodeUtf8 } from '../base/text.ts';
@@ -57,6 +59,7 @@ export function forward(node: NodeState, group: Group, request: Routed): void {
   stream.gathered.rows.push(request.owner, request.slot);
   stream.gatheredBytes += request.bytes;
   stream.waitingBytes += request.bytes;
+  if (stream.waitingBytes >= node.config.forwardWindowBytes) node.slowSince ??= node.now;
 }
 
 function openStream(node: NodeState, group: Group, leader: Member): ForwardStream {
@@ -86,6 +89,7 @@ export function sendForwards(node: NodeState): void {
   for (const group of node.groups) {
     if (group.stream === null) continue;
     if (group.stream.gathered.rows.count > 0) sendGathered(node, group);
+    sendWaiting(node, group, group.stream);
     if (node.now >= askAt(node, group.stream)) ask(node, group, group.stream);
   }
 }
@@ -98,7 +102,19 @@ function sendGathered(node: NodeState, group: Group): void {
   const sequence = stream.nextSequence++;
   const batch = { sequence, since: node.now, sentAt: node.now, question: 0, requests };
   stream.outstanding.push(batch);
-  sendBatch(node, group, stream, batch);
+  sendWaiting(node, group, stream);
+}
+
+/** Sends the batches that have not left yet, in order, until the window is full. */
+function sendWaiting(node: NodeState, group: Group, stream: ForwardStream): void {
+  while (stream.sentBytes < node.config.forwardWindowBytes) {
+    const unsent = stream.nextSequence - 1 - stream.sentSequence;
+    if (unsent === 0) return;
+    const batch = stream.outstanding.at(-unsent)!;
+    stream.sentSequence = batch.sequence;
+    stream.sentBytes += batch.requests.batch.bytes.length;
+    sendBatch(node, group, stream, batch);
+  }
 }
 
 function sendBatch(node: NodeState, group: Group, stream: ForwardStream, batch: Outstanding): void {
@@ -171,6 +187,7 @@ function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, fro
   const next = outstanding.find(({ sequence }) => sequence > progress.sequence);
   const hasGap = next !== undefined && wasAskedAfter(next);
   for (const batch of outstanding) {
+    if (batch.sequence > stream.sentSequence) break;
     const isAnswered = batch.sequence < progress.lowestUnanswered && wasAskedAfter(batch);
     if (batch.sequence > progress.sequence ? hasGap : isAnswered) {
       sendBatch(node, group, stream, batch);
@@ -184,11 +201,13 @@ function receiveReply(node: NodeState, group: Group, view: PeerFrameView, from: 
   const reply = readReplyHead(view.bytes, view.bodyAt, end);
   if (stream === null || reply === null || !sameMember(from, stream.leader)) return;
   if (reply.nonce !== stream.nonce || reply.term !== stream.term) return;
+  if (reply.sequence > stream.sentSequence) return;
   const at = stream.outstanding.findIndex(({ sequence }) => sequence === reply.sequence);
   if (at < 0 || stream.outstanding[at]!.requests.rows.count !== reply.count) return;
   const [batch] = stream.outstanding.splice(at, 1) as [Outstanding];
   const { requests } = batch;
   stream.waitingBytes -= requests.batch.bytes.length;
+  stream.sentBytes -= requests.batch.bytes.length;
   const row = newReplyRow();
   let hasRefusals = false;
   let cursor = view.bodyAt + REPLY_HEAD_BYTES;

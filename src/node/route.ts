@@ -61,12 +61,13 @@ function routeCommand(node: NodeState, connection: Connection, row: number, requ
     return;
   }
   count(node, operation);
-  if (!isRead(operation) && isSlowing(node)) node.connections.slow(connection, node.now);
   const flags = node.connections.out.requests.flags[row]!;
   if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, request);
   else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else execute(node, group, request);
+  // Last, because this request may have filled the window to the leader.
+  if (!isRead(operation) && isSlowing(node)) node.connections.slow(connection, node.now);
 }
 
 function count(node: NodeState, operation: number): void {

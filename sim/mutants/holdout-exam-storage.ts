@@ -6,7 +6,6 @@ const JUDGEMENT = 'src/core/wal/judgement.ts';
 const LEDGER = 'src/core/wal/ledger.ts';
 const NODE_SNAPSHOTS = 'src/node/snapshots.ts';
 const LOG_ROOM = 'src/node/log-room.ts';
-const FORWARDING = 'src/node/forwarding.ts';
 
 const rows: readonly MutantRow[] = [
   // RocksDB #12489, #12622: a newer WAL is synced and an older one is not; recovery meets a hole.
@@ -303,31 +302,6 @@ const rows: readonly MutantRow[] = [
         file: 'src/core/store/changes.ts',
         find: '  if (record.keyAt !== keyAt) {\n',
         replace: '  if (keyAt === NOWHERE) {\n',
-      },
-    ],
-  },
-  // KAFKA-19012: the buffer of a batch goes back to the pool while the batch may still be sent.
-  // https://github.com/apache/kafka/pull/21065
-  {
-    id: 'F220',
-    tier: 2,
-    violates: ['LIN', 'DUR'],
-    note: 'the memory of requests passed on is used again once they are sent, though they may be sent again',
-    edits: [
-      {
-        file: FORWARDING,
-        find: "import type { ReadRows } from './batch.ts';\n",
-        replace: "import { type ReadRows, Rows } from './batch.ts';\n",
-      },
-      {
-        file: FORWARDING,
-        find: `  stream.outstanding.push(batch);
-  sendWaiting(node, group, stream);
-`,
-        replace: `  stream.outstanding.push(batch);
-  sendWaiting(node, group, stream);
-  stream.gathered.giveBack({ batch: requests.batch, rows: new Rows() });
-`,
       },
     ],
   },

@@ -276,22 +276,6 @@ const nodeRows: readonly MutantRow[] = [
       },
     ],
   },
-  // scylladb/scylladb #21718, #6403 (a replacing node goes by the host id of the one that it replaces).
-  // A damaged log is given up, the store begins anew under another name, in the same process. Its frames still name the
-  // old store: the leader sees no successor that wants a seat, what it sends to the old one is refused, and it stays out.
-  {
-    id: 'P316',
-    tier: 2,
-    violates: ['LIVE', 'AVAIL'],
-    note: 'a node that has given its store up goes on speaking to its peers under the name of that store',
-    edits: [
-      {
-        file: 'src/node/boot.ts',
-        find: 'node.peers = new Peers(node.ports.net, node.self);',
-        replace: 'node.peers ??= new Peers(node.ports.net, node.self);',
-      },
-    ],
-  },
 ];
 
 export const THIRD_SWIM_MUTANTS = swimRows.map((row) => newMutant(row, 'swim'));

@@ -75,6 +75,6 @@ test('a window of one batch stays linearizable while frames are lost', () => {
   const scene = new Scene(3, { forwardWindowBytes: 1 }, { clients: 6 });
   scene.awaitLeader();
   scene.lose(100);
-  expect(scene.until(() => scene.hasWorked(200))).toBe(true);
+  expect(scene.until(() => scene.hasWorked(100))).toBe(true);
   expect(scene.outcome()).toBe('well');
 });

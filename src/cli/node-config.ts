@@ -18,6 +18,7 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     id: flags.id,
     ids: [...ids].sort((left, right) => left - right),
     addresses: addressesOf(flags),
+    advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
     server: `apex-kv/${version}`,
     settings: { ...DEFAULT_SETTINGS, ...askedOf(flags) },
     limits: { ...limits, connectionsMax: Math.min(limits.connectionsMax, CLIENTS_MAX) },
@@ -45,7 +46,7 @@ export function endpointsOf({ peers }: ServeFlags): PeerEndpoint[] {
   }));
 }
 
-/** What REDIRECT names. */
+/** Client addresses by id, our own included. */
 function addressesOf(flags: ServeFlags): ReadonlyMap<NodeId, string> {
   const addresses = new Map<NodeId, string>();
   for (const { id, host, port } of flags.peers) addresses.set(id, addressText(host, port));

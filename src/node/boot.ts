@@ -45,7 +45,7 @@ function continueMending(node: NodeState): void {
 
 function identified(node: NodeState, { storeId, clusterId, hasLog }: Identity): void {
   node.self = { id: node.config.id, store: storeId };
-  node.peers = new Peers(node.ports.net, node.self);
+  node.peers = new Peers(node.ports.net, node.self, node.config.advertised);
   node.cluster = clusterId;
   node.adopting = hasLog ? null : clusterId;
   if (clusterId !== null) {

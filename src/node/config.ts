@@ -29,8 +29,10 @@ export interface NodeConfig extends RaftTuning {
   readonly id: NodeId;
   /** The address list's ids, our own included. After formation it is only an address book. */
   readonly ids: readonly NodeId[];
-  /** Client addresses, `host:port`, by id: what REDIRECT names. */
+  /** Client addresses, `host:port`, by id: what REDIRECT names if the leader advertises none. */
   readonly addresses: ReadonlyMap<NodeId, string>;
+  /** The `host:port` that other nodes redirect to while we lead. Null: they use their own list. */
+  readonly advertised: string | null;
   /** Name and version, for people. */
   readonly server: string;
   readonly settings: Omit<Settings, 'clusterId' | 'tableSeed'>;
@@ -86,6 +88,7 @@ export interface NodeConfig extends RaftTuning {
 const MIB = 1024 * 1024;
 
 export const NODE_DEFAULTS = {
+  advertised: null,
   server: 'apex-kv',
   electionTimeoutMs: 500,
   heartbeatMs: 100,

@@ -26,6 +26,7 @@ import {
   readRequestHead,
   STREAMS_PER_BOOT,
 } from '../core/forward/codec.ts';
+import { LEADER_ADDRESS_NONCE } from '../core/forward/leader-address.ts';
 import { sameMember } from '../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../core/types.ts';
@@ -35,6 +36,7 @@ import { type ForwardStream, newStream, type Outstanding, windowOf } from './for
 import type { Routed } from './gather.ts';
 import type { Group } from './group.ts';
 import { endUnknown, markForwarded, refuseOne } from './owners.ts';
+import { receiveLeaderAddress } from './redirect-address.ts';
 import { receiveRequest } from './served.ts';
 import { findGroup, type NodeState } from './state.ts';
 
@@ -179,6 +181,10 @@ export function receiveForward(node: NodeState, view: PeerFrameView, from: Membe
 function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
   const { stream } = group;
   const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
+  if (progress?.nonce === LEADER_ADDRESS_NONCE) {
+    receiveLeaderAddress(node, group, view, progress);
+    return;
+  }
   if (stream === null || progress === null || !sameMember(from, stream.leader)) return;
   if (progress.nonce !== stream.nonce || progress.term !== stream.term) return;
   const { outstanding } = stream;

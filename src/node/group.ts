@@ -104,6 +104,8 @@ export interface Group {
   parkedBytes: number;
   /** Requests passed on to another node that leads. */
   stream: ForwardStream | null;
+  /** The client address that the leader of a term advertised. */
+  advertised: { readonly term: Term; readonly address: string } | null;
   nextReadId: number;
   /** Raft's word on reads, and members it wants to bring up by snapshot: for this turn's pages. */
   confirmed: SafeRead[];
@@ -179,6 +181,7 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
     parked: [],
     parkedBytes: 0,
     stream: null,
+    advertised: null,
     nextReadId: 1,
     confirmed: [],
     unconfirmed: [],

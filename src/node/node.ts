@@ -20,6 +20,7 @@ import { Connections } from './connections.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from './contract.ts';
 import { DiskDesk } from './disk-desk.ts';
 import { startIdentity } from './identify.ts';
+import { redirectAddress } from './redirect-address.ts';
 import { newRoom } from './room.ts';
 import { Served } from './served.ts';
 import { newTimings } from './stages.ts';
@@ -77,7 +78,7 @@ export class Node implements NodeDriver {
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),
-          addressOf: (id) => config.addresses.get(id) ?? null,
+          addressOf: (id) => redirectAddress(state, id),
         },
       }),
       served: new Served(config.forwardReplyBytesMax, config.forwardKeptBytesMax),

@@ -13,7 +13,7 @@ const HEAD = { channel: CHANNEL.RAFT, type: 1, group: 0 };
 test('a store that was sent nothing for a minute is forgotten, and can be written to again', () => {
   const sent: NodeId[] = [];
   const net = { sendPeer: (to: NodeId) => sent.push(to) } as Partial<NetPort> as NetPort;
-  const peers = new Peers(net, member(1, 'a'));
+  const peers = new Peers(net, member(1, 'a'), null);
   peers.send(member(2, 'b'), HEAD, []);
   peers.send(member(3, 'c'), HEAD, []);
   peers.flush(millis(1_000));

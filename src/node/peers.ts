@@ -16,6 +16,8 @@ import {
   type NodeId,
   type StoreId,
 } from '../base/units.ts';
+import { FORWARD_TYPE } from '../core/forward/codec.ts';
+import { encodeLeaderAddress } from '../core/forward/leader-address.ts';
 import {
   CHANNEL,
   type MessageHead,
@@ -45,15 +47,17 @@ interface Outgoing {
 export class Peers {
   readonly #net: NetPort;
   readonly #self: Member;
+  readonly #advertised: string | null;
   #cluster: Uint8Array = NOBODY_YET;
   /** One per target member, a handful: a replaced store is another addressee. */
   readonly #outgoing: Outgoing[] = [];
   framesSent = 0;
   messagesSent = 0;
 
-  constructor(net: NetPort, self: Member) {
+  constructor(net: NetPort, self: Member, advertised: string | null) {
     this.#net = net;
     this.#self = self;
+    this.#advertised = advertised;
   }
 
   /** From now on frames name this cluster. */
@@ -66,6 +70,10 @@ export class Peers {
   sendRaft(group: GroupId, message: Message): void {
     const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
     this.send(message.to, head, encodeMessage(message));
+    if (this.#advertised === null || message.type !== 'append') return;
+    // After the append, which brings the follower to this term: see redirect-address.ts.
+    const addressHead = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group };
+    this.send(message.to, addressHead, encodeLeaderAddress(message.term, this.#advertised));
   }
 
   send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {

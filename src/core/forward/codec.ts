@@ -8,7 +8,8 @@
  *            32 rows: u8 kind · u8 status · u16 zero · u32 bytes · u64 revision · bytes, padded to 8
  *   question  how far the leader is: a request's head with the question's number as its sequence
  *   progress  its answer, a head of the same shape: the last sequence that was taken up, the lowest one
- *             that the leader has not answered, and for the count the question's number
+ *             that the leader has not answered, and for the count the question's number.
+ *             With nonce 0 it carries the leader's address instead (leader-address.ts)
  *
  * A stream is (sender's store, nonce of its boot, group, term of the leader it speaks to); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.

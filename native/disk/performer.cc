@@ -198,11 +198,19 @@ bool Performer::read_past_cache(Operation& operation, AlignedBuffer& staging, Ou
   std::uint64_t at = operation.offset / kBlockBytes * kBlockBytes;
   std::size_t skip = operation.offset - at;
   operation.found_bytes = 0;
-  if (!staging.reserve(kReadBytes)) return false;
+  if (!staging.reserve(kReadBytes)) {
+    outcome = {ENOMEM, Call::kRead};
+    return true;
+  }
+  // Some files are read through the cache despite O_DIRECT: ext4 with data=journal, compressed ones
+  // on btrfs. A failed sync leaves clean pages, and this drops them.
+  ::posix_fadvise(fd.get(), 0, 0, POSIX_FADV_DONTNEED);
   while (operation.found_bytes < operation.length) {
     const std::size_t left = skip + operation.length - operation.found_bytes;
     const std::size_t rounded = (left + kBlockBytes - 1) / kBlockBytes * kBlockBytes;
     const std::size_t size = rounded < kReadBytes ? rounded : kReadBytes;
+    // btrfs reads through the cache, without an error, into memory that is not paged in.
+    std::memset(staging.data(), 0, size);
     std::size_t found = 0;
     const int error = read_range(fd.get(), at, staging.data(), size, found);
     // After the file's last, partial block there is nothing aligned left to read.

@@ -1,19 +1,17 @@
 /**
- * Reading past the page cache, for judging a flush that looks bad: what the disk itself holds.
+ * Reads past the page cache: what the disk itself holds (ADR 0009).
  *
- * O_DIRECT wants offset, length and memory aligned. The first two are rounded out to blocks; the
- * memory's address is not ours to choose in JavaScript, so two starts within a buffer are tried: a
- * large ArrayBuffer begins 16 bytes after a page where the C library maps it (the allocator's own
- * header lies before it), and on a page where it does not.
- *
- * Where the platform or the file system knows no O_DIRECT the read is an ordinary one: it then
- * shows what the kernel holds, which may be fresher, never older, than the disk.
+ * 1. O_DIRECT needs offset, length and memory aligned. An ordinary ArrayBuffer comes from malloc and is
+ *    not. V8 maps a resizable one as whole pages. WebAssembly.Memory is aligned too, but reserves
+ *    gigabytes of address space.
+ * 2. btrfs reads through the cache, without an error, if the memory is unaligned or not yet paged in.
+ * 3. Where the file system has no O_DIRECT, the read is an ordinary one. It then shows what the kernel
+ *    holds, which may be newer than the disk, but never older.
  */
 import fs from 'node:fs';
-import { closeFile, openFile, readBytes, readInto } from './disk-io.ts';
+import { closeFile, openFile, readBytes, readOnce } from './disk-io.ts';
 
 const BLOCK_BYTES = 4096;
-const MEMORY_STARTS = [BLOCK_BYTES - 16, 0];
 
 export async function readPastCache(
   path: string,
@@ -32,18 +30,30 @@ async function readDirectly(
   const fd = await unlessRefused(openFile(path, fs.constants.O_RDONLY | fs.constants.O_DIRECT));
   if (fd === null) return null;
   try {
-    const from = Math.floor(offset / BLOCK_BYTES) * BLOCK_BYTES;
-    const to = Math.ceil((offset + length) / BLOCK_BYTES) * BLOCK_BYTES;
-    for (const start of MEMORY_STARTS) {
-      const memory = new ArrayBuffer(to - from + BLOCK_BYTES);
-      const bytes = new Uint8Array(memory, start, to - from);
-      const found = await unlessRefused(readInto(fd, bytes, from));
-      if (found !== null)
-        return bytes.subarray(offset - from, Math.min(found, offset - from + length));
-    }
-    return null;
+    return await unlessRefused(readBlocks(fd, offset, length));
   } finally {
     await closeFile(fd);
+  }
+}
+
+async function readBlocks(fd: number, offset: number, length: number): Promise<Uint8Array> {
+  const skip = offset % BLOCK_BYTES;
+  const size = Math.ceil((skip + length) / BLOCK_BYTES) * BLOCK_BYTES;
+  const memory = new ArrayBuffer(size, { maxByteLength: size });
+  // Filling pages it in.
+  const blocks = new Uint8Array(memory).fill(0);
+  try {
+    let found = 0;
+    // A partial block ends the file. One more read would be unaligned.
+    while (found < size && found % BLOCK_BYTES === 0) {
+      const { bytesRead } = await readOnce(fd, blocks, found, size - found, offset - skip + found);
+      if (bytesRead === 0) break;
+      found += bytesRead;
+    }
+    return blocks.slice(skip, Math.min(found, skip + length));
+  } finally {
+    // Frees the pages now, not at the next garbage collection.
+    memory.resize(0);
   }
 }
 

@@ -11,7 +11,7 @@ export const closeFile = promisify(fs.close);
 export const syncData = promisify(fs.fdatasync);
 export const syncAll = promisify(fs.fsync);
 export const statFile = promisify(fs.fstat);
-const read = promisify(fs.read);
+export const readOnce = promisify(fs.read);
 const writev = promisify(fs.writev);
 
 /** Zeros are written, never merely reserved: an unwritten extent costs a journal entry a flush. */
@@ -25,10 +25,10 @@ export async function readBytes(fd: number, offset: number, length: number): Pro
 }
 
 /** Fills `target` from `offset` on; answers how much there was. */
-export async function readInto(fd: number, target: Uint8Array, offset: number): Promise<number> {
+async function readInto(fd: number, target: Uint8Array, offset: number): Promise<number> {
   let found = 0;
   while (found < target.length) {
-    const { bytesRead } = await read(fd, target, found, target.length - found, offset + found);
+    const { bytesRead } = await readOnce(fd, target, found, target.length - found, offset + found);
     if (bytesRead === 0) break;
     found += bytesRead;
   }

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Real system calls of real nodes fail, and what becomes of the node is as written here.
 #
-# Usage: scripts/native-faults.sh [native|node …]        the disk; without any: native
+# Usage: scripts/native-faults.sh [native|node …]        the disk; without any: both
 #
 # For each fault a node of `kv serve` is started and written to; then strace lets the calls of its
 # threads fail, and it is written to again. Expected is either that it ends with DISK_FAILED and
@@ -11,12 +11,13 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 PATH=$PWD/node_modules/.bin:$PATH
 command -v strace >/dev/null || { echo 'skipped: strace is not installed'; exit 0; }
-[ -f native/build/apex.node ] || { echo 'skipped: the native helper is not built'; exit 0; }
+[ $# -gt 0 ] || set -- native node
 
 # | name | what strace injects | what becomes of the node |
 FAULTS=(
   'eio-sync      pwrite64,pwritev,fdatasync:error=EIO   ends'
   'eio-once      pwrite64,fdatasync:error=EIO:when=1    ends'
+  'sync-only     fdatasync:error=EIO                    ends'
   'no-room       pwrite64,pwritev:error=ENOSPC          ends'
   'interrupted   pwrite64,pwritev,fdatasync:error=EINTR:when=1+2  goes-on'
 )
@@ -65,9 +66,15 @@ try() { # disk, name, fault, expected
   start "$directory" "$1"
   [ "$(ask 'PUT before kept')" = OK ] || complain 'a write before the fault'
   inject "$3"
-  local answer; answer=$(ask 'PUT during fault')
+  local answer value=fault
+  # The native disk writes small flushes with O_DSYNC; only a large one calls fdatasync.
+  [ "$2" != sync-only ] || value=$(printf '%0100000d' 0)
+  answer=$(ask "PUT during $value")
   if [ "$4" = ends ]; then
-    [ "$answer" != OK ] || complain 'a write was acknowledged that no disk had taken'
+    if [ "$answer" = OK ]; then
+      complain 'a write was acknowledged that no disk had taken'
+      kill "$node_pid" || true
+    fi
     wait "$node_pid" || status=$?
     [ "$status" = 1 ] || complain "the node ended with status $status"
     grep -q '"event":"disk.error"' "$directory/log" || complain 'the disk was not reported'
@@ -83,7 +90,7 @@ try() { # disk, name, fault, expected
   node_pid='' strace_pid=''
   start "$directory" "$1"
   [ "$(ask 'GET before')" = kept ] || complain 'an acknowledged write is lost'
-  if [ "$answer" = OK ] && [ "$(ask 'GET during')" != fault ]; then
+  if [ "$answer" = OK ] && [ "$(ask 'GET during')" != "$value" ]; then
     complain 'the write during the fault is lost'
   fi
   status=0
@@ -91,11 +98,16 @@ try() { # disk, name, fault, expected
   node_pid=''
 }
 
-for disk in "${@:-native}"; do
+tried=0
+for disk in "$@"; do
+  if [ "$disk" = native ] && [ ! -f native/build/apex.node ]; then
+    echo 'native: skipped, the native helper is not built'; continue
+  fi
   for fault in "${FAULTS[@]}"; do
     read -r name injected expected <<<"$fault"
     try "$disk" "$name" "$injected" "$expected"
+    tried=$((tried + 1))
   done
 done
-echo "$((${#FAULTS[@]} * ($# > 0 ? $# : 1))) faults, $failed claims did not hold"
+echo "$tried faults, $failed claims did not hold"
 [ "$failed" = 0 ]

@@ -24,23 +24,31 @@ export interface DiskUnderTest {
   close(): Promise<void>;
 }
 
-export interface DiskWorld {
+export interface RealDisk extends DiskUnderTest {
+  readonly directory: string;
+}
+
+export interface DiskWorld<Disk = DiskUnderTest> {
   readonly name: string;
-  open(): Promise<DiskUnderTest>;
+  open(): Promise<Disk>;
 }
 
 const native = loadAddon();
 
-export const diskWorlds: readonly DiskWorld[] = [
-  { name: 'the simulated disk', open: openFake },
+export const realDiskWorlds: readonly DiskWorld<RealDisk>[] = [
   { name: 'the plain disk', open: () => openReal((options) => new PlainDisk(options)) },
   ...(native.addon === null ? [] : [nativeWorld(native.addon)]),
+];
+
+export const diskWorlds: readonly DiskWorld[] = [
+  { name: 'the simulated disk', open: openFake },
+  ...realDiskWorlds,
 ];
 
 /** Why there is no native disk among them; null: there is one. */
 export const noNativeDisk: string | null = native.reason;
 
-function nativeWorld(addon: Addon): DiskWorld {
+function nativeWorld(addon: Addon): DiskWorld<RealDisk> {
   return {
     name: 'the native disk',
     open: () => openReal((options) => new NativeDisk(addon, options)),
@@ -59,7 +67,7 @@ async function openFake(): Promise<DiskUnderTest> {
   };
 }
 
-async function openReal(build: (options: DiskOptions) => DaemonDisk): Promise<DiskUnderTest> {
+async function openReal(build: (options: DiskOptions) => DaemonDisk): Promise<RealDisk> {
   const directory = await mkdtemp(join(tmpdir(), 'apex-kv-disk-'));
   const completions: DiskCompletion[] = [];
   const waiting = new Map<number, (completion: DiskCompletion) => void>();
@@ -83,6 +91,7 @@ async function openReal(build: (options: DiskOptions) => DaemonDisk): Promise<Di
     return run;
   };
   return {
+    directory,
     port: disk,
     completions,
     submit: (operation) => {

@@ -276,7 +276,7 @@ const NODES = {
   ),
   DATA_DIR_UNWRITABLE: notApplied(
     EXIT.ERROR,
-    'The data directory cannot be created or written.',
+    'The data directory, or a file in it, cannot be created, read or written.',
     'Check owner, permissions and whether the file system is mounted read-only.',
   ),
   DATA_DIR_TOO_NEW: notApplied(
@@ -296,8 +296,8 @@ const NODES = {
   ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
-    'The disk reported an I/O error or a failed sync; what it holds is not known, so the node stops.',
-    'Test or replace the disk, then restart the node; it catches up from its peers.',
+    'A file operation failed: an I/O error, a failed sync, no space, or a system limit. What the disk holds is not known, so the node stops.',
+    'Fix the cause that the message names, then restart the node; it catches up from its peers.',
   ),
   HELPER_DOWN: notApplied(
     EXIT.ERROR,

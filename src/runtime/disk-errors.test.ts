@@ -1,0 +1,43 @@
+import { constants } from 'node:os';
+import { expect, test } from 'vitest';
+import { failure } from '../base/errors.ts';
+import { DiskErrors } from './disk-errors.ts';
+
+function after(...codes: (keyof typeof constants.errno)[]): DiskErrors {
+  const errors = new DiskErrors('/data');
+  for (const code of codes) {
+    const error = Object.assign(new Error(code), { code, errno: -constants.errno[code] });
+    errors.record({ kind: 'sync', file: 'a' }, error);
+  }
+  return errors;
+}
+
+const FLUSH = failure('DISK_FAILED', 'EIO in a flush');
+
+test.for([
+  ['EACCES', 'DATA_DIR_UNWRITABLE', 'permission denied)'],
+  ['EPERM', 'DATA_DIR_UNWRITABLE', 'operation not permitted)'],
+  ['EMFILE', 'DISK_FAILED', 'too many open files); raise the limit on open files (ulimit -n)'],
+  ['EIO', 'DISK_FAILED', 'i/o error); test or replace the disk'],
+  ['EISDIR', 'DISK_FAILED', 'illegal operation on a directory)'],
+] as const)('%s is named, with its file, as %s', ([errno, code, rest]) => {
+  expect(after(errno).explain(FLUSH)).toEqual({
+    code,
+    detail: `${errno} in a flush (/data/a: ${rest}`,
+  });
+});
+
+test('a later error of another kind does not hide the cause', () => {
+  expect(after('EACCES', 'ENOENT', 'ENOSPC').explain(FLUSH).detail).toMatch(/^EACCES /);
+});
+
+test('a failure that names no error gets the last one', () => {
+  const { detail } = after('ENOENT', 'EACCES').explain(failure('DISK_FAILED', 'a cannot be read'));
+  expect(detail).toBe('a cannot be read (/data/a: permission denied)');
+});
+
+test('other failures stay as they are', () => {
+  const damaged = failure('WAL_DAMAGED', 'a bad checksum');
+  expect(after('EACCES').explain(damaged)).toBe(damaged);
+  expect(after().explain(FLUSH)).toBe(FLUSH);
+});

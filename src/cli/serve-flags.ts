@@ -47,9 +47,15 @@ export interface ServeFlags {
 
 export function addServeFlags(command: Command): Command {
   for (const option of serveOptions()) {
-    command.addOption(option.env(environmentName(option.name())));
+    const name = environmentName(option.name());
+    command.addOption(isServiceLink(name) ? option : option.env(name));
   }
   return command;
+}
+
+/** Kubernetes sets `APEX_PORT=tcp://…` for a Service named `apex`, and likewise for `apex-peer`. */
+function isServiceLink(name: string): boolean {
+  return name.endsWith('_PORT') && /^(tcp|udp|sctp):\/\//.test(process.env[name] ?? '');
 }
 
 function serveOptions(): Option[] {

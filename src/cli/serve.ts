@@ -5,10 +5,11 @@
  * 2. SIGINT and SIGTERM ask the node to stop; after `STOP_WITHIN_MS`, or at the second signal, it is
  *    ended where it stands, which its log survives like any crash.
  * 3. Why it ended is the last line of the log and the exit status.
+ * 4. SIGHUP is ignored: log rotation and closed terminals send it, and Node undoes `nohup`.
  */
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve as resolvePath } from 'node:path';
 import type { Command } from 'commander';
 import { EXIT, errorRow, type Failure } from '../base/errors.ts';
 import { IDENTITY_FILE } from '../core/identity/state.ts';
@@ -47,6 +48,10 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
+  process.on('SIGHUP', (signal) => {
+    const line = { component: 'node', event: 'node.signal-ignored', signal } as const;
+    log.info(line, 'ignored SIGHUP; send SIGTERM to stop the node');
+  });
   const status = await run(flags, log);
   await log.close();
   return status;
@@ -71,16 +76,20 @@ async function run(flags: ServeFlags, log: DaemonLog): Promise<number> {
 }
 
 /** What has data already goes by the quota of its cluster, whatever the flag says. */
-function quotaProblem({ quota }: ServeFlags, { path }: DataDirectory): Failure | null {
+function quotaProblem({ quota }: ServeFlags, directory: DataDirectory): Failure | null {
   const problem = checkQuota(quota ?? 0);
-  return problem === null || existsSync(join(path, IDENTITY_FILE)) ? null : problem;
+  return problem === null || hasStore(directory) ? null : problem;
+}
+
+function hasStore({ path }: DataDirectory): boolean {
+  return existsSync(join(path, IDENTITY_FILE));
 }
 
 /** With a Raft trace if one is asked for: it is opened before the node, and closed after it. */
 async function runTraced(flags: ServeFlags, opened: Opened): Promise<number> {
   if (flags.raftTrace === null) return await runNode(flags, opened, null);
   const { log } = opened;
-  const raftTrace = await RaftTraceFile.open({ path: flags.raftTrace, log });
+  const raftTrace = await RaftTraceFile.open({ path: resolvePath(flags.raftTrace), log });
   if ('code' in raftTrace) return tellFailure(log, raftTrace);
   try {
     return await runNode(flags, opened, raftTrace);
@@ -105,6 +114,7 @@ async function runNode(
   const { log, disk, directory, listeners } = opened;
   const warnings = warningsOf(flags);
   tellStart(opened, warnings);
+  if (!hasStore(directory)) logNewStore(flags, opened);
   const daemon = new Daemon({
     version: VERSION,
     config: nodeConfigOf(flags, VERSION),
@@ -146,6 +156,15 @@ function tellStart(opened: Opened, warnings: readonly string[]): void {
     log.info(without, `sockets or disk run on plain Node: there is no native helper: ${reason}`);
   }
   for (const warning of warnings) log.warn({ component: 'node', event: 'node.warning' }, warning);
+}
+
+/** A warning for a lone node: if the directory is the wrong one, no peer restores its data. */
+function logNewStore({ id, peers }: ServeFlags, { log, directory: { path } }: Opened): void {
+  const line = { component: 'node', event: 'node.new-store', path } as const;
+  const message = `no data in ${path}: starting with an empty store`;
+  if (peers.some((peer) => peer.id !== id)) log.info(line, message);
+  else
+    log.warn(line, `${message}. If you expected data, stop the node and check --wal-dir and --id`);
 }
 
 /** Asks for a stop at the first signal; resolves to a status when waiting is over. */

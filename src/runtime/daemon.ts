@@ -35,6 +35,7 @@ import { serveHttp } from './http.ts';
 import type { Journal } from './journal.ts';
 import type { Listeners } from './listeners.ts';
 import type { DaemonLog } from './log.ts';
+import { MemoryCheck, memoryLimitBytes } from './memory-limit.ts';
 import { Metrics } from './metrics.ts';
 import type { Choice } from './native/choice.ts';
 import type { NativeListeners } from './native/listeners.ts';
@@ -86,6 +87,7 @@ export class Daemon {
   readonly #disk: DaemonDisk;
   readonly #loop: TurnLoop;
   readonly #watch: Watch;
+  readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
   readonly #supervisor: Supervisor;
   /** A helper was given up without which there is no use in going on. */
@@ -119,6 +121,7 @@ export class Daemon {
       asked: options.asked,
       linksDown: () => this.#linksDown(),
     });
+    this.#memory = new MemoryCheck(log, memoryLimitBytes());
     this.#loop = new TurnLoop({
       driver,
       afterTurn: (now) => this.#afterTurn(now),
@@ -204,6 +207,7 @@ export class Daemon {
       warnings: () => [
         ...this.#options.warnings,
         ...this.#watch.ignored,
+        ...this.#memory.warnings,
         ...shortageWarnings(node),
       ],
     });
@@ -236,6 +240,7 @@ export class Daemon {
   #afterTurn(now: number): void {
     this.#watch.look(now);
     const { failure, state } = this.node;
+    this.#memory.check(state.groups[0]?.store.settings ?? null);
     if (failure !== null) this.#fail(failure);
     else if (state.phase === 'stopped') {
       this.#end(

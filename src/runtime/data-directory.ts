@@ -14,7 +14,7 @@
  */
 import fs from 'node:fs';
 import { hostname } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { type Failure, failure } from '../base/errors.ts';
 
@@ -23,13 +23,16 @@ const OWNER_FILE = 'owner';
 const SQLITE_BUSY = 5;
 
 export interface DataDirectory {
+  /** Absolute. */
   readonly path: string;
   release(): void;
 }
 
 export function openDataDirectory(walDirectory: string, id: number): DataDirectory | Failure {
-  const path = join(walDirectory, `apex-${id}`);
+  let path = join(walDirectory, `apex-${id}`);
   try {
+    // Throws if the working directory has been removed.
+    path = resolve(path);
     makeDirectory(path);
     // SQLite would not say why it cannot write.
     fs.accessSync(path, fs.constants.W_OK);

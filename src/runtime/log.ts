@@ -9,6 +9,7 @@
  *    what is written past it arrives before it, or alone.
  */
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import pino, { type Logger } from 'pino';
 import pretty from 'pino-pretty';
 import { formatOptions, type LogFormat, type Speaker } from './log-formats.ts';
@@ -57,16 +58,25 @@ export class DaemonLog {
     const destination = isPretty
       ? pretty({ destination: stdout, colorize, singleLine: true, ignore: QUIET_FIELDS })
       : stdout;
-    const log = DaemonLog.to(destination, options, async () => {
-      const closed = once(stdout, 'close', { signal: AbortSignal.timeout(CLOSE_WITHIN_MS) });
+    let isOpen = true;
+    const lines = { write: (line: string) => isOpen && destination.write(line) };
+    const log = DaemonLog.to(lines, options, async () => {
+      if (!isOpen) return;
+      isOpen = false;
+      const closed = once(stdout, 'close').catch(() => {});
       destination.end();
-      // Nothing more can be done for a reader that does not read; what is left is lost.
-      await closed.catch(() => {});
+      // Not AbortSignal.timeout: its timer lets the process exit while this still waits.
+      const timer = new AbortController();
+      await Promise.race([closed, sleep(CLOSE_WITHIN_MS, null, { signal: timer.signal })]);
+      timer.abort();
       // Else pino would try again at the exit, for as long as stdout takes nothing.
       stdout.destroy();
     });
     // A full disk, or a terminal that is gone: the line stays in the buffer, and goes with the next one.
-    stdout.on('error', () => {});
+    stdout.on('error', ({ code }: NodeJS.ErrnoException) => {
+      // After a broken pipe, pino disables the stream, and it never emits 'close'.
+      if (code === 'EPIPE') isOpen = false;
+    });
     stdout.on('drop', () => {
       log.linesDropped++;
     });

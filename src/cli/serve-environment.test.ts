@@ -1,0 +1,112 @@
+/** `kv serve` and its environment: signals, pipes, the working directory, containers. */
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { Command } from 'commander';
+import { afterAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { freePort, HOST } from '../runtime/testing/ports.ts';
+import { addServeFlags, readServeFlags } from './serve-flags.ts';
+
+const MAIN = fileURLToPath(new URL('../main.ts', import.meta.url));
+const PATIENCE = { timeout: 60_000 };
+
+const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'apex-kv-')));
+const env = { ...process.env, NODE_COMPILE_CACHE: join(scratch, 'cache') };
+let cwd: string;
+let port: number;
+
+beforeEach(async () => {
+  cwd = mkdtempSync(join(scratch, 'cwd-'));
+  port = await freePort(new Set());
+});
+afterAll(() => rmSync(scratch, { recursive: true }));
+
+function start(flags: string[] = [], nodeFlags: string[] = []) {
+  const args = [...nodeFlags, MAIN, 'serve', '--port', `${port}`, ...flags];
+  const child = spawn(process.execPath, args, { cwd, env });
+  const lines: string[] = [];
+  createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
+  const ended = once(child, 'close').then(([status, signal]) => status ?? signal);
+  const stop = (signal: NodeJS.Signals = 'SIGTERM') => {
+    child.kill(signal);
+    return ended;
+  };
+  onTestFinished(() => stop('SIGKILL'));
+  const logged = (id: string) =>
+    lines.map((line) => JSON.parse(line)).filter(({ event }) => event === id);
+  return { child, ended, stop, logged };
+}
+
+const http = (): string => `${HOST}:${port + 2000}`;
+
+/** Waits until the node is ready, and returns its verbose answer. */
+const ready = (): Promise<string> =>
+  vi.waitFor(async () => {
+    const answer = await fetch(`http://${http()}/readyz?verbose`);
+    const text = await answer.text();
+    expect(answer.ok, text).toBe(true);
+    return text;
+  }, PATIENCE);
+
+test('SIGHUP is logged and ignored', async () => {
+  const { child, logged, stop } = start();
+  await ready();
+  child.kill('SIGHUP');
+  await vi.waitUntil(() => child.signalCode ?? logged('node.signal-ignored')[0], PATIENCE);
+  expect(child.signalCode).toBeNull();
+  await ready();
+  expect(await stop()).toBe(0);
+});
+
+test.each(['json', 'pretty'])('a stop succeeds when the %s log has no reader', async (format) => {
+  const { child, stop } = start(['--log-format', format]);
+  child.stdout.destroy();
+  await ready();
+  expect(await stop()).toBe(0);
+});
+
+test.each([
+  ['--wal-dir', 'file', 'file/apex-1'],
+  ['--raft-trace', 'file/trace', 'file/trace'],
+])('an unwritable %s is reported with its full path', async (flag, value, path) => {
+  writeFileSync(join(cwd, 'file'), '');
+  const node = start([flag, value]);
+  await node.ended;
+  expect(node.logged('node.failed')[0].msg).toContain(join(cwd, path));
+});
+
+test('a lone node warns when it starts an empty store, and only then', async () => {
+  for (const expected of [[{ level: 'warn', path: join(cwd, 'apex-1') }], []]) {
+    const node = start();
+    await ready();
+    await node.stop();
+    expect(node.logged('node.new-store')).toMatchObject(expected);
+  }
+});
+
+test('a quota too large for the memory limit is a warning until it is lowered', async () => {
+  // A real cgroup would need privileges.
+  const node = start([], ['--import', 'data:text/javascript,process.constrainedMemory=()=>2**29']);
+  expect(await ready()).toMatch(/limited to 512MiB, but a quota of 1024MiB.*set quota 64MiB/);
+  const args = [MAIN, 'config', 'set', 'quota', '64MiB', '--http', http()];
+  await promisify(execFile)(process.execPath, args, { env });
+  expect(await ready()).not.toContain('memory is limited');
+  await node.stop();
+  expect(node.logged('node.memory-limit')).toMatchObject([{ level: 'warn' }, { level: 'info' }]);
+});
+
+test('the variables of Kubernetes Services are ignored, but a mistyped port is not', () => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const flags = () =>
+    readServeFlags(addServeFlags(new Command().exitOverride()).parse([], { from: 'user' }));
+  vi.stubEnv('APEX_PORT', 'tcp://192.0.2.1:80');
+  vi.stubEnv('APEX_PEER_PORT', 'udp://[2001:db8::1]:8001');
+  expect(flags()).toMatchObject({ port: 7001, peerPort: null });
+  vi.stubEnv('APEX_PORT', '70o1');
+  expect(flags).toThrow('It is an integer');
+});

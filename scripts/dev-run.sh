@@ -12,7 +12,8 @@
 # 1. Everything it makes is in that folder, beside the sources: data, logs, process ids.
 # 2. It signals a process only if that process is the node of this folder that the id was noted for:
 #    ids are used again.
-# 3. It neither starts a node where another one answers nor removes data while one does.
+# 3. The folder identifies the cluster. While its nodes run, their ports override APEX_DEV_PORT.
+# 4. It starts no node where another one answers, and removes no data that a process has locked.
 set -eu
 
 root=$(CDPATH='' cd "$(dirname "$0")/.." && pwd -P)
@@ -74,9 +75,39 @@ running_pid() {
   arguments=$(arguments_of_process "$pid") || return 1
   case $arguments in
     # The launcher, for a moment, and then src/main.ts under Node.
-    *"$root/"*" serve --id $1 --port $(port_of "$1") "*) echo "$pid" ;;
+    *" serve --id $1 --port "*" --wal-dir "*) ;;
     *) return 1 ;;
   esac
+  wal_dir=${arguments#* --wal-dir }
+  [ "${wal_dir% }" -ef "$data" ] && echo "$pid"
+}
+
+use_ports_of_running_nodes() {
+  for id in $ids; do
+    pid=$(running_pid "$id") && arguments=$(arguments_of_process "$pid") || continue
+    port=${arguments#* --port }
+    [ -z "$port" ] || first_port=$((${port%% *} - id + 1))
+  done
+}
+
+# The packaged Node where it runs, else the machine's own.
+run_node() {
+  node=$root/node_modules/.bin/node
+  "$node" --version >/dev/null 2>&1 || node=node
+  "$node" "$@"
+}
+
+# Fails if a process uses a data directory. With --remove, removes them otherwise.
+lock_data() {
+  [ ! -d "$data" ] || run_node scripts/cluster/lock-data.ts "$data" "$@"
+}
+
+# This script as the user must call it to reach the same folder.
+invocation() {
+  if [ -n "${APEX_DEV_FOLDER:-}" ]; then
+    printf "APEX_DEV_FOLDER='%s' " "$(printf %s "$folder" | sed "s/'/'\\\\''/g")"
+  fi
+  echo scripts/dev-run.sh
 }
 
 # Whether a node answers at all; one that lost its quorum is alive and not ready.
@@ -118,7 +149,7 @@ wait_until_ready() {
       fi
       if [ "$(date +%s)" -ge "$deadline" ]; then
         status >&2 || true
-        fail "not ready after $ready_within_s s; scripts/dev-run.sh logs says more"
+        fail "not ready after $ready_within_s s; $(invocation) logs says more"
       fi
       sleep 0.2
     done
@@ -126,6 +157,9 @@ wait_until_ready() {
 }
 
 start() {
+  if [ "${APEX_DEV_PORT:-$first_port}" != "$first_port" ]; then
+    fail "the cluster in $data runs at port $first_port; stop it, or set another APEX_DEV_FOLDER"
+  fi
   build
   mkdir -p "$data"
   for id in $ids; do start_node "$id"; done
@@ -133,7 +167,7 @@ start() {
   status
   echo
   echo "Talk to it:  ./build/kv --client 127.0.0.1:$first_port"
-  echo 'Stop it:     scripts/dev-run.sh stop'
+  echo "Stop it:     $(invocation) stop"
 }
 
 status() {
@@ -166,12 +200,12 @@ stop() {
   for id in $ids; do stop_node "$id" KILL; done
   while any_running; do sleep 0.1; done
   for id in $ids; do rm -f "$(pid_file "$id")"; done
+  lock_data
   echo 'stopped'
 }
 
 pretty() {
-  bin=$root/node_modules/.bin
-  "$bin/node" "$bin/pino-pretty" -S -i service,version,cluster
+  run_node node_modules/.bin/pino-pretty -S -i service,version,cluster
 }
 
 # Each line is a JSON object whose time, in ISO 8601, is the eighth piece between quotes.
@@ -189,12 +223,8 @@ logs() {
 
 clean() {
   stop
-  for id in $ids; do
-    if is_alive "$id"; then
-      fail "something else uses $data, or port $(port_of "$id"); the data stays"
-    fi
-  done
-  for id in $ids; do rm -rf "$data/apex-$id" "$(log_file "$id")"; done
+  lock_data --remove
+  for id in $ids; do rm -f "$(log_file "$id")"; done
   if [ -d "$data" ]; then rmdir "$data" 2>/dev/null || echo "$data holds other files; they stay"; fi
   echo 'removed the data'
 }
@@ -206,6 +236,7 @@ case $command in
   logs | bench) ;;
   *) [ $# -eq 0 ] || { echo "$usage" >&2; exit 2; } ;;
 esac
+use_ports_of_running_nodes
 case $command in
   start | stop | status | logs | bench | clean) "$command" "$@" ;;
   *)

@@ -6,22 +6,29 @@
  * 3. Ctrl-C stops all three; one that has not ended by then is killed. The data stays, in .apex-dev
  *    or the folder that APEX_DEV_FOLDER names.
  * 4. A node that ends by itself is told and not restarted: two of three go on, and are seen to.
+ * 5. Logs go to files in that folder. The terminal shows warnings and errors, or every line if
+ *    APEX_LOG_FORMAT is set.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { createWriteStream, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-
-import pretty from 'pino-pretty';
 
 import { isReady, leads, type NodeAddress, nodes, peersOf } from './nodes.ts';
 
-const { APEX_DEV_FOLDER: DATA_FOLDER = '.apex-dev' } = process.env;
+const { APEX_DEV_FOLDER, APEX_LOG_FORMAT } = process.env;
+const DATA_FOLDER = APEX_DEV_FOLDER || '.apex-dev';
+const LOG_FILES = join(DATA_FOLDER, 'node-*.log');
 const READY_WITHIN_MS = 60_000;
 const STOP_WITHIN_MS = 5_000;
 const POLL_EVERY_MS = 200;
 
-const logs = pretty({ destination: 1, sync: true, ignore: 'pid,hostname' });
+/** Nodes that have opened their ports. Before that, an answer there comes from another process. */
+const listening = new Set<NodeAddress>();
 const children: ChildProcess[] = [];
+let announced = false;
 let stopping = false;
 
 function boot(node: NodeAddress): ChildProcess {
@@ -32,13 +39,40 @@ function boot(node: NodeAddress): ChildProcess {
     // A group of its own: Ctrl-C comes to this script, which stops the nodes in its own manner.
     detached: true,
   });
-  child.stdout.pipe(logs, { end: false });
+  followLog(node, child.stdout);
   child.on('error', (error) => say(`node ${node.id} does not start: ${error.message}`));
-  child.on('exit', (code, signal) => {
+  child.on('close', (code, signal) => {
     if (!stopping) say(`node ${node.id} ended (${signal ?? `exit ${code}`})`);
-    if (!stopping && !children.some(isRunning)) void stop(1);
+    if (!announced || !children.some(isRunning)) void stop(1);
   });
   return child;
+}
+
+function followLog(node: NodeAddress, output: Readable): void {
+  const file = createWriteStream(join(DATA_FOLDER, `node-${node.id}.log`), { flags: 'a' });
+  file.on('error', (error) => {
+    say(`cannot write the log of node ${node.id}: ${error.message}`);
+    output.resume();
+  });
+  output.pipe(file);
+  createInterface({ input: output }).on('line', (line) => {
+    // The text of `node.starting`: not every log format has the event's id.
+    if (line.includes('clients at port')) listening.add(node);
+    if (APEX_LOG_FORMAT !== undefined) say(line);
+    else if (!stopping) showProblem(node, line);
+  });
+}
+
+function showProblem(node: NodeAddress, line: string): void {
+  try {
+    const { level, event, msg } = JSON.parse(line);
+    const isRoutine =
+      level === 'debug' || level === 'info' || (event === 'node.waiting' && !announced);
+    if (!isRoutine) say(`node ${node.id} ${level}: ${msg}`);
+  } catch {
+    // Not JSON: a killed node may leave half a line.
+    say(`node ${node.id}: ${line}`);
+  }
 }
 
 function isRunning(child: ChildProcess): boolean {
@@ -47,7 +81,7 @@ function isRunning(child: ChildProcess): boolean {
 
 async function untilReady(): Promise<boolean> {
   for (let waitedMs = 0; waitedMs < READY_WITHIN_MS; waitedMs += POLL_EVERY_MS) {
-    const answers = await Promise.all(nodes.map(isReady));
+    const answers = await Promise.all(nodes.map((node) => listening.has(node) && isReady(node)));
     if (answers.every((ready) => ready)) return true;
     await sleep(POLL_EVERY_MS);
   }
@@ -56,7 +90,7 @@ async function untilReady(): Promise<boolean> {
 
 async function announce(): Promise<void> {
   const leading = await Promise.all(nodes.map(leads));
-  say('');
+  announced = true;
   for (const [position, node] of nodes.entries()) {
     const role = leading[position] === true ? '  leader' : '';
     say(`node ${node.id}  clients 127.0.0.1:${node.port}  http 127.0.0.1:${node.httpPort}${role}`);
@@ -64,6 +98,7 @@ async function announce(): Promise<void> {
   say('');
   const [{ port } = { port: 0 }] = nodes;
   say(`Talk to it:  ./build/kv --client 127.0.0.1:${port}        Stop it: Ctrl-C`);
+  say(`Logs:        ${LOG_FILES}`);
 }
 
 async function stop(exitCode: number): Promise<void> {
@@ -83,10 +118,12 @@ function say(line: string): void {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => void stop(0));
 }
+// A crash on a closed pipe or terminal would leave the detached nodes running.
+process.stdout.on('error', () => {});
 mkdirSync(DATA_FOLDER, { recursive: true });
 children.push(...nodes.map(boot));
 if (await untilReady()) await announce();
 else {
-  say(`not ready after ${READY_WITHIN_MS / 1000} s; the log above says why`);
+  say(`not ready after ${READY_WITHIN_MS / 1000} s; see ${LOG_FILES}`);
   await stop(1);
 }

@@ -1,14 +1,16 @@
-/** scripts/dev-run.sh, on ports and in a folder of its own. */
-import { type ExecFileException, execFile } from 'node:child_process';
+/** scripts/dev-run.sh and `npm start`, on ports and in a folder of their own. */
+import { type ExecFileException, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 
 const SCRIPT = fileURLToPath(new URL('../../scripts/dev-run.sh', import.meta.url));
 const LAUNCHER = fileURLToPath(new URL('../../build/kv', import.meta.url));
+const FOREGROUND = fileURLToPath(new URL('../../scripts/cluster/main.ts', import.meta.url));
 const OFFSETS = [0, 1, 2].flatMap((at) => [at, at + 1000, at + 2000]);
 
 const scratch = mkdtempSync(join(tmpdir(), 'apex-kv-'));
@@ -37,8 +39,12 @@ interface Ended {
   readonly text: string;
 }
 
-function run(file: string, ...args: string[]): Promise<Ended> {
-  const env = { ...process.env, APEX_DEV_PORT: `${port}`, APEX_DEV_FOLDER: folder };
+const environment = () => ({ ...process.env, APEX_DEV_PORT: `${port}`, APEX_DEV_FOLDER: folder });
+
+const run = (file: string, ...args: string[]): Promise<Ended> => runWith({}, file, ...args);
+
+function runWith(changes: NodeJS.ProcessEnv, file: string, ...args: string[]): Promise<Ended> {
+  const env = { ...environment(), ...changes };
   return new Promise((resolve) => {
     execFile(file, args, { env, cwd: '/' }, (error: ExecFileException | null, out, complaints) =>
       resolve({ exit: Number(error?.code ?? 0), text: out + complaints }),
@@ -67,11 +73,46 @@ test('a cluster is started, completed, shown, measured, stopped and removed', as
 
   expect((await run(SCRIPT, 'logs')).text).toContain('the node is serving');
   expect(await run(SCRIPT, 'bench', '--ops', '300', '--threads', '3')).toMatchObject({ exit: 0 });
-  expect((await run(SCRIPT, 'stop')).text).toBe('stopped\n');
+
+  // The folder identifies the cluster, however it is spelled and whatever port the caller names.
+  const other = { APEX_DEV_PORT: `${await firstFreePort()}`, APEX_DEV_FOLDER: `${folder}/.` };
+  expect(await runWith(other, SCRIPT, 'status')).toMatchObject({ exit: 0 });
+  expect((await runWith(other, SCRIPT, 'start')).text).toContain(`runs at port ${port}`);
+  expect(started.text).toContain(`APEX_DEV_FOLDER='${folder}' scripts/dev-run.sh stop`);
+  expect((await runWith(other, SCRIPT, 'stop')).text).toBe('stopped\n');
   expect((await run(LAUNCHER, 'client', `127.0.0.1:${port}`, 'PING')).exit).toBe(5);
   await run(SCRIPT, 'clean');
   expect(existsSync(folder)).toBe(false);
 }, 120_000);
+
+test('npm start prints only addresses, and no other command mistakes its cluster', async () => {
+  port = await firstFreePort();
+  const child = spawn(process.execPath, [FOREGROUND], { env: environment() });
+  const ended = once(child, 'close');
+  onTestFinished(async () => {
+    child.kill('SIGTERM');
+    await ended;
+  });
+  let output = '';
+  child.stdout.on('data', (chunk) => {
+    output += chunk;
+  });
+  await expect.poll(() => output, { timeout: 90_000 }).toContain('Talk to it');
+  // A small or busy machine may cause warnings.
+  const shown = output.replace(/^node \d warn: .*\n/gm, '');
+  expect.soft(shown).toMatch(/^(node \d {2}clients .*\n){3}\nTalk to it/);
+  expect.soft((await run(SCRIPT, 'logs')).text).toContain('the node is serving');
+
+  const env = { ...environment(), APEX_DEV_FOLDER: join(scratch, 'second') };
+  const second = spawn(process.execPath, [FOREGROUND], { env });
+  const refusal = (await second.stdout.toArray()).join('');
+  expect.soft(refusal).toContain('PORT_TAKEN');
+  expect.soft(refusal).not.toContain('Talk to it');
+
+  const cleaned = await runWith({ APEX_DEV_PORT: `${await firstFreePort()}` }, SCRIPT, 'clean');
+  expect(cleaned).toMatchObject({ exit: 1, text: expect.stringMatching(/^DATA_DIR_LOCKED/) });
+  expect(existsSync(join(folder, 'apex-1'))).toBe(true);
+});
 
 test('what it does not know is answered by its usage', async () => {
   expect(await run(SCRIPT, 'restart')).toMatchObject({

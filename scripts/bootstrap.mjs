@@ -2,6 +2,7 @@
 //
 // 1. Runs on Node 20 and imports nothing that has to be installed first.
 // 2. Installs with `npm ci` when what stands in node_modules is not what the lockfile says.
+//    A production install is enough to run nodes, if the machine's Node is new enough.
 // 3. Finds a Node that runs TypeScript as it is (24 or newer): the one that the npm package
 //    `node` brought, else the one that runs this file.
 // 4. Hands over to the real script under that Node, and takes over its exit code.
@@ -10,20 +11,19 @@ import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { launcherPath, writeLauncher } from './install.mjs';
+import { NODE_MAJOR_MIN, packagedNode, unlinkBrokenNode, writeLauncher } from './install.mjs';
 import { buildNative } from './native.mjs';
-
-export const NODE_MAJOR_MIN = 24;
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const binFolder = join(root, 'node_modules', '.bin');
 
 /** Runs `script` (a path below the repository) under a new enough Node; never returns. */
-export function handOver(script, args) {
-  if (!isInstalled()) npm('ci');
+export function handOver(script, args, { needsDevPackages = false } = {}) {
+  // The package `node` is a dev package too, and NODE_ENV=production makes npm omit those.
+  if (!isInstalled(needsDevPackages || !isNewEnough(process.execPath))) npm('ci', '--include=dev');
   const node = newEnoughNode() ?? rebuiltNode();
   if (node === null) fail(`no Node ${NODE_MAJOR_MIN} or newer here; ${remedy}`);
-  if (!existsSync(launcherPath)) writeLauncher();
+  writeLauncher();
   // Whether it succeeds is said by whoever loads the addon.
   buildNative();
 
@@ -43,17 +43,20 @@ export function handOver(script, args) {
 
 const remedy =
   'install one, or run `npm rebuild node` and look at what it says ' +
-  '(the package `node` fetches its binary in an install script, which must be allowed to run)';
+  '(the package `node` fetches its binary in an install script, and that binary needs glibc)';
 
 /** True when node_modules holds every package of the lockfile that this platform must have. */
-function isInstalled() {
+function isInstalled(withDevPackages) {
   const wanted = packagesIn(join(root, 'package-lock.json'));
   const present = packagesIn(join(root, 'node_modules', '.package-lock.json'));
   if (wanted === null) fail('package-lock.json is missing or damaged');
   if (present === null) return false;
   return Object.entries(wanted).every(
     ([name, entry]) =>
-      name === '' || entry.optional === true || present[name]?.version === entry.version,
+      name === '' ||
+      entry.optional === true ||
+      (entry.dev === true && !withDevPackages) ||
+      present[name]?.version === entry.version,
   );
 }
 
@@ -68,13 +71,14 @@ function packagesIn(file) {
 }
 
 function newEnoughNode() {
-  return [join(binFolder, 'node'), process.execPath].find(isNewEnough) ?? null;
+  unlinkBrokenNode();
+  return [packagedNode, process.execPath].find(isNewEnough) ?? null;
 }
 
 function isNewEnough(node) {
   if (!existsSync(node)) return false;
-  const asked = spawnSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' });
-  return asked.status === 0 && Number.parseInt(asked.stdout, 10) >= NODE_MAJOR_MIN;
+  const asked = spawnSync(node, ['--version'], { encoding: 'utf8' });
+  return asked.status === 0 && Number.parseInt(asked.stdout.slice(1), 10) >= NODE_MAJOR_MIN;
 }
 
 /** The install script of the package `node` was kept from running, or failed: once more, aloud. */

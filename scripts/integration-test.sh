@@ -8,6 +8,6 @@ set -eu
 
 root=$(CDPATH='' cd "$(dirname "$0")/.." && pwd -P)
 cd "$root"
-[ -x node_modules/.bin/node ] && [ -x build/kv ] || npm ci --no-audit --no-fund
+node scripts/prepare.mjs >/dev/null
 PATH=$root/node_modules/.bin:$PATH
 exec node scripts/integration/main.ts "$@"

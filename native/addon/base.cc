@@ -107,6 +107,20 @@ napi_value allocate_region(napi_env env, napi_callback_info info) {
   return result;
 }
 
+// discardPages(bytes)
+napi_value discard_pages(napi_env env, napi_callback_info info) {
+  const Arguments<1> arguments(env, info, "discardPages");
+  const Span span = bytes_of(env, arguments[0]);
+  base::discard_pages(span.data, span.size);
+  return nullptr;
+}
+
+// trimHeap()
+napi_value trim_heap(napi_env, napi_callback_info) {
+  base::trim_heap();
+  return nullptr;
+}
+
 }  // namespace
 
 void register_base(napi_env env, napi_value exports) {
@@ -116,6 +130,8 @@ void register_base(napi_env env, napi_value exports) {
   set_function(env, exports, "findKeys", find_keys);
   set_function(env, exports, "placeOf", place_of);
   set_function(env, exports, "allocateRegion", allocate_region);
+  set_function(env, exports, "discardPages", discard_pages);
+  set_function(env, exports, "trimHeap", trim_heap);
 }
 
 }  // namespace apex::addon

@@ -1,5 +1,6 @@
 #include "base/region.h"
 
+#include <malloc.h>
 #include <sys/mman.h>
 
 #include <cstdint>
@@ -35,5 +36,18 @@ void* map_region(std::size_t bytes) {
 }
 
 void unmap_region(void* start, std::size_t bytes) { ::munmap(start, bytes); }
+
+void discard_pages(void* start, std::size_t bytes) {
+  const auto address = reinterpret_cast<std::uintptr_t>(start);
+  const std::uintptr_t from = (address + kHugeBytes - 1) / kHugeBytes * kHugeBytes;
+  const std::uintptr_t to = (address + bytes) / kHugeBytes * kHugeBytes;
+  if (from < to) ::madvise(reinterpret_cast<void*>(from), to - from, MADV_DONTNEED);
+}
+
+void trim_heap() {
+#ifdef __GLIBC__
+  ::malloc_trim(0);
+#endif
+}
 
 }  // namespace apex::base

@@ -12,4 +12,11 @@ namespace apex::base {
 void* map_region(std::size_t bytes);
 void unmap_region(void* start, std::size_t bytes);
 
+// Returns the whole huge pages within the range to the kernel. They read as zeros afterwards.
+// Smaller holes would not last: the kernel fills them again when it merges pages.
+void discard_pages(void* start, std::size_t bytes);
+
+// Returns the free pages of malloc's heap to the kernel. Only glibc needs to be asked.
+void trim_heap();
+
 }  // namespace apex::base

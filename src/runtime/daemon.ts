@@ -23,7 +23,7 @@ import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
 import { LINGER_MS } from './client-sockets.ts';
-import type { Clock } from './clock.ts';
+import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import type { DaemonDisk } from './daemon-disk.ts';
 import type { DaemonNet } from './daemon-net.ts';
 import type { PeerEndpoint } from './endpoints.ts';
@@ -36,6 +36,7 @@ import type { Journal } from './journal.ts';
 import type { Listeners } from './listeners.ts';
 import type { DaemonLog } from './log.ts';
 import { MemoryCheck, memoryLimitBytes } from './memory-limit.ts';
+import { releaseFreedMemory } from './memory-release.ts';
 import { Metrics } from './metrics.ts';
 import type { Choice } from './native/choice.ts';
 import type { NativeListeners } from './native/listeners.ts';
@@ -90,6 +91,7 @@ export class Daemon {
   readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
   readonly #supervisor: Supervisor;
+  readonly #stopReleasing: () => void;
   /** A helper was given up without which there is no use in going on. */
   #loss: Failure | null = null;
   #isOver = false;
@@ -128,6 +130,11 @@ export class Daemon {
       died: (error) => this.#end({ kind: 'violated', error }),
     });
     this.#metrics = this.#openHttp();
+    this.#stopReleasing = releaseFreedMemory({
+      slabs: () => node.state.groups.map(({ store }) => store.slab),
+      addon: options.disk.addon,
+      clock: SYSTEM_CLOCK,
+    });
     this.#loop.start();
   }
 
@@ -267,6 +274,7 @@ export class Daemon {
     this.#isOver = true;
     this.#loop.end();
     this.#metrics.end();
+    this.#stopReleasing();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';
     void this.#letClientsGo(isClean).then(() => this.#resolveEnded(end));

@@ -8,7 +8,7 @@
  * 4. Free runs hang in lists by the power of two of their length and merge with free neighbours at
  *    once (boundary tags; Knuth 2.5, algorithm C).
  * 5. A run longer than a region gets a region of its own, which is given back when the run is freed.
- *    Other regions are kept for reuse.
+ *    Other regions are dropped in the background once they are empty, except for one spare.
  *
  *     region 1: [ run of 16 ][ free 3 ][ run of 5 ][ free … ]
  *                 length at    length at both ends of a free run
@@ -144,6 +144,31 @@ export class Blocks {
     this.#link(first, length);
   }
 
+  /** Drops empty regions. One stays, so content that hovers at a region's end allocates nothing. */
+  dropEmptyRegions(): void {
+    const length = this.blocksPerRegion;
+    // No free run is longer than a region, so this list holds exactly the empty regions.
+    const spare = this.#bins[31 - Math.clz32(length)]!;
+    if (spare === 0) return;
+    for (let run = this.#next[spare]!; run !== 0; run = this.#next[spare]!) {
+      this.#unlink(run, length);
+      this.#dropRegion(run, length);
+    }
+  }
+
+  /** The region's free runs of at least `bytesMin` bytes. Nothing reads their content. */
+  freeRuns(region: number, bytesMin: number): Uint8Array[] {
+    const bytes = this.#regions[region]!;
+    const runs: Uint8Array[] = [];
+    for (let at = 0; at < bytes.length; ) {
+      const block = region * this.blocksPerRegion + at / BLOCK_BYTES;
+      const end = at + this.#runBlocks[block]! * BLOCK_BYTES;
+      if (this.#isFree[block] === 1 && end - at >= bytesMin) runs.push(bytes.subarray(at, end));
+      at = end;
+    }
+    return runs;
+  }
+
   /** Recounts the free runs; for check(). */
   countFreeBlocks(): number {
     let count = 0;
@@ -213,7 +238,7 @@ export class Blocks {
     const block = this.#placeRegion(this.#allocate(bytes)) * this.blocksPerRegion;
     this.#runBlocks[block] = count;
     this.reservedBytes += bytes;
-    this.touchedBytes += bytes;
+    this.#touch(block, count);
     return block;
   }
 
@@ -224,7 +249,7 @@ export class Blocks {
     this.#vacantRegions.push(region);
     this.#runBlocks[block] = 0;
     this.reservedBytes -= count * BLOCK_BYTES;
-    this.touchedBytes -= count * BLOCK_BYTES;
+    this.touchedBytes -= this.#touched[region]! * BLOCK_BYTES;
   }
 
   #touch(run: number, count: number): void {

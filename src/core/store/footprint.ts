@@ -2,7 +2,7 @@
  * What the store's memory goes into: for benches and operators, never for apply.
  *
  * 1. A byte counts when it was touched. A region is reserved at once, but the operating system gives
- *    pages only for what is written; blocks that were used and given back stay touched.
+ *    pages only for what is written; freed blocks count as touched until their region is dropped.
  * 2. Tables and heaps count in full, whether used or not, and so do the tables of blocks, which are
  *    made for a whole region at once.
  * 3. Sessions, and what a snapshot under way keeps, are not in here: they are not per key.
@@ -17,7 +17,7 @@ export interface StoreFootprint {
   readonly contentBytes: number;
   /** Regions: what was ever written, records and free room. */
   readonly regionBytes: number;
-  /** Of these: blocks in use. The others wait for whoever needs them next; no page is given back. */
+  /** Of these: blocks in use. The others are free for reuse. */
   readonly heldBytes: number;
   /** Of these: records, rounded up to units. */
   readonly recordBytes: number;

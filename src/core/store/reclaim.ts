@@ -28,6 +28,7 @@ export function doBackground(state: StoreState, budget: number): void {
   compactSome(state, budget);
   shrinkOne(state);
   scrubSome(state, budget);
+  state.slab.blocks.dropEmptyRegions();
 }
 
 /** Whether a table waits to be freed and nothing keeps it. */

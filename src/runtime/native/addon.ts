@@ -43,6 +43,10 @@ export interface Addon {
   ): void;
   /** Null: no memory, or this Node allows none that is not its own. */
   allocateRegion(bytes: number): ArrayBuffer | null;
+  /** Returns the whole pages of 2 MiB within `bytes` to the kernel; they read as zeros afterwards. */
+  discardPages(bytes: Uint8Array): void;
+  /** Returns the free pages of malloc's heap to the kernel. */
+  trimHeap(): void;
   /** A number is the machine's number of an error. Flat arrays and rows: native/addon/disk.cc. */
   diskOpen(
     directory: string,

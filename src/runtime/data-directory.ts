@@ -78,6 +78,7 @@ function syncDirectory(path: string): void {
  * not EXCLUSIVE: of two that want the latter at once, each may be in the other's way.
  */
 function takeLock(file: string): DatabaseSync | null {
+  checkWritable(file);
   const lock = new DatabaseSync(file, { timeout: 0 });
   try {
     lock.exec('PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE');
@@ -86,6 +87,16 @@ function takeLock(file: string): DatabaseSync | null {
     lock.close();
     if ((error as { errcode?: number }).errcode === SQLITE_BUSY) return null;
     throw error;
+  }
+}
+
+/** SQLite opens a file that it cannot write read-only, and then lets every process take the lock. */
+function checkWritable(file: string): void {
+  try {
+    fs.accessSync(file, fs.constants.R_OK | fs.constants.W_OK);
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT') throw new Error(code, { cause: error });
   }
 }
 

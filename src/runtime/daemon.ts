@@ -24,8 +24,10 @@ import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
 import { LINGER_MS } from './client-sockets.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
+import { disableCopyOnWrite } from './copy-on-write.ts';
 import type { DaemonDisk } from './daemon-disk.ts';
 import type { DaemonNet } from './daemon-net.ts';
+import { DiskErrors } from './disk-errors.ts';
 import type { PeerEndpoint } from './endpoints.ts';
 import { SystemEntropy } from './entropy.ts';
 import { type Surroundings, shortageWarnings } from './health.ts';
@@ -86,6 +88,7 @@ export class Daemon {
   readonly ended: Promise<DaemonEnd>;
   readonly #options: DaemonOptions;
   readonly #disk: DaemonDisk;
+  readonly #diskErrors: DiskErrors;
   readonly #loop: TurnLoop;
   readonly #watch: Watch;
   readonly #memory: MemoryCheck;
@@ -103,6 +106,9 @@ export class Daemon {
       this.#resolveEnded = resolve;
     });
     const { config, listeners, directory, peers, log } = options;
+    const warning = disableCopyOnWrite(directory);
+    if (warning !== null) log.warn({ component: 'disk', event: 'node.warning' }, warning);
+    this.#diskErrors = new DiskErrors(directory);
     this.#disk = openDisk(options.disk, {
       directory,
       deliver: (completion) => this.#loop.accept({ kind: 'disk', completion }),
@@ -257,8 +263,9 @@ export class Daemon {
   }
 
   /** The machines say when the disk has failed them: only they know what rests on an operation. */
-  #fail(failure: Failure): void {
-    if (failure.code === 'DISK_FAILED') this.#supervisor.failed('disk', failure.detail);
+  #fail(reported: Failure): void {
+    const failure = this.#diskErrors.explain(reported);
+    if (reported.code === 'DISK_FAILED') this.#supervisor.failed('disk', failure.detail);
     this.#end({ kind: 'failed', failure });
   }
 
@@ -290,6 +297,7 @@ export class Daemon {
   }
 
   #reportDisk(operation: DiskOperation, error: unknown): void {
+    this.#diskErrors.record(operation, error as NodeJS.ErrnoException);
     const { kind } = operation;
     const line = { component: 'disk', event: 'disk.error', operation: kind, err: error } as const;
     // A name that is not there is an ordinary answer.

@@ -1,7 +1,14 @@
+import { mkdirSync } from 'node:fs';
 import { constants } from 'node:os';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { failure } from '../base/errors.ts';
 import { DiskErrors } from './disk-errors.ts';
+import { chooseImplementation } from './native/choice.ts';
+import { good } from './testing/cluster.ts';
+import { stageOfTest } from './testing/stage.ts';
+
+const stage = stageOfTest();
 
 function after(...codes: (keyof typeof constants.errno)[]): DiskErrors {
   const errors = new DiskErrors('/data');
@@ -40,4 +47,13 @@ test('other failures stay as they are', () => {
   const damaged = failure('WAL_DAMAGED', 'a bad checksum');
   expect(after('EACCES').explain(damaged)).toBe(damaged);
   expect(after().explain(FLUSH)).toBe(FLUSH);
+});
+
+// Not a permission error, because root never gets one.
+test.for(['node', null] as const)('a node ends with the real error (--disk: %s)', async (wish) => {
+  const path = join(stage.directory, 'apex-1', 'wal-next.tmp');
+  mkdirSync(path, { recursive: true });
+  await stage.boot(1, { disk: good(chooseImplementation('--disk', wish)) });
+  const detail = `EISDIR in create of a new segment (${path}: illegal operation on a directory)`;
+  expect(await stage.members[0]!.daemon.ended).toMatchObject({ failure: { detail } });
 });

@@ -1,7 +1,7 @@
 // One TCP connection, accepted or dialled.
 //
 //   sniffed ──first frame──► client | peer      what was accepted and has not yet told who it is
-//   link                                        what we dialled; its bytes are not ours to read
+//   link                                        what we dialled; it brings answers to our greeting
 //
 // A row with no behaviour of its own: the poller is the only one who touches it.
 #pragma once

@@ -78,8 +78,7 @@ void Poller::dispatch_connection(Connection& connection, uint32_t events) {
     return;
   }
   if ((events & EPOLLIN) != 0 || is_broken) {
-    const bool is_read = connection.role != Role::link && !connection.is_closing;
-    if (!(is_read ? read_some(connection) : discard(connection))) return;
+    if (!(connection.is_closing ? discard(connection) : read_some(connection))) return;
   }
   if ((events & EPOLLOUT) != 0) flush(connection);
 }

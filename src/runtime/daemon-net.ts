@@ -7,6 +7,7 @@ import type { NetEvent, NetPort } from '../ports/net.ts';
 import type { PeerEndpoint } from './endpoints.ts';
 import type { Helper, HelperName } from './helper.ts';
 import type { Implementation } from './native/choice.ts';
+import type { PeerDiagnosis } from './peer-diagnosis.ts';
 import type { PeerLink } from './peer-link.ts';
 
 export interface GossipStatus {
@@ -25,6 +26,8 @@ export interface DaemonNet extends NetPort {
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
+  /** What the links show to be wrong with ids and addresses. */
+  diagnosePeers(): PeerDiagnosis;
   /** The doors and the gossip socket, supervised; `failed` is told from now on. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
   /** Takes no new connection any more. */

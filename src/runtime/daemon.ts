@@ -127,6 +127,7 @@ export class Daemon {
       node: node.state,
       log,
       asked: options.asked,
+      diagnosePeers: () => this.net.diagnosePeers(),
       linksDown: () => this.#linksDown(),
     });
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
@@ -219,7 +220,7 @@ export class Daemon {
       surroundings: () => this.#surroundings(),
       warnings: () => [
         ...this.#options.warnings,
-        ...this.#watch.ignored,
+        ...this.#watch.warnings,
         ...this.#memory.warnings,
         ...shortageWarnings(node),
       ],
@@ -233,6 +234,7 @@ export class Daemon {
       lastSyncedAt: this.#disk.lastSyncedAt,
       lastAppliedAt: this.#watch.lastAppliedAt,
       linksDown: this.#linksDown(),
+      diagnosis: this.net.diagnosePeers(),
       helpers: this.helpers(),
     };
   }
@@ -247,7 +249,7 @@ export class Daemon {
   }
 
   #linksDown(): NodeId[] {
-    return this.net.links.filter(({ isUp }) => !isUp).map(({ endpoint }) => endpoint.id);
+    return this.net.links.filter((link) => !link.reachesPeer).map(({ endpoint }) => endpoint.id);
   }
 
   #afterTurn(now: number): void {

@@ -11,8 +11,17 @@ import {
   stateCheck,
 } from './health.ts';
 
+const diagnosis = { problems: [], unknownTo: [] };
 const NOW = 100_000;
 const ANNOUNCE_MS = 200;
+const around = {
+  now: NOW,
+  lastSyncedAt: null,
+  lastAppliedAt: null,
+  linksDown: [],
+  helpers: [],
+  diagnosis,
+};
 
 interface Told {
   readonly id: number;
@@ -105,6 +114,13 @@ describe('without a leader', () => {
     );
   });
 
+  test('a wrong address is given as the cause', () => {
+    const node = nodeOf({ cluster: 'c', heard: [] });
+    const found = { problems: ['a wrong port'], unknownTo: [] };
+    expect(explainNoLeader(node, down(), found)).toBe('NO_LEADER: a wrong port');
+    expect(explainNoLeader(node, down(2, 3), found)).toMatch(/^QUORUM_LOST: a wrong port\. Also /);
+  });
+
   test('a store that knows no voters yet waits for the first entry, and misses nobody', () => {
     const node = nodeOf({ cluster: 'c', heard: [empty(2)] });
     const nobody = { voters: [], outgoing: [], learners: [] };
@@ -145,7 +161,6 @@ describe('without a leader', () => {
 test('a cluster that was formed is not called unformed while its log is not known to be committed', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const formed = (): string => checksOf(node, around).find(({ name }) => name === 'formed')!.detail;
   const log = { log: { baseIndex: 0 }, commitIndex: 0, appliedIndex: 0 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, ...log });
@@ -162,7 +177,6 @@ test('a successor is not ready before it has the whole vote of its predecessor',
   const { raft } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const isReadyAs = (configuration: Configuration): boolean => {
     raft.configurations = [{ index: 1 as LogIndex, configuration }];
     return isReady(checksOf(node, around));
@@ -180,7 +194,6 @@ test('a node that reaches no majority is not ready, in either half of a change',
   const { raft } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, helpers: [] };
   const isReadyWithout = (...ids: number[]): boolean =>
     isReady(checksOf(node, { ...around, linksDown: down(...ids) }));
   expect([isReadyWithout(), isReadyWithout(3), isReadyWithout(2, 3)]).toEqual([true, true, false]);
@@ -197,7 +210,6 @@ test('a node that reaches no majority is not ready, in either half of a change',
 test('a voter whose address a node was not given is none that it reaches', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   Object.assign(node.config, { ids: [1] });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const { raft } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
@@ -212,7 +224,6 @@ test('a node is not ready while it lacks what was committed when it came, or for
   const { raft, freshness } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 7, appliedIndex: 7 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const isReadyWith = (index: number, since: number | null): boolean => {
     Object.assign(freshness.goal, { index, since });
     return isReady(checksOf(node, around));
@@ -224,7 +235,6 @@ test('a node is not ready while it lacks what was committed when it came, or for
 
 test('a node that has no room for its log is not ready; one that is short of it says so', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const room = (level: string) => {
     Object.assign(node.room, { level });
     return checksOf(node, around).find(({ name }) => name === 'room');
@@ -244,7 +254,6 @@ test('a wrong clock is told, and does not make a node unready by itself', () => 
   const raft = { isClockSkewed: true, leading: null, lastLeaderContact: NOW, leader: 2 };
   const log = { log: { baseIndex: 1 }, commitIndex: 1, appliedIndex: 1 };
   Object.assign(node.groups[0]!.raft, { ...raft, ...log });
-  const around = { now: NOW, lastSyncedAt: null, lastAppliedAt: null, linksDown: [], helpers: [] };
   const clock = checksOf(node, around).find(({ name }) => name === 'clock');
   expect(clock).toMatchObject({ isGood: true, detail: expect.stringMatching(/^CLOCK_SKEW: /) });
 });

@@ -13,6 +13,7 @@ import type { Member } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
 import { checkClock } from './clock-check.ts';
+import { NO_PROBLEMS, type PeerDiagnosis } from './peer-diagnosis.ts';
 import type { HelperStatus } from './supervisor.ts';
 
 /** Committed entries that a ready store may still have to apply. */
@@ -21,6 +22,10 @@ const APPLY_LAG_MAX = 10_000;
 const STALE_ANNOUNCEMENTS = 10;
 /** Without a word from the leader, or from a quorum, for so many election timeouts: not ready. */
 const QUIET_TIMEOUTS_MAX = 4;
+
+const NO_NEW_IDS =
+  "A cluster's ids are fixed when it forms: correct --id, or stop this node. " +
+  'For a new cluster, give all nodes the same --peers';
 
 export interface Check {
   readonly name: string;
@@ -35,6 +40,7 @@ export interface Surroundings {
   readonly lastSyncedAt: number | null;
   readonly lastAppliedAt: number | null;
   readonly linksDown: readonly NodeId[];
+  readonly diagnosis: PeerDiagnosis;
   readonly helpers: readonly HelperStatus[];
 }
 
@@ -76,11 +82,11 @@ function phaseText({ phase, mending }: NodeState): string {
 
 const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
 
-function leader(node: NodeState, { linksDown }: Surroundings): Check {
+function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check {
   const name = 'leader';
   const leaders = node.groups.map(({ raft }) => raft.leader);
   if (leaders.length === 0 || leaders.includes(NOBODY)) {
-    return { name, isGood: false, detail: explainNoLeader(node, linksDown) };
+    return { name, isGood: false, detail: explainNoLeader(node, linksDown, diagnosis) };
   }
   return { name, isGood: true, detail: leaders.map((id) => `node ${id}`).join(', ') };
 }
@@ -123,19 +129,24 @@ export function unformedFailure({ raft }: Group): Failure {
 }
 
 /** Why there is no leader, as far as this node can tell, with the code's own word first. */
-export function explainNoLeader(node: NodeState, linksDown: readonly NodeId[]): string {
+export function explainNoLeader(
+  node: NodeState,
+  linksDown: readonly NodeId[],
+  { problems, unknownTo }: PeerDiagnosis = NO_PROBLEMS,
+): string {
   const { formation, config } = node;
   if (node.phase !== 'serving' || formation === null) return `UNAVAILABLE: ${node.phase}`;
-  if (node.cluster !== null) return explainElection(node, linksDown);
+  const cause = problems.length === 0 ? null : problems.join('. Also, ');
+  if (node.cluster !== null) return explainElection(node, linksDown, cause);
+  if (unknownTo.length > 0) {
+    return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${NO_NEW_IDS}`;
+  }
   const heard = [...formation.heard.values()];
   const full = heard.filter(({ status }) => !status.isEmpty);
   if (full.length > 0) {
     const holders = listOf(full.map(({ member }) => member.id));
     if (!full.some(({ status }) => status.ids.includes(config.id))) {
-      return (
-        `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}, and takes in no new ids. ` +
-        'This node waits in vain'
-      );
+      return `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}, and will not add it. ${NO_NEW_IDS}`;
     }
     return (
       `FORMATION_REFUSED: not empty: ${holders}. This node is empty: it forms no cluster and ` +
@@ -143,6 +154,7 @@ export function explainNoLeader(node: NodeState, linksDown: readonly NodeId[]): 
     );
   }
   const unheard = config.ids.filter((id) => id !== config.id && !formation.heard.has(id));
+  if (cause !== null) return `FORMATION_INCOMPLETE: ${cause}`;
   if (unheard.length > 0) return `FORMATION_INCOMPLETE: no answer from ${listOf(unheard)}`;
   const differing = heard.filter(({ status }) => status.ids.join() !== formation.ids.join());
   if (differing.length > 0) {
@@ -152,7 +164,11 @@ export function explainNoLeader(node: NodeState, linksDown: readonly NodeId[]): 
 }
 
 /** Enough voters may be there, or stores that only they can replace are gone. */
-function explainElection(node: NodeState, linksDown: readonly NodeId[]): string {
+function explainElection(
+  node: NodeState,
+  linksDown: readonly NodeId[],
+  cause: string | null,
+): string {
   const group = node.groups.find(({ raft }) => raft.leader === NOBODY);
   if (group === undefined) return 'NO_LEADER: waiting for a leader that knows this store';
   if (currentConfiguration(group.raft).voters.length === 0) {
@@ -170,10 +186,11 @@ function explainElection(node: NodeState, linksDown: readonly NodeId[]): string 
     if (wanted > 0) remedies.push(remedyOf(absent, wanted));
   }
   if (remedies.length > 0) {
-    return `QUORUM_LOST: ${remedies.join('. Also ')}; no tool can make up what only they hold`;
+    const first = cause === null ? '' : `${cause}. Also `;
+    return `QUORUM_LOST: ${first}${remedies.join('. Also ')}; no tool can make up what only they hold`;
   }
   const without = missing.size === 0 ? '' : `; missing: ${[...missing].join(', ')}`;
-  return `NO_LEADER: an election is under way${without}`;
+  return `NO_LEADER: ${cause ?? 'an election is under way'}${without}`;
 }
 
 const remedyOf = (absent: readonly string[], wanted: number): string =>

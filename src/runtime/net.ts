@@ -23,9 +23,9 @@ import type { Helper, HelperName } from './helper.ts';
 import { plainNetHelpers } from './helpers.ts';
 import type { Listeners } from './listeners.ts';
 import { NameLookup } from './name-lookup.ts';
+import type { PeerDiagnosis } from './peer-diagnosis.ts';
 import type { PeerLink } from './peer-link.ts';
 import { PeerLinks } from './peer-links.ts';
-import { PeerStreams } from './peer-streams.ts';
 
 export const SILENT_MS = 200;
 
@@ -49,7 +49,6 @@ export class PlainNet implements DaemonNet {
   readonly clients: ClientSockets;
   readonly #links: PeerLinks;
   readonly gossip: Gossip;
-  readonly #streams: PeerStreams;
   readonly #servers: readonly Server[];
   readonly #accepted = new Set<Accepted>();
   readonly #listeners: Listeners;
@@ -67,12 +66,6 @@ export class PlainNet implements DaemonNet {
     this.clients = new ClientSockets(deliver);
     this.gossip = new Gossip(listeners.gossip, deliver);
     this.#links = new PeerLinks(options, plainDial(new NameLookup().lookup), deliver);
-    this.#streams = new PeerStreams({
-      deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
-      heard: (node) => this.#links.find(node)?.heard(),
-      called: (node) => this.#links.find(node)?.called(performance.now()),
-      reportNoise: options.reportNoise,
-    });
     this.#servers =
       listeners.peers === null ? [listeners.clients] : [listeners.clients, listeners.peers];
     const isShared = listeners.peers === null;
@@ -84,6 +77,10 @@ export class PlainNet implements DaemonNet {
 
   get links(): readonly PeerLink[] {
     return this.#links.all;
+  }
+
+  diagnosePeers(): PeerDiagnosis {
+    return this.#links.diagnose();
   }
 
   sendPeer(target: NodeId, frame: Uint8Array): void {
@@ -129,7 +126,7 @@ export class PlainNet implements DaemonNet {
     this.stopListening();
     this.#links.close(!flush);
     for (const { socket, connection } of this.#accepted) {
-      // Nothing is ever sent to those who are no clients.
+      // Only clients are owed what was sent to them.
       if (flush && connection !== null) this.close(connection, false);
       else socket.destroy();
     }
@@ -188,7 +185,12 @@ export class PlainNet implements DaemonNet {
     if (connection !== null) this.clients.gone(connection);
     accepted.connection = null;
     accepted.unread = new Uint8Array(0);
-    const stream = this.#streams.adopt(() => socket.destroy(), node);
+    const incoming = {
+      unsentBytes: () => socket.writableLength,
+      write: (bytes: Uint8Array) => void socket.write(bytes),
+      destroy: () => void socket.destroy(),
+    };
+    const stream = this.#links.adopt(incoming, node);
     socket.once('close', stream.closed);
     stream.push(unread.subarray(greetingBytes));
     socket.on('data', (chunk: Buffer) => stream.push(plainBytes(chunk)));

@@ -1,24 +1,46 @@
-/** The links of a node: one to each other node, and the look at those that hear nothing. */
+/** A node's connections with its peers, on either net: a link to each, and the streams from them. */
+import { randomInt } from 'node:crypto';
 import type { NodeId } from '../base/units.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { DaemonNetOptions } from './daemon-net.ts';
 import { peerGreeting } from './greeting.ts';
+import { encodeAnswer, type Instance } from './greeting-answer.ts';
+import type { HttpDoor } from './listeners.ts';
+import {
+  diagnosePeers,
+  type HostPort,
+  hostPortText,
+  type PeerDiagnosis,
+} from './peer-diagnosis.ts';
 import { type DialLink, PeerLink } from './peer-link.ts';
+import { type IncomingSocket, type PeerStream, PeerStreams } from './peer-streams.ts';
 
 const LOOK_MS = 1000;
+/** A running peer dials at least once in this time. */
+const CALLED_WITHIN_MS = 4000;
 
 export class PeerLinks {
   /** Sorted by id. */
   readonly all: readonly PeerLink[];
   readonly #byId: ReadonlyMap<NodeId, PeerLink>;
+  readonly #streams: PeerStreams;
+  readonly #self: Instance;
+  readonly #listening: HostPort;
+  readonly #listed: HostPort | null;
+  /** When this node started; null once a peer has connected. */
+  #uncalledSince: number | null = performance.now();
   #sweep: NodeJS.Timeout | undefined;
 
   /** None is dialled yet. */
   constructor(
-    { self, peers }: Pick<DaemonNetOptions, 'self' | 'peers'>,
+    { self, peers, listeners, reportNoise }: DaemonNetOptions & { readonly listeners: HttpDoor },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
   ) {
+    const { host, ports } = listeners;
+    this.#self = { node: self, nonce: randomInt(1, 2 ** 32) };
+    this.#listening = { host, port: ports.peerPort ?? ports.port };
+    this.#listed = peers.find(({ id }) => id === self) ?? null;
     const greeting = peerGreeting(self);
     this.all = [...peers]
       .filter(({ id }) => id !== self)
@@ -29,10 +51,17 @@ export class PeerLinks {
         return new PeerLink({ endpoint, greeting, dial, changed });
       });
     this.#byId = new Map(this.all.map((link) => [link.endpoint.id, link]));
+    this.#streams = new PeerStreams({
+      answerFor: (node) => this.#answerFor(node),
+      deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
+      heard: (node) => this.find(node)?.heard(),
+      called: (node) => this.find(node)?.called(performance.now()),
+      reportNoise,
+    });
   }
 
   start(): void {
-    this.#sweep = setInterval(() => this.#recycleSilent(), LOOK_MS).unref();
+    this.#sweep = setInterval(() => this.#look(), LOOK_MS).unref();
     for (const link of this.all) link.dial();
   }
 
@@ -44,12 +73,40 @@ export class PeerLinks {
     this.#byId.get(target)?.send(frame, performance.now());
   }
 
+  /** `node` has greeted on `socket`. */
+  adopt(socket: IncomingSocket, node: NodeId): PeerStream {
+    this.#uncalledSince = null;
+    return this.#streams.adopt(socket, node);
+  }
+
+  diagnose(): PeerDiagnosis {
+    const since = this.#uncalledSince;
+    return diagnosePeers({
+      self: this.#self,
+      listening: this.#listening,
+      listed: this.#listed,
+      isNeverCalled: since !== null && performance.now() - since >= CALLED_WITHIN_MS,
+      links: this.all,
+    });
+  }
+
   close(reset: boolean): void {
     clearInterval(this.#sweep);
     for (const link of this.all) link.close(reset);
   }
 
-  #recycleSilent(): void {
+  #answerFor(caller: NodeId): Uint8Array {
+    const link = this.find(caller);
+    return encodeAnswer({
+      from: this.#self,
+      address: link === undefined ? null : hostPortText(link.endpoint),
+      isUnreachable: link?.isUnreachable ?? false,
+      reached: link?.answer?.from ?? null,
+    });
+  }
+
+  #look(): void {
+    this.#streams.repeatAnswers();
     const now = performance.now();
     for (const link of this.all) link.recycleIfSilent(now);
   }

@@ -4,10 +4,12 @@
  * 1. A frame is handed over whole. Nothing of it is judged here but its length; it names its sender,
  *    store and cluster itself, and its CRCs are checked by whoever reads it.
  * 2. A length that cannot be ends the connection: nothing after it can be told from noise.
- * 3. Incoming connections are only read; what we send goes over links of our own (peer-links.ts).
+ * 3. Our own frames never go over incoming connections, but over our links (peer-links.ts).
  *    So neither side has to agree on who dials, and a half-open connection harms one direction only.
  * 4. Of one node at most `STREAMS_PER_NODE_MAX` connections are kept, the newest: a node that comes
  *    back may leave a dead one behind until keep-alive finds out.
+ * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have come,
+ *    so the caller knows that its link works even if its frames need no reply.
  */
 import type { NodeId } from '../base/units.ts';
 import {
@@ -74,7 +76,20 @@ export interface PeerStream {
   readonly closed: () => void;
 }
 
+export interface IncomingSocket {
+  readonly unsentBytes: () => number;
+  readonly write: (bytes: Uint8Array) => void;
+  readonly destroy: () => void;
+}
+
+interface Incoming {
+  readonly socket: IncomingSocket;
+  /** The last answer; null: bytes have come since. */
+  answered: Uint8Array | null;
+}
+
 export interface PeerStreamsOptions {
+  readonly answerFor: (node: NodeId) => Uint8Array;
   readonly deliver: (frame: Uint8Array) => void;
   /** Something came from `node`: it is there, and it reaches us. */
   readonly heard: (node: NodeId) => void;
@@ -85,41 +100,60 @@ export interface PeerStreamsOptions {
 
 export class PeerStreams {
   readonly #options: PeerStreamsOptions;
-  /** How to end each connection of a node, oldest first. */
-  readonly #ends = new Map<NodeId, (() => void)[]>();
+  /** Each node's connections, oldest first. */
+  readonly #incoming = new Map<NodeId, Incoming[]>();
 
   constructor(options: PeerStreamsOptions) {
     this.#options = options;
   }
 
-  /** From now on a connection, which `end` ends, carries frames of `node`. */
-  adopt(end: () => void, node: NodeId): PeerStream {
+  /** From now on `socket` carries frames of `node`. */
+  adopt(socket: IncomingSocket, node: NodeId): PeerStream {
     const { deliver, heard, reportNoise } = this.#options;
-    this.#keep(end, node);
+    const incoming: Incoming = { socket, answered: null };
+    this.#keep(incoming, node);
     heard(node);
     this.#options.called(node);
+    this.#answer(incoming, node);
     const cutter = new FrameCutter(deliver);
     let isNoise = false;
     const push = (bytes: Uint8Array): void => {
       heard(node);
+      incoming.answered = null;
       if (isNoise || cutter.push(bytes)) return;
       isNoise = true;
       reportNoise(node);
-      end();
+      socket.destroy();
     };
-    return { push, closed: () => this.#forget(end, node) };
+    return { push, closed: () => this.#forget(incoming, node) };
   }
 
-  #keep(end: () => void, node: NodeId): void {
-    const ends = this.#ends.get(node) ?? [];
-    this.#ends.set(node, ends);
-    ends.push(end);
-    if (ends.length > STREAMS_PER_NODE_MAX) ends[0]!();
+  /** Rule 5. */
+  repeatAnswers(): void {
+    for (const [node, all] of this.#incoming) {
+      for (const incoming of all) this.#answer(incoming, node);
+    }
   }
 
-  #forget(end: () => void, node: NodeId): void {
-    const left = (this.#ends.get(node) ?? []).filter((other) => other !== end);
-    if (left.length > 0) this.#ends.set(node, left);
-    else this.#ends.delete(node);
+  #answer(incoming: Incoming, node: NodeId): void {
+    // At most one answer is queued for a caller that does not read.
+    if (incoming.socket.unsentBytes() > 0) return;
+    const answer = this.#options.answerFor(node);
+    if (incoming.answered !== null && Buffer.compare(answer, incoming.answered) === 0) return;
+    incoming.answered = answer;
+    incoming.socket.write(answer);
+  }
+
+  #keep(incoming: Incoming, node: NodeId): void {
+    const all = this.#incoming.get(node) ?? [];
+    this.#incoming.set(node, all);
+    all.push(incoming);
+    if (all.length > STREAMS_PER_NODE_MAX) all[0]!.socket.destroy();
+  }
+
+  #forget(incoming: Incoming, node: NodeId): void {
+    const left = (this.#incoming.get(node) ?? []).filter((other) => other !== incoming);
+    if (left.length > 0) this.#incoming.set(node, left);
+    else this.#incoming.delete(node);
   }
 }

@@ -8,6 +8,7 @@ import type { NodeState, Phase } from '../node/state.ts';
 import { checkClock } from './clock-check.ts';
 import { explainNoLeader, foreignText, stateCheck } from './health.ts';
 import type { DaemonLog } from './log.ts';
+import type { PeerDiagnosis } from './peer-diagnosis.ts';
 
 /** Without a leader the log says why, this often. */
 const EXPLAIN_EVERY_MS = 5000;
@@ -21,6 +22,7 @@ export interface WatchOptions {
   readonly node: NodeState;
   readonly log: DaemonLog;
   readonly asked: Partial<Settings>;
+  readonly diagnosePeers: () => PeerDiagnosis;
   readonly linksDown: () => readonly NodeId[];
 }
 
@@ -29,6 +31,8 @@ export class Watch {
   readonly #log: DaemonLog;
   readonly #asked: Partial<Settings>;
   readonly #linksDown: () => readonly NodeId[];
+  readonly #diagnosePeers: () => PeerDiagnosis;
+  #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
   #phase: Phase | null = null;
   #cluster: string | null = null;
@@ -51,11 +55,19 @@ export class Watch {
   /** Flags that the cluster's settings override. */
   ignored: readonly string[] = [];
 
-  constructor({ node, log, asked, linksDown }: WatchOptions) {
+  constructor({ node, log, asked, linksDown, diagnosePeers }: WatchOptions) {
     this.#node = node;
     this.#log = log;
     this.#asked = asked;
     this.#linksDown = linksDown;
+    this.#diagnosePeers = diagnosePeers;
+  }
+
+  /** For the health pages. Without a leader, the `leader` check names the problems with peers. */
+  get warnings(): string[] {
+    const { isSkewed, detail } = checkClock(this.#node);
+    const problems = this.#leader === NOBODY ? [] : this.#peerProblems;
+    return [...this.ignored, ...problems, ...(isSkewed ? [detail] : [])];
   }
 
   look(now: number): void {
@@ -70,6 +82,16 @@ export class Watch {
     if (now < this.#checkAt) return;
     this.#checkAt = now + CHECK_EVERY_MS;
     this.#lookAtClock();
+    this.#lookAtPeers();
+  }
+
+  #lookAtPeers(): void {
+    const { problems } = this.#diagnosePeers();
+    for (const problem of problems) {
+      if (this.#peerProblems.includes(problem)) continue;
+      this.#log.warn({ component: 'net', event: 'peer.problem' }, problem);
+    }
+    this.#peerProblems = problems;
   }
 
   #lookAtPhase(): void {
@@ -158,7 +180,7 @@ export class Watch {
     if (isLed || this.#explainAt === null) this.#explainAt = isLed ? null : now + EXPLAIN_EVERY_MS;
     if (this.#explainAt === null || now < this.#explainAt) return;
     this.#explainAt = now + EXPLAIN_EVERY_MS;
-    const why = explainNoLeader(this.#node, this.#linksDown());
+    const why = explainNoLeader(this.#node, this.#linksDown(), this.#diagnosePeers());
     this.#log.warn({ component: 'node', event: 'node.waiting' }, why);
   }
 }

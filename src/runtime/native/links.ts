@@ -37,6 +37,10 @@ export class NativeLinks {
     this.#sockets.get(id)?.up(address === '' ? null : address);
   }
 
+  received(id: number, bytes: Uint8Array): void {
+    this.#sockets.get(id)?.received(bytes);
+  }
+
   /** False: it was no link's. */
   closed(id: number): boolean {
     const socket = this.#sockets.get(id);
@@ -98,6 +102,10 @@ class NativeLinkSocket implements LinkSocket {
   up(address: string | null): void {
     this.#isUp = true;
     this.#news.connected(address);
+  }
+
+  received(bytes: Uint8Array): void {
+    this.#news.received(bytes);
   }
 
   closed(): void {

@@ -16,9 +16,10 @@ import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { DaemonNet, DaemonNetOptions } from '../daemon-net.ts';
 import type { Helper, HelperName } from '../helper.ts';
 import { NameLookup } from '../name-lookup.ts';
+import type { PeerDiagnosis } from '../peer-diagnosis.ts';
 import type { PeerLink } from '../peer-link.ts';
 import { PeerLinks } from '../peer-links.ts';
-import { type PeerStream, PeerStreams } from '../peer-streams.ts';
+import type { PeerStream } from '../peer-streams.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';
@@ -45,7 +46,6 @@ export class NativeNet implements DaemonNet {
   readonly #options: NativeNetOptions;
   readonly #poller: NativePoller;
   readonly #dialled: NativeLinks;
-  readonly #streams: PeerStreams;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #peers = new Map<ConnectionId, PeerStream>();
   #failed: Failed = () => {};
@@ -54,7 +54,7 @@ export class NativeNet implements DaemonNet {
   #isClosed = false;
 
   constructor(options: NativeNetOptions) {
-    const { listeners, reportNoise } = options;
+    const { listeners } = options;
     const { poller, ip, ports } = listeners;
     this.#options = options;
     this.#poller = poller;
@@ -62,12 +62,6 @@ export class NativeNet implements DaemonNet {
     this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort });
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.#links = new PeerLinks(options, this.#dialled.dial, deliver);
-    this.#streams = new PeerStreams({
-      deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
-      heard: (node) => this.#links.find(node)?.heard(),
-      called: (node) => this.#links.find(node)?.called(performance.now()),
-      reportNoise,
-    });
     poller.start((kind, id, a, b) => this.#take(kind, id, a, b));
     this.#links.start();
   }
@@ -82,6 +76,10 @@ export class NativeNet implements DaemonNet {
 
   get links(): readonly PeerLink[] {
     return this.#links.all;
+  }
+
+  diagnosePeers(): PeerDiagnosis {
+    return this.#links.diagnose();
   }
 
   sendPeer(target: NodeId, frame: Uint8Array): void {
@@ -232,13 +230,18 @@ export class NativeNet implements DaemonNet {
   }
 
   #received(connection: ConnectionId, at: number, size: number): void {
-    if (!this.#isOpen(connection)) return;
-    this.#deliver({ kind: 'received', connection, bytes: this.#poller.bytes(at, size) });
+    const bytes = this.#poller.bytes(at, size);
+    if (this.#isOpen(connection)) this.#deliver({ kind: 'received', connection, bytes });
+    else this.#dialled.received(connection, bytes);
   }
 
   #adopt(id: ConnectionId, node: NodeId): void {
-    const end = (): void => this.#poller.order(ORDER.RESET, id);
-    this.#peers.set(id, this.#streams.adopt(end, node));
+    const incoming = {
+      unsentBytes: () => this.#poller.unsentBytes(id),
+      write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
+      destroy: () => this.#poller.order(ORDER.RESET, id),
+    };
+    this.#peers.set(id, this.#links.adopt(incoming, node));
   }
 
   #closed(id: ConnectionId): void {

@@ -61,7 +61,12 @@ export async function swapInVain(
   return { answered, refused, isLeaderLost };
 }
 
-const EXCUSES: ReadonlySet<string> = new Set(['OVERLOADED', 'UNAVAILABLE', 'UNCERTAIN']);
+const EXCUSES: ReadonlySet<string> = new Set([
+  'OVERLOADED',
+  'UNAVAILABLE',
+  'NO_LEADER',
+  'UNCERTAIN',
+]);
 
 const isExcused = (reader: ReplyReader, row: number): boolean =>
   EXCUSES.has(readRefusal(reader, row).code);

@@ -10,8 +10,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/patience.ts',
-        find: "    refuseOne(node, owner, slot, 'UNAVAILABLE');\n",
-        replace: '    refuseOne(node, owner, -1 - slot, "UNAVAILABLE");\n',
+        find: "    refuseOne(node, owner, slot, 'NO_LEADER');\n",
+        replace: '    refuseOne(node, owner, -1 - slot, "NO_LEADER");\n',
       },
     ],
   },

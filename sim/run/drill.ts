@@ -86,7 +86,7 @@ interface Before {
 }
 
 /** What writes are told that have waited for too long, and reads beside them. */
-const TOO_LATE: ReadonlySet<string> = new Set(['UNCERTAIN', 'UNAVAILABLE']);
+const TOO_LATE: ReadonlySet<string> = new Set(['UNCERTAIN', 'UNAVAILABLE', 'NO_LEADER']);
 
 export class Drill {
   readonly #cluster: Cluster;

@@ -7,6 +7,7 @@ import type { ErrorCode } from '../../src/base/errors.ts';
 /** Whoever hears one of these asks again. */
 const PASSING: ReadonlySet<string> = new Set<ErrorCode>([
   'UNAVAILABLE',
+  'NO_LEADER',
   'UNCERTAIN',
   'OVERLOADED',
   'STORES_MISSING',

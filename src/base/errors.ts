@@ -84,7 +84,7 @@ const AVAILABILITY = {
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
-    'The node does not serve now: it is starting, joining, draining or stopping.',
+    'The node does not serve now: it lost its leader or quorum, or is starting, joining or stopping.',
     'Ask another node, or retry when `/readyz` answers 200.',
   ),
   UNCERTAIN: unknown(

@@ -48,6 +48,6 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   while (group.parked.length > 0 && group.parked[0]!.since < before) {
     const { owner, slot, command } = group.parked.shift()!;
     group.parkedBytes -= command.length;
-    refuseOne(node, owner, slot, 'UNAVAILABLE');
+    refuseOne(node, owner, slot, 'NO_LEADER');
   }
 }

@@ -5,7 +5,7 @@
  *    frames that touch leave together, and no value is copied again.
  * 2. Everything else is written to an arena. Never is something pending in both.
  */
-import type { NodeId } from '../base/units.ts';
+import { NOBODY, type NodeId } from '../base/units.ts';
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { FLAG, REQUEST } from '../core/protocol/wire.ts';
 import {
@@ -167,8 +167,9 @@ export class ReplyWriter {
 
   #writeRedirect(request: Request, leader: NodeId): void {
     const address = this.#local.addressOf(leader);
+    const code = leader === NOBODY ? 'NO_LEADER' : 'UNAVAILABLE';
     if (address !== null) writeRedirect(this.#writer, request.seq, address);
-    else writeFailure(this.#writer, request, { code: 'UNAVAILABLE', detail: null });
+    else writeFailure(this.#writer, request, { code, detail: null });
   }
 
   #writeLocal(connection: Connection, { seq, command }: Request): void {

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { PEER_FRAME_BYTES_MAX } from '../../src/core/protocol/peer-frame.ts';
 import { VALUE_BYTES_MAX } from '../../src/core/types.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
+import type { NodeKnobs } from '../run/config.ts';
 import { DirectClient, insist } from './direct-client.ts';
 import { Scene } from './scene.ts';
 
@@ -10,7 +11,7 @@ const SCALE = 128;
 const GIGABIT_BYTES_PER_MS = 125_000;
 const largeValue = (n: number): string => `${n}`.padEnd(VALUE_BYTES_MAX / SCALE, '.');
 
-function scaledScene(): Scene {
+function scaledScene(changes: Partial<NodeKnobs> = {}): Scene {
   const knobs = {
     electionTimeoutMs: NODE_DEFAULTS.electionTimeoutMs,
     heartbeatMs: NODE_DEFAULTS.heartbeatMs,
@@ -18,6 +19,7 @@ function scaledScene(): Scene {
     inflightBytesMax: NODE_DEFAULTS.inflightBytesMax / SCALE,
     waitingBytesMax: NODE_DEFAULTS.waitingBytesMax / SCALE,
     forwardWindowBytes: NODE_DEFAULTS.forwardWindowBytes / SCALE,
+    ...changes,
   };
   const scene = new Scene(3, knobs, { clients: 0 });
   insist(scene, (client) => client.put('k', 'old'));
@@ -58,6 +60,49 @@ test('values from many connections do not overflow the link to the leader', () =
   expect(scene.until(() => clients.every(({ told }) => told.length === 1))).toBe(true);
   expect(errorsOf(clients)).toEqual([]);
   expect(scene.cluster.world.faults.of('net-overflow')).toBe(0);
+  expect(scene.outcome()).toBe('well');
+});
+
+test('large writes survive late heartbeats from a leader that stays', () => {
+  const scene = scaledScene();
+  const follower = scene.follower();
+  const client = new DirectClient(scene, follower);
+  const held = scene.hold(scene.leader()!, follower);
+  for (let n = 1; n <= 6; n++) client.put('k', largeValue(n));
+  const { raft } = scene.state(follower).groups[0]!;
+  expect(scene.until(() => raft.role === 'pre-candidate')).toBe(true);
+  scene.pass(100);
+  scene.release(held);
+  expect(client.answer()).not.toBeNull();
+  expect(errorsOf([client])).toEqual([]);
+  expect(scene.outcome()).toBe('well');
+});
+
+test('writers at a follower wait while the leader has to shorten its log', () => {
+  const snapshotSizes = {
+    ...NODE_DEFAULTS.snapshotSizes,
+    writeBytesMax: 4096,
+    bufferBytesMax: 8192,
+  };
+  const scene = scaledScene({
+    snapshotLogBytes: NODE_DEFAULTS.snapshotLogBytes / SCALE,
+    snapshotSizes,
+    snapshotSliceBytes: 4096,
+  });
+  const leader = scene.state(scene.leader()!);
+  // Only the leader runs out of log, and its snapshots take many slow writes.
+  const logDiskBytesMax = NODE_DEFAULTS.logDiskBytesMax / SCALE;
+  Object.assign(leader.config, { logDiskBytesMax });
+  scene.cluster.world.config.net.peers.uplinkBytesPerMs = 0;
+  scene.cluster.world.config.net.clients.segmentBytesMax = 16_384;
+  const { knobs } = scene.cluster.world.disk(leader.config.id).options;
+  knobs.lanes = 4;
+  knobs.latency = { min: 5_000, spread: 0, max: 5_000 };
+  const client = new DirectClient(scene, scene.follower());
+  for (let n = 1; n <= 40; n++) client.put(`k${n % 10}`, largeValue(n));
+  expect(scene.until(() => leader.slowSince !== null, 3_000)).toBe(true);
+  expect(client.answer()).not.toBeNull();
+  expect(errorsOf([client])).toEqual([]);
   expect(scene.outcome()).toBe('well');
 });
 

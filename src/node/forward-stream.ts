@@ -3,6 +3,9 @@ import type { Millis, Term } from '../base/units.ts';
 import type { Member } from '../core/types.ts';
 import { ReadGather, type ReadRows } from './batch.ts';
 
+/** From this fraction of the window on, the bytes in flight count as large. */
+const LARGE_PER_WINDOW = 16;
+
 export interface Outstanding {
   readonly sequence: number;
   readonly since: Millis;
@@ -30,6 +33,8 @@ export interface ForwardStream {
   waitingBytes: number;
   /** The part of `waitingBytes` that was sent. */
   sentBytes: number;
+  /** The leader has asked us not to read from writing clients until then. */
+  pausedUntil: Millis;
 }
 
 /**
@@ -39,6 +44,15 @@ export interface ForwardStream {
 export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
   const oldest = outstanding[0];
   return oldest === undefined ? 0 : nextSequence - oldest.sequence;
+}
+
+/**
+ * Whether the stream goes on although its leader has been silent for an election timeout. Heartbeats queue
+ * behind large entries, so the leader is probably still there unless the term has changed. Small requests
+ * explain no silence: they end at once, and their clients can try another node.
+ */
+export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: number): boolean {
+  return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
 }
 
 export function newStream(leader: Member, term: Term, nonce: number): ForwardStream {
@@ -55,5 +69,6 @@ export function newStream(leader: Member, term: Term, nonce: number): ForwardStr
     gatheredBytes: 0,
     waitingBytes: 0,
     sentBytes: 0,
+    pausedUntil: 0 as Millis,
   };
 }

@@ -9,7 +9,7 @@
  *    more copies. The leader is asked how far it is. Links keep the order, so what has not come before the
  *    question is lost, and so is an answer that has not come before the leader's word.
  * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While the window
- *    is full, later batches wait here and clients that write are not read (log-room.ts).
+ *    is full, later batches wait here and clients that write are not read (forward-pace.ts).
  * 5. Bounded: batches and bytes without an answer; beyond that requests are refused.
  */
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
@@ -18,6 +18,7 @@ import { NOBODY } from '../base/units.ts';
 import {
   encodeRequestHead,
   FORWARD_TYPE,
+  PAUSE_NONCE,
   REPLY_HEAD_BYTES,
   type ReplyRow,
   ROW_KIND,
@@ -32,7 +33,14 @@ import { CHANNEL, type PeerFrameView } from '../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../core/types.ts';
 import { ASKED_AGAIN, askAgain } from './ask-again.ts';
 import type { ReadRows } from './batch.ts';
-import { type ForwardStream, newStream, type Outstanding, windowOf } from './forward-stream.ts';
+import { receivePause } from './forward-pace.ts';
+import {
+  type ForwardStream,
+  newStream,
+  type Outstanding,
+  outlastsSilence,
+  windowOf,
+} from './forward-stream.ts';
 import type { Routed } from './gather.ts';
 import type { Group } from './group.ts';
 import { endUnknown, markForwarded, refuseOne } from './owners.ts';
@@ -81,6 +89,7 @@ export function endStaleStreams(node: NodeState): void {
     if (stream === null) continue;
     const isSameLeader = raft.leaderMember !== null && sameMember(raft.leaderMember, stream.leader);
     if (isSameLeader && raft.currentTerm === stream.term && raft.leader !== NOBODY) continue;
+    if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) continue;
     group.stream = null;
     for (const { requests } of stream.outstanding) endUnknown(node, requests.rows);
   }
@@ -186,6 +195,7 @@ function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, fro
     return;
   }
   if (stream === null || progress === null || !sameMember(from, stream.leader)) return;
+  if (progress.nonce === PAUSE_NONCE) receivePause(node, stream, progress);
   if (progress.nonce !== stream.nonce || progress.term !== stream.term) return;
   const { outstanding } = stream;
   const wasAskedAfter = ({ question }: Outstanding): boolean => question < progress.count;

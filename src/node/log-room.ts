@@ -11,7 +11,7 @@
  *    segments below the bound.
  * 2. From `slow` on, a connection that writes is not read for a while: its requests are taken, no
  *    more come. Not for longer than a request may wait for its answer: a client is told in the end.
- *    The same holds while a follower's window to a leader is full (forwarding.ts).
+ *    A follower does the same when its leader cannot take more (forward-pace.ts).
  * 3. At `full` a leader refuses entries, and a follower lets appends that bring some be lost: the
  *    leader's heartbeats are heard, and with them it tries again. Both only while a snapshot is under way
  *    or due, or the segments that it freed are still there. Where none could free anything, the bound on
@@ -30,6 +30,7 @@ import type { LogSize } from '../core/raft/log.ts';
 import { isSaving } from '../core/snapshots/state.ts';
 import { isLettingGo } from '../core/wal/segments.ts';
 import { usedBytes } from '../core/wal/state.ts';
+import { isForwardingPaused, paceFollowers } from './forward-pace.ts';
 import type { Group } from './group.ts';
 import { isTied } from './hashes.ts';
 import type { NodeState } from './state.ts';
@@ -124,16 +125,11 @@ export const promisedBytes = (node: NodeState): number => node.promisedBytes;
 export function measureLog(node: NodeState): void {
   if (node.wal === null) return;
   const isLong = usedBytes(node.wal) * 8 > fullBytes(node) * 7 || entryShare(node) * 8 > 7;
-  if ((isLong && canShorten(node)) || isForwardWindowFull(node)) node.slowSince ??= node.now;
+  const awaitsSnapshot = isLong && canShorten(node);
+  paceFollowers(node, awaitsSnapshot);
+  if (awaitsSnapshot || isForwardingPaused(node)) node.slowSince ??= node.now;
   else node.slowSince = null;
   if (!isSlowing(node)) node.connections.readOn(node.now);
-}
-
-function isForwardWindowFull({ groups, config }: NodeState): boolean {
-  for (const { stream } of groups) {
-    if (stream !== null && stream.waitingBytes >= config.forwardWindowBytes) return true;
-  }
-  return false;
 }
 
 export function isSlowing(node: NodeState): boolean {

@@ -42,6 +42,8 @@ export interface ServedStream {
   /** The newest with a write. */
   lastWrite: LogIndex;
   lastHeard: Millis;
+  /** Of all requests that were executed for it. */
+  requestBytes: number;
   /** Of the values in its batches; counted anew with each request. */
   valueBytes: number;
   readonly batches: Map<number, ServedBatch>;
@@ -63,6 +65,7 @@ export function newServedStream(
     lastEntry: ZERO_INDEX,
     lastWrite: ZERO_INDEX,
     lastHeard: 0 as Millis,
+    requestBytes: 0,
     valueBytes: 0,
     batches: new Map(),
   };

@@ -18,7 +18,7 @@ import { assert } from '../base/assert.ts';
 import type { ErrorCode } from '../base/errors.ts';
 import { clearList } from '../base/lists.ts';
 import { encodeUtf8 } from '../base/text.ts';
-import { type LogIndex, ZERO_INDEX } from '../base/units.ts';
+import { type LogIndex, type Millis, ZERO_INDEX } from '../base/units.ts';
 import { newCommandView, readCommand } from '../core/command.ts';
 import {
   encodeRequestHead,
@@ -60,6 +60,8 @@ export class Served {
   readonly #ready: ServedBatch[] = [];
   readonly #replyBytesMax: number;
   readonly #keptBytesMax: number;
+  /** When the senders were last asked to pause (forward-pace.ts); null: they need not. */
+  pauseAskedAt: Millis | null = null;
 
   constructor(replyBytesMax: number, keptBytesMax: number) {
     this.#replyBytesMax = replyBytesMax;
@@ -78,6 +80,10 @@ export class Served {
     let open = 0;
     for (const batch of this.#batches.values()) open += batch.open;
     return open;
+  }
+
+  streams(): Iterable<ServedStream> {
+    return this.#streams.values();
   }
 
   isOpen(number: number, slot: number): boolean {
@@ -336,6 +342,7 @@ function execute(
   range: { readonly at: number; readonly end: number },
 ): void {
   const owner = node.served.open(stream, request.sequence, request.count);
+  stream.requestBytes += range.end - range.at;
   const command = newCommandView();
   let at = range.at;
   for (let slot = 0; slot < request.count; slot++) {

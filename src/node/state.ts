@@ -133,7 +133,7 @@ export interface NodeState {
   lastTicket: Ticket;
   nextSweep: Millis;
   nextReclaim: Millis;
-  /** Since when a long log or a full forward window has slowed writers down; null: neither does. */
+  /** Since when a long log or a busy leader has slowed writers down; null: neither does. */
   slowSince: Millis | null;
   readonly pace: DiskPace;
   readonly counters: Counters;

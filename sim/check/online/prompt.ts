@@ -11,7 +11,7 @@
  * 6. What is committed, and on our disk, is applied.
  */
 import { NOBODY } from '../../../src/base/units.ts';
-import type { ForwardStream } from '../../../src/node/forward-stream.ts';
+import { type ForwardStream, outlastsSilence } from '../../../src/node/forward-stream.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
@@ -41,7 +41,7 @@ export class PromptCheck {
       if (isHeldUp && nodeDeadline(node) > now) {
         violate('liveness', `node ${config.id} has something to apply, and sleeps`);
       }
-      if (stream !== null) this.#checkStream(group, stream);
+      if (stream !== null) this.#checkStream(group, stream, config.forwardWindowBytes);
       if (group.parked.length > 0) this.#checkParked(group);
     }
   }
@@ -55,7 +55,7 @@ export class PromptCheck {
     this.#led.add(parked);
   }
 
-  #checkStream({ raft }: Group, stream: ForwardStream): void {
+  #checkStream({ raft }: Group, stream: ForwardStream, windowBytes: number): void {
     const { id } = raft.config.self;
     if (stream.gathered.rows.count > 0) {
       violate('liveness', `node ${id} keeps requests that are for node ${stream.leader.id}`);
@@ -64,6 +64,7 @@ export class PromptCheck {
     const { leaderMember } = raft;
     const isLed = leaderMember?.id === leader.id && leaderMember.store === leader.store;
     if (isLed && raft.currentTerm === stream.term) return;
+    if (outlastsSilence(stream, raft.currentTerm, windowBytes)) return;
     if (this.#over.has(stream)) {
       violate('liveness', `node ${id} asks node ${leader.id} for what it led in ${stream.term}`);
     }

@@ -9,7 +9,8 @@
  *   question  how far the leader is: a request's head with the question's number as its sequence
  *   progress  its answer, a head of the same shape: the last sequence that was taken up, the lowest one
  *             that the leader has not answered, and for the count the question's number.
- *             With nonce 0 it carries the leader's address instead (leader-address.ts)
+ *             With nonce 0 it carries the leader's address instead (leader-address.ts); with nonce 1
+ *             it asks the follower to pause its writers for `count` ms. Older versions ignore both
  *
  * A stream is (sender's store, nonce of its boot, group, term of the leader it speaks to); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.
@@ -19,6 +20,8 @@ import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/by
 
 export const FORWARD_TYPE = { REQUEST: 1, REPLY: 2, QUESTION: 3, PROGRESS: 4 } as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
+/** No stream has it: a boot's nonce is at least 1. */
+export const PAUSE_NONCE = 1;
 /** Commands in one request: as many answers with a number or a code fit into one frame. */
 export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;

@@ -3,26 +3,34 @@ import { eightLetters } from '../../../src/base/text.ts';
 import { type CommandView, newCommandView, readCommand } from '../../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, type EntryHeader } from '../../../src/core/entry.ts';
 
-export interface SpokenCommand extends CommandView {
+export interface TextCommand {
+  readonly operation: number;
+  readonly flags: number;
   readonly key: string;
   readonly value: string;
+  /** Valid only with the DEADLINE flag. */
+  readonly deadline: number;
+  /** This field and the next two are valid only with the SESSION flag. */
+  readonly session: number;
+  readonly sequence: number;
+  readonly lowestUnacknowledged: number;
 }
 
 /** One for each that the header counts; null for what is none, and for all behind it. */
 export function commandsOf(entry: Uint8Array, { count, bodyBytes }: EntryHeader) {
-  const commands: (SpokenCommand | null)[] = [];
+  const commands: (TextCommand | null)[] = [];
   const end = ENTRY_HEADER_BYTES + bodyBytes;
   let at = ENTRY_HEADER_BYTES;
   while (commands.length < count) {
     const view = newCommandView();
     const isWhole = at < end && readCommand(entry, at, end, view);
     at = isWhole ? at + view.size : end;
-    commands.push(isWhole ? spoken(entry, view) : null);
+    commands.push(isWhole ? textCommandOf(entry, view) : null);
   }
   return commands;
 }
 
-function spoken(entry: Uint8Array, view: CommandView): SpokenCommand {
+function textCommandOf(entry: Uint8Array, view: CommandView): TextCommand {
   const key = textIn(entry, view.keyAt, view.keyBytes);
   return { ...view, key, value: textIn(entry, view.valueAt, view.valueBytes) };
 }

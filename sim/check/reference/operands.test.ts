@@ -14,7 +14,7 @@ import type { Settings } from '../../../src/core/types.ts';
 import { drawSettings } from '../../run/rough-settings.ts';
 import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
-import { integerOf, makesSense, settingsAfter } from './operands.ts';
+import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
 
 test('operations take the flags and operands that they know', () => {
   const differing: string[] = [];
@@ -28,7 +28,8 @@ test('operations take the flags and operands that they know', () => {
         [65_537, 1],
       ] as const) {
         const view = { ...newCommandView(), operation, flags, keyBytes, valueBytes };
-        if (makesSense({ ...view, key: '', value: '' }) === isWellFormed(view)) continue;
+        const command = { ...view, key: 'k'.repeat(keyBytes), value: 'v'.repeat(valueBytes) };
+        if (isValidCommand(command) === isWellFormed(view)) continue;
         differing.push(`${operation} ${flags} ${keyBytes} ${valueBytes}`);
       }
     }

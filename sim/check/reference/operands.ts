@@ -4,7 +4,7 @@
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
-import { bytesOf, type SpokenCommand } from './commands.ts';
+import { bytesOf, type TextCommand } from './commands.ts';
 
 const { SESSION, DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const KEY_BYTES_MAX = 65_536;
@@ -39,8 +39,10 @@ const RULES = new Map<number, Rule>([
 /** Of each of these pairs one flag at most. */
 const RIVALS = [DEADLINE | KEEP_DEADLINE, IF_ABSENT | IF_PRESENT];
 
-export function makesSense(command: SpokenCommand): boolean {
-  const { operation, flags, keyBytes, valueBytes } = command;
+export function isValidCommand(command: TextCommand): boolean {
+  const { operation, flags } = command;
+  const keyBytes = command.key.length;
+  const valueBytes = command.value.length;
   const rule = RULES.get(operation);
   if (rule === undefined || keyBytes > KEY_BYTES_MAX) return false;
   if ((!rule.hasKey && keyBytes > 0) || (!rule.hasValue && valueBytes > 0)) return false;

@@ -1,23 +1,19 @@
 /**
- * What the commands of a log make of a store: a naive program over Maps, written from the rules of
- * src/core/store and not from its code. Text is Latin-1.
+ * The reference store: a naive implementation over Maps, written from the rules of src/core/store
+ * and not from its code. The simulator and the store's property tests compare the real store with
+ * it. Keys and values are Latin-1 strings.
  *
- * It is told entry after entry, and says what each command answers and what is there afterwards.
+ * For each log entry, call `beginEntry`, then `apply` for each command.
+ *
+ * To add an operation, add a row to `RULES` in operands.ts and a case to `#execute`, or to
+ * `#executeOnKey` if it has one key. To cover it in the property tests, generate it in
+ * src/core/store/plan.ts.
  */
 import { Wyhash } from '../../../src/base/hash.ts';
-import { ABSENT, COMMAND_FLAG } from '../../../src/core/command.ts';
-import type { EntryHeader } from '../../../src/core/entry.ts';
-import { SESSIONS_LEVEL } from '../../../src/core/settings.ts';
-import {
-  OPERATION,
-  SESSION_RESULT_BYTES_MAX,
-  SESSION_WINDOW,
-  type Settings,
-  STATUS,
-  VALUE_BYTES_MAX,
-} from '../../../src/core/types.ts';
-import { bytesOf, type SpokenCommand } from './commands.ts';
-import { integerOf, makesSense, settingsAfter } from './operands.ts';
+import { COMMAND_FLAG } from '../../../src/core/command.ts';
+import { OPERATION, type Settings, STATUS, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
+import { bytesOf, type TextCommand } from './commands.ts';
+import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
 
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD, SESSION } = COMMAND_FLAG;
 
@@ -46,7 +42,12 @@ const answer = (status: number, revision = 0, value: string | null = ''): Answer
   value,
 });
 
+// Repeated here on purpose: a change to the real store's constants must fail the comparison.
 const KEY_OVERHEAD = 64;
+const SESSIONS_LEVEL = 2;
+const SESSION_WINDOW = 1024;
+const SESSION_RESULT_BYTES_MAX = 4096;
+const ABSENT = 0xffff_ffff;
 
 export class ReferenceStore {
   readonly keys = new Map<string, HeldKey>();
@@ -78,7 +79,7 @@ export class ReferenceStore {
   }
 
   /** An entry begins: what is due goes, up to a bound, those due first and used longest ago first. */
-  beginEntry({ term, stamp }: Pick<EntryHeader, 'term' | 'stamp'>): void {
+  beginEntry({ term, stamp }: { readonly term: number; readonly stamp: number }): void {
     const { featureLevel, sessionIdleMs } = this.#settings;
     const isBound = featureLevel >= SESSIONS_LEVEL;
     const most = isBound ? Math.ceil(sessionIdleMs / 4) : Number.POSITIVE_INFINITY;
@@ -98,12 +99,19 @@ export class ReferenceStore {
     }
   }
 
-  apply(command: SpokenCommand): Answer {
+  /** The result of a GET at the current log time. */
+  get(key: string): Answer {
+    const held = this.keys.get(key);
+    if (held === undefined || this.#isOver(held.deadline)) return answer(STATUS.NOT_FOUND);
+    return answer(STATUS.VALUE, held.revision, held.value);
+  }
+
+  apply(command: TextCommand): Answer {
     if ((command.flags & SESSION) === 0) return this.#execute(command);
     const session = this.sessions.get(command.session);
     this.sessions.delete(command.session);
     if (session === undefined || this.#isIdle(session)) return answer(STATUS.SESSION_EXPIRED);
-    if (command.operation === OPERATION.CLOSE_SESSION && makesSense(command)) {
+    if (command.operation === OPERATION.CLOSE_SESSION && isValidCommand(command)) {
       return answer(STATUS.OK, ++this.revision);
     }
     this.sessions.set(command.session, session);
@@ -115,7 +123,7 @@ export class ReferenceStore {
     return this.#applyOnce(session, command);
   }
 
-  #applyOnce(session: HeldSession, command: SpokenCommand): Answer {
+  #applyOnce(session: HeldSession, command: TextCommand): Answer {
     const { sequence } = command;
     if (sequence < session.floor) return answer(STATUS.SEQUENCE_BELOW_FLOOR);
     if (sequence > session.floor + SESSION_WINDOW - 1) {
@@ -157,8 +165,8 @@ export class ReferenceStore {
     return (BigInt(this.#hash.high) << 32n) | BigInt(this.#hash.low);
   }
 
-  #execute(command: SpokenCommand): Answer {
-    if (!makesSense(command)) return answer(STATUS.MALFORMED);
+  #execute(command: TextCommand): Answer {
+    if (!isValidCommand(command)) return answer(STATUS.MALFORMED);
     switch (command.operation) {
       case OPERATION.FLUSH_ALL:
         if (this.keys.size === 0) return answer(STATUS.OK);
@@ -201,7 +209,7 @@ export class ReferenceStore {
     return answer(STATUS.OK, ++this.revision);
   }
 
-  #executeOnKey(command: SpokenCommand, key: string): Answer {
+  #executeOnKey(command: TextCommand, key: string): Answer {
     const { operation, flags, value, deadline } = command;
     const isSplit = operation !== OPERATION.COMPARE_AND_SWAP || splitSwap(value) !== null;
     if (!isSplit) return answer(STATUS.MALFORMED);
@@ -230,8 +238,10 @@ export class ReferenceStore {
       }
       case OPERATION.EXPIRE:
         return this.#expire(key, held, deadline);
-      default:
+      case OPERATION.PERSIST:
         return this.#persist(key, held);
+      default:
+        throw new Error(`the reference store does not implement operation ${operation}`);
     }
   }
 
@@ -262,7 +272,7 @@ export class ReferenceStore {
     return answer(STATUS.OK, revision);
   }
 
-  #write({ key, flags, deadline: asked }: SpokenCommand, value: string): Answer {
+  #write({ key, flags, deadline: asked }: TextCommand, value: string): Answer {
     const held = this.keys.get(key);
     const keeps = (flags & KEEP_DEADLINE) !== 0 && held !== undefined;
     const given = (flags & DEADLINE) !== 0 ? asked : Number.POSITIVE_INFINITY;

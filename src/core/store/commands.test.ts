@@ -4,7 +4,7 @@ import { COMMAND_FLAG } from '../command.ts';
 import { encodeChanges } from '../settings.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { bytesOf, type Command, digits, keyed, put, Replica, SETTINGS } from './fixture.ts';
-import { swap } from './model.ts';
+import { swap } from './plan.ts';
 
 const { PUT, DELETE, COMPARE_AND_SWAP, INCREMENT, APPEND, EXPIRE, PERSIST } = OPERATION;
 

@@ -5,7 +5,7 @@ import { COMMAND_FLAG } from '../command.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
 import { dump, keyed, put, Replica, scanCommand, scanned, textOf } from './fixture.ts';
-import { compareHashes } from './model.ts';
+import { compareHashes } from './fixture-hash.ts';
 import { earliestDeadline } from './state.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);

@@ -2,10 +2,9 @@
  * For the tests of this folder: turns rows of six numbers into a log of entries over few keys, with
  * every kind of command. A property draws the rows; leaving some out makes a shorter log.
  */
-import { COMMAND_FLAG } from '../command.ts';
+import { COMMAND_FLAG, encodeSwap } from '../command.ts';
 import { OPERATION } from '../types.ts';
 import { bytesOf, type Command, digits } from './fixture.ts';
-import { swap } from './model.ts';
 
 export type PlanRow = readonly [number, number, number, number, number, number];
 /** Each number of a row is below this. */
@@ -30,6 +29,10 @@ const OPERATIONS = [
   ...[PUT, PUT, PUT, PUT, PUT, DELETE, DELETE, COMPARE_AND_SWAP, COMPARE_AND_SWAP, INCREMENT],
   ...[INCREMENT, APPEND, EXPIRE, EXPIRE, PERSIST, OPERATION.OPEN_SESSION],
 ];
+
+/** The value of a COMPARE_AND_SWAP command. */
+export const swap = (expected: string | null, next: string): Uint8Array =>
+  encodeSwap(expected === null ? null : bytesOf(expected), bytesOf(next));
 
 const pick = <Item>(items: readonly Item[], n: number): Item => items[n % items.length]!;
 

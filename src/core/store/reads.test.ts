@@ -13,7 +13,7 @@ import {
   scanCommand,
   scanned,
 } from './fixture.ts';
-import { compareHashes, hashOf } from './model.ts';
+import { compareHashes, hashOf } from './fixture-hash.ts';
 
 const START: Cursor = { low: 0, high: 0 };
 

@@ -1,10 +1,22 @@
-/** The whole machine against a naive model: every row, every counter, after every entry. */
+/** Compares the store with the reference store: every result and counter, after every entry. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import type { TextCommand } from '../../../sim/check/reference/commands.ts';
+import { ReferenceStore } from '../../../sim/check/reference/store.ts';
+import { COMMAND_FLAG } from '../command.ts';
 import { OPERATION, type Settings, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { bytesOf, commandsEntry, keyed, Replica, readBatch, SETTINGS } from './fixture.ts';
-import { Model } from './model.ts';
+import {
+  bytesOf,
+  type Command,
+  commandsEntry,
+  GROUP,
+  keyed,
+  Replica,
+  readBatch,
+  SETTINGS,
+  textOf,
+} from './fixture.ts';
 import { PLAN_LIMIT, type PlannedEntry, planLog, settle } from './plan.ts';
 
 const TIGHT: Settings = {
@@ -23,25 +35,42 @@ const rows = fc.array(fc.tuple(number, number, number, number, number, number), 
 });
 const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
-function compareWithModel(log: readonly PlannedEntry[], settings: Settings): void {
+/** Bypasses the command codec, so that a codec bug cannot affect both stores alike. */
+function textCommandOf(command: Command): TextCommand {
+  const sessionFlag = command.session === undefined ? 0 : COMMAND_FLAG.SESSION;
+  const deadlineFlag = command.deadline === undefined ? 0 : COMMAND_FLAG.DEADLINE;
+  return {
+    operation: command.operation,
+    flags: (command.flags ?? 0) | sessionFlag | deadlineFlag,
+    key: textOf(command.key ?? new Uint8Array(0)),
+    value: textOf(command.value ?? new Uint8Array(0)),
+    deadline: command.deadline ?? 0,
+    session: command.session ?? 0,
+    sequence: command.sequence ?? 0,
+    lowestUnacknowledged: command.lowestUnacknowledged ?? 0,
+  };
+}
+
+function compareWithReference(log: readonly PlannedEntry[], settings: Settings): void {
   const replica = Replica.formed(settings, { expiredPerEntryMax: REMOVED_PER_ENTRY });
-  const model = new Model(settings, REMOVED_PER_ENTRY);
+  const reference = new ReferenceStore(settings, GROUP, REMOVED_PER_ENTRY);
   const opened: number[] = [];
   for (const planned of log) {
-    const stamp = model.time + planned.advanceMs;
+    const stamp = reference.time + planned.advanceMs;
     const settled = settle(planned, stamp, opened);
-    const expected = model.run(settled, stamp);
+    reference.beginEntry({ term: 1, stamp });
+    const expected = settled.map((command) => reference.apply(textCommandOf(command)));
     const actual = replica.run(settled, stamp);
     expect(actual).toEqual(expected);
     settled.forEach(({ operation }, row) => {
       if (operation === OPERATION.OPEN_SESSION) opened.unshift(actual[row]!.revision);
     });
-    expect(replica.state.revision).toBe(model.revision);
-    expect(replica.state.table.keys).toBe(model.table.size);
-    expect(replica.state.table.logicalBytes).toBe(model.logicalBytes);
-    expect(replica.state.sessions.count).toBe(model.sessions.size);
+    expect(replica.state.revision).toBe(reference.revision);
+    expect(replica.state.table.keys).toBe(reference.keys.size);
+    expect(replica.state.table.logicalBytes).toBe(reference.logicalBytes);
+    expect(replica.state.sessions.count).toBe(reference.sessions.size);
     expect(replica.read(KEYS.map((key) => keyed(OPERATION.GET, key)))).toEqual(
-      KEYS.map((key) => model.get(key)),
+      KEYS.map((key) => reference.get(key)),
     );
     checkWholeStore(replica.state);
   }
@@ -49,14 +78,14 @@ function compareWithModel(log: readonly PlannedEntry[], settings: Settings): voi
 
 test('any log gives the rows and the content that the rules say', () => {
   fc.assert(
-    fc.property(rows, (plan) => compareWithModel(planLog(plan), TIGHT)),
+    fc.property(rows, (plan) => compareWithReference(planLog(plan), TIGHT)),
     { seed: 1, numRuns: 100 },
   );
 });
 
 test('any log gives the same under a quota that never binds and sessions that never end', () => {
   fc.assert(
-    fc.property(rows, (plan) => compareWithModel(planLog(plan), SETTINGS)),
+    fc.property(rows, (plan) => compareWithReference(planLog(plan), SETTINGS)),
     { seed: 2, numRuns: 30 },
   );
 });

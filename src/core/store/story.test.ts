@@ -10,7 +10,7 @@ import { toHex } from '../../base/bytes.ts';
 import { COMMAND_FLAG } from '../command.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { bytesOf, type Command, digits, dump, keyed, put, Replica } from './fixture.ts';
-import { swap } from './model.ts';
+import { swap } from './plan.ts';
 import { contentDigest } from './state.ts';
 
 const nameOf = (table: Readonly<Record<string, number>>, value: number): string =>

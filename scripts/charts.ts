@@ -7,12 +7,12 @@
  */
 import { writeFileSync } from 'node:fs';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
-import { arrowsOf, pathOfState, statesOf } from '../src/node/charts/arrows.ts';
+import { arrowsOf, pathOfState, statesOf } from '../sim/check/charts/arrows.ts';
+import { membershipChart } from '../sim/check/charts/membership.ts';
+import { roleChart } from '../sim/check/charts/role.ts';
+import { transferChart } from '../sim/check/charts/transfer.ts';
 import { lifecycleChart } from '../src/node/charts/lifecycle.ts';
-import { membershipChart } from '../src/node/charts/membership.ts';
-import { roleChart } from '../src/node/charts/role.ts';
 import { supervisionChart } from '../src/node/charts/supervision.ts';
-import { transferChart } from '../src/node/charts/transfer.ts';
 
 export const CHARTS_PAGE = new URL('../docs/charts.md', import.meta.url);
 

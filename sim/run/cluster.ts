@@ -14,22 +14,27 @@ import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { StepObserver } from '../../src/node/step-observer.ts';
+import { checkNoFalseDivergence } from '../check/invariants/divergence-detection.ts';
+import { SessionCheck } from '../check/invariants/exactly-once.ts';
+import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
+import { LogTimeCheck } from '../check/invariants/log-time.ts';
+import { checkQueueBounds, StormCheck } from '../check/invariants/queue-bounds.ts';
+import {
+  checkAnswered,
+  checkForwards,
+  checkRequestsTracked,
+  checkRequestTimeouts,
+} from '../check/invariants/request-completion.ts';
+import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
+import { checkWhole } from '../check/invariants/state-hash.ts';
 import { OnlineCheck } from '../check/online/check.ts';
-import { checkWhole } from '../check/online/content.ts';
-import { checkRemembered } from '../check/online/forgotten.ts';
-import { checkForwards } from '../check/online/forwards.ts';
-import { Guard } from '../check/online/guard.ts';
-import { LogTimeCheck } from '../check/online/log-time.ts';
-import { PlatterLooks } from '../check/online/looks.ts';
-import { checkGroups, checkMachines } from '../check/online/machines.ts';
-import { checkOwed } from '../check/online/owed.ts';
-import { checkCutOff, recoverFrom } from '../check/online/platter.ts';
-import { ServiceCheck } from '../check/online/service.ts';
-import { SessionCheck } from '../check/online/sessions.ts';
-import { checkSnapshots } from '../check/online/snapshots.ts';
-import { checkSound } from '../check/online/sound.ts';
-import { StormCheck } from '../check/online/storms.ts';
-import { checkAnswered, checkPatience } from '../check/online/waiting.ts';
+import {
+  checkGroups,
+  checkMachines,
+  NodeChecks,
+  ServingChecks,
+} from '../check/online/node-checks.ts';
+import { RecoverySchedule, recoverFrom } from '../check/online/recovery.ts';
 import { ClusterProbes } from '../check/probes/cluster.ts';
 import { StepSpec } from '../check/steps/spec.ts';
 import { TimeoutDraws } from '../check/steps/timers.ts';
@@ -68,11 +73,11 @@ export class Cluster {
   readonly #storms = new StormCheck();
   readonly #logTime = new LogTimeCheck();
   readonly #stateOf = (id: NodeId): NodeState | null => this.node(id)?.state ?? null;
-  readonly #service = new ServiceCheck(this.#stateOf);
+  readonly #service = new ServingChecks();
   #formed: ClusterId | null = null;
   readonly #draws = new TimeoutDraws();
   readonly #sessions = new SessionCheck();
-  readonly #guards = new Map<NodeId, Guard>();
+  readonly #guards = new Map<NodeId, NodeChecks>();
   readonly #judges = new Map<NodeId, StepSpec>();
   readonly #nodes = new Map<NodeId, Node>();
   /** Nodes that nobody starts again. */
@@ -85,7 +90,7 @@ export class Cluster {
   #raftTrace: RaftTraceSink | null = null;
   /** What they found on their disks when they were started was looked at. */
   readonly #recovered = new WeakSet<Node>();
-  readonly #looks = new PlatterLooks();
+  readonly #looks = new RecoverySchedule();
   /** Snapshots that were found on the disk of a running node. */
   readonly #proved = new WeakMap<Node, Set<string>>();
   #turns = 0;
@@ -109,7 +114,7 @@ export class Cluster {
         );
         this.#nodes.set(id, node);
         this.#guards.get(id)!.restarted();
-        this.#online.leaves.restarted(id);
+        this.#online.discards.restarted(id);
         return node;
       },
       onFailure,
@@ -125,11 +130,11 @@ export class Cluster {
     );
     for (const id of nodes) {
       const process = this.world.process(id);
-      const guard = new Guard(process, this.world.disk(id));
+      const guard = new NodeChecks(process, this.world.disk(id));
       this.#guards.set(id, guard);
       process.onInput = (event) => guard.heard(event);
       process.onTurn = (_nowMs, wallMs) => {
-        this.#logTime.shown(id, wallMs, Math.floor(this.world.scheduler.nowUs() / 1_000));
+        this.#logTime.recordClock(id, wallMs, Math.floor(this.world.scheduler.nowUs() / 1_000));
       };
       process.afterTurn = () => this.#afterTurn(id);
       process.onCrash = () => this.probes.crashed(this.#nodes.get(id)!.state);
@@ -167,7 +172,7 @@ export class Cluster {
   /** As an `unsafe` cluster may: from now on nodes are held against nothing but their own checks. */
   losePromises(): void {
     this.#hasLostPromises = true;
-    this.#online.leaves.isOff = true;
+    this.#online.discards.isOff = true;
     for (const judge of this.#judges.values()) judge.isOff = true;
   }
 
@@ -190,7 +195,7 @@ export class Cluster {
   /** Every replica, when all have come to rest. */
   lookAtStates(): void {
     for (const { state } of this.running())
-      for (const group of state.groups) this.#online.look(group);
+      for (const group of state.groups) this.#online.checkFullState(group);
   }
 
   /** What it answers gives the node its disk back; to be called when the power is off. */
@@ -208,7 +213,7 @@ export class Cluster {
     if (node === null) return;
     node.input({ kind: 'admin', request });
     if (request.kind === 'stop') this.#guards.get(id)!.askedToStop();
-    this.#service.told(id, request);
+    this.#service.onAdminRequest(id, request);
   }
 
   #afterTurn(id: NodeId): void {
@@ -238,26 +243,26 @@ export class Cluster {
       this.#checkMark(state.config.id, state.wal, state.now);
     }
     // What contradicts the others is told first: it says more than what contradicts itself.
-    guard.judge(state);
+    guard.check(state);
     this.#logTime.afterTurn(state, Math.floor(this.world.scheduler.nowUs() / 1_000));
-    const isJudged = !this.corrupted.has(state.config.id);
-    if (isJudged) checkSound(state, this.corrupted.size > 0);
+    const isStateChecked = !this.corrupted.has(state.config.id);
+    if (isStateChecked) checkNoFalseDivergence(state, this.corrupted.size > 0);
     // Most turns are of one group, or of none: what has taken no step is what it was.
-    const { stirred } = this.#judges.get(state.config.id)!;
+    const { steppedMachines } = this.#judges.get(state.config.id)!;
     for (const group of state.groups) {
-      const hasStepped = stirred.has(group.raft);
-      this.#online.afterTurn(group, state.now, { hasStepped, isJudged });
+      const hasStepped = steppedMachines.has(group.raft);
+      this.#online.afterTurn(group, state.now, { hasStepped, isStateChecked });
     }
-    if (isJudged) this.#sessions.afterTurn(state);
-    for (const group of state.groups) if (stirred.has(group.raft)) raft.check(group.raft);
-    stirred.clear();
+    if (isStateChecked) this.#sessions.afterTurn(state);
+    for (const group of state.groups) if (steppedMachines.has(group.raft)) raft.check(group.raft);
+    steppedMachines.clear();
     checkGroups(state, this.#turns);
     if (this.#turns % ANSWERS_CHECK_TURNS === 0) {
       const process = this.world.process(state.config.id);
       checkAnswered(state, (spanMs) => process.stoodStillUs(spanMs * 1_000) / 1_000);
-      checkPatience(state);
-      checkRemembered(state);
-      checkOwed(state);
+      checkRequestTimeouts(state);
+      checkRequestsTracked(state);
+      checkQueueBounds(state);
       checkForwards(state, this.#stateOf);
     }
     if (state.phase !== 'serving') return;
@@ -269,10 +274,10 @@ export class Cluster {
 
   /** A store that was not wiped was given up. */
   #noteStore({ id, store }: Member): void {
-    const { leaves } = this.#online;
+    const { discards } = this.#online;
     const before = this.stores.get(id);
-    if (before === store) leaves.kept(id);
-    else if (before !== undefined) leaves.gaveUp(id, this.config.node.settings.groupCount);
+    if (before === store) discards.kept(id);
+    else if (before !== undefined) discards.discarded(id, this.config.node.settings.groupCount);
     this.stores.set(id, store);
   }
 
@@ -308,7 +313,7 @@ export class Cluster {
     for (const file of files) bytes += file.bytes.length;
     const pause = PLATTER_CHECK_TURNS + Math.floor(bytes / PLATTER_BYTES_PER_TURN);
     this.#nextPlatterCheck = this.#turns + pause;
-    checkCutOff(files, log);
+    checkTruncatedTail(files, log);
     const recovery = recoverFrom(files, log.config);
     if (recovery.verdict === 'damaged') {
       throw new InvariantViolation('durable-quorum', 'the log on the disk is damaged');
@@ -325,7 +330,7 @@ export class Cluster {
 
   /** At the end of a run: every record, session and slot of those that are up. */
   checkWhole(): void {
-    this.#sessions.judge();
+    this.#sessions.check();
     for (const { state } of this.running()) {
       if (this.corrupted.has(state.config.id)) continue;
       for (const { store, installing, rebuild } of state.groups) {

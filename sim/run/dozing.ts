@@ -1,6 +1,6 @@
 /**
  * The process of a leader stands still for a little longer than an election timeout, and nobody stands for office yet.
- * What it finds when it goes on says that it has a quorum: it keeps its office (online/heard.ts).
+ * What it finds when it goes on says that it has a quorum: it keeps its office (check/invariants/message-delivery.ts).
  */
 import { GROUP_ZERO } from './config.ts';
 import { awaitSo, type OrdealOptions } from './ordeal.ts';

@@ -12,7 +12,7 @@ import { FrameWriter } from '../../src/core/protocol/frame-writer.ts';
 import { ReplyReader, readWelcome } from '../../src/core/protocol/replies.ts';
 import { FEATURES_KNOWN, REQUEST, ROLE, WIRE_VERSION } from '../../src/core/protocol/wire.ts';
 import { VALUE_BYTES_MAX } from '../../src/core/types.ts';
-import { checkShares } from '../check/online/shares.ts';
+import { checkClientLimits } from '../check/invariants/queue-bounds.ts';
 import { violate } from '../check/online/violate.ts';
 import type { ClientSink } from '../world/net-connection.ts';
 import { awaitSo, type OrdealOptions } from './ordeal.ts';
@@ -43,7 +43,7 @@ export function askTooMuch(options: OrdealOptions): null {
     connection.send(piece);
     world.scheduler.runUntil(world.scheduler.nowUs() + ARRIVAL_US);
     const state = cluster.node(node)?.state;
-    if (state !== undefined) checkShares(state);
+    if (state !== undefined) checkClientLimits(state);
   }
   connection.close(true);
   return null;

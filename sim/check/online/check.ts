@@ -1,45 +1,36 @@
 /**
- * What all nodes together may never contradict, seen after every turn of every node and in every
- * frame that leaves one. Each topic has its page: logs, elections, quorums, commits, effects; here
- * are what is left, and the order.
- *
- * 1. monotonic: term, commit index and applied index of a store never fall; the term not even
- *    across a restart.
- * 2. one-vote: a vote outlives a restart.
- * 3. state-hash: applying an index leaves the same chain, and the same content, on every replica.
- * 4. state-machine-safety: that state is what the committed commands make of one (../reference).
- * 5. Roles, members and snapshots on their way change as their charts say.
+ * Runs the invariants that span nodes (../invariants), after every turn and on every outgoing frame.
  */
 import type { GroupId } from '../../../src/base/units.ts';
 import { newPeerFrameView, peerFrameFromStore } from '../../../src/core/protocol/peer-frame.ts';
-import { configurationIndex, type RaftState } from '../../../src/core/raft/state.ts';
-import type { HardState, Member, RecoveredGroup } from '../../../src/core/types.ts';
-import { checkConfigurations } from '../../../src/node/charts/membership.ts';
-import { checkRoleStep, roleAt } from '../../../src/node/charts/role.ts';
-import {
-  checkTransferStep,
-  type TransferAt,
-  transferAt,
-} from '../../../src/node/charts/transfer.ts';
+import type { RaftState } from '../../../src/core/raft/state.ts';
+import type { Member, RecoveredGroup } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { checkTransferStep, type TransferAt, transferAt } from '../charts/transfer.ts';
+import { checkRole } from '../invariants/chart-conformance.ts';
 import {
   checkClaims,
-  checkCommitted,
   checkDurable,
   checkMatches,
-  heldIn,
   noteClaims,
-} from './commits.ts';
-import { checkContent } from './content.ts';
-import { checkEmpty, checkPromise, saidIn } from './effects.ts';
-import { checkElections, voteIn } from './elections.ts';
-import { LeaveCheck } from './leaves.ts';
-import { checkLog, checkUnchanged, checkUnclaimed } from './logs.ts';
-import { heldBy } from './platter.ts';
-import { checkElectable, checkInForce } from './quorums.ts';
-import { ReadCheck } from './reads.ts';
+} from '../invariants/durable-quorum.ts';
+import { checkEmpty, checkPromise } from '../invariants/effect-order.ts';
+import { checkElections } from '../invariants/election-safety.ts';
+import { TimerCheck } from '../invariants/election-timer.ts';
+import { checkElectable } from '../invariants/leader-completeness.ts';
+import { checkLog, checkUnclaimed } from '../invariants/log-matching.ts';
+import { checkMonotonic } from '../invariants/monotonic.ts';
+import { checkSavedVote, voteIn } from '../invariants/one-vote.ts';
+import { checkInForce } from '../invariants/quorum-overlap.ts';
+import { ReadCheck } from '../invariants/read-index.ts';
+import { LeaveCheck } from '../invariants/safe-discard.ts';
+import { checkState, isNewChain } from '../invariants/state-hash.ts';
+import { checkCommitted, checkUnchanged } from '../invariants/state-machine-safety.ts';
+import { checkRequest } from '../invariants/valid-raft-requests.ts';
+import { saidIn } from './frames.ts';
 import {
   type GroupRecord,
+  heldIn,
   nameOf,
   newGroupRecord,
   newLooked,
@@ -47,8 +38,7 @@ import {
   type Scene,
   type StoreRecord,
 } from './records.ts';
-import { checkRequest } from './requests.ts';
-import { TimerCheck } from './timers.ts';
+import { heldBy } from './recovery.ts';
 import { violate } from './violate.ts';
 
 interface Book {
@@ -59,14 +49,14 @@ interface Book {
 /** What is to be looked at. */
 export interface Look {
   readonly hasStepped: boolean;
-  readonly isJudged: boolean;
+  readonly isStateChecked: boolean;
 }
 
 export class OnlineCheck {
   readonly #books = new Map<GroupId, Book>();
   readonly #reads = new ReadCheck();
   readonly #timers = new TimerCheck();
-  readonly leaves = new LeaveCheck();
+  readonly discards = new LeaveCheck();
   readonly #view = newPeerFrameView();
   readonly #transfers = new WeakMap<RaftState, TransferAt>();
   readonly #scenes = new WeakMap<RaftState, Scene>();
@@ -80,13 +70,13 @@ export class OnlineCheck {
    * `hasStepped` false: the Raft machine has taken no step in this turn, and is what it was. `isJudged`
    * false: the state of this node is known to be wrong, its log is not.
    */
-  afterTurn(group: Group, now: number, { hasStepped, isJudged }: Look): void {
+  afterTurn(group: Group, now: number, { hasStepped, isStateChecked }: Look): void {
     const { id, raft, store } = group;
     const scene = this.#scene(id, raft);
     this.#checkTransfer(group);
     if (hasStepped) this.#afterStep(scene, now);
     else checkUnchanged(scene.store);
-    if (isJudged && isNewChain(scene, store)) checkState(scene, group);
+    if (isStateChecked && isNewChain(scene, store)) checkState(scene, group);
   }
 
   #afterStep(scene: Scene, now: number): void {
@@ -131,7 +121,7 @@ export class OnlineCheck {
       }
       if (message.type === 'leave') {
         const left = { id: group, leader: sender.raft, ...this.#book(group) };
-        this.leaves.given(left, message.to.id);
+        this.discards.given(left, message.to.id);
         continue;
       }
       if (message.type === 'append-reply') this.#reads.answered(group, message);
@@ -147,7 +137,7 @@ export class OnlineCheck {
   }
 
   /** The whole state of a replica that has applied all that is committed. */
-  look({ id, store }: Group): void {
+  checkFullState({ id, store }: Group): void {
     this.#books.get(id)?.group.follower.look(store);
   }
 
@@ -216,78 +206,4 @@ function began({ store, raft }: Scene): void {
   // Recovery may bring entries back from below the base that there was.
   store.claimBase = raft.log.baseIndex;
   store.claims.length = 0;
-}
-
-function checkSavedVote({ durableTerm, votes }: StoreRecord, found: HardState): void {
-  const term = Math.max(durableTerm, ...votes.keys());
-  if (found.term > term) return;
-  const vote = votes.get(term);
-  const { votedFor } = found;
-  const isKept = votedFor !== null && nameOf(votedFor) === vote && found.term === term;
-  if (vote !== undefined && !isKept) violate('one-vote', `the vote of term ${term} is lost`);
-  if (found.term < term) violate('monotonic', `term ${term} was lost in a restart`);
-}
-
-function checkRole({ store, raft }: Scene): void {
-  const { configurations, role: name, currentTerm } = raft;
-  const newest = configurationIndex(raft);
-  const isSettled = raft.commitIndex >= newest;
-  const { looked } = store;
-  // The chart is walked on changes only: most turns change nothing of this.
-  const isOffice = looked.roleName === name && looked.roleTerm === currentTerm;
-  const isMembers = looked.configurations === configurations.length && looked.newest === newest;
-  if (store.role !== null && isOffice && isMembers && looked.isSettled === isSettled) return;
-  looked.roleName = name;
-  looked.roleTerm = currentTerm;
-  looked.isSettled = isSettled;
-  looked.configurations = configurations.length;
-  looked.newest = newest;
-  const role = roleAt(raft);
-  if (store.role !== null) checkRoleStep(store.role, role);
-  store.role = role;
-  // What came before the log of a member that lost its state is not known to it.
-  if (raft.isQuarantined) return;
-  const { walked } = looked;
-  const ends = [configurations[0] ?? null, configurations.at(-1) ?? null] as const;
-  // The list changes at its ends only, and what was replaced there is another object.
-  const isWalked = walked.first === ends[0] && walked.last === ends[1];
-  if (isWalked && walked.count === configurations.length) return;
-  checkConfigurations(configurations);
-  looked.walked = { first: ends[0], last: ends[1], count: configurations.length };
-}
-
-function checkMonotonic({ store, raft }: Scene): void {
-  if (raft.currentTerm < store.durableTerm) violate('monotonic', 'the term fell');
-  if (raft.durableTicket >= raft.hardStateTicket) store.durableTerm = raft.currentTerm;
-  if (raft.commitIndex < store.commit) violate('monotonic', 'the commit index fell');
-  if (raft.appliedIndex < store.applied) violate('monotonic', 'the applied index fell');
-  store.term = raft.currentTerm;
-  store.commit = raft.commitIndex;
-  store.applied = raft.appliedIndex;
-  store.durable = raft.durableIndex;
-}
-
-function isNewChain({ store: { looked } }: Scene, store: Group['store']): boolean {
-  const { appliedIndex, chainHigh, chainLow } = store;
-  if (appliedIndex === 0) return false;
-  const isOld = looked.chainHigh === chainHigh && looked.chainLow === chainLow;
-  if (isOld && looked.chainIndex === appliedIndex) return false;
-  looked.chainIndex = appliedIndex;
-  looked.chainHigh = chainHigh;
-  looked.chainLow = chainLow;
-  return true;
-}
-
-function checkState({ group }: Scene, { store, installing, rebuild }: Group): void {
-  checkChain(group, store);
-  if (installing === null && rebuild === null) checkContent(group, store);
-}
-
-function checkChain(group: GroupRecord, store: Group['store']): void {
-  const { appliedIndex, chainHigh, chainLow } = store;
-  const chain = `${chainHigh}:${chainLow}`;
-  const known = group.chains.get(appliedIndex);
-  if (known === undefined) group.chains.set(appliedIndex, chain);
-  else if (known !== chain) violate('state-hash', `replicas differ at ${appliedIndex}`);
-  group.follower.check(store);
 }

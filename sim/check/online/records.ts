@@ -1,8 +1,11 @@
 /**
- * What the simulator itself has written down about every store and every group: the memory that
- * the online checks judge by. It outlives crashes, restarts and wipes, and takes no node's word
- * about another.
+ * The simulator's own records of every store and group, which the invariants read. They survive
+ * crashes, restarts and wipes, and never rely on what one node says about another.
  */
+
+import { getU32 } from '../../../src/base/bytes.ts';
+import type { LogIndex } from '../../../src/base/units.ts';
+import { lastIndex, lastTerm, termAt } from '../../../src/core/raft/log.ts';
 import type {
   ConfigurationAt,
   LeaderState,
@@ -10,9 +13,9 @@ import type {
   RaftState,
 } from '../../../src/core/raft/state.ts';
 import type { Configuration, Member } from '../../../src/core/types.ts';
-import type { RoleAt } from '../../../src/node/charts/role.ts';
+import type { RoleAt } from '../charts/role.ts';
+import type { Content } from '../invariants/state-hash.ts';
 import { Follower } from '../reference/follower.ts';
-import type { Content } from './content.ts';
 
 export const nameOf = (member: Member): string => `${member.id}/${member.store}`;
 
@@ -212,4 +215,29 @@ export interface Scene {
   /** All stores of the group, by name. */
   readonly stores: ReadonlyMap<string, StoreRecord>;
   readonly raft: RaftState;
+}
+
+const HEADER_CRC_AT = 44;
+
+export const crcOf = (entry: Uint8Array): number => getU32(entry, HEADER_CRC_AT);
+
+/** A log as it was found: entries (baseIndex, lastIndex], of which those at the end may be gone. */
+export interface Held {
+  readonly baseIndex: number;
+  readonly lastIndex: number;
+  readonly termAt: (index: number) => number | null;
+}
+
+export const heldIn = ({ log }: RaftState): Held => ({
+  baseIndex: log.baseIndex,
+  lastIndex: lastIndex(log),
+  termAt: (index) => termAt(log, index as LogIndex),
+});
+
+export function mayVoteFor(voter: RaftState | null, { raft }: StoreRecord): boolean {
+  if (voter === null || raft === null) return false;
+  const term = lastTerm(raft.log);
+  const otherTerm = lastTerm(voter.log);
+  if (otherTerm !== term) return otherTerm < term;
+  return lastIndex(voter.log) <= lastIndex(raft.log);
 }

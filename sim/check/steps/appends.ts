@@ -14,7 +14,7 @@ import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { Append, AppendReply } from '../../../src/core/raft/message.ts';
 import { violate } from '../online/violate.ts';
 import { agreedIn, termOf } from './mirror.ts';
-import { type Step, saidTo } from './said.ts';
+import { type Step, saidTo } from './step.ts';
 
 /** What was there before the records of the step. */
 export interface Fit {

@@ -6,7 +6,7 @@ import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Member } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { bytesIn, type Mirror, type Row, termOf } from './mirror.ts';
-import { type Step, saidTo } from './said.ts';
+import { type Step, saidTo } from './step.ts';
 
 type Installed = Extract<RaftEvent, { readonly kind: 'snapshot-installed' }>;
 type Taken = Extract<RaftEvent, { readonly kind: 'snapshot-taken' }>;

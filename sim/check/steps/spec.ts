@@ -23,17 +23,7 @@ import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { StepObserver } from '../../../src/node/step-observer.ts';
 import { violate } from '../online/violate.ts';
 import { checkAppended, type Fit, fitOf } from './appends.ts';
-import {
-  checkChange,
-  checkHandedOver,
-  checkOwnChange,
-  checkProposal,
-  checkTransfer,
-} from './asked.ts';
-import { ShownClocks } from './clocks.ts';
-import { answer, checkApplied, checkDurable, checkRecorded } from './disk.ts';
-import { checkLeft, checkOfficeRuns, checkRows } from './ends.ts';
-import { copy, follow, type Mirror, newMirror, rebase, termOf } from './mirror.ts';
+import { WireCheck } from './codec-round-trip.ts';
 import {
   checkAnswered,
   checkBegun,
@@ -43,11 +33,22 @@ import {
   checkRead,
   checkReads,
   checkReadsDue,
-} from './office.ts';
-import type { Step } from './said.ts';
-import { checkSent } from './sent.ts';
+} from './leader.ts';
+import { copy, follow, type Mirror, newMirror, rebase, termOf } from './mirror.ts';
+import { checkSent } from './outgoing-messages.ts';
+import { answer, checkApplied, checkDurable, checkRecorded } from './persistence.ts';
+import {
+  checkChange,
+  checkHandedOver,
+  checkOwnChange,
+  checkProposal,
+  checkTransfer,
+} from './proposals.ts';
 import { checkConnected, checkInstalled, checkSnapshotSent, checkTaken } from './snapshots.ts';
+import type { Step } from './step.ts';
+import { checkLeft, checkOfficeRuns, checkRows } from './step-down.ts';
 import { checkTick, checkWakes, type TimeoutDraws } from './timers.ts';
+import { ShownClocks } from './timestamps.ts';
 import {
   checkAsking,
   checkHandover,
@@ -58,11 +59,10 @@ import {
   checkVoteAsked,
   checkVoteTold,
 } from './votes.ts';
-import { WireCheck } from './wire.ts';
 
 export class StepSpec implements StepObserver {
   /** Machines that began or took a step; whoever has looked at them empties it. */
-  readonly stirred = new Set<RaftState>();
+  readonly steppedMachines = new Set<RaftState>();
   isOff = false;
   readonly #mirrors = new WeakMap<RaftState, Mirror>();
   readonly #clocks = new ShownClocks();
@@ -77,11 +77,11 @@ export class StepSpec implements StepObserver {
 
   began(raft: RaftState): void {
     this.#mirrors.set(raft, newMirror(raft));
-    this.stirred.add(raft);
+    this.steppedMachines.add(raft);
   }
 
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void {
-    this.stirred.add(raft);
+    this.steppedMachines.add(raft);
     if (this.isOff) return;
     const before = this.#mirrors.get(raft)!;
     const said = out.sendAfter.length === 0 ? out.sendNow : allOf(out);

@@ -14,7 +14,7 @@ import { raft as machine } from '../../../src/core/raft/step.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
-import { otherVoters, type Step, saidTo } from './said.ts';
+import { otherVoters, type Step, saidTo } from './step.ts';
 
 /** A verdict about one's clock counts for so many timeouts of silence. */
 const SKEW_TIMEOUTS = 10;

@@ -23,7 +23,7 @@ import type { Member } from '../../../src/core/types.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
-import { isLed, otherVoters, type Step, saidTo } from './said.ts';
+import { isLed, otherVoters, type Step, saidTo } from './step.ts';
 
 function isUpToDate(asked: PreVote | Vote, { lastIndex, lastTerm }: Mirror): boolean {
   if (asked.lastTerm !== lastTerm) return asked.lastTerm > lastTerm;

@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import {
-  type LifecycleEvent,
-  type LifecycleState,
-  lifecycleChart,
-  newLifecycle,
-  phaseOf,
-} from './lifecycle.ts';
-import {
   eventsOf,
   isDrawn,
   leavesOf,
   nameOf,
   shortestWalks,
   simpleWalks,
-} from './testing/walks.ts';
+} from '../../../sim/check/charts/walks.ts';
+import {
+  type LifecycleEvent,
+  type LifecycleState,
+  lifecycleChart,
+  newLifecycle,
+  phaseOf,
+} from './lifecycle.ts';
 
 const EVENTS = eventsOf<LifecycleEvent>(lifecycleChart);
 const LEAVES = leavesOf(lifecycleChart);

@@ -1,12 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { arrowsOf } from './arrows.ts';
-import {
-  type HelperEvent,
-  type HelperState,
-  isHelperOver,
-  newHelperLife,
-  supervisionChart,
-} from './supervision.ts';
+import { arrowsOf } from '../../../sim/check/charts/arrows.ts';
 import {
   eventsOf,
   isDrawn,
@@ -14,7 +7,14 @@ import {
   nameOf,
   shortestWalks,
   simpleWalks,
-} from './testing/walks.ts';
+} from '../../../sim/check/charts/walks.ts';
+import {
+  type HelperEvent,
+  type HelperState,
+  isHelperOver,
+  newHelperLife,
+  supervisionChart,
+} from './supervision.ts';
 
 const EVENTS = eventsOf<HelperEvent>(supervisionChart);
 const STATES = leavesOf(supervisionChart) as readonly HelperState[];

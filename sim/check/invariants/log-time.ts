@@ -1,0 +1,62 @@
+/**
+ * state-machine-safety: no single clock can move log time ahead.
+ *
+ * A timestamp is a median of the voters' clocks, so at least two clocks have reached it, unless
+ * there is only one voter. A leader may still use an old reading of a silent node. So each clock
+ * counts with its largest lead over simulated time.
+ */
+import type { NodeId } from '../../../src/base/units.ts';
+import { previousStamp } from '../../../src/core/raft/time.ts';
+import type { Configuration } from '../../../src/core/types.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { violate } from '../online/violate.ts';
+
+const isOfOne = ({ voters, outgoing }: Configuration): boolean =>
+  new Set([...voters, ...outgoing].map(({ id }) => id)).size === 1;
+
+/** Clocks are read on the way of messages, and drift. */
+const SLACK_MS = 2_000;
+
+export class LogTimeCheck {
+  readonly #aheadMs = new Map<NodeId, number>();
+  /** By group: the newest stamp that was found good. */
+  readonly #stamps = new Map<number, number>();
+
+  /** What the wall clock of `node` shows, beside the world's. */
+  recordClock(node: NodeId, wallMs: number, worldMs: number): void {
+    const aheadMs = wallMs - worldMs;
+    if (aheadMs > (this.#aheadMs.get(node) ?? Number.NEGATIVE_INFINITY)) {
+      this.#aheadMs.set(node, aheadMs);
+    }
+  }
+
+  afterTurn({ groups, config }: NodeState, worldMs: number): void {
+    for (const { id, raft } of groups) {
+      if (raft.leading === null) continue;
+      const stamp = previousStamp(raft);
+      if (stamp <= (this.#stamps.get(id) ?? 0)) continue;
+      this.#stamps.set(id, stamp);
+      const aheadMs = stamp - worldMs;
+      const isSole = raft.configurations.some(({ configuration }) => isOfOne(configuration));
+      if (isSole || aheadMs <= this.#secondMs() + SLACK_MS) continue;
+      const clocks = [...this.#aheadMs.values()].sort((left, right) => left - right);
+      violate(
+        'state-machine-safety',
+        `node ${config.id} stamps ${aheadMs} ms ahead, where clocks were ${clocks.join(', ')} ahead`,
+      );
+    }
+  }
+
+  /** That of the second clock from above. */
+  #secondMs(): number {
+    let first = Number.NEGATIVE_INFINITY;
+    let second = Number.NEGATIVE_INFINITY;
+    for (const aheadMs of this.#aheadMs.values()) {
+      if (aheadMs > first) {
+        second = first;
+        first = aheadMs;
+      } else if (aheadMs > second) second = aheadMs;
+    }
+    return second;
+  }
+}

@@ -1,0 +1,71 @@
+import { expect, test } from 'vitest';
+import { fromHex } from '../../../src/base/bytes.ts';
+import { CHANNEL, PeerFrameWriter } from '../../../src/core/protocol/peer-frame.ts';
+import { encodeMessage, MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
+import type { Message } from '../../../src/core/raft/message.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { HeardCheck } from './message-delivery.ts';
+
+const [CLUSTER, FROM, TO] = ['c', 'a', 'b'].map((digit) => digit.repeat(32)) as [
+  string,
+  string,
+  string,
+];
+
+function frameOf(message: object): Uint8Array {
+  const writer = new PeerFrameWriter();
+  const [cluster, fromStore, toStore] = [CLUSTER, FROM, TO].map(fromHex) as [
+    Uint8Array,
+    Uint8Array,
+    Uint8Array,
+  ];
+  writer.begin({ from: 2, to: 1, cluster, fromStore, toStore });
+  const said = message as Message;
+  const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[said.type], group: 0 };
+  writer.addMessage(head, encodeMessage(said));
+  return writer.finish();
+}
+
+const append = (term: number, entries: readonly Uint8Array[] = []): Uint8Array =>
+  frameOf({
+    ...{ type: 'append', term, previousIndex: 0, previousTerm: 0, commitIndex: 0, round: 1 },
+    ...{ clock: 0, durability: 'durable', entries },
+  });
+
+const refusal = (term: number): Uint8Array =>
+  frameOf({ type: 'vote-reply', term, granted: false, wall: 0 });
+
+function bench() {
+  const raft = { config: { self: { id: 1 } }, currentTerm: 3, lastLeaderContact: 100 };
+  const node = {
+    ...{ phase: 'serving', self: { store: TO }, cluster: CLUSTER, now: 100 },
+    ...{ groups: [{ id: 0, raft }] },
+    wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
+  };
+  const check = new HeardCheck();
+  const turn = (now: number, ...frames: Uint8Array[]): void => {
+    for (const frame of frames) check.heard(frame);
+    node.now = now;
+    check.afterTurn(node as unknown as NodeState);
+  };
+  turn(100);
+  return { raft, turn };
+}
+
+test('who is told of a later term is in it when its turn ends', () => {
+  const { turn } = bench();
+  turn(110, refusal(3));
+  expect(() => turn(120, refusal(4))).toThrow('was told of term 4, and is in 3');
+});
+
+test('who hears a heartbeat has heard its leader', () => {
+  const { raft, turn } = bench();
+  raft.lastLeaderContact = 110;
+  turn(110, append(3), append(2));
+  expect(() => turn(120, append(3))).toThrow('does not hear the heartbeats of its leader');
+});
+
+test('for entries there may be no room', () => {
+  const { turn } = bench();
+  turn(110, append(3, [new Uint8Array(64)]));
+});

@@ -1,0 +1,136 @@
+/**
+ * liveness: a Raft message takes effect in the turn in which it arrives.
+ *
+ * 1. A node adopts a higher term from a reply (§3.3). Otherwise a stale leader shuts the sender
+ *    out. Later elections would hide this bug.
+ * 2. A heartbeat counts as leader contact even if the follower has no space for entries (§3.4).
+ *    Otherwise the follower would campaign.
+ * 3. A leader does not step down for lack of a quorum in a turn in which a quorum replied (§6.2).
+ *    The leader itself may have been paused.
+ */
+import { getU32, getU64 } from '../../../src/base/bytes.ts';
+import { isVoter } from '../../../src/core/members.ts';
+import {
+  CHANNEL,
+  newPeerFrameView,
+  nextMessage,
+  type PeerFrameView,
+  peerFrameCluster,
+  peerFrameFromStore,
+  peerFrameToStore,
+  readPeerFrame,
+} from '../../../src/core/protocol/peer-frame.ts';
+import { MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
+import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
+import { queueRoomBytes } from '../../../src/core/wal/state.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { isQuorum } from '../online/quorum.ts';
+import { violate } from '../online/violate.ts';
+
+/** Answers and heartbeats are short; what is longer is not read. */
+const FRAME_BYTES_MAX = 1024;
+const ANSWERS: readonly number[] = [
+  MESSAGE_TYPE['pre-vote-reply'],
+  MESSAGE_TYPE['vote-reply'],
+  MESSAGE_TYPE['append-reply'],
+];
+
+const FOLLOWS = MESSAGE_TYPE['append-reply'];
+
+/** In an append: how many entries it brings. */
+const COUNT_AT = 48;
+
+interface Told {
+  readonly isHeartbeat: boolean;
+  /** Null: it is no follower's answer. */
+  readonly follower: string | null;
+  readonly cluster: string;
+  readonly store: string;
+  readonly group: number;
+  readonly term: number;
+}
+
+export class HeardCheck {
+  readonly #view = newPeerFrameView();
+  #told: Told[] = [];
+  /** Before it serves a node hears nothing. */
+  #wasServing = false;
+  /** By group, the term in which it led when its last turn ended. */
+  readonly #offices = new Map<number, number>();
+
+  restarted(): void {
+    this.#told = [];
+    this.#offices.clear();
+    this.#wasServing = false;
+  }
+
+  heard(frame: Uint8Array): void {
+    const view = this.#view;
+    if (frame.length > FRAME_BYTES_MAX || readPeerFrame(view, frame) !== null) return;
+    while (nextMessage(view)) {
+      if (view.channel !== CHANNEL.RAFT) continue;
+      const isHeartbeat = view.type === MESSAGE_TYPE.append && isEmpty(view);
+      if (!isHeartbeat && !ANSWERS.includes(view.type)) continue;
+      this.#told.push({
+        isHeartbeat,
+        follower: view.type === FOLLOWS ? `${view.from} ${peerFrameFromStore(view)}` : null,
+        cluster: peerFrameCluster(view),
+        store: peerFrameToStore(view),
+        group: view.group,
+        term: getU64(view.bytes, view.bodyAt),
+      });
+    }
+  }
+
+  afterTurn(node: NodeState): void {
+    const told = this.#told;
+    this.#told = [];
+    for (const { id, raft } of node.groups) {
+      const term = this.#offices.get(id);
+      if (raft.leading !== null) this.#offices.set(id, raft.currentTerm);
+      else if (term !== undefined) {
+        this.#offices.delete(id);
+        if (raft.currentTerm === term) checkLeft(node, raft, told);
+      }
+    }
+    this.#listen(node, told);
+  }
+
+  #listen({ phase, self, cluster, groups, wal, now }: NodeState, told: readonly Told[]): void {
+    const hasListened = this.#wasServing && phase === 'serving';
+    this.#wasServing = phase === 'serving';
+    if (!hasListened || wal === null || queueRoomBytes(wal) <= wal.config.queueBytesMax / 2) return;
+    for (const { cluster: toCluster, store, group, term, isHeartbeat } of told) {
+      if (store !== self?.store || toCluster !== cluster) continue;
+      const raft = groups.find(({ id }) => id === group)?.raft;
+      if (raft === undefined || raft.currentTerm > term) continue;
+      const { id } = raft.config.self;
+      if (raft.currentTerm === term) {
+        if (!isHeartbeat || raft.lastLeaderContact === now) continue;
+        violate('liveness', `node ${id} does not hear the heartbeats of its leader`);
+      }
+      violate('liveness', `node ${id} was told of term ${term}, and is in ${raft.currentTerm}`);
+    }
+  }
+}
+
+/** It left its office in this turn, and in this term. */
+function checkLeft({ self, cluster }: NodeState, raft: RaftState, told: readonly Told[]): void {
+  const { group, self: own } = raft.config;
+  const followers = new Set<string>();
+  for (const { follower, group: of, term, cluster: toCluster, store } of told) {
+    const isForUs = store === self?.store && toCluster === cluster && of === group;
+    if (isForUs && term === raft.currentTerm && follower !== null) followers.add(follower);
+  }
+  const configuration = currentConfiguration(raft);
+  const isFollowed = isQuorum(
+    configuration,
+    ({ id, store }) => id === own.id || followers.has(`${id} ${store}`),
+  );
+  const hasOtherReason = raft.isQuarantined || !isVoter(configuration, own);
+  if (!isFollowed || hasOtherReason) return;
+  violate('availability', `node ${own.id} leaves its office, and has just heard a quorum`);
+}
+
+const isEmpty = ({ bytes, bodyAt }: PeerFrameView): boolean =>
+  getU32(bytes, bodyAt + COUNT_AT) === 0;

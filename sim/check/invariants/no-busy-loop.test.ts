@@ -1,0 +1,28 @@
+import { expect, test } from 'vitest';
+import type { Millis } from '../../../src/base/units.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { BusyLoopCheck } from './no-busy-loop.ts';
+
+/** Turns of a millisecond each; `dueIn`: when the next one is wanted. */
+function run(turns: number, dueIn: number, group: object = {}): void {
+  const check = new BusyLoopCheck();
+  const store = { appliedIndex: 3, table: { swapped: null }, ...group };
+  const groups = [{ files: { save: null }, store, applyThrough: 3, ...group }];
+  for (let now = 1_000; now < 1_000 + turns; now++) {
+    const node = { config: { id: 1 }, groups: [] as object[], records: [], now };
+    if (Object.keys(group).length > 0) node.groups = groups;
+    check.afterTurn(node as unknown as NodeState, (now - 1 + dueIn) as Millis);
+  }
+}
+
+test('a timer is set anew when its time has come', () => {
+  run(100, 2);
+  run(30, 0);
+  expect(() => run(100, 0)).toThrow('is woken again and again');
+  expect(() => run(100, 1)).toThrow('is woken again and again');
+});
+
+test('what is done in slices goes on at once', () => {
+  run(100, 0, { files: { save: {} } });
+  run(100, 0, { applyThrough: 4 });
+});

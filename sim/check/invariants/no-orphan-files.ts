@@ -1,0 +1,52 @@
+/**
+ * memory-bound: a node tracks every WAL and snapshot file on its disk. An orphan file is never
+ * removed. It wastes space, and every start reads it again.
+ */
+import type { DiskFile } from '../../../src/core/disk.ts';
+import { snapshotFile } from '../../../src/core/snapshots/names.ts';
+import { isNaming, type SnapshotsState } from '../../../src/core/snapshots/state.ts';
+import { sequenceOf, type WalState } from '../../../src/core/wal/state.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { violate } from '../online/violate.ts';
+
+const SNAPSHOT_NAME = /^snapshot-(\d+)/;
+
+/** At the end of a turn, now and then. `listed`: all files on the node's disk. */
+export function checkLitter(node: NodeState, listed: readonly DiskFile[]): void {
+  const { config, phase, wal, groups } = node;
+  if (phase !== 'serving' || wal?.phase !== 'ready') return;
+  const isMoving = isMovingFiles(wal);
+  const left = listed.find(({ name }) => {
+    if (name.startsWith('wal-')) return !isMoving && !isOfLog(wal, name);
+    const id = Number(SNAPSHOT_NAME.exec(name)?.[1] ?? -1);
+    // A store that has taken another one's place looks at what that has left when it gets the group.
+    const group = groups.find((one) => one.id === id);
+    return group !== undefined && !isOfGroup(group.files, name);
+  });
+  if (left === undefined) return;
+  violate(
+    'memory-bound',
+    `node ${config.id} has left ${left.name} on its disk, and does not know it`,
+  );
+}
+
+/** Files of the log are being removed, or get other names. */
+function isMovingFiles({ making, pending }: WalState): boolean {
+  if (making !== null) return true;
+  for (const { kind } of pending.values()) if (kind === 'removal') return true;
+  return false;
+}
+
+const isOfLog = ({ segments, spare }: WalState, name: string): boolean =>
+  sequenceOf(name) > 0 && (spare?.file === name || segments.some(({ file }) => file === name));
+
+function isOfGroup(state: SnapshotsState, name: string): boolean {
+  const { config, phase, files, removals, own, incoming } = state;
+  // It has not been told yet what is there.
+  if (phase !== 'open') return true;
+  if (removals.includes(name) || files.some((file) => file.name === name)) return true;
+  return [own, incoming].some((lane) => {
+    if (lane.file === name) return lane.isBusy || lane.isLittered;
+    return isNaming(lane) && snapshotFile(config.group, lane.landing!.index) === name;
+  });
+}

@@ -1,0 +1,72 @@
+/**
+ * liveness: work that is ready does not wait for an unrelated heartbeat or retry.
+ *
+ * 1. Messages that waited for a sync are sent when it completes.
+ * 2. Requests for a remote leader are forwarded in the same turn. When that leadership ends, they
+ *    fail in the next turn, because no reply will come.
+ * 3. A request gets its reply when its entry is applied.
+ * 4. Records created after the turn's WAL append are written at once.
+ * 5. Requests that wait for a leader continue in the turn after one is known.
+ * 6. Entries that are committed and locally durable are applied.
+ */
+import { NOBODY } from '../../../src/base/units.ts';
+import { type ForwardStream, outlastsSilence } from '../../../src/node/forward-stream.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { nodeDeadline } from '../../../src/node/tick.ts';
+import { violate } from '../online/violate.ts';
+
+export class PromptCheck {
+  /** Whose office was over when a turn ended. */
+  readonly #over = new WeakSet<ForwardStream>();
+  /** Requests that waited when a turn ended, and knew their leader. */
+  readonly #led = new WeakSet<Group['parked']>();
+
+  afterTurn(node: NodeState): void {
+    const { config, groups, records, now } = node;
+    if (records.length > 0 && nodeDeadline(node) > now) {
+      violate('liveness', `node ${config.id} has something to write, and sleeps`);
+    }
+    for (const group of groups) {
+      const { held, raft, stream, store } = group;
+      const late = group.waiting.find(({ index }) => index <= store.appliedIndex);
+      if (late !== undefined) {
+        violate('liveness', `node ${config.id} has applied entry ${late.index}, and tells nobody`);
+      }
+      if (held.count > 0 && raft.durableTicket === raft.lastTicket) {
+        violate('liveness', `node ${config.id} holds back what its disk has confirmed`);
+      }
+      const isHeldUp = group.rebuild === null && store.appliedIndex < group.applyThrough;
+      if (isHeldUp && nodeDeadline(node) > now) {
+        violate('liveness', `node ${config.id} has something to apply, and sleeps`);
+      }
+      if (stream !== null) this.#checkStream(group, stream, config.forwardWindowBytes);
+      if (group.parked.length > 0) this.#checkParked(group);
+    }
+  }
+
+  #checkParked({ parked, raft }: Group): void {
+    if (raft.leader === NOBODY) return;
+    if (this.#led.has(parked)) {
+      const { id } = raft.config.self;
+      violate('liveness', `node ${id} keeps requests that are for node ${raft.leader}`);
+    }
+    this.#led.add(parked);
+  }
+
+  #checkStream({ raft }: Group, stream: ForwardStream, windowBytes: number): void {
+    const { id } = raft.config.self;
+    if (stream.gathered.rows.count > 0) {
+      violate('liveness', `node ${id} keeps requests that are for node ${stream.leader.id}`);
+    }
+    const { leader } = stream;
+    const { leaderMember } = raft;
+    const isLed = leaderMember?.id === leader.id && leaderMember.store === leader.store;
+    if (isLed && raft.currentTerm === stream.term) return;
+    if (outlastsSilence(stream, raft.currentTerm, windowBytes)) return;
+    if (this.#over.has(stream)) {
+      violate('liveness', `node ${id} asks node ${leader.id} for what it led in ${stream.term}`);
+    }
+    this.#over.add(stream);
+  }
+}

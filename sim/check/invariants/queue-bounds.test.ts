@@ -1,0 +1,108 @@
+import { expect, test } from 'vitest';
+import type { NodeState } from '../../../src/node/state.ts';
+import { checkClientLimits } from './queue-bounds.ts';
+
+const KIB = 1024;
+
+interface Client {
+  readonly isPaused?: boolean;
+  readonly pending?: number;
+  readonly unsent?: number;
+  readonly stuckSince?: number;
+  /** Answers that wait for earlier ones, and what is counted of them. */
+  readonly kept?: readonly number[];
+  readonly keptBytes?: number;
+  /** Of a request that is not whole: what it holds, and what has come. */
+  readonly held?: number;
+  readonly used?: number;
+}
+
+function withClients(clients: readonly Client[]): () => void {
+  const all = clients.map(({ pending = 0, kept = [], keptBytes = 0, ...client }) => {
+    const { held = 0, used = 0, ...rest } = client;
+    const answers = [null, ...kept.map((bytes) => new Uint8Array(bytes))];
+    return {
+      ...{ isPaused: false, unsent: 0, stuckSince: 0, ...rest },
+      slots: { pending, kept: answers, keptBytes },
+      protocol: { tail: { bytes: new Uint8Array(held), used } },
+    };
+  });
+  const limits = { connectionsMax: 2, pipelineMax: 3, unsentBytesMax: 300, slowReaderMs: 500 };
+  const connections = { count: all.length, all: () => all };
+  const node = { config: { id: 1, limits }, groups: [], connections, phase: 'serving', now: 1_000 };
+  return () => checkClientLimits(node as unknown as NodeState);
+}
+
+test('connections have a bound', () => {
+  expect(withClients([{}, {}])).not.toThrow();
+  expect(withClients([{}, {}, {}])).toThrow('has 3 connections');
+});
+
+test('nobody is read from who has too much under way, or too much to take', () => {
+  expect(withClients([{ pending: 2, unsent: 299 }])).not.toThrow();
+  expect(withClients([{ isPaused: true, pending: 3, unsent: 300 }])).not.toThrow();
+  expect(withClients([{ pending: 3 }])).toThrow('reads on');
+  expect(withClients([{ unsent: 300 }])).toThrow('reads on');
+});
+
+test('who takes nothing for long is closed', () => {
+  expect(withClients([{ stuckSince: 400 }])).not.toThrow();
+  expect(withClients([{ stuckSince: 399 }])).toThrow('takes nothing for 601 ms');
+});
+
+test('answers that wait for earlier ones are counted', () => {
+  expect(withClients([{ kept: [20, 30], keptBytes: 50 }])).not.toThrow();
+  expect(withClients([{ kept: [20], keptBytes: 50 }])).toThrow('counts 50');
+  expect(withClients([{ kept: [20] }])).toThrow('counts 0');
+});
+
+test('a request takes memory for what has come of it', () => {
+  expect(withClients([{ held: 64 * KIB, used: 10 }])).not.toThrow();
+  expect(withClients([{ held: 200 * KIB, used: 100 * KIB }])).not.toThrow();
+  expect(withClients([{ held: 200 * KIB, used: 10 }])).toThrow('of which 10 have come');
+});
+
+interface Waiting {
+  /** Messages for the disk: in memory, and not sent yet. */
+  readonly held?: { readonly kept: number; readonly count: number };
+  readonly parked?: readonly number[];
+  readonly parkedBytes?: number;
+  readonly sent?: readonly number[];
+  readonly waitingBytes?: number;
+}
+
+function withWaiting(waiting: Waiting) {
+  const { parked = [], parkedBytes = 0, sent = [], waitingBytes = 0 } = waiting;
+  const { held = { kept: 0, count: 0 } } = waiting;
+  const outstanding = sent.map((bytes, at) => ({
+    sequence: at + 1,
+    requests: { batch: { bytes: new Uint8Array(bytes) } },
+  }));
+  const stream = { outstanding, nextSequence: sent.length + 1, gatheredBytes: 0, waitingBytes };
+  const commands = parked.map((bytes) => ({ command: new Uint8Array(bytes) }));
+  const node = {
+    config: { id: 1, limits: {}, parkedMax: 2, forwardsMax: 1, waitingBytesMax: 100 },
+    groups: [{ id: 0, held, parked: commands, parkedBytes, stream }],
+    connections: { count: 0, all: () => [] },
+  };
+  return () => checkClientLimits(node as unknown as NodeState);
+}
+
+test('requests that wait for a leader have a bound, and are counted', () => {
+  expect(withWaiting({ parked: [50, 50], parkedBytes: 100 })).not.toThrow();
+  expect(withWaiting({ parked: [1, 1, 1], parkedBytes: 3 })).toThrow('3 requests');
+  expect(withWaiting({ parked: [101], parkedBytes: 101 })).toThrow('101 bytes');
+  expect(withWaiting({ parkedBytes: 8 })).toThrow('which counts 8');
+});
+
+test('so have those that wait for its answers', () => {
+  expect(withWaiting({ sent: [50, 50], waitingBytes: 100 })).not.toThrow();
+  expect(withWaiting({ sent: [1, 1, 1], waitingBytes: 3 })).toThrow('3 messages');
+  expect(withWaiting({ sent: [101], waitingBytes: 101 })).toThrow('101 bytes');
+  expect(withWaiting({ sent: [8], waitingBytes: 16 })).toThrow('which counts 16');
+});
+
+test('messages that have left are let go of, though others wait', () => {
+  expect(withWaiting({ held: { kept: 9, count: 4 } })).not.toThrow();
+  expect(withWaiting({ held: { kept: 10, count: 4 } })).toThrow('holds 10 messages');
+});

@@ -1,0 +1,160 @@
+/**
+ * queue-bound: every queue has a bound, and its byte counter matches its content.
+ *
+ * 1. Replies are bounded even if no client reads: in total, per turn and per forwarding node.
+ * 2. Connections are limited. A node stops reading from a client with too many open requests or
+ *    unsent bytes. It closes a client that reads nothing for too long.
+ * 3. Requests that wait for a leader or for its reply are bounded in number and size.
+ * 4. A partial request uses memory for the bytes received, not for the size in its header.
+ * 5. A node does not flood its peers. Work takes no simulated time, so a reply to every reply would
+ *    loop at link speed and grow with each duplicated message.
+ */
+
+import type { NodeId } from '../../../src/base/units.ts';
+import { largeBytes } from '../../../src/core/protocol/gather.ts';
+import type { ResultLane } from '../../../src/core/results.ts';
+import type { Connection } from '../../../src/node/connections.ts';
+import { windowOf } from '../../../src/node/forward-stream.ts';
+import type { Group } from '../../../src/node/group.ts';
+import { isSlowing } from '../../../src/node/log-room.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { violate } from '../online/violate.ts';
+
+/** A lane that shows what it holds begins with as much as this. */
+const SHOWN_BYTES = 256 * 1024;
+/** Longer than any value of a run, what was appended to included: a first one is always held. */
+const VALUE_BYTES = 60_000;
+
+/** At the end of a turn. */
+export function checkQueueBounds(node: NodeState): void {
+  checkClientLimits(node);
+  const { connections, config, ports, served, storeOut } = node;
+  served.check();
+  // A window of those on their way, and the one before, until its sender says that it has the answers.
+  if (served.remembered > 2 * config.forwardsMax) {
+    violate('queue-bound', `node ${config.id} remembers answers to ${served.remembered} batches`);
+  }
+  let unsent = 0;
+  let counted = 0;
+  let partial = 0;
+  const isAnySlowed = isSlowing(node);
+  for (const { id, isSlowed, unsent: lastSeen, protocol } of connections.all()) {
+    partial += largeBytes(protocol.tail);
+    unsent += ports.net.unsentBytes(id);
+    counted += lastSeen;
+    if (!isSlowed || isAnySlowed) continue;
+    violate('liveness', `node ${config.id} slows a client down, and has no reason any more`);
+  }
+  if (unsent > config.limits.unsentTotalBytesMax) {
+    violate('queue-bound', `node ${config.id} owes its clients ${unsent} bytes`);
+  }
+  if (connections.unsentBytes !== counted) {
+    const message = `node ${config.id} thinks it owes ${connections.unsentBytes} bytes`;
+    violate('queue-bound', `${message}, of which those who are there know ${counted}`);
+  }
+  if (partial !== connections.partialBytes || partial > config.limits.partialTotalBytesMax) {
+    const message = `node ${config.id} holds ${partial} bytes of requests that are not whole`;
+    violate('queue-bound', `${message}, and has counted ${connections.partialBytes}`);
+  }
+  const { reads, writes } = storeOut;
+  checkLane(reads, Math.max(config.turnValueBytesMax, SHOWN_BYTES));
+  checkLane(writes, Math.max(config.turnValueBytesMax, VALUE_BYTES));
+}
+
+function checkLane({ values }: ResultLane, bytesMax: number): void {
+  if (values.length <= bytesMax) return;
+  violate(
+    'queue-bound',
+    `a turn answers with ${values.length} bytes, where ${bytesMax} are allowed`,
+  );
+}
+
+/** From one look at who takes nothing to the next. */
+const LOOK_MS = 100;
+
+/** At the end of a turn, now and then. */
+export function checkClientLimits(node: NodeState): void {
+  const { config, connections, groups } = node;
+  if (connections.count > config.limits.connectionsMax) {
+    violate('queue-bound', `node ${config.id} has ${connections.count} connections`);
+  }
+  for (const connection of connections.all()) checkConnection(node, connection);
+  for (const group of groups) {
+    const { kept, count } = group.held;
+    if (kept > 2 * count + 1) {
+      violate('queue-bound', `node ${config.id} holds ${kept} messages, and waits with ${count}`);
+    }
+    if (group.parked.length > 0 || group.parkedBytes > 0) checkParked(node, group);
+    if (group.stream !== null) checkForwarded(node, group.stream);
+  }
+}
+
+function checkConnection({ config, now, phase }: NodeState, connection: Connection): void {
+  const { isPaused, protocol, slots, unsent, stuckSince } = connection;
+  checkKept(config.id, slots);
+  const { pipelineMax, unsentBytesMax, slowReaderMs } = config.limits;
+  const stuckMs = stuckSince === 0 || phase !== 'serving' ? 0 : now - stuckSince;
+  if (stuckMs > slowReaderMs + LOOK_MS) {
+    violate('queue-bound', `node ${config.id} bears a client that takes nothing for ${stuckMs} ms`);
+  }
+  if (!isPaused && (slots.pending >= pipelineMax || unsent >= unsentBytesMax)) {
+    const message = `node ${config.id} reads on from a client that has ${slots.pending} requests`;
+    violate('queue-bound', `${message} under way, and ${unsent} bytes to take`);
+  }
+  const { tail } = protocol;
+  if (largeBytes(tail) <= 2 * tail.used) return;
+  const message = `node ${config.id} takes ${tail.bytes.length} bytes for a request`;
+  violate('queue-bound', `${message} of which ${tail.used} have come`);
+}
+
+/** Answers that wait for earlier ones: whoever is thought to be owed too much is not read from, or closed. */
+function checkKept(node: number, { kept, keptBytes }: Connection['slots']): void {
+  let bytes = 0;
+  for (const answer of kept) if (answer !== null) bytes += answer.length;
+  if (bytes === keptBytes) return;
+  const message = `node ${node} holds ${bytes} bytes of a client's answers back`;
+  violate('queue-bound', `${message}, and counts ${keptBytes}`);
+}
+
+function checkParked({ config }: NodeState, { id, parked, parkedBytes }: Group): void {
+  let bytes = 0;
+  for (const { command } of parked) bytes += command.length;
+  const isMuch = parked.length > config.parkedMax || bytes > config.waitingBytesMax;
+  if (!isMuch && bytes === parkedBytes) return;
+  const message = `of group ${id} ${parked.length} requests of ${bytes} bytes wait for a leader`;
+  violate('queue-bound', `${message} at node ${config.id}, which counts ${parkedBytes}`);
+}
+
+function checkForwarded({ config }: NodeState, stream: NonNullable<Group['stream']>): void {
+  let bytes = stream.gatheredBytes;
+  for (const { requests } of stream.outstanding) bytes += requests.batch.bytes.length;
+  // Requests too large for one message leave in two.
+  const isMuch = windowOf(stream) > config.forwardsMax + 1 || bytes > config.waitingBytesMax;
+  if (!isMuch && bytes === stream.waitingBytes) return;
+  const message = `${windowOf(stream)} messages of ${bytes} bytes wait for the leader's answers`;
+  violate('queue-bound', `${message} at node ${config.id}, which counts ${stream.waitingBytes}`);
+}
+
+const WINDOW_US = 100_000;
+/** Many times what a busy leader of seven nodes and four groups says in a window. */
+const MESSAGES_MAX = 20_000;
+
+interface Window {
+  since: number;
+  messages: number;
+}
+
+export class StormCheck {
+  readonly #windows = new Map<NodeId, Window>();
+
+  sent(node: NodeId, messages: number, nowUs: number): void {
+    let window = this.#windows.get(node);
+    if (window === undefined || nowUs - window.since > WINDOW_US) {
+      window = { since: nowUs, messages: 0 };
+      this.#windows.set(node, window);
+    }
+    window.messages += messages;
+    if (window.messages <= MESSAGES_MAX) return;
+    violate('queue-bound', `node ${node} sent ${window.messages} messages within 100 ms`);
+  }
+}

@@ -1,0 +1,116 @@
+/**
+ * liveness: every request gets a reply in time, even if the reply is "outcome unknown".
+ *
+ * 1. Every open request is in a queue of its group or was forwarded.
+ * 2. A request may wait for a leader, and then for an entry or a forwarded reply. The total wait is
+ *    bounded (src/node/patience.ts). Time in which the process was paused does not count.
+ * 3. Each single wait is bounded too. Pauses count here, because the first turn after a pause
+ *    checks the timeouts.
+ * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever
+ *    for batches that it has already answered.
+ */
+
+import type { NodeId } from '../../../src/base/units.ts';
+import type { Rows } from '../../../src/node/batch.ts';
+import { type Group, isLeading } from '../../../src/node/group.ts';
+import { findGroup, type NodeState } from '../../../src/node/state.ts';
+import { violate } from '../online/violate.ts';
+
+/** At the end of a turn, of a node that serves. */
+export function checkRequestsTracked({
+  config,
+  connections,
+  served,
+  groups,
+  phase,
+}: NodeState): void {
+  if (phase !== 'serving') return;
+  let open = served.unanswered;
+  for (const { slots } of connections.all()) {
+    for (let slot = slots.head; slot < slots.tail; slot++) if (slots.isOpen(slot)) open++;
+  }
+  if (open === 0) return;
+  let held = 0;
+  const isOpen = (owner: number, slot: number): boolean =>
+    owner >= 0 ? connections.isOpen(owner, slot) : served.isOpen(-1 - owner, slot);
+  for (const group of groups) {
+    for (const { owner, slot } of group.parked) if (isOpen(owner, slot)) held++;
+    for (const { count, owner, slot } of rowsOf(group)) {
+      for (let row = 0; row < count; row++) if (isOpen(owner[row]!, slot[row]!)) held++;
+    }
+  }
+  if (held === open) return;
+  violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
+}
+
+function rowsOf({ writes, reads, staleReads, waiting, asked, safe, stream }: Group): Rows[] {
+  const rows = [writes.rows, reads.rows, staleReads.rows];
+  for (const entry of waiting) {
+    rows.push(entry.writes);
+    if (entry.reads !== null) rows.push(entry.reads.rows);
+  }
+  for (const { reads: confirmed } of [...asked, ...safe]) rows.push(confirmed.rows);
+  if (stream === null) return rows;
+  rows.push(stream.gathered.rows);
+  for (const { requests } of stream.outstanding) rows.push(requests.rows);
+  return rows;
+}
+
+const WAITS = 3;
+const SLACK_MS = 1_000;
+/** From one look at what waits to the next. */
+const LOOK_MS = 100;
+
+/** `stoodStillMs` tells how much of the last so many milliseconds the node's process was paused. */
+export function checkAnswered(
+  { connections, config, now, phase }: NodeState,
+  stoodStillMs: (spanMs: number) => number,
+): void {
+  if (phase !== 'serving') return;
+  const patienceMs = WAITS * config.requestTimeoutMs + SLACK_MS;
+  for (const { slots } of connections.all()) {
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      if (!slots.isOpen(slot)) continue;
+      const waitedMs = now - Math.floor(slots.since[slots.at(slot)]! / 1_000);
+      if (waitedMs > patienceMs && waitedMs - stoodStillMs(waitedMs) > patienceMs) {
+        violate('liveness', `node ${config.id} left a request open for ${waitedMs} ms`);
+      }
+      break;
+    }
+  }
+}
+
+/** For a leader, an entry, the disk, a quorum, or whoever it was passed on to. */
+const oldestOf = ({ parked, waiting, safe, asked, stream }: Group): (number | undefined)[] =>
+  [parked, waiting, safe, asked, stream?.outstanding].map((rows) => rows?.[0]?.since);
+
+/** At the end of a turn. */
+export function checkRequestTimeouts({ config, groups, now, phase }: NodeState): void {
+  if (phase !== 'serving') return;
+  for (const group of groups) {
+    for (const since of oldestOf(group)) {
+      if (now - (since ?? now) <= config.requestTimeoutMs + LOOK_MS) continue;
+      violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
+    }
+  }
+}
+
+export type FindNode = (id: NodeId) => NodeState | null;
+
+export function checkForwards({ config, groups, self }: NodeState, find: FindNode): void {
+  for (const { id, stream } of groups) {
+    const oldest = stream?.outstanding[0];
+    if (stream === null || oldest === undefined || self === null) continue;
+    const leader = find(stream.leader.id);
+    const group = leader === null ? null : findGroup(leader, id);
+    if (leader?.self?.store !== stream.leader.store || group === null) continue;
+    if (!isLeading(group) || group.raft.currentTerm !== stream.term) continue;
+    const last = leader.served.lastSequence(self, group, stream);
+    if (last >= oldest.sequence - 1) continue;
+    const wanted = `batch ${oldest.sequence} of node ${config.id}`;
+    violate(
+      'liveness',
+      `node ${leader.config.id} is sent ${wanted}, and knows of ${last} before it`,
+    );
+  }
+}

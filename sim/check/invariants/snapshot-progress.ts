@@ -1,0 +1,115 @@
+/**
+ * liveness: a snapshot that was started gets finished. A node that starts over for each newer
+ * snapshot never finishes under load, and no other check notices.
+ *
+ * 1. A node does not abandon the snapshot that it is saving for the next one.
+ * 2. A leader keeps sending the same file while that file is intact. Progress resets the timeout,
+ *    so a large file may take as long as it needs.
+ * 3. A follower verifies a fully received file and does not abandon it for the next leader's.
+ * 4. Raft, the group and the snapshot machine agree on what is in progress. Otherwise one waits
+ *    forever for work that another has ended.
+ */
+import type { Landing, Save, SnapshotFile, Transfer } from '../../../src/core/snapshots/work.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { violate } from '../online/violate.ts';
+
+export class BegunCheck {
+  /** What was under way when each group's last turn ended. */
+  readonly #saves = new WeakMap<Group, Save | null>();
+  readonly #sent = new WeakMap<Transfer, SnapshotFile | null>();
+  readonly #acked = new WeakMap<Transfer, Pick<Transfer, 'round' | 'ackedBytes'>>();
+  /** Files that were here whole, and had no name yet. */
+  readonly #whole = new WeakMap<Group, Landing>();
+
+  afterTurn({ config, groups, now }: NodeState): void {
+    for (const group of groups) {
+      const { save, transfers } = group.files;
+      const before = this.#saves.get(group) ?? null;
+      if (save !== before) {
+        if (save !== null && before !== null) checkSaved(config.id, group, before);
+        this.#saves.set(group, save);
+      }
+      for (const transfer of transfers) {
+        this.#checkTransfer(config.id, group, transfer);
+        this.#checkTimeoutReset(transfer, now);
+      }
+      this.#checkProved(config.id, group);
+    }
+  }
+
+  #checkTimeoutReset(transfer: Transfer, now: number): void {
+    const { file, to, round, ackedBytes, progressAt } = transfer;
+    if (file === null) {
+      this.#acked.delete(transfer);
+      return;
+    }
+    const before = this.#acked.get(transfer);
+    this.#acked.set(transfer, { round, ackedBytes });
+    if (
+      before !== undefined &&
+      before.round === round &&
+      ackedBytes > before.ackedBytes &&
+      progressAt !== now
+    ) {
+      violate('liveness', `the snapshot for node ${to.id} advanced, but its timeout was not reset`);
+    }
+  }
+
+  #checkProved(node: number, group: Group): void {
+    const { landing } = group.files.incoming;
+    const before = this.#whole.get(group);
+    if (before === landing) return;
+    if (before !== undefined) {
+      if (landing !== null) checkEnded(node, group, before);
+      this.#whole.delete(group);
+    }
+    if (landing?.isComplete === true) this.#whole.set(group, landing);
+  }
+
+  #checkTransfer(node: number, { files }: Group, transfer: Transfer): void {
+    const { file, to } = transfer;
+    const before = this.#sent.get(transfer) ?? null;
+    if (file === before) return;
+    this.#sent.set(transfer, file);
+    if (file === null || before === null || before.standing !== 'whole') return;
+    if (!files.files.includes(before)) return;
+    const message = `node ${node} sends node ${to.id} snapshot ${file.index}, and not the rest of`;
+    violate('liveness', `${message} ${before.index}`);
+  }
+}
+
+/** One that has its name, or was overtaken by a leader's, makes room for the next. */
+function checkSaved(node: number, { files }: Group, { meta }: Save): void {
+  if (files.files.some(({ index }) => index >= meta.index)) return;
+  violate('liveness', `node ${node} gives up its snapshot ${meta.index} for the next one`);
+}
+
+/** Where something was wrong with it, or it has landed, its disk has nothing left to do for it. */
+function checkEnded(node: number, { files, raft }: Group, before: Landing): void {
+  const { index } = before;
+  if (index <= raft.commitIndex) return;
+  for (const pending of files.pending.values()) {
+    if (pending.kind !== 'lane' || pending.landing !== before) continue;
+    violate('liveness', `node ${node} has all of snapshot ${index}, and begins with another`);
+  }
+}
+
+/** At the end of a turn, of a node that serves. */
+export function checkAgreeing({ config, groups }: NodeState): void {
+  for (const { id, raft, rebuild, installing, files } of groups) {
+    const who = `group ${id} of node ${config.id}`;
+    if (raft.isQuarantined !== (rebuild !== null)) {
+      const what =
+        rebuild === null ? 'stands back with a sound state' : 'goes on without its state';
+      violate('liveness', `${who} ${what}`);
+    }
+    for (const { landing, isBusy, isLittered } of [files.own, files.incoming]) {
+      if (landing !== null || isBusy || !isLittered) continue;
+      violate('memory-bound', `${who} keeps what is left of a snapshot that was given up`);
+    }
+    if (installing !== null && files.load === null) {
+      violate('liveness', `${who} waits for a snapshot that nobody loads`);
+    }
+  }
+}

@@ -1,0 +1,103 @@
+/**
+ * state-hash: all replicas have the same state at an index, whether they applied the whole log or
+ * loaded a snapshot. That state matches the reference store (state-machine-safety).
+ *
+ * The hash chain covers the commands and their results. The content covers keys, values, revisions,
+ * expiry times, sessions, counters and log time. Digests are compared with the records themselves
+ * periodically, and in full at the end of a run.
+ */
+import { checkWholeStore } from '../../../src/core/store/check.ts';
+import type { StoreState } from '../../../src/core/store/state.ts';
+import { store as machine } from '../../../src/core/store/step.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { GroupRecord, Scene } from '../online/records.ts';
+import { violate } from '../online/violate.ts';
+import { checkScrub } from './divergence-detection.ts';
+import { ageAndCopy } from './large-counters.ts';
+import { checkGivenBack } from './memory-bounds.ts';
+
+export interface Content {
+  readonly low: number;
+  readonly high: number;
+  readonly sessionsLow: number;
+  readonly sessionsHigh: number;
+  readonly keys: number;
+  readonly logicalBytes: number;
+  readonly revision: number;
+  readonly logTime: number;
+  readonly sessionTime: number;
+  readonly uses: number;
+  readonly resultBytes: number;
+}
+
+/** A look at one shard costs as much as some turns. */
+const SHARD_CHECK_INDICES = 8;
+
+function contentOf({ table, sessions, revision, logTime }: StoreState): Content {
+  const { low, high } = table.digest();
+  return {
+    low,
+    high,
+    sessionsLow: sessions.digest.low,
+    sessionsHigh: sessions.digest.high,
+    keys: table.keys,
+    logicalBytes: table.logicalBytes,
+    revision,
+    logTime,
+    sessionTime: sessions.time,
+    uses: sessions.useCount,
+    resultBytes: sessions.resultBytes,
+  };
+}
+
+/** To be called when `state` has applied something since the last look. */
+function checkContent({ contents }: GroupRecord, state: StoreState): void {
+  const { appliedIndex } = state;
+  const content = contentOf(state);
+  const known = contents.get(appliedIndex);
+  if (known === undefined) contents.set(appliedIndex, content);
+  else compare(known, content, appliedIndex);
+  if (appliedIndex % SHARD_CHECK_INDICES === 0) machine.check(state);
+}
+
+function compare(known: Content, content: Content, index: number): void {
+  for (const name of Object.keys(known) as (keyof Content)[]) {
+    if (known[name] === content[name]) continue;
+    const values = `${known[name]} and ${content[name]}`;
+    violate('state-hash', `replicas differ at ${index} in ${name}: ${values}`);
+  }
+}
+
+/** At the end of a run: everything is looked at, and then the store is tried. `isOld`: after years. */
+export function checkWhole(state: StoreState, isOld: boolean): void {
+  checkWholeStore(state);
+  const copy = isOld ? ageAndCopy(state) : null;
+  if (copy !== null) compare(contentOf(state), contentOf(copy), state.appliedIndex);
+  checkGivenBack(state);
+  checkScrub(state);
+}
+
+export function isNewChain({ store: { looked } }: Scene, store: Group['store']): boolean {
+  const { appliedIndex, chainHigh, chainLow } = store;
+  if (appliedIndex === 0) return false;
+  const isOld = looked.chainHigh === chainHigh && looked.chainLow === chainLow;
+  if (isOld && looked.chainIndex === appliedIndex) return false;
+  looked.chainIndex = appliedIndex;
+  looked.chainHigh = chainHigh;
+  looked.chainLow = chainLow;
+  return true;
+}
+
+export function checkState({ group }: Scene, { store, installing, rebuild }: Group): void {
+  checkChain(group, store);
+  if (installing === null && rebuild === null) checkContent(group, store);
+}
+
+function checkChain(group: GroupRecord, store: Group['store']): void {
+  const { appliedIndex, chainHigh, chainLow } = store;
+  const chain = `${chainHigh}:${chainLow}`;
+  const known = group.chains.get(appliedIndex);
+  if (known === undefined) group.chains.set(appliedIndex, chain);
+  else if (known !== chain) violate('state-hash', `replicas differ at ${appliedIndex}`);
+  group.follower.check(store);
+}

@@ -1,0 +1,50 @@
+/**
+ * state-machine-safety: all nodes commit the same entry at an index, and its bytes do not change
+ * in memory before it is applied.
+ */
+import type { LogIndex } from '../../../src/base/units.ts';
+import { configurationOf } from '../../../src/core/raft/configurations.ts';
+import { crcOf, type GroupRecord, type Scene, type StoreRecord } from '../online/records.ts';
+import { violate } from '../online/violate.ts';
+import { checkCounted } from './leader-completeness.ts';
+
+/** Whether something is committed that was not before. */
+export function checkCommitted(scene: Scene): boolean {
+  const { group, store, raft } = scene;
+  const { commitIndex, log } = raft;
+  checkCounted(scene);
+  const newest = group.committed.length - 1;
+  for (let index = Math.max(log.baseIndex, store.commit) + 1; index <= commitIndex; index++) {
+    noteCommitted(group, index, log.entries[index - log.baseIndex - 1]!, raft.currentTerm);
+  }
+  return commitIndex > newest && commitIndex > log.baseIndex;
+}
+
+function noteCommitted(group: GroupRecord, index: number, entry: Uint8Array, term: number): void {
+  const crc = crcOf(entry);
+  const { committed, committedTerms } = group;
+  const known = committed[index] ?? 0;
+  if (known === crc) return;
+  if (known !== 0) violate('state-machine-safety', `two entries are committed at ${index}`);
+  while (committed.length <= index) {
+    committed.push(0);
+    committedTerms.push(0);
+  }
+  committed[index] = crc;
+  committedTerms[index] = term;
+  group.follower.committed(index, entry);
+  const configuration = configurationOf(entry);
+  if (configuration === null) return;
+  group.configurations.push({ index: index as LogIndex, configuration });
+  group.configurations.sort((left, right) => left.index - right.index);
+}
+
+const WATCHED_ENTRIES = 8;
+
+/** The newest entries: those that are still to be sent, written and applied. */
+export function checkUnchanged({ seen, seenCrcs, seenBase }: StoreRecord): void {
+  for (let at = Math.max(0, seen.length - WATCHED_ENTRIES); at < seen.length; at++) {
+    if (crcOf(seen[at]!) === seenCrcs[at]) continue;
+    violate('state-machine-safety', `entry ${seenBase + at + 1} has changed in memory`);
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Log time goes on as the voters' clocks do (docs/architecture.md, "Time").
+ *
+ * The checks next door see to it that no stamp is ahead (`online/log-time.ts`). Here it is one that stands
+ * still, or falls behind: then no key ends, and good clocks are taken for wrong ones. Where every other voter
+ * has answered in this term of office, the stamp of a new entry is the lower median of what they have shown,
+ * or that of the entry before.
+ */
+import { entryStamp } from '../../../src/core/entry.ts';
+import { sameMember } from '../../../src/core/members.ts';
+import type { RaftEvent } from '../../../src/core/raft/event.ts';
+import type { AppendReply } from '../../../src/core/raft/message.ts';
+import type { Progress } from '../../../src/core/raft/state.ts';
+import type { Member } from '../../../src/core/types.ts';
+import { hasVote } from '../online/quorum.ts';
+import { violate } from '../online/violate.ts';
+import { otherVoters, type Step } from './step.ts';
+
+type Proposed = Extract<RaftEvent, { readonly kind: 'propose' }>;
+
+export class ShownClocks {
+  /** By a leader's row: the clock that its member has shown last, less our monotonic one. */
+  readonly #offsets = new WeakMap<Progress, number>();
+
+  answered({ raft, before, now }: Step, reply: AppendReply): void {
+    if (before.role !== 'leader' || reply.term !== before.term || raft.leading === null) return;
+    const row = raft.leading.progress.find(({ member }) => sameMember(member, reply.from));
+    if (row !== undefined) this.#offsets.set(row, reply.wall - now);
+  }
+
+  checkStamp({ raft, before, out, now }: Step, { wall }: Proposed): void {
+    if (out.proposal.kind !== 'accepted') return;
+    const { self } = raft.config;
+    const offsets = hasVote(before.configuration, self) ? [wall - now] : [];
+    const { progress } = raft.leading!;
+    const rowOf = (voter: Member): Progress | undefined =>
+      progress.find(({ member }) => sameMember(member, voter));
+    // Whoever votes in both halves of a change has one clock.
+    for (const row of new Set(otherVoters(before.configuration, self).map(rowOf))) {
+      const offset = row === undefined ? undefined : this.#offsets.get(row);
+      if (offset === undefined) return;
+      offsets.push(offset);
+    }
+    offsets.sort((left, right) => left - right);
+    const time = now + offsets[(offsets.length - 1) >> 1]!;
+    const { entries } = raft.log;
+    const earlier = entries.at(-2);
+    const previous = earlier === undefined ? raft.baseStamp : entryStamp(earlier);
+    const stamp = entryStamp(entries.at(-1)!);
+    if (stamp === Math.max(previous, time)) return;
+    violate('liveness', `node ${self.id} stamps ${stamp} at ${time}, after ${previous}`);
+  }
+}

@@ -13,7 +13,7 @@ const show = (oracle: ClientOracle, connection: number, shown: number, at: numbe
   });
 
 describe('the client oracle', () => {
-  test('allows either order of two writes that were open together', () => {
+  test('allows either order of two concurrent writes', () => {
     const oracle = new ClientOracle();
     const first = put(oracle, 1, 1);
     const second = put(oracle, 2, 2);
@@ -23,7 +23,7 @@ describe('the client oracle', () => {
     oracle.settled(7, first);
   });
 
-  test('refuses a value that nobody wrote, or wrote elsewhere, or that was refused', () => {
+  test('rejects a value that was never written, belongs to another key, or was refused', () => {
     const oracle = new ClientOracle();
     const serial = put(oracle, 1, 1);
     expect(() => show(oracle, 1, 99, 2)).toThrow('client-oracle: shown but never written');
@@ -32,7 +32,7 @@ describe('the client oracle', () => {
     expect(() => show(oracle, 1, serial, 3)).toThrow('client-oracle: refused but shown');
   });
 
-  test('refuses a value that was overwritten before the read was called', () => {
+  test('rejects a value that was overwritten before the read started', () => {
     const oracle = new ClientOracle();
     const first = put(oracle, 1, 1);
     oracle.acknowledged(first, 2);
@@ -43,7 +43,7 @@ describe('the client oracle', () => {
     expect(() => show(oracle, 4, first, 6)).toThrow('client-oracle: came back');
   });
 
-  test('an unknown write may be shown at any later time, but not after its successor', () => {
+  test('an unknown write may be read at any later time, but not after a newer write', () => {
     const oracle = new ClientOracle();
     const unknown = put(oracle, 1, 1);
     const next = put(oracle, 2, 2);
@@ -55,7 +55,7 @@ describe('the client oracle', () => {
     expect(() => show(oracle, 4, unknown, 8)).toThrow('client-oracle: came back');
   });
 
-  test('a value once shown has taken effect, whatever its writer was told', () => {
+  test('a value that was read has taken effect, regardless of the response to its write', () => {
     const oracle = new ClientOracle();
     const old = put(oracle, 1, 1);
     oracle.acknowledged(old, 2);
@@ -65,7 +65,7 @@ describe('the client oracle', () => {
     expect(() => oracle.refused(unknown)).toThrow('client-oracle: took effect, then refused');
   });
 
-  test('finds an acknowledged write lost, at once and in the end', () => {
+  test('detects a lost acknowledged write, on a read and in the final state', () => {
     const oracle = new ClientOracle();
     const serial = put(oracle, 1, 1);
     show(oracle, 2, ABSENT_SERIAL, 2);
@@ -74,7 +74,7 @@ describe('the client oracle', () => {
     expect(() => oracle.settled(7, ABSENT_SERIAL)).toThrow('client-oracle: lost in the end');
   });
 
-  test('absence needs a removal that may have been the last', () => {
+  test('a key may be absent only if a removal may have come last', () => {
     const oracle = new ClientOracle();
     oracle.acknowledged(put(oracle, 1, 1), 2);
     const removal = remove(oracle, 2, 3);
@@ -112,7 +112,7 @@ describe('program order', () => {
     oracle.answered({ ...answer, shown: second });
   });
 
-  test('no read shows what its connection writes after it', () => {
+  test('a read never returns a later write of its own connection', () => {
     const oracle = new ClientOracle();
     const [floor, writesBefore] = [oracle.read(7), oracle.writeCount];
     const later = put(oracle, 1, 1);
@@ -136,7 +136,7 @@ describe('program order', () => {
   });
 });
 
-/** A register that clients use at random, and what goes wrong with it, if anything. */
+/** Runs random clients against a register, with an optional injected bug. */
 function runStore(draw: Draw, wrong: 'nothing' | 'stale read' | 'lost write'): void {
   const oracle = new ClientOracle();
   const shown = [0, 0, 0];
@@ -187,7 +187,7 @@ describe('over many random runs the oracle', () => {
     return failures;
   };
 
-  test('never accuses a store that keeps its promises', () => {
+  test('never fails a correct store', () => {
     expect(countFailures('nothing')).toBe(0);
   });
 

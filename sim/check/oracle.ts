@@ -1,25 +1,25 @@
 /**
- * What clients may be told, checked at each answer in constant time.
+ * The client oracle checks each response in constant time.
  *
- * Every write carries a serial that the oracle deals out, so that a value names its writer. A value
- * that was appended to is named by its last serial.
+ * The oracle gives every write a serial, so a value identifies its write. After appends, the last
+ * serial identifies the value.
  *
- * 1. A read answers a write of its key that was called before the answer and was not refused.
- * 2. A write is *effective by* its acknowledgement, or by the first answer that showed it. Write A
- *    is surely older than write B if A was effective before B was called, or if one connection
- *    called A before B and had A acknowledged. A read never shows a write surely older than one
- *    that was effective before the read was called: nothing acknowledged is lost, and nothing
- *    overwritten comes back.
- * 3. What one connection learnt stays: a read never shows a write surely older than one which that
- *    connection has seen, or had acknowledged, before. Nor does it show a write that its connection
- *    asks for after it.
- * 4. Absence is shown only if no write is surely newer than every removal that may have happened.
+ * 1. A read returns a write to its key that started before the response and was not refused.
+ * 2. A write is *effective by* its acknowledgement, or by the first response that contains it.
+ *    Write A is *older* than write B if A was effective before B started, or if one connection sent
+ *    A before B and A was acknowledged. A read never returns a write older than one that was
+ *    effective before the read started. So no acknowledged write is lost, and no overwritten value
+ *    returns.
+ * 3. A read never returns a write older than one that its connection has already read or had
+ *    acknowledged. It also never returns a write that its connection sent after it.
+ * 4. A read may find a key absent only if no write is certainly newer than every possible removal.
  *    A write with a deadline counts as a removal that may happen at any later time.
  *
- * A connection here is one that executes and answers in the order of requests: each request that
- * is tried again, or may be overtaken, is to be given a connection number of its own.
- * Positions are event numbers: ascending, and equal ones count as concurrent.
- * It is no linearizability checker: it knows only orders that two operations prove by themselves.
+ * A connection must execute and answer requests in order. Give a new connection number to each
+ * request that is retried or may be reordered. Positions are ascending event numbers, and equal
+ * positions are concurrent.
+ *
+ * This is not a linearizability checker: it uses only orderings that two operations prove alone.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 
@@ -38,7 +38,7 @@ export interface WriteStart {
   readonly key: number;
   readonly connection: number;
   readonly at: number;
-  /** `put` leaves the serial; `remove` leaves nothing; `lapsing` leaves it for a while. */
+  /** `put` stores the serial, `remove` deletes the key, and `lapsing` stores it with a TTL. */
   readonly kind: keyof typeof KINDS;
 }
 
@@ -47,7 +47,7 @@ export interface ReadAnswer {
   readonly connection: number;
   /** The serial of the value, or ABSENT_SERIAL. */
   readonly shown: number;
-  /** What `read` answered when the read was called. */
+  /** What `read` returned when the read started. */
   readonly floor: number;
   /** `writeCount` when the read was called. */
   readonly writesBefore: number;
@@ -55,11 +55,11 @@ export interface ReadAnswer {
 }
 
 interface KeyFacts {
-  /** Of the effective writes, the one that was called last; 0: none. */
+  /** The effective write that started last, or 0. */
   newest: number;
-  /** Removals called and not refused, whose effect has no known latest moment. */
+  /** Removals that started, were not refused, and may still take effect. */
   openRemovals: number;
-  /** By when the last of the others was effective. */
+  /** The position by which all other removals were effective. */
   removedBy: number;
 }
 
@@ -73,7 +73,7 @@ export class ClientOracle {
   #calledAt = new Float64Array(256);
   #effectiveBy = new Float64Array(256);
   readonly #keys = new Map<number, KeyFacts>();
-  /** By connection and key: of the writes it knows to be effective, the one called last. */
+  /** By connection and key: the latest write that the connection knows to be effective. */
   readonly #known = new Map<number, Map<number, number>>();
 
   /** How many writes were called. */
@@ -81,7 +81,7 @@ export class ClientOracle {
     return this.#count - 1;
   }
 
-  /** A write is called; answers its serial, 1, 2, 3, … */
+  /** Records the start of a write. Returns its serial: 1, 2, 3, … */
   write({ key, connection, at, kind }: WriteStart): number {
     if (this.#count === this.#key.length) this.#grow();
     const serial = this.#count++;
@@ -91,7 +91,7 @@ export class ClientOracle {
     this.#kind[serial] = KINDS[kind];
     this.#calledAt[serial] = at;
     this.#effectiveBy[serial] = NEVER;
-    // A lapse is not the write's own effect: it stays possible whatever becomes of the write.
+    // Expiry is separate from the write: it stays possible after the acknowledgement.
     if (kind !== 'put') this.#factsOf(key).openRemovals++;
     return serial;
   }
@@ -104,7 +104,7 @@ export class ClientOracle {
     this.#learn(this.#connection[serial]!, serial);
   }
 
-  /** The write had certainly no effect. A write of unknown outcome is simply never ended. */
+  /** Records that the write had no effect. A write with an unknown outcome stays open. */
   refused(serial: number): void {
     const wasEffective = this.#effectiveBy[serial] !== NEVER;
     if (wasEffective) this.#fail('client-oracle', 'took effect, then refused', serial);
@@ -112,7 +112,7 @@ export class ClientOracle {
     if (this.#kind[serial] !== KINDS.put) this.#factsOf(this.#key[serial]!).openRemovals--;
   }
 
-  /** A read is called: answers the floor that `answered` wants to know later. */
+  /** Call this when a read starts. Returns the floor to pass to `answered`. */
   read(key: number): number {
     return this.#factsOf(key).newest;
   }
@@ -133,7 +133,7 @@ export class ClientOracle {
     this.#learn(connection, shown);
   }
 
-  /** What the key shows when all is quiet, by a path that needs no client. */
+  /** Checks a key's final value, read without a client after all activity has stopped. */
   settled(key: number, shown: number): void {
     const floor = this.#factsOf(key).newest;
     if (shown === ABSENT_SERIAL) {
@@ -152,7 +152,7 @@ export class ClientOracle {
     if (this.#kind[serial] === KINDS.remove) this.#fail('client-oracle', 'a removal shown', serial);
   }
 
-  /** Whether every order of things has `left` before `right`. */
+  /** Whether `left` precedes `right` in every possible order. */
   #isOlder(left: number, right: number): boolean {
     if (left === right || right === 0) return false;
     if (this.#effectiveBy[left]! < this.#calledAt[right]!) return true;
@@ -174,7 +174,7 @@ export class ClientOracle {
       facts.removedBy = Math.max(facts.removedBy, at);
     }
     this.#effectiveBy[serial] = at;
-    // Serials are dealt in the order of calls.
+    // Serials are assigned in call order.
     if (serial > facts.newest) facts.newest = serial;
   }
 

@@ -31,17 +31,17 @@ describe('exactly once', () => {
   test('a retry repeats the first outcome, or says that the result was dropped', () => {
     const dropped = command(1, { status: STATUS.APPLIED_RESULT_DROPPED, revision: 0, value: null });
     check(command(1), command(2), command(1), dropped);
-    expect(() => check(dropped)).toThrow('sessions: a result is dropped that never was');
+    expect(() => check(dropped)).toThrow('sessions: a dropped result has no first attempt');
   });
 
-  test('a retry of what failed never says that it was applied', () => {
+  test('a retry of a failed command never reports it as applied', () => {
     const failed = command(1, { status: STATUS.CONDITION_FAILED });
     const told = (status: number) => command(1, { status, value: null });
     check(failed, told(STATUS.CONDITION_FAILED_VALUE_DROPPED));
-    expect(() => check(failed, told(STATUS.APPLIED_RESULT_DROPPED))).toThrow('told as another one');
+    expect(() => check(failed, told(STATUS.APPLIED_RESULT_DROPPED))).toThrow('has the wrong status');
     const untrue = told(STATUS.CONDITION_FAILED_VALUE_DROPPED);
-    expect(() => check(command(1), untrue)).toThrow('told as another one');
-    expect(() => checkSessions([OPENED, command(1)], [untrue])).toThrow('told otherwise');
+    expect(() => check(command(1), untrue)).toThrow('has the wrong status');
+    expect(() => checkSessions([OPENED, command(1)], [untrue])).toThrow('differs from the log');
   });
 
   test('a second effect is found by its revision or its value', () => {
@@ -49,7 +49,7 @@ describe('exactly once', () => {
     expect(() => check(command(1), command(1, { value: '2' }))).toThrow('applied twice');
   });
 
-  test('a refusal for lack of room may be followed by the effect, but not follow it', () => {
+  test('a capacity refusal may precede the effect but not follow it', () => {
     const full = command(1, { status: STATUS.QUOTA_EXCEEDED });
     check(full, command(1));
     expect(() => check(command(1), full)).toThrow('refused after it was applied');
@@ -87,10 +87,10 @@ describe('a session', () => {
     expect(() => check({ ...command(1), group: 1 })).toThrow('never opened');
   });
 
-  test('that has expired or was closed never has one again', () => {
+  test('that expired or was closed has no further effect', () => {
     check(command(1), expired, expired);
     expect(() => check(expired, command(3))).toThrow('has ended');
-    // Its sequence may be one that was used before, or lie anywhere.
+    // A close may have any sequence, even a used one.
     for (const sequence of [2, 1, 5_000]) {
       const operation = OPERATION.CLOSE_SESSION;
       const close = command(sequence, { operation, status: STATUS.OK, value: null });
@@ -99,21 +99,21 @@ describe('a session', () => {
     }
   });
 
-  test('has an id of its own', () => {
+  test('has a unique id', () => {
     expect(() => check(OPENED)).toThrow('opened twice');
     check({ ...OPENED, group: 1 });
     check({ ...OPENED, status: STATUS.SESSIONS_FULL });
   });
 });
 
-describe('what a client was told', () => {
-  test('is what the log has', () => {
+describe('a response to a client', () => {
+  test('matches the log', () => {
     const log = [OPENED, command(1)];
     checkSessions(log, [OPENED, command(1)]);
     checkSessions(log, [command(2, { status: STATUS.SESSION_EXPIRED })]);
     checkSessions(log, [command(1, { status: STATUS.APPLIED_RESULT_DROPPED, revision: 0 })]);
     expect(() => checkSessions(log, [command(2)])).toThrow('the log does not have');
-    expect(() => checkSessions(log, [command(1, { value: '7' })])).toThrow('told otherwise');
+    expect(() => checkSessions(log, [command(1, { value: '7' })])).toThrow('differs from the log');
     expect(() => checkSessions(log, [{ ...OPENED, revision: 99 }])).toThrow('not opened');
   });
 });

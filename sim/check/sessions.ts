@@ -1,20 +1,18 @@
 /**
- * Exactly-once, judged from what one replica applied and what clients were told.
+ * Checks exactly-once semantics from one replica's apply results and the responses to clients.
  *
- * Outcomes are given in the order of the log: one for every command that went through apply, those
- * that a session's table answered included. Checked, for each session of each group:
+ * Outcomes come in log order, one per applied command, including retries answered from the session
+ * cache. For each session of each group:
  *
  * 1. A (session, sequence) has one effect: its first outcome that is not a refusal. Every later
- *    outcome repeats it, revision and value included, or says that the result was dropped.
- * 2. Below the highest floor seen nothing is applied, and nothing is refused as below it that is
- *    not. Above the floor's window nothing is applied either.
- * 3. A session begins with the command whose revision is its id, and ends once: after its close,
- *    whatever the sequence of that, or the first outcome that calls it expired, nothing of it is
- *    applied again.
- * 4. What a client was told is the effect in the log, and an effect that a client was told is in
- *    the log.
+ *    outcome repeats it, with revision and value, or reports that the result was dropped.
+ * 2. No command applies below the highest floor seen, or beyond the floor's window. Only commands
+ *    below the floor are refused for that reason.
+ * 3. A session starts with the command that returns its id in the revision field. It ends with a
+ *    close (of any sequence) or the first SESSION_EXPIRED. None of its commands apply after that.
+ * 4. Every effect reported to a client is in the log and matches it.
  *
- * A refusal for lack of room is no effect: the same sequence may be applied later.
+ * A capacity refusal is not an effect: the same sequence may apply later.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { OPERATION, SESSION_WINDOW, STATUS } from '../../src/core/types.ts';
@@ -29,11 +27,11 @@ export interface SessionOutcome {
   readonly lowestUnacknowledged: number;
   readonly status: number;
   readonly revision: number;
-  /** The result's bytes as any one-to-one text; null: none. */
+  /** The result's bytes in any lossless text encoding, or null if there are none. */
   readonly value: string | null;
 }
 
-/** What a client was told; its own floor is of no interest. */
+/** A response to a client. The client's floor does not matter here. */
 export type SessionAnswer = Omit<SessionOutcome, 'lowestUnacknowledged'>;
 
 interface Effect {
@@ -48,20 +46,20 @@ interface Session {
   readonly effects: Map<number, Effect>;
 }
 
-/** Of no effect, and the same command may have one later. */
+/** These statuses have no effect, and a retry may still apply. */
 const REFUSALS: ReadonlySet<number> = new Set([
   STATUS.QUOTA_EXCEEDED,
   STATUS.SEQUENCE_BEYOND_WINDOW,
   STATUS.SESSIONS_FULL,
 ]);
 
-/** The effect stands; its result was too large to keep. */
+/** The command ran, but its result was too large to cache. */
 const DROPPED: ReadonlySet<number> = new Set([
   STATUS.APPLIED_RESULT_DROPPED,
   STATUS.CONDITION_FAILED_VALUE_DROPPED,
 ]);
 
-/** Throws InvariantViolation('sessions') at the first fault. */
+/** Throws InvariantViolation('sessions') at the first violation. */
 export function checkSessions(
   outcomes: readonly SessionOutcome[],
   answers: readonly SessionAnswer[],
@@ -122,8 +120,8 @@ function takeEffect(session: Session, outcome: SessionOutcome): void {
   if (isRefusal(status)) {
     expect(first === undefined, 'refused after it was applied', outcome);
   } else if (DROPPED.has(status)) {
-    if (first === undefined) fail('a result is dropped that never was', outcome);
-    expect(isDropped(first, status), 'a dropped result is told as another one', outcome);
+    if (first === undefined) fail('a dropped result has no first attempt', outcome);
+    expect(isDropped(first, status), 'a dropped result has the wrong status', outcome);
   } else if (first === undefined) {
     session.effects.set(sequence, { status, revision, value });
   } else {
@@ -131,7 +129,7 @@ function takeEffect(session: Session, outcome: SessionOutcome): void {
   }
 }
 
-/** What is said without the result must be true of it: a swap that failed was not applied. */
+/** The status of a dropped result must match the effect: a failed swap was not applied. */
 const isDropped = (effect: Effect, status: number): boolean =>
   (effect.status === STATUS.CONDITION_FAILED) ===
   (status === STATUS.CONDITION_FAILED_VALUE_DROPPED);
@@ -151,14 +149,14 @@ function compareAnswer(sessions: Map<string, Session>, answer: SessionAnswer): v
   const { operation, group, session, sequence, status, revision } = answer;
   if (SILENT.has(status)) return;
   if (operation === OPERATION.OPEN_SESSION) {
-    expect(sessions.has(nameOf(group, revision)), 'told of a session not opened', answer);
+    expect(sessions.has(nameOf(group, revision)), 'a response names a session that was not opened', answer);
     return;
   }
   if (session === 0) return;
   const effect = sessions.get(nameOf(group, session))?.effects.get(sequence);
-  if (effect === undefined) fail('told of an effect that the log does not have', answer);
+  if (effect === undefined) fail('a response reports an effect that the log does not have', answer);
   const isTrue = DROPPED.has(status) ? isDropped(effect, status) : isSame(effect, answer);
-  expect(isTrue, 'told otherwise than the log has it', answer);
+  expect(isTrue, 'a response differs from the log', answer);
 }
 
 function expect(condition: boolean, what: string, row: SessionAnswer): void {

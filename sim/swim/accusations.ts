@@ -1,13 +1,13 @@
 /**
- * Who accused whom in a SWIM-only world, kept apart from what the members believe.
+ * Tracks which member accused which, independently of the members' own state.
  *
- * 1. An accuser is a member whose own probe failed: it pinged, waited a whole period, longer by its
- *    own score, and gave the helpers that it asked two timeouts. Or one that holds the member dead:
- *    its table says so.
- * 2. Nobody names an accuser that did not accuse (that member, at that incarnation).
- * 3. A suspect has at least the time that the number of its accusers leaves it: the accusers that
- *    this observer can know of, each once, the first not counted. The law is stated here a second
- *    time, on a table of its own.
+ * 1. A member becomes an accuser when its own probe fails. It must have pinged, waited a full
+ *    period scaled by its health score, and given its helpers two timeouts. A member whose table
+ *    lists the subject as dead is an accuser too.
+ * 2. A message names an accuser only if it really accused that member at that incarnation.
+ * 3. A suspicion lasts at least the timeout for its number of confirmations. Confirmations are the
+ *    distinct accusers that the observer can know of, minus the first. This file computes the
+ *    timeout independently, with its own logarithm table.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -28,18 +28,18 @@ export interface Timeouts {
 
 interface Ping {
   readonly atMs: number;
-  /** The score of whoever pinged, then. */
+  /** The sender's health score at the time of the ping. */
   readonly health: number;
-  /** Its stalls up to then. */
+  /** The sender's total stall time before the ping. */
   readonly stalledMs: number;
   askedAtMs: number | null;
 }
 
-/** What one process did and heard. */
+/** What one process sent and received. */
 interface Witness {
   readonly epoch: number;
   readonly pings: Map<NodeId, Ping>;
-  /** Who accuses, by the accused and its incarnation. */
+  /** Accusers, by suspect and incarnation. */
   readonly heard: Map<string, Set<NodeId>>;
 }
 
@@ -52,7 +52,7 @@ export class Accusations {
     this.knobs = knobs;
   }
 
-  /** Before the step's changes are judged: what its datagram said. */
+  /** Records a received message. Call it before checking the step's changes. */
   hear(member: SwimMember, message: Message): void {
     const isTable = message.kind === 'sync' || message.kind === 'table';
     for (const { id, state, incarnation, accuser } of message.updates) {
@@ -74,7 +74,7 @@ export class Accusations {
     }
   }
 
-  /** Before the step's accusations are judged: helpers may be asked in the very same step. */
+  /** Call this before checking the step's accusations: the same step may ask helpers. */
   noteAsked(member: SwimMember, message: Message): void {
     const ping = this.witnessOf(member).pings.get(message.subject);
     if (message.kind === 'ping-request' && ping !== undefined) ping.askedAtMs = member.nowMs();
@@ -84,7 +84,7 @@ export class Accusations {
     this.made.add(keyOf(member.id, id, incarnation));
   }
 
-  /** What leaves: pings start the clock of an accusation. */
+  /** Records a sent message. A ping starts the wait that must precede an accusation. */
   noteSent(member: SwimMember, message: Message, isTick: boolean): void {
     const { pings } = this.witnessOf(member);
     if (message.kind === 'ping' && isTick) {
@@ -96,9 +96,9 @@ export class Accusations {
   }
 
   /**
-   * The time from now until an accusation that stands since this step may end in death, and by when
-   * it must, by the number of confirmations. The timer was armed somewhere in this step; its other
-   * changes may have moved n since.
+   * The minimum and maximum timeout of a suspicion that started in this step, by number of
+   * confirmations. The step's other changes may have altered the member count after the timer
+   * started.
    */
   timeoutsMs(member: SwimMember, out: SwimOut): Timeouts {
     const others = out.changes.length - 1;
@@ -121,7 +121,7 @@ export class Accusations {
     return Math.max(least, least + left + rounding * Math.ceil(slack / 500));
   }
 
-  /** How many beside the first the observer can know to accuse. */
+  /** The number of accusers that the observer can know of, minus the first. */
   confirmations(member: SwimMember, id: NodeId, incarnation: number): number {
     const heard = this.witnessOf(member).heard.get(nameOf(id, incarnation));
     return Math.max(0, (heard?.size ?? 0) - 1);
@@ -131,7 +131,7 @@ export class Accusations {
     const ping = this.witnessOf(member).pings.get(id);
     const said = `${member.id} accuses ${id}`;
     assert(ping !== undefined, 'swim-accuracy', `${said} without a ping`);
-    // What came while it stood still it has not read yet: that, and an answer's time, are left out.
+    // A paused member reads nothing. Exclude the pause, and allow one more probe timeout.
     const stalledMs = member.stalledMs - ping.stalledMs;
     const waitedMs = member.nowMs() - ping.atMs - stalledMs;
     const answerMs = stalledMs > 0 ? this.knobs.probeTimeoutMs : 0;

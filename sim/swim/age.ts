@@ -1,15 +1,14 @@
 /**
- * What a world has behind it when it begins: numbers that only years bring about.
+ * Initial values that a real cluster reaches only after years.
  *
- * 1. Hosts have been up for minutes, or for so long that their milliseconds outgrow 31 or 32 bits
- *    while the world runs.
- * 2. Members that were accused and refuted often have large incarnations; a process that restarts
- *    begins at the first one all the same, and has to catch up.
- * 3. Addresses are short, or names as long as they may be: then a datagram holds a record or two.
- *    So it is in small worlds only: in large ones word would not spread in the time that is stated.
- * 4. Members have sent nearly as many pings as their numbers can count.
+ * 1. Host uptime is either minutes, or so long that milliseconds overflow 31 or 32 bits in the run.
+ * 2. Members may have large incarnations from many refutations. A restarted process still begins at
+ *    the first incarnation and must catch up.
+ * 3. Addresses are short, or so long that a datagram holds only one or two records. Only small
+ *    worlds use long ones: in large worlds gossip would miss its time bound.
+ * 4. Ping sequence numbers are about to wrap.
  *
- * Drawn from a stream of its own.
+ * These values use their own random stream.
  */
 import { ADDRESS_BYTES_MAX } from '../../src/core/swim/message.ts';
 import { FIRST_INCARNATION } from '../../src/core/swim/state.ts';
@@ -19,13 +18,13 @@ export interface Age {
   /** Added to what a host's clock shows when a process starts. */
   readonly uptimeMs: number;
   readonly firstIncarnations: readonly number[];
-  /** What each member's first process numbered last. */
+  /** The last ping sequence number used by each member's first process. */
   readonly firstSequences: readonly number[];
-  /** Bytes of the shortest address; 0: they are numbers. */
+  /** The length of the shortest address. 0 selects numeric addresses. */
   readonly addressBytes: number;
 }
 
-/** Nothing behind it. */
+/** A brand-new cluster. */
 export const NEWBORN: Age = {
   uptimeMs: 0,
   firstIncarnations: [],
@@ -36,7 +35,7 @@ export const NEWBORN: Age = {
 /** Clocks start up to 1000 s above it. */
 const UPTIMES_MS = [0, 2 ** 31 - 500_000, 2 ** 32 - 500_000];
 const INCARNATION_BITS = [8, 15, 16, 31, 32];
-/** Pings that are left until numbers begin anew: it happens in the chaos, or in the calm behind it. */
+/** Pings left until sequence numbers wrap, during the chaos phase or the calm phase. */
 const SEQUENCES_LEFT_MAX = 400;
 const LONG_NAMED_MAX = 12;
 const ADDRESS_BYTES_MIN = 24;
@@ -60,7 +59,7 @@ export function drawAge(stream: Stream, members: number): Age {
   return { uptimeMs, firstIncarnations, firstSequences, addressBytes };
 }
 
-/** Where member `id` listens after so many moves of anybody's. */
+/** The address of member `id`. `move` counts the address changes of all members. */
 export function addressOf({ addressBytes }: Age, id: number, move: number): string {
   if (addressBytes === 0) return `10.0.${move}.${id}:7946`;
   const host = `n${id}.m${move}.`;

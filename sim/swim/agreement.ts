@@ -1,8 +1,8 @@
 /**
- * Whether the members of a calm world agree, and if not, whose property is broken.
+ * Checks whether the members of a calm world agree, and names the violated property if not.
  *
- * Who is up must be held alive by everybody who is up, at its present incarnation and address. Who
- * is down must not be held alive or suspect by anybody.
+ * Every running member must see every other running member as alive, at its current incarnation and
+ * address. None may see a member that is down as alive or suspect.
  */
 import type { CheckerName } from '../../src/base/assert.ts';
 import { isLive } from '../../src/core/swim/state.ts';
@@ -30,13 +30,13 @@ function disagreementAbout(observer: SwimMember, subject: SwimMember): Disagreem
   const view = textOf(observer, subject);
   if (!subject.isUp()) {
     if (!holdsLive(observer, subject)) return null;
-    const text = `${observer.id} holds ${subject.id} ${view}, though it is down`;
+    const text = `${observer.id} sees ${subject.id} as ${view}, though it is down`;
     return { checker: 'swim-completeness', text };
   }
   const wanted = `alive@${subject.state.incarnation} at ${subject.address}`;
   if (view === wanted) return null;
-  const text = `${observer.id} holds ${subject.id} ${view}, though it is ${wanted}`;
-  // Two that do not speak at all have lost each other; one that speaks is not believed.
+  const text = `${observer.id} sees ${subject.id} as ${view}, though it is ${wanted}`;
+  // If neither sees the other as live, they lost contact. Otherwise one view is inaccurate.
   const lost = !holdsLive(observer, subject) && !holdsLive(subject, observer);
   return { checker: lost ? 'liveness' : 'swim-accuracy', text };
 }
@@ -52,7 +52,7 @@ function textOf(observer: SwimMember, subject: SwimMember): string {
   return `${held.state}@${held.incarnation} at ${held.address}`;
 }
 
-/** Everybody who is up and holds `subject` otherwise than in one of `states`. */
+/** The running members whose view of `subject` is not one of `states`. */
 export function holdOtherwise(
   members: readonly SwimMember[],
   subject: SwimMember,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SwimChronicle } from './chronicle.ts';
 import { DEFAULT_SWIM_OPTIONS, runSwimWorld } from './world.ts';
 
-test('a run is told in words, and is the same run', () => {
+test('the chronicle describes a run without changing it', () => {
   const chronicle = new SwimChronicle();
   const options = { ...DEFAULT_SWIM_OPTIONS, members: 3 };
   const told = runSwimWorld('2', { ...options, chronicle });
@@ -14,7 +14,7 @@ test('a run is told in words, and is the same run', () => {
   expect(text).toMatch(/\n\d leaves, at incarnation/);
 });
 
-test('what happens to single datagrams is not told', () => {
+test('the chronicle omits faults of single datagrams', () => {
   const chronicle = new SwimChronicle();
   for (const kind of ['loss', 'crash'])
     chronicle.fault({ timeUs: 7_000, kind, node: 2, detail: '' });

@@ -1,7 +1,6 @@
 /**
- * What happened in a world of SWIM, as a person would tell it: what was done to the members, and
- * what they came to think of each other. It looks on after every step and takes no part: the digest
- * is the same with or without.
+ * A readable log of a SWIM run: the injected faults and the members' changing views. It only
+ * observes, so it does not change the digest.
  */
 import type { Change, SwimEvent, SwimOut } from '../../src/core/swim/state.ts';
 import type { Happening } from '../run/chronicle.ts';
@@ -19,12 +18,12 @@ const NOISE: ReadonlySet<string> = new Set([
 
 const FAULT_WORDS: Readonly<Record<string, string>> = {
   crash: 'crashes',
-  pause: 'stands still',
-  slow: 'reads its mail late',
-  move: 'comes back at another address',
-  drift: 'its clock runs at another pace',
-  partition: 'some are cut off from others',
-  unroutable: 'some cannot send to others',
+  pause: 'pauses',
+  slow: 'reads datagrams late',
+  move: 'restarts at another address',
+  drift: 'its clock drifts',
+  partition: 'some members are partitioned',
+  unroutable: 'sends fail between some members',
 };
 
 export class SwimChronicle {
@@ -32,12 +31,12 @@ export class SwimChronicle {
   readonly #epochs = new Map<number, number>();
 
   fault({ timeUs, kind, node, detail }: FaultRecord): void {
-    // A farewell is told by whoever says it.
+    // The leaving member's own step logs the leave.
     if (NOISE.has(kind) || kind === 'leave') return;
     this.say(timeUs, node, `${FAULT_WORDS[kind] ?? kind}${detail === '' ? '' : `: ${detail}`}`);
   }
 
-  /** `node` 0: nobody in particular. */
+  /** `node` is 0 for an event that concerns no single member. */
   say(timeUs: number, node: number, what: string): void {
     this.happenings.push({ timeMs: Math.floor(timeUs / 1_000), node, what, target: 0 });
   }
@@ -57,20 +56,20 @@ export class SwimChronicle {
 function ownWords({ state, incarnation }: Change, event: SwimEvent): string {
   if (state === 'left') return `leaves, at incarnation ${incarnation}`;
   if (event.kind === 'join') return `joins again, at incarnation ${incarnation}`;
-  return `contradicts what it hears of itself, and is at incarnation ${incarnation}`;
+  return `refutes a claim about itself, at incarnation ${incarnation}`;
 }
 
 function wordsOf({ id, state, incarnation }: Change): string {
   const at = `at incarnation ${incarnation}`;
   switch (state) {
     case 'alive':
-      return `holds ${id} alive, ${at}`;
+      return `marks ${id} alive, ${at}`;
     case 'suspect':
       return `suspects ${id}, ${at}`;
     case 'dead':
-      return `holds ${id} dead, ${at}`;
+      return `marks ${id} dead, ${at}`;
     case 'left':
-      return `hears that ${id} has left, ${at}`;
+      return `learns that ${id} has left, ${at}`;
     case 'forgotten':
       return `forgets ${id}`;
   }

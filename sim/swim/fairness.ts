@@ -1,11 +1,11 @@
 /**
- * News in a SWIM-only world gets its turn and its number of tellings.
+ * Checks that each gossip update is sent in fair order and often enough.
  *
  * swim-bounds
- *   1. No news waits while other news that was told more often goes in its place.
- *   2. News leaves the queue when it was told often enough, or is overtaken or forgotten, not before.
- *   3. One that left stays until its word had time to spread.
- *   4. What has changed is news from the beginning, however often the old was told.
+ *   1. An update never waits while one with more transmissions takes its place.
+ *   2. An update stays queued until it is sent often enough, superseded or forgotten.
+ *   3. A leaving member stays until its leave message has had time to spread.
+ *   4. A changed record restarts its transmission count at zero.
  */
 import { assert } from '../../src/base/assert.ts';
 import { NEVER, type NodeId } from '../../src/base/units.ts';
@@ -16,12 +16,12 @@ import { swim } from '../../src/core/swim/step.ts';
 import type { SwimMember } from './member.ts';
 import { newsOf } from './traffic.ts';
 
-/** One process, as it stood after its last step. */
+/** One process's gossip queue after its last step. */
 interface Queue {
   readonly epoch: number;
-  /** How often each piece of news had been told. */
+  /** The transmission count of each update. */
   readonly waiting: Map<NodeId, number>;
-  /** The freshest of it. */
+  /** The order number of the newest update. */
   newsOrder: number;
   farewells: number;
   farewellsDue: number;
@@ -49,8 +49,8 @@ export class Fairness {
   }
 
   /**
-   * Rule 1. What the queue shows is after the step, so no news had been told more often. In a tick
-   * some leaves before the verdicts are in, and cannot tell of them.
+   * Rule 1. The queue is read after the step, so its counts are upper bounds. A tick sends some
+   * messages before it changes member states, and those cannot carry the changes.
    */
   private checkTurns(
     member: SwimMember,
@@ -74,7 +74,7 @@ export class Fairness {
         const { id } = update;
         const toldBefore = (news.get(id)?.transmissions ?? 0) - times.get(id)!;
         const isUnfair = toldBefore > waiting.transmissions && recordBytes(update) >= size;
-        const text = `${member.id} tells of ${id} for the ${toldBefore + 1}th time, not of ${waiting.id}`;
+        const text = `${member.id} gossips about ${id} (transmission ${toldBefore + 1}) before ${waiting.id}`;
         assert(!isUnfair, 'swim-bounds', text);
       }
     }
@@ -94,7 +94,7 @@ export class Fairness {
     for (const [id, transmissions] of waiting) {
       if (news.has(id) || changed.has(id)) continue;
       const now = sent.filter(({ updates }) => updates.some((update) => update.id === id)).length;
-      const text = `${member.id} stops telling of ${id} after ${transmissions + now} times`;
+      const text = `${member.id} stops gossiping about ${id} after ${transmissions + now} transmissions`;
       assert(transmissions + now >= wanted, 'swim-bounds', text);
     }
   }
@@ -110,7 +110,7 @@ export class Fairness {
     }
     if (event.kind === 'leave' || event.kind === 'tick') queue.farewells++;
     const isSilent = swim.deadline(member.state) === NEVER;
-    const text = `${member.id} has left after saying so ${queue.farewells} times`;
+    const text = `${member.id} left after only ${queue.farewells} announcements`;
     assert(!isSilent || queue.farewells >= queue.farewellsDue, 'swim-bounds', text);
   }
 
@@ -129,12 +129,12 @@ function checkNew({ id: self, state }: SwimMember, out: SwimOut, sent: readonly 
   for (const { id } of out.changes) {
     const told = state.news.get(id)?.transmissions ?? 0;
     const now = sent.filter(({ updates }) => updates.some((update) => update.id === id)).length;
-    const text = `${self} counts ${told} tellings of news about ${id}, and told it ${now} times`;
+    const text = `${self} counts ${told} transmissions about ${id}, but sent ${now}`;
     assert(told <= now, 'swim-bounds', text);
   }
 }
 
-/** An upper bound: the record may have come to be an accusation, whose size is the same. */
+/** An upper bound. The record may have become a suspicion, which has the same size. */
 function recordSize(member: SwimMember, id: NodeId): number {
   const { state, incarnation, address } = member.state.members.get(id)!;
   return recordBytes({ id, state, incarnation, address, accuser: id });

@@ -1,16 +1,16 @@
 /**
- * Two halves are cut off from each other for so long that neither holds anybody of the other alive, and
- * have to find together again. Nobody probes the dead: they are tried now and then.
+ * Partitions the cluster until neither half sees a member of the other as alive. The halves must
+ * then merge again. Members do not probe dead members, but contact one occasionally.
  *
- * 1. Where the dead are soon forgotten, the lists of addresses alone bring them together.
- * 2. Elsewhere somebody has crashed before, whom both halves hold dead as well: trying that one helps nobody.
+ * 1. If tombstones expire quickly, only the initial address lists can reconnect the halves.
+ * 2. Otherwise one member crashes first. Both halves see it as dead, and contacting it is useless.
  */
 import { convergencePeriods, loneDetectionPeriods, spreadPeriods } from './plan.ts';
 import { agree, pickUp, returnPeriods, runPeriods, type SceneOptions } from './stage.ts';
 
-/** Where it takes longer, nobody waits until the dead are forgotten. */
+/** The scenario waits for tombstones to expire only if it takes at most this long. */
 const FORGET_PERIODS_MAX = 200;
-/** Many are not to be run for long. */
+/** Larger worlds are too slow for this scenario. */
 const MEMBERS_MAX = 12;
 
 export function cutInHalves(options: SceneOptions): void {
@@ -23,7 +23,7 @@ export function cutInHalves(options: SceneOptions): void {
 
 /** Rule 1. */
 function forgetHalf(options: SceneOptions, forgetPeriods: number): void {
-  options.say('two halves are cut off until they have forgotten each other');
+  options.say('two halves are partitioned until they forget each other');
   separate(options, forgetPeriods);
   agree(options, convergencePeriods(options.plan));
 }
@@ -32,7 +32,7 @@ function forgetHalf(options: SceneOptions, forgetPeriods: number): void {
 function buryHalf(options: SceneOptions): void {
   const { plan, restart } = options;
   const victim = pickUp(options);
-  options.say(`${victim.id} crashes, and two halves are cut off until they are dead to each other`);
+  options.say(`${victim.id} crashes, and two halves are partitioned until each marks the other dead`);
   victim.stop();
   separate(options, 0);
   agree(options, convergencePeriods(plan));
@@ -40,7 +40,7 @@ function buryHalf(options: SceneOptions): void {
   agree(options, returnPeriods(plan));
 }
 
-/** Until each half holds the other dead, and `periods` more. */
+/** Partitions until each half sees the other as dead, plus `periods`. */
 function separate(options: SceneOptions, periods: number): void {
   const { members, network, stream, plan } = options;
   const ids = stream.shuffle(members.map(({ id }) => id));

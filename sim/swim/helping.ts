@@ -1,15 +1,14 @@
 /**
- * Whoever is asked to help with a probe, and whoever asks.
+ * Checks indirect probes, on the requester and on its helpers.
  *
  * swim-accuracy
- *   1. Helpers are held alive, are not the target, and are asked once for each probe.
- *   2. They are asked when the target has had its timeout, longer by the asker's own score, or at
- *      once when it could not even be reached; not when something else went wrong.
- *   3. One that is asked pings the subject in the same step, unless it carries as many requests as
- *      it can.
- *   4. It says that there is no answer after its own timeout, however bad it feels: later, whoever
- *      asked takes it for silent too. It does not say so of one whose answer it has passed on.
- *   5. A process numbers its pings otherwise than the one before it: an answer to that one is none.
+ *   1. The requester asks only helpers it sees as alive, never the target, and each once per probe.
+ *   2. It asks after the probe timeout, scaled by its health score, or at once if the send to the
+ *      target failed. No other failure triggers a request.
+ *   3. A helper pings the subject in the same step, unless it is at its request limit.
+ *   4. A helper sends a nack after the unscaled timeout. If it waited longer, the requester would
+ *      count it as silent too. It sends no nack after it forwarded an ack.
+ *   5. A restarted process uses different sequence numbers, so that old acks do not match.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -21,7 +20,7 @@ interface Request {
   readonly requester: NodeId;
   readonly sequence: number;
   readonly subject: NodeId;
-  /** Of the ping that was sent for it. */
+  /** The sequence number of the helper's ping. */
   readonly pingSequence: number;
   readonly dueMs: number;
   readonly period: number;
@@ -34,7 +33,7 @@ interface Ping {
   readonly asked: Set<NodeId>;
 }
 
-/** What one process was asked, and what it asks itself. */
+/** The requests that one process received, and its own probe. */
 interface Duties {
   readonly epoch: number;
   requests: Request[];
@@ -44,14 +43,14 @@ interface Duties {
 export class Helping {
   private readonly probeTimeoutMs: number;
   private readonly duties = new Map<NodeId, Duties>();
-  /** The number of the first ping of each member's last process. */
+  /** The first ping sequence number of each member's latest process. */
   private readonly firstSequences = new Map<NodeId, number>();
 
   constructor(probeTimeoutMs: number) {
     this.probeTimeoutMs = probeTimeoutMs;
   }
 
-  /** After a step; `heard` is what it read and believed, `sent` what it sent. */
+  /** Checks a step. `heard` is the message that the member accepted, if any. */
   judge(
     member: SwimMember,
     step: { readonly event: SwimEvent; readonly out: SwimOut },
@@ -78,7 +77,7 @@ export class Helping {
   /** Rule 5. */
   private checkNumbered({ id }: SwimMember, { sequence }: Message): void {
     const isAnother = this.firstSequences.get(id) !== sequence;
-    assert(isAnother, 'swim-accuracy', `${id} starts, and numbers its pings as it did before`);
+    assert(isAnother, 'swim-accuracy', `${id} reuses its ping sequence numbers after a restart`);
     this.firstSequences.set(id, sequence);
   }
 
@@ -95,9 +94,9 @@ export class Helping {
     assert(!ping.asked.has(target), 'swim-accuracy', `${said} twice`);
     ping.asked.add(target);
     const held = member.state.members.get(target)?.state;
-    // Verdicts come after it was asked.
+    // The step may change the helper's state after it sends the request.
     const isTrusted = held === 'alive' || out.changes.some(({ id }) => id === target);
-    assert(isTrusted, 'swim-accuracy', `${said}, and holds it ${held}`);
+    assert(isTrusted, 'swim-accuracy', `${said}, but sees it as ${held}`);
     const isRefused = event.kind === 'send-failed' && event.peer === subject;
     const isTime = isRefused || member.nowMs() >= ping.dueMs;
     assert(isTime, 'swim-accuracy', `${said} before its timeout`);
@@ -150,15 +149,15 @@ function checkNack(member: SwimMember, { requests }: Duties, nack: Message): voi
   );
   if (asked.length === 0) return;
   const open = asked.find((request) => !request.isAnswered);
-  const said = `${member.id} tells ${target} that ${subject} is silent`;
-  assert(open !== undefined, 'swim-accuracy', `${said}, and has its answer`);
+  const said = `${member.id} sends ${target} a nack for ${subject}`;
+  assert(open !== undefined, 'swim-accuracy', `${said}, but has its ack`);
   open.isAnswered = true;
 }
 
 /** Rule 4. */
 function checkDue(member: SwimMember, { requests }: Duties): void {
   for (const { requester, subject, dueMs, isAnswered } of requests) {
-    const said = `${member.id} has not told ${requester} that ${subject} is silent`;
+    const said = `${member.id} has not sent ${requester} a nack for ${subject}`;
     assert(isAnswered || dueMs > member.nowMs(), 'swim-accuracy', said);
   }
 }

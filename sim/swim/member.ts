@@ -1,13 +1,13 @@
 /**
- * One member of a SWIM-only world: a process around the machine, with a clock of its own.
+ * One member of a SWIM-only world: a process that runs the machine, with its own clock.
  *
- * 1. A start is a new process: nothing of the old state, another seed, perhaps another address.
- * 2. It ticks when its deadline has come on its own clock.
- * 3. A paused process does nothing; what comes meanwhile waits, up to a bound. When it wakes it
- *    reads its mail and ticks, in an order that is drawn.
- * 4. A deaf process ticks in time but reads nothing; its mail waits likewise. So is one whose host
- *    is busy, and it is worse than a paused one: it does not know.
- * 5. Whatever it puts out goes to `observe` first: the oracle sees it before the network does.
+ * 1. Each start creates a process with fresh state, a new seed and possibly a new address.
+ * 2. It ticks when its own clock reaches its deadline.
+ * 3. A paused process does nothing, and events wait in a bounded mailbox. On resume it reads the
+ *    mailbox and ticks, in random order.
+ * 4. A process with blocked input ticks on time, but datagrams wait in the mailbox. This models a
+ *    busy host. It is worse than a pause, because the process cannot detect it.
+ * 5. All output goes to `observe`, so the oracle sees it before the network does.
  */
 import { type ClusterId, millis, NEVER, type NodeId } from '../../src/base/units.ts';
 import {
@@ -26,7 +26,7 @@ import type { SwimKnobs } from './plan.ts';
 
 const TICK_EVENT = eventKind('swim-tick');
 const MAILBOX_MAX = 256;
-/** In large worlds the invariants are looked at after every so many steps. */
+/** Worlds with more members than this check invariants only on some steps. */
 const CHECK_EVERY_STEP_UP_TO = 16;
 
 export type MemberStatus = 'stopped' | 'running' | 'paused';
@@ -36,7 +36,7 @@ export interface MemberOptions {
   readonly clusterId: ClusterId;
   readonly knobs: SwimKnobs;
   readonly worldSize: number;
-  /** What its host's clock showed long before a process starts. */
+  /** The minimum value of the host's clock when a process starts. */
   readonly uptimeMs: number;
   readonly scheduler: Scheduler;
   readonly stream: Stream;
@@ -48,13 +48,13 @@ export class SwimMember {
   readonly clock: Clock;
   address = '';
   status: MemberStatus = 'stopped';
-  /** Whether the present or last process has said good-bye. */
+  /** Whether the latest process has announced a leave. */
   hasLeft = false;
-  /** Time that the present process certainly had to forgive, because it stood still itself. */
+  /** Pause time that the current process must exclude from its timeouts. */
   stalledMs = 0;
-  /** Whether it ever stood still, or had left: its timers may then be postponed. */
+  /** Whether the process ever paused or left. Its timers may then fire late. */
   hasRested = false;
-  /** Counts processes: what was planned for an older one is void. */
+  /** Changes on each start and stop. Events scheduled in an older epoch are ignored. */
   epoch = 0;
   private readonly options: MemberOptions;
   private machine: SwimState | null = null;
@@ -69,7 +69,7 @@ export class SwimMember {
     this.clock = new Clock(() => options.scheduler.nowUs(), 0);
   }
 
-  /** The state of the present process; of the last one when it is stopped. */
+  /** The state of the current process, or of the last one if the member is stopped. */
   get state(): SwimState {
     if (this.machine === null) throw new Error('never started');
     return this.machine;
@@ -79,17 +79,17 @@ export class SwimMember {
     return this.clock.monotonicMs();
   }
 
-  /** What a clock shows that all members share. */
+  /** Virtual time, which is the same for all members. */
   trueMs(): number {
     return this.options.scheduler.nowUs() / 1_000;
   }
 
-  /** Whether others should hold it alive. */
+  /** Whether other members should see it as alive. */
   isUp(): boolean {
     return this.status !== 'stopped' && !this.hasLeft;
   }
 
-  /** A new process at `address`. */
+  /** Starts a new process at `address`. */
   start(peers: readonly Peer[]): void {
     const { id, clusterId, knobs, uptimeMs, stream } = this.options;
     const { address } = this;
@@ -107,7 +107,7 @@ export class SwimMember {
     this.planWake();
   }
 
-  /** As if the process had been accused, and had refuted it, and had pinged, all its long life. */
+  /** Sets the counters as if the process had refuted and pinged for a long time. */
   beOld(incarnation: number, sequence: number): void {
     this.state.incarnation = incarnation;
     this.state.sequence = sequence;
@@ -129,8 +129,8 @@ export class SwimMember {
   resume(): void {
     if (this.status !== 'paused') return;
     this.status = 'running';
-    // Its tick was due at the end of the period at the latest, whatever it reads now; up to a
-    // period late it is not forgiven.
+    // The tick was due by the end of the period at the latest. A delay of up to one period does not
+    // count as a stall.
     const lateMs = this.nowMs() - this.state.periodEndsAtMs;
     if (lateMs > this.options.knobs.probePeriodMs) this.stalledMs += lateMs;
     const ticksFirst = this.options.stream.permille(500);
@@ -181,7 +181,7 @@ export class SwimMember {
     else this.planWake();
   }
 
-  /** Plans a tick for the deadline; an earlier one that is planned already will look again. */
+  /** Schedules a tick for the deadline. An earlier scheduled tick will reschedule itself. */
   private planWake(): void {
     const { scheduler } = this.options;
     const deadline = swim.deadline(this.state);

@@ -1,10 +1,10 @@
 /**
- * What goes wrong in a SWIM-only world, and when it ends again.
+ * Injects faults into a SWIM-only world and ends them.
  *
- * 1. Between two doings lie a drawn number of periods; what is done is drawn among the classes
- *    that the plan has on; how long it lasts is heavy-tailed, from one period to many.
- * 2. Everything ends by itself, or when the world calms down, whichever comes first.
- * 3. One that crashed comes back as a new process that knows its address list only.
+ * 1. A random number of periods separates two faults. Each fault comes from the classes that the
+ *    plan enables. Its duration is heavy-tailed, from one period to many.
+ * 2. A fault ends after its duration or when the calm phase starts, whichever comes first.
+ * 3. A crashed member restarts as a new process that knows only its address list.
  */
 import { type NodeId, nodeId } from '../../src/base/units.ts';
 import type { FaultLedger } from '../world/faults.ts';
@@ -26,7 +26,7 @@ export interface NemesisOptions {
   readonly faults: FaultLedger;
   readonly network: SwimNetwork;
   readonly members: readonly SwimMember[];
-  /** Starts a new process; `elsewhere` at an address that was never used. */
+  /** Starts a new process. With `elsewhere`, it gets an unused address. */
   readonly restart: (member: SwimMember, elsewhere: boolean) => void;
 }
 
@@ -80,7 +80,7 @@ export class SwimNemesis {
     });
   }
 
-  /** One link, one direction of it, one member from all, or two sides; each maybe one-way. */
+  /** Picks the paths to cut: one link, one member from all, or two sides. Each may be one-way. */
   private drawPaths(): [NodeId, NodeId][] {
     const { stream, members } = this.options;
     const ids = stream.shuffle(members.map((member) => member.id));
@@ -122,7 +122,7 @@ export class SwimNemesis {
     });
   }
 
-  /** Reads its mail late for a while, by 0.1 to 30 s. */
+  /** Makes the member read datagrams 0.1 to 30 s late for a while. */
   private slow(victim: SwimMember): void {
     const { scheduler, stream, faults } = this.options;
     if (victim.status !== 'running') return;
@@ -133,7 +133,7 @@ export class SwimNemesis {
     this.later(stream.between(2, 6), end);
   }
 
-  /** Leaves; then either the process goes on and joins again, or it stops and is restarted. */
+  /** Makes the member leave. Later the process either rejoins or restarts. */
   private leave(victim: SwimMember): void {
     const { stream, faults, restart } = this.options;
     if (victim.status !== 'running' || victim.hasLeft) return;
@@ -156,7 +156,7 @@ export class SwimNemesis {
     faults.count('drift', victim.id, () => `${driftPpm} ppm`);
   }
 
-  /** After about 2^scale periods. */
+  /** Calls `run` after about 2^scale periods. */
   private later(scale: number, run: () => void): void {
     const { scheduler, stream } = this.options;
     const periods = stream.between(1, 2 ** scale);

@@ -1,12 +1,11 @@
 /**
- * The network of a SWIM-only world: datagrams that may be lost, doubled, late, spoiled, or old.
+ * The network of a SWIM-only world. It loses, duplicates, delays, corrupts and replays datagrams.
  *
- * 1. A datagram goes to whoever listens at its address, not to an id: a member that moved is not
- *    reached where it was.
- * 2. Cuts are directed and counted, so that overlapping ones end one by one.
- * 3. A replay is a second delivery much later: what a healed path may still spit out.
- * 4. A send error is local and certain: the sender hears of it, and nothing leaves.
- * 5. When the world calms down, the rates are nought and what was to be replayed is forgotten.
+ * 1. Delivery is by address, not by id. A member that moved gets nothing at its old address.
+ * 2. Cuts are directed and counted, so that overlapping cuts end independently.
+ * 3. A replay is a second delivery much later, as can happen after a path heals.
+ * 4. A send error is local: the sender gets an event, and no datagram is sent.
+ * 5. In the calm phase all fault rates are zero and pending replays are dropped.
  */
 import { type NodeId, nodeId } from '../../src/base/units.ts';
 import type { Datagram } from '../../src/core/swim/state.ts';
@@ -51,7 +50,7 @@ export class SwimNetwork {
     for (const counts of this.cuts.values()) counts.clear();
   }
 
-  /** A calm network that loses some, and does nothing worse. */
+  /** Sets a loss rate for the calm phase. */
   lose(permille: number): void {
     this.calmLossPermille = permille;
   }
@@ -121,7 +120,7 @@ export class SwimNetwork {
     const isSlow = !this.isCalm && plan.faults.has('delay');
     const delayUs = stream.delay(isSlow ? plan.delayUs : plan.calmDelayUs);
     scheduler.after(delayUs, DELIVER_EVENT, datagram.target, () => {
-      // A cut takes what is under way as well.
+      // A cut also drops datagrams in flight.
       if (!this.isCut('cut', sender.id, datagram.target)) this.deliver(datagram.address, bytes);
     });
   }
@@ -136,7 +135,7 @@ export class SwimNetwork {
     });
   }
 
-  /** To whoever listens there now. */
+  /** Delivers to the member that now listens at `address`. */
   deliver(address: string, bytes: Uint8Array): void {
     const member = this.options.members.find(
       (listener) => listener.address === address && listener.status !== 'stopped',

@@ -1,31 +1,28 @@
 /**
- * What must hold between members, looked at after every step (the machine's own invariants are in
- * core/swim/check.ts). The rules of the merge are stated here a second time, in other words. Who
- * accuses whom is in accusations.ts, what leaves in traffic.ts, how well one feels in scores.ts.
+ * Invariants across members, checked after every step. The machine's own invariants are in
+ * core/swim/check.ts. This file restates the merge rules independently. See also accusations.ts for
+ * suspicions, traffic.ts for sent messages and scores.ts for health scores.
  *
  * swim-incarnation
- *   1. Nobody claims an incarnation that its subject never took.
- *   2. An observer's record of a member only moves up: a higher incarnation, or a worse state at
- *      the same one; `forgotten` ends the record.
- *   3. A process's own incarnation only rises. What it heard of itself and is not so, it has topped
- *      by the end of the step.
+ *   1. No record has an incarnation that its subject never reached.
+ *   2. An observer's record of a member only advances: to a higher incarnation, or to a worse state
+ *      at the same one. `forgotten` ends the record.
+ *   3. A process's own incarnation only rises. It refutes a false claim about itself in the step
+ *      that receives it.
  * swim-accuracy
- *   4. A death by timeout comes after the whole time that its accusers leave the accused, in time
- *      that the observer lived through; and it does come then.
- *   5. One that left says nothing new of itself until it joins again.
- *   6. While the world is calm, nobody who is up is accused. (What a stale address list says of
- *      one that was never heard is no accusation of it: incarnation 0.) In a scene in which nobody
- *      may be held dead, nobody is whom the scene protects.
- *   7. Nobody becomes a member by being accused: whom an observer has forgotten, or never knew, it
- *      takes up by its own word only.
- *   8. Nobody is buried by a whole table: when two halves meet, what it says of the dead is of
- *      unknown age, and no more than an accusation. Of one held dead it is not even that.
- *  10. An id keeps its address while its member lives, and for a grace time after it died.
- *  12. Whoever speaks and is held dead or left is told so at once.
+ *   4. A suspect is declared dead when its suspicion timeout ends, neither earlier nor later. The
+ *      observer's own pauses do not count.
+ *   5. A member that left announces nothing new about itself until it rejoins.
+ *   6. In a calm world no running member is accused. Records at incarnation 0 are exempt: they come
+ *      from a possibly stale address list. No member that a scenario protects is declared dead.
+ *   7. An accusation never adds a member. Only an alive record adds an unknown or forgotten one.
+ *   8. A full table never makes a member dead. After a partition its dead records are of unknown
+ *      age, so they count only as suspicions. They never turn a dead member into a suspect.
+ *  10. An id keeps its address while its member is live, and for a grace period after its death.
+ *  12. A member that sees a sender as dead or left informs that sender at once.
  * swim-bounds
- *   9. A tombstone is forgotten when its time has come, and not before, unless the table is full.
- *      Then the oldest goes first.
- *  11. A tick that was had is not wanted again: time has to pass.
+ *   9. A tombstone is removed when it expires. Only a full table removes one earlier, oldest first.
+ *  11. A member does not keep requesting ticks at the same instant.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -41,39 +38,39 @@ import { isBelieved, Scores } from './scores.ts';
 import { Tables } from './tables.ts';
 import { Traffic } from './traffic.ts';
 
-/** From harmless to final: what may replace what at one incarnation. */
+/** At the same incarnation, a later state in this list replaces an earlier one. */
 const SEVERITY = ['alive', 'suspect', 'dead', 'left'];
 
 interface View {
   readonly state: string;
   readonly incarnation: number;
   readonly sinceMs: number;
-  /** The observer's own stalls up to then. */
+  /** The observer's total stall time at `sinceMs`. */
   readonly stalledMs: number;
   readonly address: string;
-  /** For a suspicion: how long it must last, and may. */
+  /** The minimum and maximum duration of a suspicion. */
   readonly timeoutsMs: Timeouts;
-  /** How many accused it when it was first seen to be overdue. */
+  /** The number of accusers when the suspicion was first found overdue. */
   lateAccusers: number;
 }
 
 interface Observer {
   epoch: number;
   tickedAtMs: number;
-  /** Ticks at that moment. */
+  /** The number of ticks at `tickedAtMs`. */
   ticks: number;
   ownIncarnation: number;
   readonly views: Map<NodeId, View>;
-  /** Whom it knows: at first the list that it was given. */
+  /** The members it knows, starting with its address list. */
   readonly known: Set<NodeId>;
 }
 
-/** What a tick brings about may be due at once, but not for ever. */
+/** A tick may make another tick due at once, but only this many times. */
 const TICKS_AT_ONCE_MAX = 8;
 
-/** One step of one member, as the rules look at it. */
+/** One step of one member. */
 interface Step {
-  /** What it read; null: nothing. */
+  /** The received message, or null. */
   readonly heard: Message | null;
   readonly member: SwimMember;
   readonly observer: Observer;
@@ -100,9 +97,9 @@ const NO_COUNTS: OracleCounts = {
 export class SwimOracle {
   readonly counts: OracleCounts = { ...NO_COUNTS };
   countsInChaos: OracleCounts = { ...NO_COUNTS };
-  /** While set, an accusation of anybody who is up is a violation. */
+  /** While set, accusing a running member is a violation. */
   isCalm = false;
-  /** Whom nobody may hold dead, in a scene with faults; null: there is no such scene. */
+  /** Whether the current scenario forbids `observer` to declare `subject` dead. May be null. */
   isProtected: ((observer: NodeId, subject: NodeId) => boolean) | null = null;
   private readonly accusations: Accusations;
   private readonly traffic: Traffic;
@@ -114,7 +111,7 @@ export class SwimOracle {
   private readonly knobs: SwimKnobs;
   private readonly members: ReadonlyMap<NodeId, SwimMember>;
   private readonly observers = new Map<NodeId, Observer>();
-  /** The highest incarnation that each member ever took. */
+  /** The highest incarnation that each member has reached. */
   private readonly taken = new Map<NodeId, number>();
 
   constructor(knobs: SwimKnobs, worldSize: number, members: ReadonlyMap<NodeId, SwimMember>) {
@@ -161,7 +158,7 @@ export class SwimOracle {
     this.rhythm.judge(member, event, sent);
   }
 
-  /** One more member than there were. */
+  /** Records that the world has one more member. */
   enlist(): void {
     this.traffic.enlist();
   }
@@ -190,7 +187,7 @@ export class SwimOracle {
     assert(mayChange, 'swim-accuracy', `${member.id} left and announced itself again`);
     if (change.state === 'alive') {
       const rises = change.incarnation > observer.ownIncarnation;
-      assert(rises, 'swim-incarnation', `${member.id} did not rise above its own incarnation`);
+      assert(rises, 'swim-incarnation', `${member.id} did not increase its incarnation`);
       if (event.kind === 'datagram') this.counts.refutations++;
     }
     observer.ownIncarnation = change.incarnation;
@@ -199,13 +196,13 @@ export class SwimOracle {
   private checkRefuted(member: SwimMember, message: Message): void {
     if (member.hasLeft || message.target !== member.id) return;
     const { incarnation, config, members } = member.state;
-    // One that speaks from where its id may not be is not heard.
+    // Members ignore a sender whose address does not match its id.
     if (members.get(message.sender.id)?.address !== message.sender.address) return;
     for (const said of message.updates) {
       if (said.id !== member.id || said.incarnation < incarnation) continue;
       const isTrue = said.state === 'alive' && said.address === config.address;
       const agrees = isTrue && said.incarnation === incarnation;
-      const heard = `${member.id} heard ${said.state}@${said.incarnation} at ${said.address}`;
+      const heard = `${member.id} received ${said.state}@${said.incarnation} at ${said.address}`;
       assert(agrees, 'swim-incarnation', `${heard} and stays at ${incarnation}`);
     }
   }
@@ -214,7 +211,7 @@ export class SwimOracle {
     const { member, observer } = step;
     const { id, state, incarnation, address } = change;
     const held = observer.views.get(id);
-    const said = `${member.id} holds ${id} ${state}@${incarnation}`;
+    const said = `${member.id} marks ${id} ${state}@${incarnation}`;
     this.traffic.noteChange(member, change);
     if (state === 'forgotten') {
       this.checkForgotten(member, observer, change, said);
@@ -223,9 +220,9 @@ export class SwimOracle {
       return;
     }
     const isIntroduced = observer.known.has(id) || state === 'alive';
-    assert(isIntroduced, 'swim-accuracy', `${said}, whom it does not know`);
+    assert(isIntroduced, 'swim-accuracy', `${said}, an unknown member`);
     observer.known.add(id);
-    assert(incarnation <= (this.taken.get(id) ?? 0), 'swim-incarnation', `${said}: never taken`);
+    assert(incarnation <= (this.taken.get(id) ?? 0), 'swim-incarnation', `${said}: never reached`);
     if (held !== undefined) this.checkMoved(step, held, change);
     this.checkCalm(member, change, said);
     const timeoutsMs = this.accusations.timeoutsMs(member, step.out);
@@ -241,18 +238,18 @@ export class SwimOracle {
   /** Rule 2. */
   private checkMoved({ member, event, heard }: Step, held: View, change: Change): void {
     const { id, state, incarnation } = change;
-    const said = `${member.id} holds ${id} ${state}@${incarnation}`;
+    const said = `${member.id} marks ${id} ${state}@${incarnation}`;
     const worse = SEVERITY.indexOf(state) > SEVERITY.indexOf(held.state);
     const moved = incarnation > held.incarnation || (incarnation === held.incarnation && worse);
     assert(moved, 'swim-incarnation', `${said} after ${held.state}@${held.incarnation}`);
     if (event.kind === 'tick' && state === 'dead') this.checkVerdict(member, held, change);
     const isTable = heard?.kind === 'sync' || heard?.kind === 'table';
     const isBuried = isTable && state === 'dead' && held.state !== 'dead';
-    assert(!isBuried, 'swim-accuracy', `${said}, by nothing but a table`);
+    assert(!isBuried, 'swim-accuracy', `${said}, based only on a table`);
     this.checkMove(member, held, change);
     const isDeath = heard?.updates.some((update) => update.id === id && update.state === 'dead');
     const isRevived = isTable && isDeath === true && state === 'suspect' && held.state === 'dead';
-    assert(!isRevived, 'swim-accuracy', `${said}, by word of its death`);
+    assert(!isRevived, 'swim-accuracy', `${said}, based on a dead record`);
     if (state === 'alive' && held.state !== 'alive') this.counts.returns++;
   }
 
@@ -265,12 +262,12 @@ export class SwimOracle {
     assert(isFree, 'swim-accuracy', `${said}, ${held.state} for ${deadMs} ms`);
   }
 
-  /** Rules 4 and 9: what should have ended by now. */
+  /** Rules 4 and 9: finds overdue suspicions and tombstones. */
   private checkOverdue(member: SwimMember, { views }: Observer): void {
     for (const [id, view] of views) {
       if (view.state === 'alive') continue;
       const lastedMs = member.nowMs() - view.sinceMs;
-      const said = `${member.id} holds ${id} ${view.state} for ${lastedMs} ms`;
+      const said = `${member.id} has seen ${id} as ${view.state} for ${lastedMs} ms`;
       if (view.state !== 'suspect') {
         assert(lastedMs < this.knobs.forgetAfterMs, 'swim-bounds', said);
         continue;
@@ -278,16 +275,16 @@ export class SwimOracle {
       const accusers = member.state.suspicions.get(id)?.accusers.length ?? 1;
       const dueMs = view.timeoutsMs.max(accusers - 1);
       if (member.hasRested || lastedMs <= dueMs) continue;
-      // A confirmation that came late ends it with the next tick, not with this one.
+      // After a late confirmation, the suspicion ends on the next tick.
       const isNew = view.lateAccusers !== accusers;
-      assert(isNew, 'swim-completeness', `${said} of ${dueMs}, by ${accusers}`);
+      assert(isNew, 'swim-completeness', `${said} of ${dueMs}, with ${accusers} accusers`);
       view.lateAccusers = accusers;
     }
   }
 
   /** Rule 4. */
   private checkVerdict(member: SwimMember, held: View, { id, incarnation }: Change): void {
-    const said = `${member.id} holds ${id} dead@${incarnation}`;
+    const said = `${member.id} marks ${id} dead@${incarnation}`;
     assert(held.state === 'suspect', 'swim-accuracy', `${said} without an accusation`);
     const confirmations = this.accusations.confirmations(member, id, incarnation);
     const stalledMs = member.stalledMs - held.stalledMs;
@@ -305,7 +302,7 @@ export class SwimOracle {
     const isAccused = change.state === 'suspect' || isDead;
     assert(!this.isCalm || !isAccused, 'swim-accuracy', `${said} though nothing is wrong`);
     const isProtected = this.isProtected?.(observer.id, change.id) ?? false;
-    assert(!isDead || !isProtected, 'swim-accuracy', `${said} though it is well`);
+    assert(!isDead || !isProtected, 'swim-accuracy', `${said} though it is healthy`);
   }
 
   /** Rule 9. */
@@ -325,19 +322,19 @@ export class SwimOracle {
     if (isOver) return;
     for (const [other, { state, sinceMs }] of views) {
       const isOlder = (state === 'dead' || state === 'left') && sinceMs < held.sinceMs;
-      assert(!isOlder, 'swim-bounds', `${said} before ${other}, which is down for longer`);
+      assert(!isOlder, 'swim-bounds', `${said} before ${other}, whose tombstone is older`);
     }
   }
 }
 
-/** Rule 12. Mere gossip is not answered: two that hold each other dead would never end. */
+/** Rule 12. Gossip gets no reply, or two members that see each other as dead would loop. */
 function checkTold(member: SwimMember, heard: Message, sent: readonly Message[]): void {
   const { kind, sender } = heard;
   if (kind === 'gossip' || sender.state === 'left' || member.hasLeft) return;
   const held = member.state.members.get(sender.id);
   if (held === undefined || isLive(held.state)) return;
   const isTold = sent.some(({ target }) => target === sender.id);
-  const said = `${sender.id} speaks to ${member.id}, is held ${held.state}, and is not told`;
+  const said = `${member.id} does not inform sender ${sender.id} that it is marked ${held.state}`;
   assert(isTold, 'swim-accuracy', said);
 }
 
@@ -347,5 +344,5 @@ function checkAdvance(member: SwimMember, observer: Observer): void {
   observer.ticks = nowMs === observer.tickedAtMs ? observer.ticks + 1 : 1;
   observer.tickedAtMs = nowMs;
   const isFew = observer.ticks <= TICKS_AT_ONCE_MAX;
-  assert(isFew, 'swim-bounds', `${member.id} wants to tick again and again at ${nowMs} ms`);
+  assert(isFew, 'swim-bounds', `${member.id} keeps requesting ticks at ${nowMs} ms`);
 }

@@ -1,11 +1,11 @@
 /**
- * What a seed makes of a SWIM-only world: how many members, with which knobs, under which faults.
+ * Derives a SWIM-only world from a seed: its size, knobs and faults.
  *
- * 1. Small worlds are common, since they are where helpers and shuffles run out; up to 100 members
- *    occur. Each class of faults is off in about 30 % of worlds.
- * 2. Every value is drawn whether its class is on or not: naming a class shifts nothing else.
- * 3. Knobs are shrunk to provoke boundaries: tombstones that expire during the run, tables that
- *    have exactly the room they need, datagrams that hold a few records.
+ * 1. Most worlds are small, because those run out of helpers and probe targets. The largest have
+ *    100 members. Each fault class is off in about 30 % of worlds.
+ * 2. Every value is drawn even if its class is off, so selecting classes changes no other draw.
+ * 3. Knobs are small, to reach limits: tombstones expire during the run, tables have just enough
+ *    capacity, and datagrams hold few records.
  */
 import { DATAGRAM_BYTES_MIN, type SwimConfig } from '../../src/core/swim/state.ts';
 import { bitLength } from '../../src/core/swim/suspicion.ts';
@@ -43,18 +43,18 @@ export interface SwimPlan {
   readonly calmDelayUs: Delay;
   readonly driftPpmMax: number;
   readonly chaosPeriods: number;
-  /** Mean number of periods between two doings of the nemesis. */
+  /** The mean number of periods between two nemesis faults. */
   readonly nemesisPeriods: number;
-  /** Initial address lists: everybody, or a few only. */
+  /** The length of the initial address lists: all members, or only a few. */
   readonly seedPeers: number;
 }
 
 export interface PlanOptions {
-  /** 3…100; null draws. */
+  /** 3…100, or null to let the seed decide. */
   readonly members: number | null;
-  /** Which classes may occur; null draws. */
+  /** The enabled fault classes, or null to let the seed decide. */
   readonly faults: readonly SwimFault[] | null;
-  /** Which do not occur, whatever is drawn. */
+  /** Fault classes that are always off. */
   readonly off: readonly string[];
 }
 
@@ -89,7 +89,7 @@ export function drawPlan(stream: Stream, options: PlanOptions): SwimPlan {
   };
 }
 
-/** No faults, and a network like one of a data centre: for measurements. */
+/** A plan for measurements: no faults, and data centre latencies. */
 export function calmPlan(members: number, knobs: SwimKnobs): SwimPlan {
   const never = { min: 0, spread: 0, max: 0 };
   const timeoutUs = knobs.probeTimeoutMs * 1_000;
@@ -118,7 +118,7 @@ const calmDelayUs = (timeoutUs: number): Delay => ({
   max: Math.floor(timeoutUs / 4),
 });
 
-/** Many members cost more a period, and show what they can show sooner. */
+/** Large worlds run fewer periods. Each period costs more, and bugs appear sooner. */
 const chaosPeriods = (members: number, drawn: number): number =>
   members <= 12 ? drawn : Math.max(20, Math.floor((drawn * 12) / members));
 
@@ -161,7 +161,7 @@ function drawKnobs(stream: Stream, inputs: KnobInputs): SwimKnobs {
     gossipMultiplier: stream.between(3, 5),
     syncEveryPeriods: stream.between(5, 30),
     reachEveryPeriods: stream.between(1, 6),
-    // Where nobody moves while held alive, an id is never freed by waiting.
+    // Without address changes, no id needs to be reclaimed by timeout.
     reclaimAfterMs: probePeriodMs * (faults.has('move') ? reclaimPeriods : LONG_RECLAIM_PERIODS),
     forgetAfterMs: probePeriodMs * forgetPeriods,
     membersMax: members + stream.below(3),
@@ -169,21 +169,21 @@ function drawKnobs(stream: Stream, inputs: KnobInputs): SwimKnobs {
   };
 }
 
-/** Periods in which word of anything reaches everybody. */
+/** The periods that an update needs to reach every member. */
 export const spreadPeriods = (members: number): number => 5 * bitLength(members) + 6;
 
 export type PlanSize = Pick<SwimPlan, 'members' | 'knobs'>;
 
 /**
- * Periods from a crash in a calm world until everybody holds it dead: all find out by themselves,
- * their words confirm each other, and the least timeout is soon over.
+ * The periods from a crash in a calm world until all members declare the death. Each member detects
+ * it, and their confirmations reduce the suspicion timeout to its minimum.
  */
 export function detectionPeriods({ members, knobs }: PlanSize): number {
   const suspicion = knobs.suspicionMultiplier * bitLength(members);
   return 2 * members + 2 + suspicion + spreadPeriods(members);
 }
 
-/** As long as it takes one whom nobody confirms, whose own health makes its periods long. */
+/** The detection time for a member with no confirmations and the worst health score. */
 export function loneDetectionPeriods(plan: PlanSize): number {
   const { suspicionMultiplier, suspicionStretch, healthMax } = plan.knobs;
   const slack = suspicionMultiplier * bitLength(plan.members) * (suspicionStretch - 1);
@@ -191,9 +191,9 @@ export function loneDetectionPeriods(plan: PlanSize): number {
 }
 
 /**
- * Periods from the end of the chaos until all agree. An unreachable one is found by trying all
- * unreachable ones at random, an id that moved waits for its grace time, and what a false start
- * broke is mended by the next.
+ * The periods from the end of the chaos phase until all members agree. This allows for random
+ * retries of unreachable members, the grace period of a moved id, and repeats after a failed
+ * attempt.
  */
 export function convergencePeriods(plan: SwimPlan): number {
   const { members, knobs, faults } = plan;

@@ -1,8 +1,8 @@
 /**
- * swim-bounds: members do not ping in step, not even those that were started at once. Somebody's queue would
- * have to hold what a whole cluster sends in a period, and what it cannot hold is lost.
+ * swim-bounds: members do not ping in lockstep, even if they started together. Otherwise one queue
+ * would have to hold the whole cluster's traffic for a period, and would drop the excess.
  *
- * A few may do so by chance; of eight all do once in a hundred million times.
+ * A few members may align by chance. For eight, the odds are one in a hundred million.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -11,13 +11,13 @@ import type { SwimEvent } from '../../src/core/swim/state.ts';
 import type { SwimMember } from './member.ts';
 
 const MEMBERS_MIN = 8;
-/** Of a period: in less than that not all of them ping. */
+/** The members' pings must span at least this fraction of a period. */
 const SHARE_MIN = 1 / 20;
 
 export class Rhythm {
   private readonly leastMs: number;
   private readonly membersMin: number;
-  /** When each member pinged last, the one who is silent for longest first. */
+  /** The time of each member's last ping, oldest first. */
   private readonly pingedAtMs = new Map<NodeId, number>();
 
   constructor(probePeriodMs: number, worldSize: number) {
@@ -26,7 +26,7 @@ export class Rhythm {
   }
 
   judge(member: SwimMember, event: SwimEvent, sent: readonly Message[]): void {
-    // What helpers ping for others comes when they are asked.
+    // Ignore indirect pings: the requester determines their timing.
     if (event.kind !== 'tick' || !sent.some(({ kind }) => kind === 'ping')) return;
     const nowMs = member.trueMs();
     this.pingedAtMs.delete(member.id);

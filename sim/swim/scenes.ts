@@ -1,25 +1,25 @@
 /**
- * The second phase: the chaos is over, all must agree, and then a calm world is put to a few
- * questions whose right answers are known exactly.
+ * The calm phase. After the chaos phase all members must agree. Scenarios with known outcomes
+ * follow.
  *
- * 1. Agreement: within `convergencePeriods`, all that are up hold each other alive and nobody else.
- * 2. From then on nobody who is up may be accused (the oracle's calm).
- * 3. One link is cut: with a helper there is no accusation.
- * 4. One crashes: all hold it dead within `detectionPeriods`. It comes back: all hold it alive.
- * 5. One leaves: all hold it left. It comes back from elsewhere, and at once, not after a grace.
+ * 1. Within `convergencePeriods`, the running members see exactly each other as alive.
+ * 2. From then on no running member may be accused (the oracle's `isCalm`).
+ * 3. One link is cut. Indirect probes prevent any suspicion.
+ * 4. A member crashes, and all see it as dead within `detectionPeriods`. After its restart all see
+ *    it as alive.
+ * 5. A member leaves, and all see it as left. It returns at a new address, with no grace period.
  *
- * Then not so calm ones, in which there may be suspects, but nobody who is well may be held dead:
+ * The remaining scenarios allow suspicions, but no false deaths of healthy members:
  *
- * 6. One datagram in ten is lost: nobody at all is held dead.
- * 7. One reads its mail late: of the others nobody holds another dead.
- * 8. Two halves are cut off from each other until each holds the other dead, or has forgotten it
- *    (halves.ts).
- * 9. One has crashed, and the others stand still in turns, for a part of a period or for several:
- *    what they did not hear meanwhile is held against nobody.
- * 10. One comes back and dies again while somebody is away (unseen-return.ts).
- * 11. Members are replaced by new ones until the tables are full of tombstones (replacement.ts).
+ * 6. One datagram in ten is lost. No member is declared dead.
+ * 7. One member reads datagrams late. The others do not declare each other dead.
+ * 8. Two halves are partitioned until each declares the other dead or forgets it (halves.ts).
+ * 9. A member crashes, and the others pause in turn, for part of a period or for several. Messages
+ *    missed during a pause cause no false death.
+ * 10. A member restarts and crashes again while another is partitioned (unseen-return.ts).
+ * 11. New members replace old ones until tombstones fill the tables (replacement.ts).
  *
- * All agree again after each.
+ * All members must agree again after each scenario.
  */
 import { assert } from '../../src/base/assert.ts';
 import { holdOtherwise } from './agreement.ts';
@@ -31,13 +31,13 @@ import { beSlow } from './slowness.ts';
 import { agree, pickUp, returnPeriods, runPeriods, runWhile, type SceneOptions } from './stage.ts';
 import { returnUnseen } from './unseen-return.ts';
 
-/** A period that our own bad health makes long, and the one after it. */
+/** Covers one period stretched by a bad health score, and the next period. */
 const SETTLING_PERIODS = 12;
 const UNCALM_PERIODS = 60;
 
 export function playScenes(options: SceneOptions): void {
   agree(options, convergencePeriods(options.plan));
-  // A ping that the chaos swallowed may still become an accusation, and be refuted.
+  // A ping lost in the chaos phase may still cause a suspicion and a refutation.
   runPeriods(options, SETTLING_PERIODS);
   agree(options, convergencePeriods(options.plan));
   options.say('all agree');
@@ -61,14 +61,14 @@ function cutOneLink(options: SceneOptions): void {
   runPeriods(options, 3 * plan.members);
   network.mend('cut', from!, to!);
   network.mend('cut', to!, from!);
-  // Probes under way may still need a helper that the next scene takes away.
+  // Probes in flight may still need a helper that the next scenario stops.
   runPeriods(options, SETTLING_PERIODS);
 }
 
 function crashOne(options: SceneOptions): void {
   const { members, plan, restart, network, stream } = options;
   const victim = pickUp(options);
-  options.say(`${victim.id} crashes, and is to be found dead`);
+  options.say(`${victim.id} crashes, and the others must detect it`);
   victim.stop();
   // Its host may be gone (silence) or only its process (every send is refused).
   const isRefused = stream.permille(500);
@@ -87,13 +87,13 @@ function crashOne(options: SceneOptions): void {
 function leaveOne(options: SceneOptions): void {
   const { members, plan, restart } = options;
   const victim = pickUp(options);
-  options.say(`${victim.id} is to leave, and to come back from elsewhere`);
+  options.say(`${victim.id} will leave and return at a new address`);
   victim.take({ kind: 'leave' });
   const late = (): SwimMember[] => holdOtherwise(members, victim, ['left', 'forgotten']);
   const periods = detectionPeriods(plan);
   runWhile(options, periods, () => late().length > 0);
   const ids = late().map((observer) => observer.id);
-  assert(ids.length === 0, 'swim-accuracy', `${ids} do not hold ${victim.id} left`);
+  assert(ids.length === 0, 'swim-accuracy', `${ids} do not see ${victim.id} as left`);
   victim.stop();
   restart(victim, true);
   agree(options, returnPeriods(plan));
@@ -113,7 +113,7 @@ function loseSome(options: SceneOptions): void {
 function slowOne(options: SceneOptions): void {
   const { oracle, scheduler, stream, plan } = options;
   const member = pickUp(options);
-  options.say(`${member.id} reads its mail late`);
+  options.say(`${member.id} reads datagrams late`);
   oracle.isProtected = (observer, subject) => observer !== member.id && subject !== member.id;
   const lateUs = { min: 100_000, spread: 1_000_000, max: 30_000_000 };
   const end = beSlow({ member, scheduler, stream, lateUs });
@@ -128,7 +128,7 @@ const STALLS = 60;
 function stutter(options: SceneOptions): void {
   const { oracle, scheduler, stream, plan, restart } = options;
   const victim = pickUp(options);
-  options.say(`${victim.id} crashes, and the others stand still in turns`);
+  options.say(`${victim.id} crashes, and the others pause in turn`);
   victim.stop();
   oracle.isProtected = (_, subject) => subject !== victim.id;
   for (let nth = 0; nth < STALLS; nth++) {

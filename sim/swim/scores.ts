@@ -1,12 +1,11 @@
 /**
- * The score of a member's own health (Lifeguard), counted a second time from what it sent and read.
+ * Recomputes a member's local health score (Lifeguard) from the messages it sent and received.
  *
- *   - its probe was answered: one less;
- *   - its probe failed: one more for each helper that it asked and did not hear from; where it asked
- *     nobody, one more;
- *   - it refuted an accusation: one more.
+ * - An acknowledged probe subtracts 1.
+ * - A failed probe adds 1 per silent helper, or 1 if the member asked no helper.
+ * - A refutation adds 1.
  *
- * swim-accuracy: the score that it has is that score.
+ * swim-accuracy: the member's own score equals the recomputed one.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -36,7 +35,7 @@ export class Scores {
     this.healthMax = healthMax;
   }
 
-  /** After a step; `heard` is what it read in it and believed, `sent` what it sent. */
+  /** Checks a step. `heard` is the message that the member accepted, if any. */
   judge(
     member: SwimMember,
     step: { readonly event: SwimEvent; readonly out: SwimOut },
@@ -49,7 +48,7 @@ export class Scores {
     if (member.state.period > score.period) this.endPeriod(member, score);
     for (const message of sent) note(score, message, step.event);
     const { health } = member.state;
-    const said = `${member.id} scores its health ${health}, not ${score.health}`;
+    const said = `${member.id} has health score ${health}, expected ${score.health}`;
     assert(health === score.health, 'swim-accuracy', said);
   }
 
@@ -99,7 +98,7 @@ function note(score: Score, message: Message, event: SwimEvent): void {
   probe.silent.add(target);
 }
 
-/** One that speaks from where its id may not be is not heard; who left may come from anywhere. */
+/** A sender's address must match its id, unless it left or its id can be reclaimed. */
 export function isBelieved(member: SwimMember, { target, sender }: Message): boolean {
   const held = member.state.members.get(sender.id);
   if (target !== member.id) return false;

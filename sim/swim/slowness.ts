@@ -1,8 +1,8 @@
 /**
- * A member that reads its mail late, again and again: what Lifeguard is about.
+ * A member that keeps reading datagrams late. Lifeguard exists for this case.
  *
- * It is deaf for a drawn time, reads all that has come, and is deaf again at once. Its timers run in
- * time, so it takes everybody's silence for theirs.
+ * Its input is blocked for a random time. It then reads its mailbox and blocks again. Its timers
+ * fire on time, so it blames the other members for the silence.
  */
 import type { Scheduler } from '../world/scheduler.ts';
 import type { Delay, Stream } from '../world/streams.ts';
@@ -18,7 +18,7 @@ export interface SlownessOptions {
   readonly lateUs: Delay;
 }
 
-/** Begins; what is returned ends it. A new process of the member reads in time. */
+/** Starts the fault and returns a function that ends it. A restart of the member also ends it. */
 export function beSlow({ member, scheduler, stream, lateUs }: SlownessOptions): () => void {
   const { epoch } = member;
   let isOver = false;

@@ -1,7 +1,4 @@
-/**
- * What every scene of a calm world needs: time that passes, somebody to pick, and agreement at its
- * end.
- */
+/** Steps that the SWIM scenarios share: advance time, pick a member, wait for agreement. */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import type { Scheduler } from '../world/scheduler.ts';
 import type { Stream } from '../world/streams.ts';
@@ -13,7 +10,7 @@ import { loneDetectionPeriods, type PlanSize, type SwimPlan, spreadPeriods } fro
 
 export interface SceneOptions {
   readonly plan: SwimPlan;
-  /** Tells whoever listens what is played. */
+  /** Adds a line to the chronicle, if there is one. */
   readonly say: (what: string) => void;
   readonly scheduler: Scheduler;
   readonly stream: Stream;
@@ -21,11 +18,11 @@ export interface SceneOptions {
   readonly oracle: SwimOracle;
   readonly members: readonly SwimMember[];
   readonly restart: (member: SwimMember, elsewhere: boolean) => void;
-  /** One more member, of an id that nobody has heard of; it is not started yet. */
+  /** Adds a member with a new id, without starting it. */
   readonly enlist: () => SwimMember;
 }
 
-/** Runs until all agree; the disagreement that is left after `periods` is the violation. */
+/** Runs until all members agree. A disagreement after `periods` is a violation. */
 export function agree(options: SceneOptions, periods: number): void {
   runWhile(options, periods, () => findDisagreement(options.members) !== null);
   const left = findDisagreement(options.members);
@@ -38,7 +35,7 @@ export function runWhile(options: SceneOptions, periods: number, isWanted: () =>
   for (let period = 0; period < periods && isWanted(); period++) runPeriods(options, 1);
 }
 
-/** True periods; a member's own may be longer or shorter by its clock's drift. */
+/** Runs for periods of virtual time. A member's own periods differ by its clock drift. */
 export function runPeriods(options: SceneOptions, periods: number): void {
   const { plan, scheduler } = options;
   const slackUs = plan.knobs.probePeriodMs * (1_000 + Math.ceil(plan.driftPpmMax / 500));
@@ -49,8 +46,9 @@ export const pickUp = (options: SceneOptions): SwimMember =>
   options.stream.pick(options.members.filter((member) => member.isUp()));
 
 /**
- * One whole table tells it what to top; then word has to spread. Its list of addresses may hold
- * somebody who is down, and nobody else accuses them any more.
+ * The periods that a restarted member needs to rejoin. A full table shows it the incarnation to
+ * exceed, and its refutation must spread. It may also have to detect alone that a member on its
+ * address list is down.
  */
 export const returnPeriods = (plan: PlanSize): number =>
   loneDetectionPeriods(plan) + spreadPeriods(plan.members) + 2 * plan.knobs.syncEveryPeriods;

@@ -1,8 +1,8 @@
 /**
- * Somebody of another cluster, who has the addresses of ours: from a list that was copied, or because
- * hosts have changed hands. It pings, asks for tables, and tells what it thinks of those who do not answer.
+ * A member of another cluster that has this cluster's addresses, from a copied list or reassigned
+ * hosts. It pings, requests tables and gossips suspicions about members that do not answer.
  *
- * Nobody heeds it (the oracle: nobody has an incarnation that no member ever took).
+ * All members must ignore it. Otherwise the oracle finds an incarnation that no member reached.
  */
 import { type ClusterId, nodeId } from '../../src/base/units.ts';
 import type { Scheduler } from '../world/scheduler.ts';
@@ -14,7 +14,7 @@ import type { SwimKnobs } from './plan.ts';
 
 const STRANGE_EVENT = eventKind('swim-stranger');
 const OTHER_CLUSTER = '0ddc0ffee0ddc0ffee0ddc0ffee0ddc0' as ClusterId;
-/** Above all of ours. */
+/** Higher than every id in this cluster. */
 const STRANGE_ID = nodeId(60_000);
 const STRANGE_ADDRESS = '10.9.9.9:7946';
 const DELAY_US = 300;
@@ -24,11 +24,11 @@ export interface StrangerOptions {
   readonly knobs: SwimKnobs;
   readonly scheduler: Scheduler;
   readonly network: SwimNetwork;
-  /** Of its own. */
+  /** A stream that only this member uses. */
   readonly stream: Stream;
 }
 
-/** Starts it. What comes back ends it. */
+/** Starts the foreign member and returns a function that stops it. */
 export function beStrange({ members, knobs, scheduler, network, stream }: StrangerOptions) {
   const stranger = new SwimMember({
     id: STRANGE_ID,

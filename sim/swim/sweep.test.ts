@@ -13,15 +13,15 @@ const TRIAL: TrialOptions = {
   crashes: 0,
 };
 
-describe('one member that reads its mail 0.1 to 30 s late (S22)', () => {
+describe('one member that reads datagrams 0.1 to 30 s late (S22)', () => {
   const falseDeaths = (members: number, hasLifeguard: boolean): number =>
     runTrial({ ...TRIAL, members, hasLifeguard, isOneSlow: true }).falseDeathsByAll;
 
-  test.each([3, 5, 10])('of %i: no healthy one is held dead by anybody', (members) => {
+  test.each([3, 5, 10])('with %i members, no healthy member is declared dead', (members) => {
     expect(falseDeaths(members, true)).toBe(0);
   });
 
-  test('without Lifeguard healthy ones are held dead, again and again', () => {
+  test('without Lifeguard healthy members are repeatedly declared dead', () => {
     expect(falseDeaths(3, false)).toBeGreaterThan(5);
     expect(falseDeaths(10, false)).toBeGreaterThan(5);
   });
@@ -34,13 +34,13 @@ describe('one member that reads its mail 0.1 to 30 s late (S22)', () => {
 });
 
 describe('loss (S25)', () => {
-  test('at 10 % nobody flaps: suspects, but not one is held dead', () => {
+  test('of 10 % causes suspicions but no false death', () => {
     const trial = runTrial({ ...TRIAL, members: 10, lossPermille: 100 });
     expect(trial.suspicions).toBeGreaterThan(10);
     expect(trial.falseDeathsByAll).toBe(0);
   });
 
-  test.each([0, 100])('of %i permille does not keep the dead from being found in time', (loss) => {
+  test.each([0, 100])('of %i permille still lets members detect a crash in time', (loss) => {
     const members = 10;
     const trial = runTrial({ ...TRIAL, members, periods: 20, lossPermille: loss, crashes: 3 });
     const knobs = { ...SWIM_DEFAULTS, membersMax: members };

@@ -1,12 +1,12 @@
 /**
- * Measures the detector as a node runs it: how often it is wrong, and how long it takes to be right.
+ * Measures false positives and detection time of the failure detector, with a node's settings.
  *
- * 1. The network is calm but for a stated loss; one member may read its mail late. Nobody crashes in
- *    the measured periods, so every death in them is a false one; it counts once for each observer.
- * 2. Then members crash one after another, and come back: how many periods until the first and the
- *    last of the others held it dead.
- * 3. Everything runs with Lifeguard and without: no score of one's own health, and the least timeout
- *    for every suspect, whoever confirms. (The buddy system stays: it is a rule of every datagram.)
+ * 1. The only faults are a given loss rate and, optionally, one slow member. No member crashes in
+ *    the measured periods, so every death is false. It counts once per observer.
+ * 2. Crashes and restarts follow, one at a time. Each measures the periods until the first and the
+ *    last observer declare the death.
+ * 3. Lifeguard can be turned off: there is then no health score, and every suspicion has the
+ *    minimum timeout. The buddy system stays on, because it applies to every datagram.
  */
 import { NOBODY, type NodeId, nodeId } from '../../src/base/units.ts';
 import { SWIM_DEFAULTS, type SwimOut } from '../../src/core/swim/state.ts';
@@ -28,7 +28,7 @@ export interface TrialOptions {
   readonly periods: number;
   readonly lossPermille: number;
   readonly hasLifeguard: boolean;
-  /** Whether member 1 reads its mail 0.1 to 30 s late. */
+  /** Whether member 1 reads datagrams 0.1 to 30 s late. */
   readonly isOneSlow: boolean;
   /** How many crashes are measured. */
   readonly crashes: number;
@@ -36,11 +36,11 @@ export interface TrialOptions {
 
 export interface Trial {
   suspicions: number;
-  /** Deaths of members that are up, and in time, by how they are held. */
+  /** How often any observer declared a healthy member dead. */
   falseDeathsByAll: number;
-  /** Of these, the ones that an observer holds which is in time itself. */
+  /** The same, counting only healthy observers. */
   falseDeathsByHealthy: number;
-  /** For each crash, in periods: until the first held it dead, and the last. */
+  /** For each crash: the periods until the first and the last observer detected it. */
   readonly detections: { readonly first: number; readonly last: number }[];
 }
 
@@ -141,7 +141,7 @@ function runPeriods({ scheduler, plan }: Field, periods: number): void {
   scheduler.runUntil(scheduler.nowUs() + periods * plan.knobs.probePeriodMs * 1_000);
 }
 
-/** The last member crashes; once all know, it comes back and is believed. */
+/** Crashes the last member, waits for detection, restarts it and waits until it is accepted. */
 function crashOne(field: Field): Trial['detections'][number] {
   const { members } = field;
   const victim = members.at(-1)!;
@@ -159,7 +159,7 @@ function crashOne(field: Field): Trial['detections'][number] {
   for (let period = 0; period < DETECTION_PERIODS_MAX && !believed(); period++) {
     runPeriods(field, 1);
   }
-  // So that the next crash meets members in good health.
+  // Let the health scores recover before the next crash.
   runPeriods(field, 2 * WARM_UP_PERIODS);
   return { first, last };
 }

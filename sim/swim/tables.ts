@@ -1,10 +1,10 @@
 /**
- * Whole tables: what mends whatever gossip has missed.
+ * Checks full table syncs, which repair what gossip missed.
  *
  * swim-completeness
- *   1. A table is whole: its pieces hold every record that somebody has vouched for, as it is held.
- *   2. Until a table has come, a process that has just begun, or joined again, asks every period.
- *   3. Later it asks somebody who lives once in so many periods.
+ *   1. A table's pieces contain every confirmed record (incarnation above 0) in its current state.
+ *   2. After a start or rejoin, a process requests a table every period until it receives one.
+ *   3. After that it requests one from a live member every `syncEveryPeriods`.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -14,10 +14,10 @@ import type { SwimMember } from './member.ts';
 
 interface Exchange {
   readonly epoch: number;
-  /** Whether a table has come since it began or joined. */
+  /** Whether the process has received a table since it started or rejoined. */
   isJoined: boolean;
   period: number;
-  /** Periods since it last asked somebody who lives, and could have. */
+  /** Periods since its last request to a live member, while it knew one. */
   silentPeriods: number;
 }
 
@@ -29,7 +29,7 @@ export class Tables {
     this.syncEveryPeriods = syncEveryPeriods;
   }
 
-  /** After a step; `heard` is what it read and believed, `sent` what it sent. */
+  /** Checks a step. `heard` is the message that the member accepted, if any. */
   judge(
     member: SwimMember,
     { event }: { readonly event: SwimEvent },
@@ -55,10 +55,10 @@ export class Tables {
     const asked = pieces.filter(({ kind }) => kind === 'sync').map(({ target }) => target);
     const isAlone = round.length === 0;
     const mayWait = exchange.isJoined || isAlone || asked.length > 0;
-    assert(mayWait, 'swim-completeness', `${member.id} has no table, and asks for none`);
+    assert(mayWait, 'swim-completeness', `${member.id} has no table and requests none`);
     const hasAsked = asked.some((id) => isLive(members.get(id)?.state ?? 'dead'));
     exchange.silentPeriods = hasAsked || isAlone ? 0 : exchange.silentPeriods + 1;
-    const said = `${member.id} has asked nobody for ${exchange.silentPeriods} periods`;
+    const said = `${member.id} has requested no table for ${exchange.silentPeriods} periods`;
     const isDue = exchange.silentPeriods > this.syncEveryPeriods;
     assert(!isDue || !exchange.isJoined, 'swim-completeness', said);
   }
@@ -82,7 +82,7 @@ function checkWhole(member: SwimMember, target: NodeId, pieces: readonly Message
   for (const { id, state, incarnation } of member.state.members.values()) {
     if (incarnation === 0) continue;
     const isTold = told.get(id) === `${state}@${incarnation}`;
-    const said = `${member.id} hands ${target} a table without ${id} ${state}@${incarnation}`;
+    const said = `${member.id} sends ${target} a table without ${id} ${state}@${incarnation}`;
     assert(isTold, 'swim-completeness', said);
   }
 }

@@ -1,20 +1,19 @@
 /**
- * What leaves a member of a SWIM-only world, against what may.
+ * Checks the datagrams that a member sends.
  *
  * swim-bounds
- *   1. No datagram is above its size, and every one can be read.
- *   2. News is sent a stated number of times: multiplier × digits of the cluster's size, again for
- *      each confirmation of a suspicion. What must be said whatever else is does not count: what is
- *      held of the addressee when it is not alive, and of the subject of a ping-request.
- *   3. A member that somebody holds live is pinged by it within 2n of its periods; a newcomer may
- *      go before one that waits, twice.
+ *   1. Every datagram fits the size limit and decodes.
+ *   2. An update is sent at most multiplier × digits of the cluster size times, and that often again
+ *      for each confirmation of a suspicion. Mandatory records do not count: the recipient's, if it
+ *      is not alive, and the subject's in a ping-request.
+ *   3. A member pings each live member within 2n of its periods. Each new member may add two.
  * swim-accuracy
- *   4. One that left calls itself so, and nobody else does.
- *   5. Whoever is pinged or answered and is not held alive is told so: a suspect refutes in the ack
- *      (the buddy system), and one that came back learns what to top.
- *   7. Of several who accuse a member each is named in turn: a record has room for one.
+ *   4. A sender reports itself as left if and only if it has left.
+ *   5. A ping or reply carries the recipient's record if that is not alive. A suspect can then refute
+ *      in its ack (the buddy system), and a restarted member learns the incarnation to exceed.
+ *   7. A record names only one accuser, so updates rotate through the accusers.
  * swim-incarnation
- *   6. Every datagram names the sender's present incarnation.
+ *   6. Every datagram carries the sender's current incarnation.
  */
 import { assert } from '../../src/base/assert.ts';
 import { NOBODY, type NodeId } from '../../src/base/units.ts';
@@ -25,10 +24,10 @@ import { type Change, isLive, liveCount, type Update } from '../../src/core/swim
 import type { SwimMember } from './member.ts';
 import type { SwimKnobs } from './plan.ts';
 
-/** What leaves when all that the step changes is changed. */
+/** Message kinds that a step sends after all its state changes. */
 const TELLING: ReadonlySet<Message['kind']> = new Set(['ping', 'ack', 'gossip']);
 
-/** Records that a datagram has room for, as opposed to those that it must carry. */
+/** A datagram's piggybacked updates, without its mandatory records. */
 export function newsOf({ kind, target, subject, updates }: Message): readonly Update[] {
   if (kind === 'sync' || kind === 'table') return [];
   const must = ({ id, state }: Update): boolean =>
@@ -39,17 +38,17 @@ export function newsOf({ kind, target, subject, updates }: Message): readonly Up
 interface Told {
   readonly record: string;
   times: number;
-  /** Who was named last to accuse, of how many. */
+  /** The accuser named last, and the number of accusers. */
   accuser: NodeId;
   accusers: number;
 }
 
-/** One process's sendings. */
+/** What one process has sent. */
 interface Sender {
   readonly epoch: number;
-  /** How often the present record of each member was sent as news. */
+  /** How often each member's current record was piggybacked. */
   readonly news: Map<NodeId, Told>;
-  /** Periods, as its own pings count them. */
+  /** Elapsed periods, counted by the process's pings. */
   periods: number;
   /** By when each live member must have been pinged. */
   readonly dueBy: Map<NodeId, number>;
@@ -70,7 +69,7 @@ export class Traffic {
     this.members++;
   }
 
-  /** One that came to live is due for a ping. What is forgotten may be news again. */
+  /** A newly live member becomes due for a ping. A forgotten record may be gossiped again. */
   noteChange(member: SwimMember, change: Change): void {
     const sender = this.senderOf(member);
     if (change.state === 'forgotten') sender.news.delete(change.id);
@@ -78,7 +77,7 @@ export class Traffic {
     else if (!sender.dueBy.has(change.id)) this.enter(member, sender, change.id);
   }
 
-  /** What a datagram says; null: nothing. Bytes that were seen before are not read again. */
+  /** Decodes a datagram and caches the result. Returns null if it is invalid. */
   read(bytes: Uint8Array): Message | null {
     const known = this.readings.get(bytes);
     if (known !== undefined) return known;
@@ -87,20 +86,20 @@ export class Traffic {
     return message;
   }
 
-  /** As above; null as well if it is of another cluster: to members that says nothing. */
+  /** Like `read`, but also null for another cluster's datagram, which members ignore. */
   readOwn(member: SwimMember, bytes: Uint8Array): Message | null {
     const message = this.read(bytes);
     return message?.clusterId === member.state.config.clusterId ? message : null;
   }
 
-  /** The message that leaves. */
+  /** Checks an outgoing datagram and returns its message. */
   judge(member: SwimMember, bytes: Uint8Array, isTick: boolean): Message {
     const fits = bytes.length <= this.knobs.datagramBytesMax;
     assert(fits, 'swim-bounds', `${member.id} sends ${bytes.length} bytes`);
     const message = this.read(bytes);
-    assert(message !== null, 'swim-bounds', `${member.id} sends what nobody can read`);
+    assert(message !== null, 'swim-bounds', `${member.id} sends an invalid datagram`);
     const { state, incarnation } = message.sender;
-    const says = `${member.id} calls itself ${state}@${incarnation}`;
+    const says = `${member.id} reports itself as ${state}@${incarnation}`;
     assert((state === 'left') === member.hasLeft, 'swim-accuracy', says);
     assert(incarnation === member.state.incarnation, 'swim-incarnation', says);
     this.countNews(member, message, isTick);
@@ -121,9 +120,9 @@ export class Traffic {
       news.set(id, told);
       const spreads = state === 'suspect' ? 1 + this.knobs.confirmationsMax : 1;
       const isFew = told.times <= newsMax * spreads;
-      const said = `${member.id} tells ${told.times} times that ${id} is ${record}`;
+      const said = `${member.id} gossips ${told.times} times that ${id} is ${record}`;
       assert(isFew, 'swim-bounds', said);
-      // In a tick an accusation may be confirmed when it has been told already.
+      // A tick may confirm a suspicion after it has already sent it.
       const isTurn = isTick || told.accusers < 2 || told.accuser !== accuser;
       assert(isTurn, 'swim-accuracy', `${said}, and names ${accuser} only`);
       told.accuser = accuser;
@@ -137,7 +136,7 @@ export class Traffic {
     if (held === undefined || held.state === 'alive') return;
     const tells = ({ id, state, incarnation }: Update): boolean =>
       id === target && state === held.state && incarnation === held.incarnation;
-    const said = `${member.id} speaks to ${target} and does not tell it that it is ${held.state}`;
+    const said = `${member.id} sends to ${target} without informing it that it is ${held.state}`;
     assert(updates.some(tells), 'swim-accuracy', said);
   }
 
@@ -162,7 +161,7 @@ export class Traffic {
     const { epoch } = member;
     const sender: Sender = { epoch, news: new Map(), periods: 0, dueBy: new Map() };
     this.senders.set(member.id, sender);
-    // What the process began with.
+    // The members that the process knew at its start.
     const { members } = member.state;
     for (const { id, state } of members.values()) if (isLive(state)) this.enter(member, sender, id);
     return sender;

@@ -1,7 +1,7 @@
 /**
- * One dies, comes back and dies again while somebody is cut off who had heard of the first death.
- * Afterwards all hold the second: members that heard the same hold the same. Were one to stay with
- * the first, an old word from in between would revive the dead.
+ * A member crashes, restarts and crashes again. One observer sees the first death and is
+ * partitioned for the rest. Afterwards all members must record the second death. If one kept the
+ * first, an old alive message from in between could revive the dead member.
  */
 import { assert } from '../../src/base/assert.ts';
 import { holdOtherwise } from './agreement.ts';
@@ -10,7 +10,7 @@ import { convergencePeriods } from './plan.ts';
 import { agree, runWhile, type SceneOptions } from './stage.ts';
 
 const MEMBERS_MAX = 8;
-/** It takes long. */
+/** The scenario is slow, so only some runs include it. */
 const PERMILLE = 300;
 
 export function returnUnseen(options: SceneOptions): void {
@@ -20,7 +20,7 @@ export function returnUnseen(options: SceneOptions): void {
   if (victim === undefined || absent === undefined || others.length === 0) return;
   const periods = convergencePeriods(plan);
   const down = ['dead', 'forgotten'];
-  say(`${victim.id} is to die twice, and ${absent.id} to miss its return`);
+  say(`${victim.id} will crash twice, and ${absent.id} will miss its restart`);
   victim.stop();
   runWhile(options, periods, () => holdOtherwise(members, victim, down).length > 0);
   for (const { id } of members) {
@@ -40,13 +40,13 @@ export function returnUnseen(options: SceneOptions): void {
   agree(options, periods);
   runWhile(options, periods, () => deathsOf(members, victim).size > 1);
   const deaths = [...deathsOf(members, victim)];
-  const text = `some hold ${victim.id} dead at ${deaths.join(', others at ')}`;
+  const text = `some see ${victim.id} as dead at ${deaths.join(', others at ')}`;
   assert(deaths.length <= 1, 'swim-incarnation', text);
   restart(victim, false);
   agree(options, periods);
 }
 
-/** The incarnations at which it is held dead; whoever has forgotten it holds none. */
+/** The incarnations at which members see `victim` as dead. Skips members that forgot it. */
 function deathsOf(members: readonly SwimMember[], victim: SwimMember): ReadonlySet<number> {
   const held = members
     .filter((member) => member !== victim && member.isUp())

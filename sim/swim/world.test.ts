@@ -5,7 +5,7 @@ import { DEFAULT_SWIM_OPTIONS, runSwimWorld } from './world.ts';
 const seeds = Array.from({ length: 12 }, (_, at) => `${at + 1}`);
 
 describe('a SWIM-only world', () => {
-  test('passes its seeds, and something went wrong in them', () => {
+  test('passes its seeds, and injects faults in them', () => {
     const faults = new Set<string>();
     let refutations = 0;
     let deaths = 0;
@@ -22,7 +22,7 @@ describe('a SWIM-only world', () => {
     expect(deaths).toBeGreaterThan(20);
   });
 
-  test('is the same world twice, whatever ran in between', () => {
+  test('is deterministic, regardless of other runs in between', () => {
     const first = runSwimWorld('7', DEFAULT_SWIM_OPTIONS);
     const other = runSwimWorld('8', DEFAULT_SWIM_OPTIONS);
     const again = runSwimWorld('7', DEFAULT_SWIM_OPTIONS);
@@ -30,15 +30,15 @@ describe('a SWIM-only world', () => {
     expect(other.digest).not.toBe(first.digest);
   });
 
-  test('without faults nobody is suspected before the scenes, nor does anyone refute', () => {
+  test('without faults has no suspicion or refutation before the scenarios', () => {
     for (const members of [3, 8, 20]) {
       const result = runSwimWorld('3', { ...DEFAULT_SWIM_OPTIONS, members, faults: [] });
       expect(result.message).toBe('');
-      // The crash that is played may leave a host that refuses.
+      // The crash scenario may cause send errors.
       expect(Object.keys(result.faults).filter((fault) => fault !== 'send-error')).toEqual([]);
       const { suspicions, deaths, refutations } = result.countsInChaos;
       expect([suspicions, deaths, refutations]).toEqual([0, 0, 0]);
-      // The crash that is played is known to every other member.
+      // Every other member detects the scenario's crash.
       expect(result.counts.deaths).toBeGreaterThanOrEqual(members - 1);
     }
   });

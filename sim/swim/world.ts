@@ -1,11 +1,12 @@
 /**
- * A world of SWIM machines only: 3 to 100 members, a network, a nemesis, an oracle, one seed.
+ * A world of SWIM machines only: 3 to 100 members, a network, a nemesis and an oracle.
  *
- * Chaos first, under the oracle's rules that hold at any time; then calm, in which all must agree
- * within a stated time and a few scenes have one right outcome. Same seed, same digest.
+ * A run starts with a chaos phase, in which the oracle checks its invariants. In the calm phase
+ * that follows, all members must agree within a time bound and pass a few scenarios. The same seed
+ * gives the same digest.
  *
- * A violated invariant ends the run and is its result; anything else that is thrown is a bug of
- * the simulator and passes through.
+ * An invariant violation ends the run and becomes its result. Any other exception is a simulator
+ * bug and propagates.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import { type ClusterId, type NodeId, nodeId } from '../../src/base/units.ts';
@@ -28,11 +29,11 @@ import { beStrange } from './stranger.ts';
 export const SWIM_CLUSTER = '5e1f0c0de5e1f0c0de5e1f0c0de5e1f0' as ClusterId;
 
 export interface SwimWorldOptions extends PlanOptions {
-  /** Where every event is recorded, if anywhere. */
+  /** Records every event, if set. */
   readonly recorder: TraceRecorder | null;
-  /** Who writes down what happens, if anybody does. */
+  /** Collects a readable log, if set. */
   readonly chronicle: SwimChronicle | null;
-  /** When chaos ends at the latest; null: as the seed draws. */
+  /** Limits the length of the chaos phase. Null lets the seed decide. */
   readonly chaosMsMax: number | null;
 }
 
@@ -41,7 +42,7 @@ export interface SwimWorldResult {
   readonly verdict: 'pass' | 'violation';
   readonly checker: CheckerName | 'internal' | null;
   readonly message: string;
-  /** Where the broken assertion stands; for telling trivial kills of mutants from others. */
+  /** The stack of the failed assertion. Used to recognize trivial mutant kills. */
   readonly stack: string;
   readonly digest: string;
   readonly simulatedMs: number;
@@ -53,7 +54,7 @@ export interface SwimWorldResult {
   /** The same, up to the end of the chaos. */
   readonly countsInChaos: OracleCounts;
   readonly plan: SwimPlan;
-  /** When chaos ended, or the run, if that was before. */
+  /** When the chaos phase ended, or when the run ended if that was earlier. */
   readonly chaosMs: number;
 }
 
@@ -89,7 +90,7 @@ export function runSwimWorld(seed: string, options: SwimWorldOptions): SwimWorld
   };
 }
 
-/** What the oracle counts anyway. */
+/** Derives probe hits from the oracle's counters. */
 function probesOf({ refutations, deaths, returns, forgotten }: OracleCounts) {
   const probes = new ProbeLedger();
   probes.sometimes('suspicion-refuted', refutations > 0);
@@ -99,7 +100,7 @@ function probesOf({ refutations, deaths, returns, forgotten }: OracleCounts) {
   return probes.summary();
 }
 
-/** What the seed says, and what the world runs on. */
+/** The values drawn from the seed, and the simulation's infrastructure. */
 interface Ground {
   readonly plan: SwimPlan;
   readonly age: Age;
@@ -184,9 +185,10 @@ function populate(ground: Ground, chronicle: SwimChronicle | null): Population {
 }
 
 /**
- * Starts processes: each with an address list, whole or short, of present addresses. Member 1 never
- * moves, is in every list, knows everybody and comes back for the calm: where every address that a
- * member knows is out of date, or leads to nobody who is up, no protocol brings it home.
+ * Returns a function that starts a process with a full or partial list of current addresses.
+ *
+ * Member 1 never moves, is in every list, knows all members and runs in the calm phase. Without it
+ * a member might know only stale addresses or dead members, and no protocol could reconnect it.
  */
 function starter(
   members: readonly SwimMember[],
@@ -205,7 +207,7 @@ function starter(
   };
 }
 
-/** Both phases; the violation that ended them, or null. */
+/** Runs both phases. Returns the violation that ended them, or null. */
 function play(world: World): InvariantViolation | null {
   try {
     makeChaos(world);
@@ -236,7 +238,7 @@ function makeChaos(world: World): void {
   leave?.();
 }
 
-/** The chaos ends; some of those that are down come back, the others stay down for good. */
+/** Ends the chaos phase. Some stopped members return, and the others stay down. */
 function makeCalm(world: World): void {
   const { members, network, nemesis, oracle, restart } = world;
   const stream = world.streams.stream('swim-calm');

@@ -1,18 +1,18 @@
 /**
- * Short arrays that share a long buffer: one of its own costs an array about a microsecond.
+ * Allocates short arrays from a shared buffer. A separate buffer costs about a microsecond.
  *
- * What it hands out is never taken back; a buffer lives as long as any array in it. So things that
- * live long and things that live briefly have pools of their own.
+ * Memory is never reused, and a buffer lives as long as any array in it. So use separate pools for
+ * long-lived and short-lived data.
  */
 const BUFFER_BYTES = 256 * 1024;
-/** What is longer pays for its own buffer. */
+/** Longer arrays get their own buffer. */
 const SHARED_BYTES_MAX = BUFFER_BYTES / 8;
 
 export class BytePool {
   private buffer = new ArrayBuffer(0);
   private used = 0;
 
-  /** Zeros. */
+  /** Returns a zero-filled array. */
   blank(length: number): Uint8Array {
     if (length > SHARED_BYTES_MAX) return new Uint8Array(length);
     if (this.used + length > this.buffer.byteLength) {

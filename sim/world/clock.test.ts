@@ -24,7 +24,7 @@ describe('clocks', () => {
     expect(clock.wallMs()).toBe(1_700_000_000_000 + 12_345);
   });
 
-  test('drift counts from the change on', () => {
+  test('a new drift applies only from the time of the change', () => {
     const { clock, go } = clockAt();
     go(1_000_000_000);
     clock.drift('monotonic', 100);
@@ -41,7 +41,7 @@ describe('clocks', () => {
     expect(clock.monotonicMs()).toBe(1_000);
   });
 
-  test('a frozen clock stands still, reaches no deadline, and goes on from where it stood', () => {
+  test('a frozen clock reaches no deadline and resumes from the same value', () => {
     const { clock, go } = clockAt();
     go(5_000);
     clock.freeze('both');
@@ -60,7 +60,7 @@ describe('clocks', () => {
     expect(clock.wallMs()).toBe(1_700_000_000_000);
   });
 
-  test('a reboot starts the monotonic clock anew and is reported', () => {
+  test('a reboot restarts the monotonic clock and is reported', () => {
     const { clock, go } = clockAt();
     let changes = 0;
     clock.onChange = () => changes++;
@@ -92,7 +92,7 @@ describe('clocks', () => {
     );
   });
 
-  test('the monotonic clock never goes back, whatever is done to it', () => {
+  test('no fault makes the monotonic clock go back', () => {
     const change = fc.record({
       advanceUs: fc.integer({ min: 0, max: 5_000_000 }),
       action: fc.constantFrom('drift', 'freeze', 'thaw', 'step'),

@@ -1,14 +1,15 @@
 /**
- * One machine's two clocks, made from virtual time.
+ * One host's monotonic clock and wall clock, derived from virtual time.
  *
- * 1. Both are piecewise linear: rate 1 + drift, in parts per million, changeable at any moment.
- * 2. The monotonic clock never goes back. It starts anew with the machine (`reboot`).
- * 3. The wall clock can be stepped either way and keeps its offset over a reboot.
- * 4. A frozen clock stands still and goes on from where it stood.
- * 5. All arithmetic is on whole microseconds; products are split so that they stay exact.
+ * 1. Both are piecewise linear with rate 1 + drift. Drift is in parts per million and can change at
+ *    any time.
+ * 2. The monotonic clock never goes back. It restarts with the host (`reboot`).
+ * 3. The wall clock can be stepped either way and keeps its offset across a reboot.
+ * 4. A frozen clock stops, and later resumes from the same value.
+ * 5. All arithmetic uses whole microseconds. Products are split so that they stay exact.
  *
- * It deliberately knows no events: whoever waits for a deadline asks `virtualTimeOf` again after
- * `onChange`.
+ * The clock schedules no events. A caller that waits for a deadline must call `virtualTimeOf` again
+ * after `onChange`.
  */
 import { assert } from '../../src/base/assert.ts';
 import { type Millis, NEVER } from '../../src/base/units.ts';
@@ -49,7 +50,7 @@ export class Clock {
   private readonly now: () => number;
   private readonly monotonic: Line;
   private readonly wall: Line;
-  /** Called after every change of the monotonic clock's course. */
+  /** Called when the monotonic clock changes its rate or restarts. */
   onChange: (() => void) | null = null;
 
   /** `now` gives virtual time; `wallUs` is what the wall clock shows at the start. */
@@ -71,7 +72,7 @@ export class Clock {
     return Math.floor(valueAt(this.wall, this.now()) / 1_000);
   }
 
-  /** How fast the monotonic clock runs now, in parts per million off true; -1,000,000 if frozen. */
+  /** The monotonic clock's current drift in parts per million; -1,000,000 if frozen. */
   driftPpm(): number {
     return this.monotonic.frozen ? -MILLION : this.monotonic.driftPpm;
   }
@@ -106,13 +107,13 @@ export class Clock {
     });
   }
 
-  /** Steps the wall clock forward (positive) or back; it never shows less than nought. */
+  /** Steps the wall clock forward (positive) or back, but not below zero. */
   step(byMs: number): void {
     rebase(this.wall, this.now());
     this.wall.valueUs = Math.max(0, this.wall.valueUs + byMs * 1_000);
   }
 
-  /** The machine starts anew: its monotonic clock counts from `monotonicUs`. */
+  /** Restarts the monotonic clock at `monotonicUs`. */
   reboot(monotonicUs: number): void {
     this.monotonic.sinceUs = this.now();
     this.monotonic.valueUs = monotonicUs;

@@ -1,12 +1,12 @@
 /**
- * Every knob of a simulated world, and how a seed sets them.
+ * The knobs of a simulated world, and how a seed sets them.
  *
- * 1. A world is described by this value alone, together with its seed: it is printed in full.
- * 2. Each class of faults is off in about 30 % of worlds. Which classes are off is drawn first, and
- *    every rate is drawn whether its class is on or not: turning one off shifts nothing.
- * 3. Rates are in permille or parts per million, times in microseconds; there is no fraction.
- * 4. Knobs may be changed while a world runs (a nemesis does; the liveness phase turns faults off),
- *    except where a line says otherwise. Each disk has a copy of its own.
+ * 1. This configuration and the seed fully describe a world. It is printed in full.
+ * 2. Each fault class is off in about 30 % of worlds. The classes are drawn first. Every rate is
+ *    drawn even if its class is off, so disabling a class changes no other draw.
+ * 3. All values are integers: rates in permille or parts per million, times in microseconds.
+ * 4. Knobs may change during a run, unless their comment says otherwise. The nemesis changes them,
+ *    and the liveness phase turns faults off. Each disk has its own copy.
  */
 import type { CrashWeights } from './disk-file.ts';
 import type { Delay, Stream } from './streams.ts';
@@ -15,7 +15,7 @@ export interface PathKnobs {
   delay: Delay;
   lossPermille: number;
   duplicatePermille: number;
-  /** Frames that come once more much later, when what they answer is long over. */
+  /** Frames that are delivered again much later, when they are stale. */
   replayPermille: number;
   /** Messages that may overtake earlier ones. */
   reorderPermille: number;
@@ -26,22 +26,22 @@ export interface PathKnobs {
 export interface PeerKnobs {
   readonly frames: PathKnobs;
   readonly gossip: PathKnobs;
-  /** Longer datagrams are the node's bug. */
+  /** Sending a longer datagram is a bug in the node. */
   readonly datagramBytesMax: number;
-  /** What a node sends to all others together, frame after frame; 0: however much. */
+  /** A node's total bandwidth for frames to its peers. 0 means unlimited. */
   uplinkBytesPerMs: number;
 }
 
 export interface ClientKnobs {
   delay: Delay;
-  /** Pieces that are cut to at most `fragmentBytesMax`. */
+  /** Segments that are cut to at most `fragmentBytesMax`. */
   fragmentPermille: number;
   fragmentBytesMax: number;
-  /** No piece is longer. */
+  /** The maximum size of any segment. */
   segmentBytesMax: number;
   /** A connection's send window is one of these; drawn when it is accepted. */
   windowBytes: readonly number[];
-  /** Connections whose client takes fragments only, one every `slowReaderUs`. */
+  /** Connections whose client reads only one fragment every `slowReaderUs`. */
   slowReaderPermille: number;
   slowReaderUs: number;
   /** Connections of a crashed node that look open until `halfOpenUs` have passed. */
@@ -62,7 +62,7 @@ export interface DiskKnobs {
   /** Operations served at a time; 1 keeps completions in order. */
   lanes: number;
   latency: Delay;
-  /** Of syncs and writes with a sync. */
+  /** The latency of syncs, and of writes that include a sync. */
   syncLatency: Delay;
   bytesPerUs: number;
   capacityBytes: number;
@@ -76,12 +76,12 @@ export interface DiskKnobs {
   crash: CrashWeights;
   /** Operations in flight at a crash that reached the disk at all. */
   inFlightKeptPermille: number;
-  /** One in so many operations is watched for changes of its buffers; 0: none. */
+  /** One in this many operations is checked for modified buffers. 0 disables the check. */
   frozenCheckEach: number;
 }
 
 export interface ProcessKnobs {
-  /** How long after its first input a turn begins: what comes meanwhile joins it. */
+  /** The delay from the first input to its turn. Inputs that arrive meanwhile join the turn. */
   gather: Delay;
   /** Inputs that one turn may take. */
   turnInputsMax: number;
@@ -90,16 +90,16 @@ export interface ProcessKnobs {
   /** How late a deadline is noticed. */
   timerLateness: Delay;
   memoryBytesMax: number;
-  /** Crashes in which the kernel lives on: unsynced data stays visible. */
+  /** Crashes of only the process. Unsynced data stays visible in the page cache. */
   processCrashPermille: number;
   /** Peer frames and datagrams that wait for a paused node; more are lost. */
   backlogMax: number;
 }
 
 export interface ClockKnobs {
-  /** Each node's clocks are off by a drawn rate up to this. */
+  /** Each node's clocks drift at a random rate up to this. */
   driftPpmMax: number;
-  /** Each node's wall clock starts off by up to this. */
+  /** The maximum initial offset of a node's wall clock. */
   wallOffsetMsMax: number;
   /** What the wall clocks show when the world begins. */
   wallStartMs: number;
@@ -139,8 +139,8 @@ export type FaultClass = (typeof FAULT_CLASSES)[number];
 const OFF_PERMILLE = 300;
 
 /**
- * A world drawn from `stream`, without the classes in `without`. Draws alike whatever it decides,
- * so that classes stay apart.
+ * Draws a configuration with the classes in `without` disabled. It always makes the same draws, so
+ * that classes do not affect each other.
  */
 export function drawWorldConfig(stream: Stream, without: readonly string[]): WorldConfig {
   const drawn = FAULT_CLASSES.filter(() => stream.permille(OFF_PERMILLE));
@@ -198,7 +198,7 @@ function drawDelay(stream: Stream, isDelayed: boolean): Delay {
   return isDelayed ? { min, spread, max } : { min, spread: 50, max: 1_000 };
 }
 
-/** Small rates as likely as large ones. */
+/** Small rates are as likely as large ones. */
 function drawRate(stream: Stream, max: number): number {
   const top = stream.pick([Math.ceil(max / 100), Math.ceil(max / 10), max]);
   return stream.between(1, top);
@@ -262,7 +262,7 @@ function drawProcess(stream: Stream, when: Switch): ProcessKnobs {
   };
 }
 
-/** A world without faults and with small, even delays: for scenarios that bring their own. */
+/** A world with no faults and small constant delays, for scenarios that inject their own faults. */
 export function calmWorldConfig(): WorldConfig {
   const delay: Delay = { min: 100, spread: 0, max: 100 };
   const path = (): PathKnobs => ({
@@ -321,7 +321,7 @@ export function calmWorldConfig(): WorldConfig {
   };
 }
 
-/** Turns off every fault that strikes by rate; delays and sizes stay. */
+/** Sets all random fault rates to zero. Delays and sizes stay. */
 export function calmDisk(knobs: DiskKnobs): void {
   knobs.readErrorPpm = 0;
   knobs.writeErrorPpm = 0;

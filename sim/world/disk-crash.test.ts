@@ -6,7 +6,7 @@ const TORN = { keep: 3, drop: 3, garble: 3, reorder: 3 };
 const DROP = { keep: 0, drop: 1, garble: 0, reorder: 0 };
 const SEEDS = Array.from({ length: 120 }, (_, seed) => String(seed));
 
-/** What becomes of `prepare`d worlds over many crashes: the set of answers of `judge`. */
+/** Crashes many prepared disks and returns the set of results of `check`. */
 function outcomes(
   knobs: Partial<DiskKnobs>,
   prepare: (fixture: DiskFixture) => void,
@@ -35,7 +35,7 @@ const names = (fixture: DiskFixture): string =>
     .map(({ name }) => name)
     .join();
 
-describe('unsynced data after a loss of power', () => {
+describe('unsynced data after a power failure', () => {
   test('a synced sector is never lost', () => {
     const seen = outcomes(
       {},
@@ -62,7 +62,7 @@ describe('unsynced data after a loss of power', () => {
     expect([...seen].sort()).toEqual(['1', '1+3', '2', '3', 'noise']);
   });
 
-  test('the sectors of one write go separate ways: a later one may survive an earlier one', () => {
+  test('the sectors of one write survive independently of each other', () => {
     const seen = outcomes(
       { crash: { keep: 1, drop: 1, garble: 0, reorder: 0 } },
       (fixture) => {
@@ -87,7 +87,7 @@ describe('unsynced data after a loss of power', () => {
     expect(seen.size).toBeGreaterThan(2);
   });
 
-  test('what falls beyond a lost length does not come back when the file grows again', () => {
+  test('data beyond a lost length does not reappear when the file grows again', () => {
     let lost = 0;
     for (const seed of SEEDS) {
       const fixture = new DiskFixture(seed, { crash: TORN });
@@ -122,7 +122,7 @@ describe('unsynced data after a loss of power', () => {
     expect([...seen].sort()).toEqual(['0', '1']);
   });
 
-  test('completions of an older incarnation never arrive; its operations may take place', () => {
+  test('operations of an earlier process run may take effect, but never complete', () => {
     const seen = outcomes(
       {},
       (fixture) => {
@@ -145,7 +145,7 @@ describe('unsynced data after a loss of power', () => {
     expect(seen.has('0') && seen.has('1')).toBe(true);
   });
 
-  test('a wiped disk is empty and answers nothing from before', () => {
+  test('a wiped disk is empty and completes no earlier operation', () => {
     const fixture = new DiskFixture('1', {});
     fixture.prepare('a', 512);
     fixture.completions.length = 0;
@@ -157,7 +157,7 @@ describe('unsynced data after a loss of power', () => {
   });
 });
 
-describe('how far a sync reaches', () => {
+describe('what a sync covers', () => {
   test('a write that was in flight when the sync was submitted is not covered by it', () => {
     const fixture = new DiskFixture('1', { lanes: 4 });
     fixture.prepare('a', 512);
@@ -179,7 +179,7 @@ describe('how far a sync reaches', () => {
     expect(fixture.read('a', 0, 1)[0]).toBe(11);
   });
 
-  test('a write with sync is durable at its completion, and so is what had completed before', () => {
+  test('a write with sync makes itself and earlier completed writes durable', () => {
     const fixture = new DiskFixture('1', {});
     fixture.prepare('a', 1_024);
     fixture.write('a', 0, filled(512, 1), false);
@@ -196,7 +196,7 @@ describe('how far a sync reaches', () => {
   });
 });
 
-describe('the trap of the failed sync', () => {
+describe('after a failed sync', () => {
   const trapped = (seed: string): DiskFixture => {
     const fixture = new DiskFixture(seed, { crash: { ...DROP, keep: 1, drop: 0 } });
     fixture.prepare('a', 512);
@@ -207,7 +207,7 @@ describe('the trap of the failed sync', () => {
     return fixture;
   };
 
-  test('the next sync succeeds, and the data may be gone all the same', () => {
+  test('the next sync succeeds, but the data may still be lost', () => {
     const seen = new Set<string>();
     for (const seed of SEEDS) {
       const fixture = trapped(seed);
@@ -215,11 +215,11 @@ describe('the trap of the failed sync', () => {
       expect(fixture.run({ kind: 'sync', file: 'a' }).code).toBe('OK');
       seen.add(`${cached}${fixture.readAfterCrash('a', 0, 1)[0]}`);
     }
-    // It was written after all; the cache hid the loss until the crash; the cache forgot at once.
+    // Three outcomes: written anyway, lost at the crash, or lost from the cache at once.
     expect([...seen].sort()).toEqual(['00', '10', '11']);
   });
 
-  test('a read past the cache shows what the platter really holds', () => {
+  test('a read that bypasses the cache returns the durable data', () => {
     for (const seed of SEEDS) {
       const fixture = trapped(seed);
       const read = { kind: 'read', file: 'a', offset: 0, length: 512, fresh: true } as const;
@@ -228,7 +228,7 @@ describe('the trap of the failed sync', () => {
     }
   });
 
-  test('data that is written again after the failure is written for good', () => {
+  test('data that is written again becomes durable', () => {
     for (const seed of SEEDS) {
       const fixture = trapped(seed);
       fixture.write('a', 0, filled(512, 2), false);
@@ -267,7 +267,7 @@ describe('names', () => {
     expect([...seen].sort()).toEqual(['a', 'b', 'c']);
   });
 
-  test('a rename that is durable can stand over data that is not (rename without fsync)', () => {
+  test('a rename can be durable while the data is not (rename without fsync)', () => {
     const seen = outcomes(
       {},
       (fixture) => {
@@ -303,7 +303,7 @@ describe('names', () => {
     expect([...outcomes({}, remove, names)].sort()).toEqual(['', 'a']);
   });
 
-  test('after a failed directory sync no name changes any more, until the power was gone', () => {
+  test('after a failed directory sync no name can change until a power cycle', () => {
     const seen = outcomes(
       {},
       (fixture) => {
@@ -329,7 +329,7 @@ describe('names', () => {
 });
 
 describe('crash points', () => {
-  test('a crash before the effect may lose it, one at completion swallows the answer', () => {
+  test('a crash before the effect may lose it; a crash at completion loses only the completion', () => {
     for (const phase of ['before-effect', 'completed'] as const) {
       const fixture = new DiskFixture('1', {});
       fixture.prepare('a', 512);

@@ -12,7 +12,7 @@ describe('damage to cold data', () => {
   };
   const stream = new Streams('9').stream('damage');
 
-  test('rot changes a few bits of one sector, for good', () => {
+  test('bit rot permanently changes a few bits of one sector', () => {
     const fixture = cold();
     expect(damageSector(fixture.disk, { file: 'a', offset: 512 }, 'bit-rot', stream)).toBe(true);
     const bytes = fixture.readAfterCrash('a', 512, 512);
@@ -21,7 +21,7 @@ describe('damage to cold data', () => {
     expect(fixture.read('a', 1_024, 512)).toEqual(filled(512, 1));
   });
 
-  test('rot of a value strikes what a client has written', () => {
+  test('value rot hits data that a client wrote', () => {
     for (let times = 0; times < 20; times++) {
       const fixture = cold();
       fixture.write('a', 700, filled(20, 0x61), true);
@@ -50,7 +50,7 @@ describe('damage to cold data', () => {
     expect(fixture.run(read).code).toBe('OK');
   });
 
-  test('the atlas can refuse, and unsynced data is not cold', () => {
+  test('the fault atlas can prevent damage, and unsynced data is not cold', () => {
     const fixture = cold();
     fixture.mayDamage = () => false;
     expect(damageSector(fixture.disk, { file: 'a', offset: 512 }, 'bit-rot', stream)).toBe(false);
@@ -60,13 +60,13 @@ describe('damage to cold data', () => {
     expect(fixture.read('a', 512, 512)).toEqual(filled(512, 3));
   });
 
-  test('a cold sector is drawn from what was written and is eligible', () => {
+  test('a cold sector is drawn from the written sectors of eligible files', () => {
     const fixture = cold();
     expect(drawColdSector(fixture.disk, stream, () => true)?.file).toBe('a');
     expect(drawColdSector(fixture.disk, stream, () => false)).toBeNull();
   });
 
-  test('a misdirected write lands sectors away, leaves its own place old, and is counted', () => {
+  test('a misdirected write changes other sectors instead of its target, and is counted', () => {
     const fixture = cold();
     fixture.knobs.misdirectedWritePpm = 1_000_000;
     fixture.write('a', 2_048, filled(512, 5), true);
@@ -78,7 +78,7 @@ describe('damage to cold data', () => {
     expect(fixture.read('a', 3_584, 512)).toEqual(filled(512, 6));
   });
 
-  test('a misdirected read answers other bytes and changes nothing', () => {
+  test('a misdirected read returns other bytes and changes nothing', () => {
     const fixture = cold();
     fixture.knobs.misdirectedReadPpm = 1_000_000;
     const answers = new Set<number>();

@@ -1,9 +1,8 @@
 /**
- * Damage to cold data: bit rot, sectors that come back as zeros or with what belongs elsewhere,
- * sectors that cannot be read.
+ * Damages cold (synced) data: bit rot, and zeroed, misplaced or unreadable sectors.
  *
- * Each asks the fault atlas first and reports whether the damage was done. Unsynced sectors are not
- * cold: what may happen to them is the business of a crash.
+ * Each function first asks the fault atlas (`mayDamage`) and returns whether it did damage. Only a
+ * crash damages unsynced sectors.
  */
 import type { SimulatedDisk } from './disk.ts';
 import type { DamageSite } from './disk-effects.ts';
@@ -32,7 +31,7 @@ export function drawColdSector(
   return sectors.length === 0 ? null : stream.pick(sectors);
 }
 
-/** Spoils one sector; false when the atlas spares it or the sector is not cold. */
+/** Damages one sector. Returns false if the fault atlas protects it or it is not cold. */
 export function damageSector(
   disk: SimulatedDisk,
   target: ColdSector,
@@ -48,7 +47,7 @@ export function damageSector(
   return true;
 }
 
-/** A sector shows what the platter holds at `source`: a write that went astray, or one that never came. */
+/** Copies the sector at `source` over `target`. This models a misdirected or lost write. */
 export function misplaceSector(
   disk: SimulatedDisk,
   source: ColdSector,
@@ -63,7 +62,7 @@ export function misplaceSector(
   return true;
 }
 
-/** The file, if the sector is cold and the atlas does not spare it. */
+/** Returns the file if the sector is cold and the fault atlas allows the damage. */
 function spoilableFile(
   disk: SimulatedDisk,
   { file: name, offset }: ColdSector,
@@ -83,7 +82,7 @@ const clear = (sector: Uint8Array): void => {
   sector.fill(0);
 };
 
-/** Flips one to eight bits; of a value's rot, within what clients have written, if any is there. */
+/** Flips one to eight bits. Value rot targets client data, if the sector has any. */
 function rot(stream: Stream, kind: DamageKind): (sector: Uint8Array) => void {
   return (sector) => {
     const flips = stream.pick([1, 1, 1, 2, 8]);
@@ -96,10 +95,10 @@ function rot(stream: Stream, kind: DamageKind): (sector: Uint8Array) => void {
   };
 }
 
-/** So many letters in a row are a value: no header of anything looks like that. */
+/** This many consecutive printable bytes indicate a value. No header looks like that. */
 const TEXT_BYTES = 12;
 
-/** The first text at or behind `start`, then before it; -1: there is none. */
+/** The offset of the first text from `start` on, wrapping around. -1 if there is none. */
 function findText(sector: Uint8Array, start: number): number {
   let run = 0;
   for (let step = 0; step < 2 * sector.length; step++) {

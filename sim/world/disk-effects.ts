@@ -1,12 +1,12 @@
 /**
- * What one operation does to a simulated disk, and the errors it may run into.
+ * The effects and errors of each operation on a simulated disk.
  *
- * 1. Every effect gets the next stamp; a sync reaches as far as the newest stamp at its submission.
- * 2. A write that fails (EIO, ENOSPC) leaves behind any prefix of its bytes.
- * 3. A misdirected write lands a whole number of sectors away in the same file, and a misdirected
- *    read comes from there; a place that the fault atlas spares is left alone. A disk that has read
- *    from elsewhere is as a rule to do so again soon: whoever reads twice may be wronged twice.
- * 4. Rates of nought draw as well, so that the other errors keep their places.
+ * 1. Every effect gets the next stamp. A sync covers the stamps issued before its submission.
+ * 2. A failed write (EIO, ENOSPC) may write any prefix of its bytes.
+ * 3. A misdirected read or write is off by a whole number of sectors in the same file. Writes avoid
+ *    places that the fault atlas protects. One misdirected read makes more of them likely, so a
+ *    repeated read may be wrong twice.
+ * 4. A zero rate still makes its draw, so that it does not shift other errors.
  */
 import { unreachable } from '../../src/base/assert.ts';
 import type { DiskCode, DiskFile, DiskOperation } from '../../src/core/disk.ts';
@@ -24,7 +24,7 @@ type NameOperation = Extract<
 type Write = Extract<DiskOperation, { readonly kind: 'write' }>;
 type Read = Extract<DiskOperation, { readonly kind: 'read' }>;
 
-/** A place on a disk that a fault is about to spoil. */
+/** A disk location that a fault is about to damage. */
 export interface DamageSite {
   readonly node: number;
   readonly kind:
@@ -39,7 +39,7 @@ export interface DamageSite {
   readonly length: number;
 }
 
-/** What an operation finds when it is submitted: how far it reaches, and its open file. */
+/** The state captured at submission: the latest stamp, the open file and its size. */
 export interface Submission {
   readonly operation: DiskOperation;
   readonly reach: number;
@@ -58,11 +58,11 @@ export interface EffectsOptions {
   readonly knobs: DiskKnobs;
   readonly faults: FaultLedger;
   readonly stream: Stream;
-  /** The fault atlas: false spares the site, for instance a quorum's last good copy. */
+  /** The fault atlas. False protects the site, for example a quorum's last good copy. */
   readonly mayDamage: (site: DamageSite) => boolean;
 }
 
-/** Of the reads behind a misdirected one, and how much more likely each of them is one, too. */
+/** After a misdirected read, up to this many reads are WEAK_FACTOR times as likely to be one. */
 const WEAK_READS_MAX = 400;
 const WEAK_FACTOR = 50;
 
@@ -73,7 +73,7 @@ export class DiskEffects {
   readonly directory = new Directory();
   private readonly options: EffectsOptions;
   private stamp = 0;
-  /** Bytes that something else on the machine takes. */
+  /** Disk space used by other programs. */
   private foreignBytes = 0;
   private weakReads = 0;
   private gather = new Uint8Array(8 * PAGE_BYTES);
@@ -173,7 +173,7 @@ export class DiskEffects {
     return this.syncFile(file, { through: submission.reach, own: stamp }, size);
   }
 
-  /** Good until the next write; files copy what is written. */
+  /** Concatenates `parts`. The result is valid until the next write; files copy it. */
   private gathered(parts: readonly Uint8Array[]): Uint8Array {
     let size = 0;
     for (const part of parts) size += part.length;
@@ -236,14 +236,14 @@ export class DiskEffects {
     return outcome('OK');
   }
 
-  /** How many of `length` bytes at `offset` the disk has room for. */
+  /** How many of the `length` bytes at `offset` fit on the disk. */
   private room(file: SimulatedFile, offset: number, length: number): number {
     const growth = offset + length - file.size();
     if (growth <= 0) return length;
     return Math.max(0, Math.min(length, length - growth + this.freeBytes()));
   }
 
-  /** Where a write lands: where it should or, once in a while, somewhere else in the file. */
+  /** The actual offset of a write. It differs from the requested one if misdirected. */
   private aim(file: SimulatedFile, operation: Write, length: number): number {
     const { stream, knobs, mayDamage, node } = this.options;
     if (!stream.ppm(knobs.misdirectedWritePpm)) return operation.offset;
@@ -258,7 +258,7 @@ export class DiskEffects {
     return offset;
   }
 
-  /** Another offset, a whole number of sectors away, at which `length` bytes lie in the file. */
+  /** A random offset, a whole number of sectors away, at which `length` bytes fit in the file. */
   private elsewhere(file: SimulatedFile, offset: number, length: number): number {
     const within = offset % SECTOR_BYTES;
     const places = Math.floor((file.size() - within - length) / SECTOR_BYTES) + 1;
@@ -271,7 +271,7 @@ export class DiskEffects {
     return outcome('ENOSPC');
   }
 
-  /** Draws a fault of this rate; one that strikes is counted. */
+  /** Draws whether a fault with this rate occurs, and counts it if so. */
   private strikes(kind: string, ppm: number): boolean {
     if (!this.options.stream.ppm(ppm)) return false;
     this.options.faults.count(kind, this.options.node);

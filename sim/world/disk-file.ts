@@ -1,16 +1,16 @@
 /**
- * One file on a simulated disk: what programs see, and what survives the loss of power.
+ * One file on a simulated disk: its page cache and its durable content.
  *
- * 1. `cache` is what reads see. `durable` is what the platter holds. A sector in which they may
- *    differ, and which the disk still means to write, is *dirty*.
- * 2. Every write that completes gets the next stamp of its disk. A sync makes durable what has a
- *    stamp up to the one at its own submission, and nothing later: a sector that was written again
- *    meanwhile keeps its older version for the sync in flight.
- * 3. A failed sync is the trap of 2018: some of the dirty sectors reach the platter, the others
- *    are *marked clean* all the same. Later syncs succeed and do not write them. Until the power
- *    goes, the cache may still show the new content.
- * 4. On a loss of power each dirty sector by itself is kept, dropped, garbled, or left at an older
- *    unsynced version; an unsynced length likewise.
+ * 1. Reads see `cache`. `durable` survives a power failure. A sector is *dirty* while it waits to
+ *    be written back.
+ * 2. Every completed write gets the disk's next stamp. A sync persists only the stamps issued
+ *    before its submission. If a sector is rewritten during a sync, that sync persists the older
+ *    version.
+ * 3. A failed sync behaves as in "fsyncgate" (2018). Some dirty sectors become durable, and the
+ *    others are *marked clean* anyway. Later syncs succeed without writing them. The cache may show
+ *    the new content until a power failure.
+ * 4. On a power failure each dirty sector is independently kept, dropped, garbled or left at an
+ *    older unsynced version. An unsynced length may be lost too.
  */
 import { PAGE_BYTES, SECTOR_BYTES, SparseBytes, sectorsIn } from './disk-image.ts';
 import type { Stream } from './streams.ts';
@@ -29,7 +29,7 @@ interface DirtySector {
 /** What a sync makes durable: all up to stamp `through`, and the write `own` that it is part of. */
 export interface SyncReach {
   readonly through: number;
-  /** A stamp, or 0 for a sync that stands alone. */
+  /** A stamp, or 0 for a sync without a write. */
   readonly own: number;
 }
 
@@ -38,7 +38,7 @@ const covers = (reach: SyncReach, stamp: number): boolean =>
 
 const OLDER_VERSIONS_MAX = 8;
 
-/** Chances, as weights, of what becomes of one unsynced sector when the power goes. */
+/** Weights for the outcomes of an unsynced sector in a power failure. */
 export interface CrashWeights {
   readonly keep: number;
   readonly drop: number;
@@ -50,12 +50,12 @@ export class SimulatedFile {
   private readonly cache = new SparseBytes();
   private readonly durable = new SparseBytes();
   private readonly dirty = new Map<number, DirtySector>();
-  /** Sectors that a failed sync marked clean although the platter lacks them. */
+  /** Sectors that a failed sync marked clean without persisting them. */
   private readonly forsaken = new Set<number>();
   private readonly unreadable = new Set<number>();
   private cachedSize = 0;
   private durableSize = 0;
-  /** Kept by the disk: how many submitted syncs have not completed. */
+  /** The number of submitted syncs that have not completed. The disk maintains it. */
   syncsInFlight = 0;
 
   size(): number {
@@ -93,7 +93,7 @@ export class SimulatedFile {
   sync(reach: SyncReach, size: number): void {
     let first = 0;
     let end = 0;
-    // Neighbours go to the platter together: most syncs are of one write.
+    // Copy adjacent sectors together, because most syncs cover one write.
     for (const [sector, state] of this.dirty) {
       if (!covers(reach, state.stamp)) {
         this.persist(sector, reach);
@@ -110,7 +110,7 @@ export class SimulatedFile {
     this.durableSize = Math.max(this.durableSize, size);
   }
 
-  /** Rule 3. With `revert` the cache forgets what was lost at once. */
+  /** Rule 3. With `revert`, the cache drops the lost data at once. */
   failSync(reach: SyncReach, stream: Stream, revert: boolean): void {
     for (const [sector, state] of this.dirty) {
       if (!covers(reach, state.stamp)) continue;
@@ -124,7 +124,7 @@ export class SimulatedFile {
     }
   }
 
-  /** The power goes: settles what the platter holds, and forgets the cache. */
+  /** Simulates a power failure: decides what is durable and drops the cache. */
   losePower(weights: CrashWeights, stream: Stream): void {
     const size = settledSize(this.durableSize, this.cachedSize, weights, stream);
     for (const [sector, state] of this.dirty) {
@@ -140,7 +140,7 @@ export class SimulatedFile {
     this.cache.cut(size);
   }
 
-  /** Nothing of it waits for a sync, and its length does not either. */
+  /** Whether the content and the length are synced. */
   isSettled(): boolean {
     return this.dirty.size === 0 && this.durableSize === this.cachedSize;
   }
@@ -154,7 +154,7 @@ export class SimulatedFile {
     return false;
   }
 
-  /** Changes cold data under everybody's feet, past cache and dirty marks. */
+  /** Changes durable data directly, without marking it dirty. */
   damage(offset: number, length: number, change: (bytes: Uint8Array) => void): void {
     const platter = this.durable.read(offset, length);
     change(platter);
@@ -192,12 +192,12 @@ export class SimulatedFile {
       return;
     }
     state.older.push({ stamp: state.stamp, bytes: this.cache.readSector(sector) });
-    // Without a sync in flight, which may ask for any of them, they are only food for reordering.
+    // A sync in flight may need any old version. Otherwise only crashes use them, so keep a few.
     if (state.older.length > OLDER_VERSIONS_MAX && this.syncsInFlight === 0) state.older.shift();
     state.stamp = stamp;
   }
 
-  /** Brings the newest version that `reach` covers to the platter. */
+  /** Persists the newest version that `reach` covers. */
   private persist(sector: number, reach: SyncReach): void {
     const state = this.dirty.get(sector)!;
     if (covers(reach, state.stamp)) {
@@ -243,7 +243,7 @@ export class SimulatedFile {
   }
 }
 
-/** Half a sector new and half old, or noise. */
+/** A torn sector (part new, part old) or random bytes. */
 function garbled(fresh: Uint8Array, stale: Uint8Array, stream: Stream): Uint8Array {
   if (stream.permille(300)) return stream.fill(new Uint8Array(SECTOR_BYTES));
   const cut = stream.between(1, SECTOR_BYTES - 1);

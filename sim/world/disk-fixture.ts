@@ -1,4 +1,4 @@
-/** A lone disk under test: submit, run to completion, crash. */
+/** A test fixture for a single disk: submit, run to completion, crash. */
 import { assert } from '../../src/base/assert.ts';
 import type { DiskCompletion, DiskOperation } from '../../src/core/disk.ts';
 import { calmWorldConfig, type DiskKnobs } from './config.ts';
@@ -15,7 +15,7 @@ export class DiskFixture {
   readonly reported: unknown[] = [];
   readonly knobs: DiskKnobs;
   readonly disk: SimulatedDisk;
-  /** What the fault atlas answers. */
+  /** The fault atlas. */
   mayDamage: (site: DamageSite) => boolean = () => true;
   private tickets = 0;
 
@@ -51,7 +51,7 @@ export class DiskFixture {
     }
   }
 
-  /** A named file of `bytes` zeros that survives anything. */
+  /** Creates a durable file of `bytes` zeros. */
   prepare(file: string, bytes: number): void {
     this.run({ kind: 'create', file, bytes });
     this.run({ kind: 'sync', file });
@@ -66,7 +66,7 @@ export class DiskFixture {
     return this.run({ kind: 'read', file, offset, length, fresh: false }).bytes;
   }
 
-  /** Crashes, then reads as the next incarnation would. */
+  /** Cuts the power, then reads as the next process run would. */
   readAfterCrash(file: string, offset: number, length: number): Uint8Array {
     this.disk.crash('power');
     return this.read(file, offset, length);

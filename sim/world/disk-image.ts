@@ -1,6 +1,4 @@
-/**
- * Bytes of a file, most of which are zeros: pages are kept only where something was written.
- */
+/** A sparse file image. It stores only pages that were written. */
 import { BytePool } from './byte-pool.ts';
 
 export const SECTOR_BYTES = 512;
@@ -12,7 +10,7 @@ const pool = new BytePool();
 export class SparseBytes {
   private readonly pages = new Map<number, Uint8Array>();
 
-  /** A fresh array; what was never written reads as zeros. */
+  /** Returns a new array. Unwritten bytes read as zeros. */
   read(offset: number, length: number): Uint8Array {
     const bytes = new Uint8Array(length);
     let at = 0;
@@ -45,7 +43,7 @@ export class SparseBytes {
     this.write(sector * SECTOR_BYTES, bytes);
   }
 
-  /** Page by page, without a copy in between: syncs are mostly this. */
+  /** Copies page by page with no temporary buffer. This is most of the cost of a sync. */
   copySectors(first: number, end: number, from: SparseBytes): void {
     for (let sector = first; sector < end; ) {
       const number = Math.floor(sector / PAGE_SECTORS);
@@ -80,7 +78,7 @@ export class SparseBytes {
     }
   }
 
-  /** Where pages are kept: their first byte's offsets, ascending. */
+  /** The byte offsets of the stored pages, ascending. */
   writtenPages(): number[] {
     return [...this.pages.keys()].sort((a, b) => a - b).map((number) => number * PAGE_BYTES);
   }

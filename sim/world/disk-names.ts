@@ -1,12 +1,12 @@
 /**
- * The directory of a simulated disk: names as programs see them, and names that would survive.
+ * The directory of a simulated disk: its visible names and its durable names.
  *
- * 1. A change of a name (create, rename, remove) is visible at once and durable once a directory
- *    sync that was submitted after it has completed.
- * 2. When the power goes, unsynced changes survive as a prefix (a journalling file system) or each
- *    by itself (anything else); a file never ends up with two names.
- * 3. A failed directory sync forsakes what it covered, and breaks the directory: a file system that cannot
- *    write its journal lets nobody change a name any more until the machine is started again.
+ * 1. A create, rename or remove is visible at once. It is durable when a directory sync submitted
+ *    after it completes.
+ * 2. In a power failure, unsynced changes survive as a prefix (journalling file systems) or
+ *    independently (other file systems). A file never ends up with two names.
+ * 3. A failed directory sync may lose the changes it covered, and breaks the directory. Like a file
+ *    system that cannot write its journal, it refuses name changes until the host reboots.
  */
 import type { SimulatedFile } from './disk-file.ts';
 import type { Stream } from './streams.ts';
@@ -14,16 +14,16 @@ import type { Stream } from './streams.ts';
 interface NameChange {
   readonly stamp: number;
   readonly file: SimulatedFile;
-  /** The name given up; null for a create. */
+  /** The old name; null for a create. */
   readonly source: string | null;
-  /** The name taken; null for a remove. */
+  /** The new name; null for a remove. */
   readonly target: string | null;
   isForsaken: boolean;
 }
 
 type Names = Map<string, SimulatedFile>;
 
-/** Change by change, so that a lost earlier change never leaves the file under two names. */
+/** Applies one change. The file never gets two names, even if an earlier change was lost. */
 function apply(names: Names, change: NameChange): void {
   if (change.target === null) {
     if (names.get(change.source!) === change.file) names.delete(change.source!);
@@ -50,7 +50,7 @@ export class Directory {
     return [...this.visible.keys()].sort();
   }
 
-  /** Names that survive whatever happens, sorted. */
+  /** Durable names, sorted. */
   durableNames(): string[] {
     return [...this.durable.keys()].sort();
   }
@@ -105,7 +105,7 @@ export class Directory {
     this.isBroken = false;
   }
 
-  /** Takes the names away that begin so, for good. To be called when the power is off. */
+  /** Permanently removes all names with this prefix. Call it while the power is off. */
   lose(prefix: string): void {
     for (const names of [this.visible, this.durable]) {
       for (const name of [...names.keys()]) if (name.startsWith(prefix)) names.delete(name);

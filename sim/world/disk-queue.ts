@@ -1,9 +1,9 @@
 /**
- * When a simulated disk's operations are done.
+ * Decides when a simulated disk's operations complete.
  *
- * The device serves up to `lanes` operations at a time. With one lane completions come in order of
- * submission; with more they overtake one another, also on one file. A slow disk multiplies every
- * latency; a stalled one completes nothing until it wakes.
+ * The device serves up to `lanes` operations at a time. With one lane they complete in submission
+ * order. With more they can be reordered, even on one file. A slow disk multiplies every latency. A
+ * stalled disk completes nothing until the stall ends.
  */
 import type { DiskOperation } from '../../src/core/disk.ts';
 import type { DiskKnobs } from './config.ts';
@@ -34,7 +34,7 @@ export class DiskQueue {
     return doneUs;
   }
 
-  /** All lanes are free again: the machine was restarted. */
+  /** Frees all lanes after a restart. */
   reset(): void {
     this.laneFreeUs = [];
   }

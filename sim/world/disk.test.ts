@@ -18,7 +18,7 @@ describe('what programs see', () => {
     expect(fixture.read('a', 0, 10)).toEqual(filled(10, 7));
   });
 
-  test('a gathered write lies back to back, across pages, and can be read in pieces', () => {
+  test('a gathered write is contiguous across pages and can be read in pieces', () => {
     const fixture = new DiskFixture('1', {});
     fixture.run({ kind: 'create', file: 'a', bytes: 0 });
     const parts = [filled(3_000, 1), filled(5_000, 2), filled(1, 3)];
@@ -28,7 +28,7 @@ describe('what programs see', () => {
     expect(fixture.read('a', 8_699, 100)).toEqual(Uint8Array.of(2, 3));
   });
 
-  test('what is missing answers ENOENT', () => {
+  test('a missing file returns ENOENT', () => {
     const fixture = new DiskFixture('1', {});
     expect(fixture.write('a', 0, filled(1, 1), true).code).toBe('ENOENT');
     expect(fixture.run({ kind: 'sync', file: 'a' }).code).toBe('ENOENT');
@@ -36,7 +36,7 @@ describe('what programs see', () => {
     expect(fixture.run({ kind: 'rename', source: 'a', target: 'b' }).code).toBe('ENOENT');
   });
 
-  test('a rename replaces its target, and list names what there is', () => {
+  test('a rename replaces its target, and list returns the existing files', () => {
     const fixture = new DiskFixture('1', {});
     fixture.run({ kind: 'create', file: 'a', bytes: 1 });
     fixture.run({ kind: 'create', file: 'b', bytes: 2 });
@@ -140,7 +140,7 @@ describe('errors', () => {
     expect(lengths.size).toBeGreaterThan(10);
   });
 
-  test('a full disk answers ENOSPC to what grows, writes what fits, and recovers', () => {
+  test('a full disk returns ENOSPC when a file grows, writes what fits, and recovers', () => {
     const fixture = new DiskFixture('1', { capacityBytes: 10_000, freeRefreshUs: 0 });
     expect(fixture.run({ kind: 'create', file: 'a', bytes: 10_001 }).code).toBe('ENOSPC');
     expect(fixture.run({ kind: 'create', file: 'a', bytes: 9_000 }).code).toBe('OK');

@@ -1,18 +1,17 @@
 /**
- * A simulated disk: one node's data directory under the rules of src/core/disk.ts.
+ * A simulated disk: one node's data directory, following the contract in src/core/disk.ts.
  *
- * 1. An operation has its whole effect when it completes; until then it may be lost. Data
- *    operations find their file when they are submitted (a file descriptor), or at the latest when
- *    they complete.
- * 2. `sync` and `write … sync` make durable what had completed when they were submitted (and the
- *    write itself), and nothing else.
- * 3. A crash delivers no completion to the next incarnation. `power`: operations in flight take
- *    place, take place in part or not at all; unsynced sectors and names are settled one by one.
- *    `process`: the kernel lives on; what had completed stays visible, and stays unsynced.
- * 4. Buffers handed over are frozen: a change is a violation (`frozenCheckEach`).
+ * 1. An operation takes full effect when it completes. Until then it may be lost. A data operation
+ *    resolves its file at submission, like a file descriptor, or else at completion.
+ * 2. `sync` and `write … sync` persist only operations that completed before their submission, and
+ *    the write itself.
+ * 3. After a crash, the next process run gets no old completions. In a `power` crash, operations in
+ *    flight take effect fully, partly or not at all, and each unsynced sector and name may be lost.
+ *    In a `process` crash, completed operations stay visible and unsynced.
+ * 4. Submitted buffers are frozen. Modifying one is a violation (`frozenCheckEach`).
  *
- * What operations do is in disk-effects.ts, when they are done in disk-queue.ts, what a file
- * survives in disk-file.ts, damage to cold data in disk-damage.ts.
+ * See disk-effects.ts for effects, disk-queue.ts for timing, disk-file.ts for durability and
+ * disk-damage.ts for damage to cold data.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
@@ -38,20 +37,20 @@ export interface DiskOptions {
   readonly scheduler: Scheduler;
   readonly knobs: DiskKnobs;
   readonly faults: FaultLedger;
-  /** Latencies, errors and crashes draw apart, so that none shifts the others. */
+  /** Latencies, errors and crashes use separate streams, so that they do not affect each other. */
   readonly latencyStream: Stream;
   readonly errorStream: Stream;
   readonly crashStream: Stream;
-  /** The fault atlas: false spares the site, for instance a quorum's last good copy. */
+  /** The fault atlas. False protects the site, for example a quorum's last good copy. */
   readonly mayDamage: (site: DamageSite) => boolean;
-  /** Where a violation by the node is reported. */
+  /** Reports a violation by the node. */
   readonly report: (error: unknown) => void;
 }
 
 interface Pending extends Submission {
   readonly ticket: number;
   readonly epoch: number;
-  /** Of what is written, when it was submitted; null: nobody looks. */
+  /** The CRC of the written bytes at submission. Null if this operation is not checked. */
   readonly crc: number | null;
 }
 
@@ -64,11 +63,12 @@ export class SimulatedDisk implements DiskPort {
   private epoch = 0;
   private freeKnown = 0;
   private freeKnownUntilUs = -1;
-  /** Where completions go; the process sets it for each incarnation. */
+  /** Receives completions. The process sets it on each start. */
   deliver: ((completion: DiskCompletion) => void) | null = null;
   /**
-   * Named crash points: may crash the node at any phase of any operation. `code` is null before
-   * the operation has completed; at `completed` the effect is there and nobody knows of it yet.
+   * A hook for crash points: it may crash the node at any phase of any operation. `code` is null
+   * before completion. At `completed` the operation has taken effect, but the node does not know
+   * yet.
    */
   onOperation:
     | ((phase: DiskPhase, operation: DiskOperation, code: DiskCode | null) => void)
@@ -110,7 +110,7 @@ export class SimulatedDisk implements DiskPort {
     return this.inFlight.size;
   }
 
-  /** The machine stops; rule 3. */
+  /** Crashes the host or the process (rule 3). */
   crash(kind: CrashKind): void {
     const stream = this.options.crashStream;
     this.epoch++;
@@ -124,7 +124,7 @@ export class SimulatedDisk implements DiskPort {
     if (kind === 'power') this.losePower(stream);
   }
 
-  /** Another, empty disk is put in. What comes back puts this one in again. */
+  /** Swaps in an empty disk. Returns a function that restores the old one. */
   wipe(): () => void {
     const { effects } = this;
     this.exchange(this.emptyDisk());
@@ -139,7 +139,7 @@ export class SimulatedDisk implements DiskPort {
     this.freeKnownUntilUs = -1;
   }
 
-  /** Files called so are gone, the others stay. To be called when the power is off. */
+  /** Deletes the files whose names have this prefix. Call it while the power is off. */
   lose(prefix: string): void {
     this.effects.directory.lose(prefix);
     this.options.faults.count('disk-files-lost', this.options.node);
@@ -157,7 +157,7 @@ export class SimulatedDisk implements DiskPort {
     this.options.faults.count('disk-stall', this.options.node);
   }
 
-  /** Something else on the machine takes `bytes` of the disk, until told otherwise. */
+  /** Sets the disk space that other programs use. */
   occupy(bytes: number): void {
     this.effects.occupy(bytes);
   }
@@ -171,7 +171,7 @@ export class SimulatedDisk implements DiskPort {
     return this.effects.directory.find(name);
   }
 
-  /** Until the machine is started again no name can be changed. */
+  /** Whether name changes fail until the next reboot. */
   isBroken(): boolean {
     return this.effects.directory.isBroken;
   }
@@ -180,7 +180,7 @@ export class SimulatedDisk implements DiskPort {
     return this.effects.directory.hasUnsynced();
   }
 
-  /** What survives the worst crash of files called so: names sorted, contents as on the platter. */
+  /** The files with this prefix as they would survive the worst crash, sorted by name. */
   durableFiles(prefix: string): { readonly name: string; readonly bytes: Uint8Array }[] {
     const { directory } = this.effects;
     return directory
@@ -209,7 +209,7 @@ export class SimulatedDisk implements DiskPort {
     this.deliver?.({ ticket: pending.ticket, code, bytes, files });
   }
 
-  /** An operation in flight reaches the cache; half of the syncs among them get no further. */
+  /** Applies an operation in flight at a crash. Half of the writes skip their sync. */
   private cutShort(pending: Pending): void {
     const { operation } = pending;
     const isBareWrite = this.options.crashStream.permille(500) && operation.kind === 'write';

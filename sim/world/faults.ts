@@ -1,8 +1,8 @@
 /**
- * The two ledgers of a run: what was done to the nodes, and what they did wrong.
+ * Records a run's injected faults and node failures.
  *
- * A fault that was never injected was never survived: a run's report counts them by class, and a
- * run that injected nothing is not a pass.
+ * A run proves nothing about a fault that it never injected. So its report counts faults by class,
+ * and a run that injected none does not pass.
  */
 import type { CheckerName } from '../../src/base/assert.ts';
 
@@ -18,14 +18,14 @@ const noDetail = (): string => '';
 export class FaultLedger {
   private readonly counts = new Map<string, number>();
   private readonly now: () => number;
-  /** Told of every fault; for stories and traces. */
+  /** Called for every fault. Used for stories and traces. */
   observe: ((record: FaultRecord) => void) | null = null;
 
   constructor(now: () => number) {
     this.now = now;
   }
 
-  /** `detail` is only evaluated by whoever observes. */
+  /** `detail` is evaluated only if there is an observer. */
   count(kind: string, node: number, detail: () => string = noDetail): void {
     this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
     this.observe?.({ timeUs: this.now(), kind, node, detail: detail() });
@@ -42,7 +42,7 @@ export class FaultLedger {
   }
 }
 
-/** A node died of an assertion or another error. */
+/** A node stopped on a failed assertion or another error. */
 export interface Failure {
   readonly timeUs: number;
   readonly node: number;

@@ -66,7 +66,7 @@ class Fixture {
 const sequence = (length: number): Uint8Array => Uint8Array.from({ length }, (_, at) => at);
 
 describe('streams of bytes', () => {
-  test('whatever the segmentation, both directions carry the same bytes in order', () => {
+  test('with any segmentation, both directions deliver the same bytes in order', () => {
     const knobs = fc.record({
       fragmentPermille: fc.constantFrom(0, 300, 1_000),
       fragmentBytesMax: fc.constantFrom(1, 7, 64),
@@ -92,7 +92,7 @@ describe('streams of bytes', () => {
     );
   });
 
-  test('pieces both split and join what was sent', () => {
+  test('segments both split and merge writes', () => {
     const fixture = new Fixture({ fragmentPermille: 500, fragmentBytesMax: 5 });
     const client = fixture.connect();
     fixture.go();
@@ -117,7 +117,7 @@ describe('streams of bytes', () => {
     expect(fixture.nodeBytes()).toHaveLength(10);
   });
 
-  test('a client that stops reading fills the node’s side; drained comes when it reads again', () => {
+  test('a client that stops reading fills the send buffer; drained follows when it resumes', () => {
     const fixture = new Fixture({ windowBytes: [100] });
     const client = fixture.connect();
     fixture.go();
@@ -135,7 +135,7 @@ describe('streams of bytes', () => {
     expect(fixture.nodeKinds().filter((kind) => kind === 'drained')).toHaveLength(1);
   });
 
-  test('bytes that change before they are sent are a violation; after that they are free', () => {
+  test('modifying bytes is a violation only before they are sent', () => {
     const fixture = new Fixture({ windowBytes: [4] });
     fixture.connect();
     fixture.go();
@@ -153,7 +153,7 @@ describe('streams of bytes', () => {
 });
 
 describe('ends', () => {
-  test('nobody listening refuses, and so does a node that is down', () => {
+  test('a connection is refused if the node is not listening or is down', () => {
     const fixture = new Fixture({});
     fixture.clients.down(NODE);
     fixture.connect();
@@ -173,7 +173,7 @@ describe('ends', () => {
     expect(fixture.clients.connections(NODE)).toEqual([]);
   });
 
-  test('a client’s reset, or a close with bytes unread, drops what was under way', () => {
+  test('a client’s reset, or a close with unread bytes, drops the bytes in flight', () => {
     for (const isReset of [true, false]) {
       const fixture = new Fixture({});
       const client = fixture.connect();
@@ -187,7 +187,7 @@ describe('ends', () => {
     }
   });
 
-  test('a node’s close sends what is queued first, its reset does not; both ends hear once', () => {
+  test('a node’s close sends queued bytes first, its reset does not; each end is notified once', () => {
     for (const isReset of [false, true]) {
       const fixture = new Fixture({});
       fixture.connect();
@@ -250,7 +250,7 @@ describe('ends', () => {
     expect(fixture.nodeKinds()).toEqual(['connected', 'closed']);
   });
 
-  test('a reply sent just before a crash may still arrive, before the client hears of it', () => {
+  test('a reply sent just before a crash may still arrive, before the close', () => {
     let arrived = 0;
     for (let seed = 0; seed < 20; seed++) {
       const fixture = new Fixture({}, String(seed));
@@ -266,7 +266,7 @@ describe('ends', () => {
     expect(arrived).toBeLessThan(20);
   });
 
-  test('a half-open connection is noticed only after its time', () => {
+  test('a half-open connection is detected only after its timeout', () => {
     const fixture = new Fixture({ halfOpenPermille: 1_000, halfOpenUs: 500_000 });
     fixture.connect();
     fixture.go(10_000);
@@ -277,7 +277,7 @@ describe('ends', () => {
     expect(fixture.atClient).toEqual(['connected', 'timeout']);
   });
 
-  test('a client can be asked what its node took, and whether it lost any of the answers', () => {
+  test('a connection reports the bytes that the node read, and whether replies were lost', () => {
     const fixture = new Fixture({});
     const client = fixture.connect();
     fixture.go();
@@ -292,7 +292,7 @@ describe('ends', () => {
     expect(concatBytes(fixture.clientBytes).length).toBeLessThan(255);
   });
 
-  test('a connection accepted by a node that dies at once never reads as connected', () => {
+  test('a connection never reports connected if the node crashes right after accepting it', () => {
     const fixture = new Fixture({});
     fixture.connect();
     fixture.go(150);
@@ -305,7 +305,7 @@ describe('ends', () => {
 });
 
 describe('clients cut off from a node', () => {
-  test('nothing passes either way, and all of it goes on after the heal', () => {
+  test('traffic stops in both directions and resumes after the heal', () => {
     const fixture = new Fixture({});
     const client = fixture.connect();
     fixture.go();

@@ -1,6 +1,4 @@
-/**
- * Clients' connections to the nodes: who listens, who is connected, who is cut off.
- */
+/** The network between clients and nodes: listeners, connections and partitions. */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
@@ -17,15 +15,15 @@ const CONNECT_EVENT = eventKind('connect');
 export interface ClientConnection {
   send(bytes: Uint8Array): void;
   close(reset: boolean): void;
-  /** Sends a FIN after what is queued, and goes on reading. */
+  /** Sends a FIN after the queued bytes, and keeps reading. */
   halfClose(): void;
-  /** Stops or resumes taking what the node sends. */
+  /** Stops or resumes reading from the node. */
   read(isReading: boolean): void;
-  /** Bytes sent that the node has not taken. */
+  /** Sent bytes that the node has not read. */
   unsentBytes(): number;
-  /** Bytes that came while the node had the connection open. */
+  /** Bytes that the node received while it had the connection open. */
   takenBytes(): number;
-  /** Whether something was lost that the node had sent. */
+  /** Whether any bytes from the node were lost. */
   isCutShort(): boolean;
 }
 
@@ -42,7 +40,7 @@ interface Listener {
   nextId: ConnectionId;
   readonly connections: Map<ConnectionId, Connection>;
   isCut: boolean;
-  /** What waits for the heal. */
+  /** Events that wait for the partition to heal. */
   readonly parked: { readonly kind: EventKind; readonly run: () => void }[];
   readonly stream: Stream;
 }
@@ -84,7 +82,7 @@ export class ClientNetwork {
     return this.listener(node).connections.get(id) ?? null;
   }
 
-  /** Breaks a connection in the network; both ends find out by themselves. */
+  /** Breaks a connection in the network. Each end detects it separately. */
   reset(connection: Connection): void {
     this.options.faults.count('client-reset', connection.node);
     connection.breakOff();
@@ -103,7 +101,7 @@ export class ClientNetwork {
     }
   }
 
-  /** Calls a node; the sink hears `connected`, or `closed` when nobody listens. */
+  /** Connects to a node. The sink gets `connected`, or `closed` if the node is not listening. */
   connect(node: NodeId, address: string, sink: ClientSink): ClientConnection {
     const listener = this.listener(node);
     const stream = listener.stream.fork();

@@ -1,17 +1,17 @@
 /**
- * One client connection: two pipes between a simulated client and a node, and its ends.
+ * One connection between a simulated client and a node, made of two pipes.
  *
- *      client ── toNode ──▶ node        A pump moves a pipe's bytes in drawn pieces and after drawn
- *      client ◀── toClient ── node      delays: pieces split and join what was sent.
+ *      client ── toNode ──▶ node        A pump moves a pipe's bytes in segments of random size
+ *      client ◀── toClient ── node      and delay. Segments split and merge writes.
  *
- * 1. Bytes arrive in order and once, or the connection breaks; it may break inside a frame.
- * 2. Each end is told `closed` exactly once, after everything else, whoever closed.
- * 3. A node that pauses stops its pump, and so does a client that does not read: the bytes wait.
- * 4. A close lets what was queued pass first; a reset does not. A client that closes with bytes
- *    unread resets, as a kernel does.
- * 5. While a node is cut off from its clients nothing passes in either direction, ends included;
- *    all of it goes on after the heal.
- * 6. A client that half-closes still reads. The node is told after its last byte.
+ * 1. Bytes arrive once and in order, or the connection breaks. It may break inside a frame.
+ * 2. Each end gets `closed` exactly once, as its last event, regardless of which end closed.
+ * 3. Bytes wait while the node has paused the connection or the client does not read.
+ * 4. A close delivers queued bytes first; a reset does not. As in a kernel, a client's close with
+ *    unread bytes becomes a reset.
+ * 5. While a node is partitioned from its clients, no bytes or closes pass in either direction.
+ *    They resume after the heal.
+ * 6. A client that half-closes still reads. The node gets the event after the client's last byte.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { ConnectionId, NetEvent } from '../../src/ports/net.ts';
@@ -25,20 +25,20 @@ const CLOSE_EVENT = eventKind('close');
 
 export type CloseReason = 'refused' | 'closed' | 'reset' | 'timeout';
 
-/** What a workload's client hears. */
+/** The events that a workload's client receives. */
 export interface ClientSink {
   connected(): void;
   received(bytes: Uint8Array): void;
   closed(reason: CloseReason): void;
 }
 
-/** What a connection needs of the network that it is part of. */
+/** What a connection needs from its network. */
 export interface ConnectionHost {
   readonly knobs: ClientKnobs;
   /** Runs `run` after `delayUs`, or once the node can be reached again. */
   route(node: NodeId, delayUs: number, kind: EventKind, run: () => void): void;
   note(word: number): void;
-  /** The node changed bytes that it had handed over and that were not sent yet. */
+  /** Reports that the node modified bytes that were queued but not yet sent. */
   thawed(node: NodeId): void;
   /** The node's end is gone. */
   forget(connection: Connection): void;
@@ -55,7 +55,7 @@ export class Connection {
   private readonly isSlowReader: boolean;
   private readonly pipes: Record<Side, Pipe>;
   private readonly isPumping: Record<Side, boolean> = { toNode: false, toClient: false };
-  /** What to do when a pipe has run dry. */
+  /** Runs when a pipe becomes empty. */
   private readonly whenDry: Record<Side, (() => void) | null> = { toNode: null, toClient: null };
   private nodeEnd: ((event: NetEvent) => void) | null;
   private isClientOpen = true;
@@ -64,7 +64,7 @@ export class Connection {
   private isClientReading = true;
   private isNodeClosing = false;
   private isGreeted = false;
-  /** The network has lost bytes of it: no later byte may pass. */
+  /** The network lost bytes, so no later byte may arrive. */
   private isBroken = false;
   private owesDrained = false;
   private takenByNode = 0;
@@ -94,7 +94,7 @@ export class Connection {
     };
   }
 
-  /** The client learns that it is connected, unless it is not any more. */
+  /** Notifies the client that it is connected, unless its end is already closed. */
   greet(): void {
     this.isGreeted = true;
     if (this.isClientOpen) this.client.connected();
@@ -131,17 +131,17 @@ export class Connection {
     return this.pipes.toClient.unsent();
   }
 
-  /** Bytes that the client has sent and the node has not taken. */
+  /** Bytes that the client has sent and the node has not read. */
   unsentFromClient(): number {
     return this.pipes.toNode.queued();
   }
 
-  /** Bytes of the client's that came while the node had the connection open. */
+  /** Bytes that the node received while it had the connection open. */
   takenFromClient(): number {
     return this.takenByNode;
   }
 
-  /** Whether the client has lost something that the node had sent. */
+  /** Whether any bytes from the node were lost. */
   isCutShort(): boolean {
     return this.isShort;
   }
@@ -185,7 +185,7 @@ export class Connection {
     this.pump('toNode');
   }
 
-  /** The network breaks the connection: part of what was under way may still arrive. */
+  /** Breaks the connection in the network. Some bytes in flight may still arrive. */
   breakOff(): void {
     this.isBroken = true;
     // A node that does not read may be waiting for `drained`, which will not come any more.
@@ -194,7 +194,7 @@ export class Connection {
     this.cutPipe('toClient', () => this.endClient('reset', this.delayUs()));
   }
 
-  /** The node died. What it had sent may still arrive; then the client is told, late or very late. */
+  /** The node crashed. Sent bytes may still arrive. The client then gets a reset or a timeout. */
   nodeDied(): void {
     this.nodeEnd = null;
     this.host.forget(this);
@@ -226,7 +226,7 @@ export class Connection {
     return this.isClientOpen && !(this.isClientReading && this.isGreeted);
   }
 
-  /** Sees to it that the pipe's next piece is on its way. */
+  /** Schedules the pipe's next segment. */
   private pump(side: Side): void {
     const isIdle = this.pipes[side].queued() === 0 && this.whenDry[side] === null;
     if (this.isPumping[side] || isIdle || this.isBlocked(side)) return;
@@ -240,7 +240,7 @@ export class Connection {
     });
   }
 
-  /** Moves one piece, and ends the pipe if that was the last. */
+  /** Delivers one segment, and ends the pipe if it was the last. */
   private move(side: Side): void {
     if (this.isBlocked(side)) return;
     const pipe = this.pipes[side];

@@ -1,11 +1,11 @@
 /**
- * What nodes are told about their links: up and down, late, and sometimes for nothing.
+ * Sends link-up and link-down events to nodes. The events are delayed and sometimes spurious.
  *
  * 1. A link is up while both nodes run and neither direction is cut. Each end learns of a change
- *    after a delay of its own, if the change still holds then.
- * 2. A flap is a down and an up with no change behind it; no frame is lost by it.
- * 3. A node that starts knows no link; it is told of each that comes up. The others are told that their
- *    links to it went down, however soon it is back: a connection does not outlive a process.
+ *    after its own delay, if the change still applies.
+ * 2. A flap is a spurious down event followed by an up event. It loses no frame.
+ * 3. A starting node has no links and gets an event for each that comes up. Its peers get a down
+ *    event even after a quick restart, because a connection does not outlive a process.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { NetEvent } from '../../src/ports/net.ts';
@@ -26,7 +26,7 @@ export interface LinkOptions {
 interface End {
   readonly stream: Stream;
   readonly deliver: (event: NetEvent) => void;
-  /** The peers that this node believes to be linked, each as the process that it was then. */
+  /** The peers that this node sees as linked, each with the process that it linked to. */
   readonly linked: Map<NodeId, End | undefined>;
 }
 
@@ -49,7 +49,7 @@ export class LinkMonitor {
     this.nodeChanged(node);
   }
 
-  /** The truth about the link between the two may have changed. */
+  /** Call this when the real state of the link may have changed. */
   changed(left: NodeId, right: NodeId): void {
     this.tell(left, right);
     this.tell(right, left);
@@ -71,7 +71,7 @@ export class LinkMonitor {
     }
   }
 
-  /** After a while tells `node` how its link to `peer` stands, if that is news then. */
+  /** After a delay, notifies `node` if its link to `peer` has changed. */
   private tell(node: NodeId, peer: NodeId): void {
     const end = this.ends.get(node);
     if (end === undefined) return;

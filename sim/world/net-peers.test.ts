@@ -62,7 +62,7 @@ class Fixture {
       );
   }
 
-  /** Who can reach whom, as pairs. */
+  /** The pairs of nodes that have a working path. */
   reachable(): string[] {
     const pairs: string[] = [];
     for (const source of NODES) {
@@ -95,7 +95,7 @@ describe('paths', () => {
     expect(fixture.frames(B)).toEqual([1, ...Array.from({ length: 50 }, (_, at) => at)]);
   });
 
-  test('a large frame holds up what its sender sends behind it, to whomever', () => {
+  test('a large frame delays its sender’s later frames to all peers', () => {
     const fixture = new Fixture({}, 10);
     fixture.net.port(A, () => true).sendPeer(B, new Uint8Array(90).fill(1));
     fixture.send(A, C, ...Array<number>(10).fill(2));
@@ -108,7 +108,7 @@ describe('paths', () => {
     expect(fixture.frames(C)).toEqual([3, 2]);
   });
 
-  test('what the receiver gets is a copy: nodes share no memory', () => {
+  test('the receiver gets a copy: nodes share no memory', () => {
     const fixture = new Fixture({ duplicatePermille: 1_000 });
     const frame = Uint8Array.of(7);
     fixture.net.port(A, () => true).sendPeer(B, frame);
@@ -120,7 +120,7 @@ describe('paths', () => {
     expect((second as { bytes: Uint8Array }).bytes[0]).toBe(7);
   });
 
-  test('a replay comes once more: much later, or ahead of a later frame of its length', () => {
+  test('a replayed frame arrives much later, or before a later frame of the same length', () => {
     const fixture = new Fixture({ replayPermille: 1_000 });
     sendMany(fixture, 40);
     const frames = fixture.frames(B);
@@ -132,7 +132,7 @@ describe('paths', () => {
     ).toBeGreaterThan(1);
   });
 
-  test('a replay finds no later process', () => {
+  test('a replay never reaches a restarted process', () => {
     const fixture = new Fixture({ replayPermille: 1_000 });
     fixture.send(A, C, 1);
     fixture.go(500);
@@ -142,7 +142,7 @@ describe('paths', () => {
     expect(fixture.frames(C)).toEqual([]);
   });
 
-  test('loss loses about its share', () => {
+  test('frames are lost at about the configured rate', () => {
     const fixture = new Fixture({ lossPermille: 300 });
     sendMany(fixture, 200);
     expect(fixture.frames(B).length).toBeGreaterThan(110);
@@ -150,7 +150,7 @@ describe('paths', () => {
     expect(fixture.faults.of('net-loss')).toBe(200 - fixture.frames(B).length);
   });
 
-  test('without overtaking heavy-tailed delays keep the order; with it they do not', () => {
+  test('heavy-tailed delays change the order only if reordering is on', () => {
     const delay = { min: 10, spread: 1_000, max: 100_000 };
     const ordered = new Fixture({ delay });
     sendMany(ordered, 200);
@@ -161,7 +161,7 @@ describe('paths', () => {
     expect(overtaking.frames(B).toSorted((a, b) => a - b)).toEqual(ordered.frames(B));
   });
 
-  test('loss does not shift the delays of what is delivered', () => {
+  test('loss does not change the delays of delivered frames', () => {
     const delay = { min: 10, spread: 1_000, max: 100_000 };
     const arrivals = (lossPermille: number): Map<number, number> => {
       const fixture = new Fixture({ delay, lossPermille, reorderPermille: 1_000 });
@@ -195,7 +195,7 @@ describe('paths', () => {
 });
 
 describe('partitions', () => {
-  test('a one-way cut leaves the way back open and loses what is under way', () => {
+  test('a one-way cut drops frames in flight and leaves the reverse path open', () => {
     const fixture = new Fixture({});
     fixture.send(A, B, 1);
     fixture.net.cut(A, B, true);
@@ -212,7 +212,7 @@ describe('partitions', () => {
     expect(fixture.frames(B)).toEqual([4]);
   });
 
-  test('an isolated node reaches nobody, the others reach one another', () => {
+  test('an isolated node reaches no peer, and the others still reach each other', () => {
     const fixture = new Fixture({});
     fixture.net.isolate(A);
     expect(fixture.reachable().filter((pair) => pair.includes('1'))).toEqual([]);
@@ -229,7 +229,7 @@ describe('partitions', () => {
     expect(pairs.filter((pair) => pair.includes('3'))).toHaveLength(8);
   });
 
-  test('a clogged path keeps frames and lets them go when it is unclogged', () => {
+  test('a clogged path holds frames and delivers them when it is unclogged', () => {
     const fixture = new Fixture({});
     fixture.send(A, B, 1);
     fixture.net.clog(A, B);
@@ -243,7 +243,7 @@ describe('partitions', () => {
 });
 
 describe('crashes', () => {
-  test('a frame dies with the incarnation that it was sent to; a datagram finds the next one', () => {
+  test('a restart of the target drops frames in flight, but not datagrams', () => {
     const fixture = new Fixture({});
     fixture.send(A, B, 1);
     fixture.net.port(A, () => true).sendGossip(B, Uint8Array.of(9));
@@ -262,7 +262,7 @@ describe('crashes', () => {
     expect(fixture.frames(B)).toEqual([1]);
   });
 
-  test('the port of a dead incarnation does nothing', () => {
+  test('the port of a crashed process does nothing', () => {
     const fixture = new Fixture({});
     fixture.net.port(A, () => false).sendPeer(B, Uint8Array.of(1));
     fixture.go(1_000);
@@ -271,7 +271,7 @@ describe('crashes', () => {
 });
 
 describe('links', () => {
-  test('a starting node is told of each link; both ends hear of a crash and of a restart', () => {
+  test('a starting node gets an event per link; crashes and restarts cause link events', () => {
     const fixture = new Fixture({});
     expect(fixture.links(A).toSorted()).toEqual(['2+', '3+', '4+', '5+']);
     fixture.net.down(B);
@@ -294,7 +294,7 @@ describe('links', () => {
     expect(fixture.links(B).slice(4)).toEqual(['1-']);
   });
 
-  test('a flap loses no frame; a reset loses what is under way', () => {
+  test('a flap loses no frame; a reset loses the frames in flight', () => {
     const fixture = new Fixture({});
     fixture.send(A, B, 1);
     fixture.net.flap(B, A);

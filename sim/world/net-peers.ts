@@ -1,20 +1,19 @@
 /**
- * Frames and datagrams between nodes: directed paths with delay, loss, repetition and overtaking.
+ * Frames and datagrams between nodes: directed paths with delay, loss, duplication and reordering.
  *
- * 1. Every directed pair has a path for frames and one for gossip, each with a stream and knobs of
- *    its own. A send takes the same draws whatever becomes of it.
- * 2. What is sent is copied: nodes of one simulated cluster never share memory.
- * 3. A cut path drops what is sent and what is under way; a clogged one keeps it for later.
- * 4. A frame is bound to the incarnation it was sent to; a datagram finds whoever listens. Both
- *    survive their sender.
- * 5. A node's frames leave one after the other, as fast as its uplink is: what is large holds up what
- *    comes behind it, to whomever it goes. A path holds at most `capacityFrames` and `capacityBytes`;
- *    what does not fit is dropped.
- * 6. A frame may be replayed past any order, as long as its target lives: once more, much later; or
- *    ahead of a later one of its length, which says the like: an old answer where a new one is due;
- *    or when its sender is long gone (`recall`).
- * 7. Rules catch single messages at the moment of delivery: `hold` sets them aside, `drop` loses
- *    them.
+ * 1. Every directed pair has one path for frames and one for gossip, each with its own stream and
+ *    knobs. A send always makes the same draws, regardless of its outcome.
+ * 2. Sent bytes are copied, so simulated nodes never share memory.
+ * 3. A cut path drops new messages and those in flight. A clogged path holds them for later.
+ * 4. A frame reaches only the process run that it was sent to. A datagram reaches any process that
+ *    listens. Both survive a crash of the sender.
+ * 5. A node sends frames one after another at its uplink's rate, so a large frame delays later
+ *    frames to all peers. A path drops messages beyond `capacityFrames` or `capacityBytes`.
+ * 6. A frame may be replayed out of order while its target process runs. The replay comes much
+ *    later, or long after the sender is gone (`recall`), or just before a later frame of the same
+ *    length. That frame is probably of the same kind, so an old response arrives when a new one is
+ *    due.
+ * 7. Rules intercept single messages at delivery: `hold` sets them aside and `drop` discards them.
  */
 import { assert } from '../../src/base/assert.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -29,13 +28,13 @@ import { eventKind, fingerprint } from './trace.ts';
 const FRAME_EVENT = eventKind('frame');
 const GOSSIP_EVENT = eventKind('gossip');
 
-/** A replay comes within one of these. */
+/** The maximum delay of a replay is one of these. */
 const REPLAY_MS = [20, 300, 2_000, 8_000];
-/** Frames that are kept for a replay, in place of one of the same length that was kept before. */
+/** The share of frames saved for replay. Each replaces the saved frame of the same length. */
 const KEPT_PERMILLE = 100;
 const KEPT_RARE_PERMILLE = 500;
 const KEPT_BYTES_MAX = 400;
-/** Of a length that was seen so few times on its path a frame is replayed so much more often. */
+/** A path replays the first RARE_FRAMES frames of each length RARE_FACTOR times as often. */
 const RARE_FRAMES = 100;
 const RARE_FACTOR = 10;
 
@@ -48,7 +47,7 @@ export interface Message {
   readonly bytes: Uint8Array;
 }
 
-/** For one process, and none that its node starts later. */
+/** A message for one process run of its target. */
 interface Bound extends Message {
   readonly targetEpoch: number;
 }
@@ -63,15 +62,15 @@ interface Path {
   knobs: PathKnobs;
   isCut: boolean;
   isClogged: boolean;
-  /** Counts resets: what was under way at one is lost. */
+  /** Counts resets. A reset drops the messages in flight. */
   epoch: number;
   frames: number;
   bytes: number;
   lastArrivalUs: number;
   readonly clogged: Transit[];
-  /** By length. */
+  /** Frames saved for replay, by length. */
   readonly kept: Map<number, Bound>;
-  /** How many frames had a length. */
+  /** The number of frames sent, by length. */
   readonly likes: Map<number, number>;
 }
 
@@ -82,7 +81,7 @@ interface Flight {
 
 interface Station {
   isUp: boolean;
-  /** All that it has sent is on its way. */
+  /** When the uplink finishes sending its queued frames. */
   idleAtUs: number;
   epoch: number;
   deliver: ((event: NetEvent) => void) | null;
@@ -109,7 +108,7 @@ export class PeerNetwork {
   private readonly paths: Record<Channel, Map<number, Path>>;
   private readonly pool = new BytePool();
   private rules: Rule[] = [];
-  /** Told what becomes of every message; for traces and online checks. */
+  /** Called with the outcome of every message. Used for traces and online checks. */
   observe: ((fate: MessageFate, message: Message) => void) | null = null;
 
   constructor(options: PeerOptions) {
@@ -173,7 +172,7 @@ export class PeerNetwork {
     this.launch(copy, path, this.arrivalOf(second, path, sentUs));
   }
 
-  /** Drops everything from `source` to `target`, under way and to come. */
+  /** Drops all messages from `source` to `target`, including those in flight. */
   cut(source: NodeId, target: NodeId): void {
     this.both(source, target, (path) => {
       path.isCut = true;
@@ -192,7 +191,7 @@ export class PeerNetwork {
     return this.path('frame', source, target).isCut;
   }
 
-  /** Keeps everything from `source` to `target` until `unclog`. */
+  /** Holds all messages from `source` to `target` until `unclog`. */
   clog(source: NodeId, target: NodeId): void {
     this.both(source, target, (path) => {
       path.isClogged = true;
@@ -210,7 +209,7 @@ export class PeerNetwork {
     });
   }
 
-  /** Loses what is under way on the path, as a broken connection does. */
+  /** Drops the frames in flight on the path, as a broken connection does. */
   reset(source: NodeId, target: NodeId): void {
     this.path('frame', source, target).epoch++;
     this.options.faults.count('net-reset', target);
@@ -226,7 +225,7 @@ export class PeerNetwork {
     return rule;
   }
 
-  /** Ends a rule; what it held is delivered now, in the order in which it was caught. */
+  /** Removes a rule and delivers its held messages now, in order. */
   release(rule: Rule): void {
     this.rules = this.rules.filter((other) => other !== rule);
     for (const message of rule.held.splice(0)) {
@@ -235,10 +234,7 @@ export class PeerNetwork {
     }
   }
 
-  /**
-   * Frames that `source` has sent come once more, each after a span that `drawMs` draws: whatever its
-   * paths have kept for a replay, up to `count` of them.
-   */
+  /** Replays up to `count` saved frames of `source`, each after a delay from `drawMs`. */
   recall(source: NodeId, count: number, drawMs: () => number): void {
     let left = count;
     for (const path of this.paths.frame.values()) {
@@ -285,7 +281,7 @@ export class PeerNetwork {
     change(this.path('gossip', source, target));
   }
 
-  /** When the last of its bytes has left. */
+  /** Queues the message on the uplink. Returns when its last byte is sent. */
   private leave({ channel, source, bytes }: Message): number {
     const nowUs = this.options.scheduler.nowUs();
     const { uplinkBytesPerMs } = this.options.knobs;
@@ -296,7 +292,7 @@ export class PeerNetwork {
     return station.idleAtUs;
   }
 
-  /** Without overtaking, nothing arrives before what was sent earlier. */
+  /** The arrival time. Unless it is reordered, a message never arrives before an earlier one. */
   private arrivalOf(flight: Flight, path: Path, sentUs: number): number {
     const arrivalUs = sentUs + flight.delayUs;
     if (flight.isOvertaking) return arrivalUs;
@@ -354,7 +350,7 @@ export class PeerNetwork {
     else this.deliver(transit);
   }
 
-  /** Why a message that has come to the end of its path is lost there, or null. */
+  /** The reason to drop a message on arrival, or null. */
   private lossOf(transit: Transit): string | null {
     const { isUp, epoch } = this.station(transit.target);
     const isBound = transit.channel === 'frame' && epoch !== transit.targetEpoch;

@@ -1,8 +1,8 @@
 /**
- * One direction of a simulated byte stream: what was sent and has not been taken, in order.
+ * One direction of a simulated byte stream: a queue of sent but unread bytes.
  *
- * Content is copied when it is pushed. With `checkFrozen`, what lies beyond the window (and so is
- * still the sender's) is remembered, and `thawed` tells whether the sender changed it meanwhile.
+ * `push` copies its bytes. Bytes beyond the window count as unsent, and the sender must not modify
+ * them. With `checkFrozen`, `wasModified` detects if it did.
  */
 
 import { crc32c } from '../../src/base/crc32c.ts';
@@ -21,7 +21,7 @@ interface Frozen {
 export class Pipe {
   private readonly chunks: Uint8Array[] = [];
   private readonly frozen: Frozen[] = [];
-  /** Bytes that the machines in between take off the sender's hands. */
+  /** The bytes that the kernel and the network can buffer. */
   private readonly windowBytes: number;
   private readonly checkFrozen: boolean;
   private pushed = 0;
@@ -46,12 +46,12 @@ export class Pipe {
     return this.pushed - this.taken;
   }
 
-  /** Bytes that are still in the sender's hands. */
+  /** Queued bytes beyond the window. */
   unsent(): number {
     return Math.max(0, this.queued() - this.windowBytes);
   }
 
-  /** The next `length` bytes, of those there are. */
+  /** Removes and returns up to `length` bytes. */
   take(length: number): Uint8Array {
     const first = this.chunks[0];
     const size = Math.min(length, this.queued());
@@ -65,7 +65,7 @@ export class Pipe {
     return bytes;
   }
 
-  /** Loses all but the next `length` bytes. */
+  /** Drops all but the next `length` bytes. */
   truncate(length: number): void {
     const kept = this.take(length);
     clearList(this.chunks);
@@ -74,7 +74,7 @@ export class Pipe {
     this.push(kept);
   }
 
-  /** Whether the sender changed bytes that it had not been relieved of yet. */
+  /** Whether the sender modified bytes while they were unsent. */
   thawed(): boolean {
     while (this.frozen.length > 0 && this.frozen[0]!.end <= this.taken + this.windowBytes) {
       const { bytes, crc } = this.frozen.shift()!;

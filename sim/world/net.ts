@@ -1,10 +1,10 @@
 /**
- * The simulated network: what a node sees of it (the net port) and what a nemesis does to it.
+ * The simulated network: the net port for nodes, and fault controls for the nemesis.
  *
- * 1. Frames and gossip between nodes: net-peers.ts. What nodes are told about links: net-links.ts.
- *    Clients' byte streams: net-clients.ts and net-connection.ts.
- * 2. A partition drops; a clog keeps. Both are directed and both end with `heal`.
- * 3. The port of a dead incarnation does nothing.
+ * 1. net-peers.ts carries frames and gossip. net-links.ts sends link events. net-clients.ts and
+ *    net-connection.ts carry the clients' byte streams.
+ * 2. A partition drops messages and a clog holds them. Both are directed, and `heal` ends both.
+ * 3. The port of a crashed process does nothing.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { NetEvent, NetPort } from '../../src/ports/net.ts';
@@ -45,7 +45,7 @@ export class SimulatedNet {
     });
   }
 
-  /** A node's incarnation begins to listen. */
+  /** Called when a node's process starts listening. */
   up(node: NodeId, deliver: (event: NetEvent) => void): void {
     this.peers.up(node, deliver);
     this.clients.up(node, deliver);
@@ -58,7 +58,7 @@ export class SimulatedNet {
     this.links.down(node);
   }
 
-  /** The port of one incarnation of `node`. Every other pair of nodes keeps what it is given to send. */
+  /** The port for one process run of `node`. Nodes 2, 3, 6, 7, … send without copying. */
   port(node: NodeId, isAlive: () => boolean): NetPort {
     const { peers, clients } = this;
     const keepsBytes = (node >> 1) % 2 === 1;
@@ -133,7 +133,7 @@ export class SimulatedNet {
     this.peers.unclog(source, target);
   }
 
-  /** Breaks the link between the two: what was under way either way is lost, both hear of it. */
+  /** Resets the link: drops the frames in flight in both directions and notifies both nodes. */
   resetLink(left: NodeId, right: NodeId): void {
     this.peers.reset(left, right);
     this.peers.reset(right, left);
@@ -164,7 +164,7 @@ export class SimulatedNet {
     return this.peers.addRule('hold', matches);
   }
 
-  /** Loses every message that matches from now on. */
+  /** Drops every matching message from now on. */
   drop(matches: (message: Message) => boolean): Rule {
     return this.peers.addRule('drop', matches);
   }

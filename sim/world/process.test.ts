@@ -9,7 +9,7 @@ import { World } from './world.ts';
 const A = nodeId(1);
 const B = nodeId(2);
 
-/** A driver whose behaviour a test writes down. */
+/** A driver that a test scripts. */
 class Script implements NodeDriver {
   readonly ports: NodePorts;
   readonly log: string[] = [];
@@ -83,7 +83,7 @@ describe('turns', () => {
     expect(fixture.script().log).toEqual(['gossip', 'gossip', 'gossip', 'turn@6']);
   });
 
-  test('a turn takes no more inputs than it may; the others wait for the next', () => {
+  test('a turn takes a limited number of inputs; the others wait for the next', () => {
     const fixture = new Fixture({ turnInputsMax: 2 });
     fixture.gossip(5);
     fixture.go(5_000);
@@ -92,7 +92,7 @@ describe('turns', () => {
     expect(turns).toHaveLength(3);
   });
 
-  test('a deadline brings a turn on the node’s own clock, and moves with it', () => {
+  test('a deadline triggers a turn by the node’s own clock, and follows clock changes', () => {
     const fixture = new Fixture({});
     fixture.gossip(1);
     fixture.script().due = millis(100);
@@ -147,7 +147,7 @@ describe('turns', () => {
 });
 
 describe('pauses', () => {
-  test('a paused node does nothing while time goes on, then gets all that waited', () => {
+  test('a paused node does nothing, and gets all queued inputs when it resumes', () => {
     const fixture = new Fixture({});
     fixture.world.process(A).pause(50_000);
     fixture.gossip(2);
@@ -157,7 +157,7 @@ describe('pauses', () => {
     expect(fixture.script().log).toEqual(['gossip', 'gossip', 'turn@55']);
   });
 
-  test('a pause that was ended by hand does not end a later one', () => {
+  test('the timer of a pause that ended early does not end a later pause', () => {
     const fixture = new Fixture({});
     const process = fixture.world.process(A);
     process.pause(10_000);
@@ -167,7 +167,7 @@ describe('pauses', () => {
     expect(process.status()).toBe('paused');
   });
 
-  test('it is known for how long of the last moments it stood still', () => {
+  test('a process reports how long it was paused recently', () => {
     const fixture = new Fixture({});
     const process = fixture.world.process(A);
     for (const us of [10_000, 20_000]) {
@@ -178,7 +178,7 @@ describe('pauses', () => {
     expect(spans.map((us) => process.stoodStillUs(us))).toEqual([0, 1_000, 20_000, 25_000, 30_000]);
   });
 
-  test('what waits for a paused node is bounded', () => {
+  test('the backlog of a paused node is bounded', () => {
     const fixture = new Fixture({ backlogMax: 3 });
     fixture.world.process(A).pause(null);
     fixture.gossip(10);
@@ -251,7 +251,7 @@ describe('crashes', () => {
     expect(fixture.failures[0]!.stack).toContain('process.test');
   });
 
-  test('a thawed buffer fails the node that changed it', () => {
+  test('modifying a frozen buffer fails the node', () => {
     const fixture = new Fixture({});
     fixture.script().onTurn = () => {
       const bytes = Uint8Array.of(1, 2);
@@ -273,7 +273,7 @@ describe('crashes', () => {
     expect(fixture.world.disk(A).files()).toEqual([]);
   });
 
-  test('memory has an end', () => {
+  test('memory is limited', () => {
     const fixture = new Fixture({ memoryBytesMax: 1_000 });
     const { memory } = fixture.script().ports;
     expect(memory.allocate(600)).toEqual(new Uint8Array(600));

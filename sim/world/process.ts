@@ -1,15 +1,15 @@
 /**
- * One node's process: the node's driver, as an operating system treats it.
+ * One node's process. It runs the node's driver as an operating system would.
  *
- * 1. Whatever happens goes into a mailbox. Some while after the first input (the gather delay) a
- *    turn takes up to `turnInputsMax` of them, in order of arrival, and then calls `turn` once.
- * 2. A turn also runs when the node's deadline has come on its own monotonic clock, a little late.
- * 3. A turn keeps the CPU for a while: the next one begins after it.
- * 4. A crash drops the driver in mid-air: every port of that incarnation is dead from that moment,
- *    even if the crash came in the middle of its turn.
- * 5. A paused process does nothing; time goes on, and its mailbox fills.
- * 6. Bytes of a client are good until the end of the turn that took them, and are spoilt then.
- * 7. What a driver throws ends it and is reported as a failure, never swallowed.
+ * 1. Inputs go into a mailbox. After the gather delay, a turn takes up to `turnInputsMax` of them
+ *    in arrival order and then calls `turn` once.
+ * 2. A turn also runs shortly after the node's monotonic clock reaches its deadline.
+ * 3. A turn uses CPU time, and the next turn starts after that.
+ * 4. A crash drops the driver and disables its ports at once, even in the middle of a turn.
+ * 5. A paused process does nothing. Time advances and its mailbox fills.
+ * 6. Bytes from a client are valid until the end of the turn that took them. Then they are
+ *    poisoned.
+ * 7. An exception from the driver stops the process and is always reported as a failure.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
@@ -37,7 +37,7 @@ export interface ProcessOptions {
   readonly net: SimulatedNet;
   readonly knobs: ProcessKnobs;
   readonly faults: FaultLedger;
-  /** Turn times draw apart from the entropy port, and crashes from both. */
+  /** Turn timing, the entropy port and crashes use separate streams. */
   readonly timingStream: Stream;
   readonly entropyStream: Stream;
   readonly crashStream: Stream;
@@ -52,12 +52,12 @@ export class SimulatedProcess {
   private driver: NodeDriver | null = null;
   private mailbox: NodeEvent[] = [];
   private state: ProcessState = 'stopped';
-  /** Counts starts and stops: what belongs to an older epoch is void. */
+  /** Counts starts and stops. Events from an older epoch are ignored. */
   private epoch = 0;
   private incarnations = 0;
   private isTurnPlanned = false;
   private wakeAtUs = NEVER as number;
-  /** What the driver wanted to be woken at when it was asked last, by its own clock. */
+  /** The driver's last reported deadline, on its own clock. */
   dueAt: Millis = NEVER;
   private busyUntilUs = 0;
   private slownessPermille = 1_000;
@@ -65,12 +65,12 @@ export class SimulatedProcess {
   private pausedAtUs = 0;
   private isSuspended = false;
   private readonly standstills: { readonly fromUs: number; readonly untilUs: number }[] = [];
-  /** Told of all that enters the node, in order: enough to replay it. */
+  /** Called for every input, in order. This is enough to replay the node. */
   onInput: ((event: NodeEvent) => void) | null = null;
   onTurn: ((nowMs: number, wallMs: number) => void) | null = null;
   /** Called after each turn that the node survived; for online checks. */
   afterTurn: (() => void) | null = null;
-  /** Called before a crash takes the driver. */
+  /** Called before a crash drops the driver. */
   onCrash: (() => void) | null = null;
 
   constructor(options: ProcessOptions) {
@@ -109,7 +109,7 @@ export class SimulatedProcess {
     this.planTurn();
   }
 
-  /** Stops the node as a loss of power or a kill does. Drops nothing that is durable. */
+  /** Stops the node with a power failure or a kill. Durable data survives. */
   crash(kind: CrashKind): void {
     const { node, disk, faults, clock, crashStream } = this.options;
     if (this.driver !== null) this.onCrash?.();
@@ -119,13 +119,13 @@ export class SimulatedProcess {
     faults.count(kind === 'power' ? 'crash-power' : 'crash-process', node);
   }
 
-  /** The kind of crash that this world draws. */
+  /** Draws a crash kind at this world's rates. */
   drawCrashKind(): CrashKind {
     const { crashStream, knobs } = this.options;
     return crashStream.permille(knobs.processCrashPermille) ? 'process' : 'power';
   }
 
-  /** Crashes the node and puts in an empty disk. What comes back puts the old one in again. */
+  /** Crashes the node and swaps in an empty disk. Returns a function that restores the old one. */
   wipe(): () => void {
     this.crash('power');
     this.options.faults.count('wipe', this.options.node);
@@ -145,7 +145,9 @@ export class SimulatedProcess {
     });
   }
 
-  /** The whole machine stands still, and its own clock with it: only the wall clock goes on. */
+  /**
+   * Suspends the host: pauses the process and its monotonic clock. The wall clock keeps running.
+   */
   suspend(forUs: number | null): void {
     if (this.state !== 'running') return;
     this.options.clock.freeze('monotonic');
@@ -167,7 +169,7 @@ export class SimulatedProcess {
     this.isSuspended = false;
   }
 
-  /** For how long of the last `spanUs` the process was paused; it runs now. */
+  /** How long the process was paused in the last `spanUs`. It must be running now. */
   stoodStillUs(spanUs: number): number {
     const sinceUs = this.options.scheduler.nowUs() - spanUs;
     let us = 0;
@@ -183,7 +185,7 @@ export class SimulatedProcess {
     if (permille > 1_000) this.options.faults.count('slow-cpu', this.options.node);
   }
 
-  /** Ends a driver that violated something, and reports it. */
+  /** Stops the driver after an error and reports the failure. */
   fail(error: unknown): void {
     const { node, scheduler, fail } = this.options;
     const isOurs = error instanceof InvariantViolation;
@@ -274,7 +276,7 @@ export class SimulatedProcess {
     this.driver?.turn(nowMs, wallMs);
   }
 
-  /** Sees to it that a turn begins when the node's deadline has come. */
+  /** Schedules a turn for the node's deadline. */
   private planWake(): void {
     const { clock, scheduler, timingStream, knobs, node } = this.options;
     this.dueAt = this.deadline();
@@ -291,7 +293,7 @@ export class SimulatedProcess {
     });
   }
 
-  /** The deadline may have moved since: then the alarm is set anew. */
+  /** Starts a turn, or sets the timer again if the deadline has moved. */
   private wake(): void {
     if (this.deadline() <= this.options.clock.monotonicMs()) this.planTurn();
     else this.planWake();
@@ -305,7 +307,7 @@ export class SimulatedProcess {
     return deadline;
   }
 
-  /** False when `run` threw: the process has failed then. */
+  /** If `run` throws, fails the process and returns false. */
   private guarded(run: () => void): boolean {
     try {
       run();
@@ -341,7 +343,7 @@ export class SimulatedProcess {
   }
 }
 
-/** What a client sent is the port's again: whoever kept a view of it reads nonsense from now on. */
+/** Overwrites received client bytes, so that a node that kept a view of them reads garbage. */
 function spoil(taken: readonly NodeEvent[]): void {
   for (const event of taken) if (event.kind === 'received') event.bytes.fill(SPOILT_BYTE);
 }

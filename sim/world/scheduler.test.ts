@@ -6,7 +6,7 @@ import { eventKind, fingerprint, firstDivergence, TraceRecorder } from './trace.
 const KIND = eventKind('test');
 
 describe('the order of events', () => {
-  test('events run by time, and at one time in the order of scheduling', () => {
+  test('events run in time order, and ties run in scheduling order', () => {
     const times = fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 60 });
     fc.assert(
       fc.property(times, (dues) => {
@@ -34,7 +34,7 @@ describe('the order of events', () => {
     expect(scheduler.nowUs()).toBe(60);
   });
 
-  test('time without end is refused', () => {
+  test('an infinite time is refused', () => {
     expect(() => new Scheduler().at(Number.POSITIVE_INFINITY, KIND, 0, () => {})).toThrow('finite');
   });
 
@@ -91,7 +91,7 @@ describe('digests and traces', () => {
     expect(recorder.row(5)).toBeNull();
   });
 
-  test('the stack of whoever scheduled a given event can be had', () => {
+  test('the scheduler can capture the stack that scheduled a given event', () => {
     const scheduler = new Scheduler();
     scheduler.watchedSequence = 1;
     scheduler.at(1, KIND, 0, () => {});
@@ -100,7 +100,7 @@ describe('digests and traces', () => {
     expect(scheduler.watchedStack).toContain('scheduler.test');
   });
 
-  test('fingerprints see the length, the start and the end', () => {
+  test('fingerprints cover the length, the start and the end', () => {
     const bytes = new Uint8Array(300);
     const other = fingerprint(bytes);
     expect(fingerprint(bytes.subarray(1))).not.toBe(other);

@@ -1,11 +1,10 @@
 /**
- * Virtual time and the order of events: the only loop of a simulated world.
+ * The event loop of a simulated world. It owns virtual time and the order of events.
  *
- * 1. Time is whole microseconds and moves only from one event to the next.
- * 2. Events run in the total order (time, sequence); the sequence is the order of scheduling.
- * 3. Nothing is ever cancelled: an event that may have become stale carries an epoch in its
- *    closure and looks before it acts.
- * 4. Every event enters the rolling digest, with whatever the world noted while it ran.
+ * 1. Time is in whole microseconds and advances only from one event to the next.
+ * 2. Events run in the total order (time, sequence). The sequence is the scheduling order.
+ * 3. Events are never cancelled. An event that can become stale captures an epoch and checks it.
+ * 4. The rolling digest includes every event and the values passed to `note` while it ran.
  */
 import { assert } from '../../src/base/assert.ts';
 import { Heap } from '../../src/base/heap.ts';
@@ -29,13 +28,13 @@ export class Scheduler {
   private nextSequence = 0;
   private ran = 0;
   private isStopped = false;
-  /** Where every event is recorded, if anywhere. */
+  /** Records every event, if set. */
   recorder: TraceRecorder | null = null;
-  /** Called before each event; for stopping at one and for online checks. */
+  /** Called before each event. Used for breakpoints and online checks. */
   beforeEvent: ((event: number, kind: EventKind, node: number) => void) | null = null;
-  /** Called after each event, for invariants that hold between any two. */
+  /** Called after each event, to check invariants between events. */
   afterEvent: ((event: number, kind: EventKind, node: number) => void) | null = null;
-  /** Whoever schedules the event of this sequence is remembered in `watchedStack`. */
+  /** `watchedStack` captures the stack that schedules the event with this sequence. */
   watchedSequence = -1;
   watchedStack: string | null = null;
 
@@ -56,7 +55,7 @@ export class Scheduler {
     return this.digest.hex();
   }
 
-  /** Runs `run` at `timeUs`, or now if that has passed. `node` is 0 for what belongs to none. */
+  /** Runs `run` at `timeUs`, or now if that has passed. `node` is 0 for a global event. */
   at(timeUs: number, kind: EventKind, node: number, run: () => void): void {
     assert(Number.isSafeInteger(timeUs), 'internal', 'an event needs a whole, finite time');
     if (this.nextSequence === this.watchedSequence) this.watchedStack = new Error('').stack ?? '';
@@ -73,7 +72,7 @@ export class Scheduler {
     this.at(this.time + delayUs, kind, node, run);
   }
 
-  /** Adds a word to the digest of the running event: what it decided, moved or drew. */
+  /** Adds a 32-bit word to the digest, such as a decision, a fingerprint or a random draw. */
   note(word: number): void {
     this.digest.add(word);
   }
@@ -110,7 +109,7 @@ export class Scheduler {
     if (!this.isStopped) this.time = Math.max(this.time, timeUs);
   }
 
-  /** Runs until nothing is waiting, `isDone` says so, or `eventsMax` events have run. */
+  /** Runs until the queue is empty, `isWanted` returns false, or `eventsMax` events have run. */
   runWhile(isWanted: () => boolean, eventsMax: number): void {
     this.isStopped = false;
     for (let count = 0; count < eventsMax && !this.isStopped && isWanted(); count++) {

@@ -1,9 +1,7 @@
 /**
- * What goes ahead of look-ups in a simulated node: finds as the real one does. Places are numbers of this
- * port's own.
+ * Simulates the native key lookup, with the same results. Its memory addresses are made up.
  *
- * Every other node has one, so that replicas which look ahead by themselves and replicas which do not
- * stand beside each other in every cluster.
+ * Only every other node has one, so each cluster mixes replicas with and without it.
  */
 import { assert } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
@@ -38,6 +36,6 @@ export class SimulatedScout implements Scout {
 
   #check(place: number): void {
     const isKnown = place >= BYTES_APART && place < (this.#places + 1) * BYTES_APART;
-    assert(isKnown, 'internal', 'a place that was never told');
+    assert(isKnown, 'internal', 'the key lookup never issued this address');
   }
 }

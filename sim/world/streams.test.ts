@@ -42,7 +42,7 @@ describe('streams', () => {
     expect(draws('7', 'a')).not.toEqual(draws('8', 'a'));
   });
 
-  test('the expansion is pinned: a seed means the same for ever', () => {
+  test('a seed always expands to the same sequence', () => {
     expect(draws('42', 'net:1-2').slice(0, 3)).toMatchInlineSnapshot(`
       [
         888019404,
@@ -52,7 +52,7 @@ describe('streams', () => {
     `);
   });
 
-  test('a chance of nought takes a draw, so that it shifts nothing', () => {
+  test('a zero rate still makes a draw, so later draws do not shift', () => {
     const left = new Streams('1').stream('x');
     const right = new Streams('1').stream('x');
     expect(left.permille(0)).toBe(false);
@@ -62,7 +62,7 @@ describe('streams', () => {
     expect(left.ppm(1_000_000)).toBe(true);
   });
 
-  test('chances strike about as often as they say', () => {
+  test('random events occur at about their rate', () => {
     const stream = new Streams('2').stream('x');
     let strikes = 0;
     for (let draw = 0; draw < 20_000; draw++) strikes += stream.permille(100) ? 1 : 0;
@@ -70,7 +70,7 @@ describe('streams', () => {
     expect(strikes).toBeLessThan(2_200);
   });
 
-  test('delays keep their bounds, and their tail is heavy', () => {
+  test('delays stay in bounds and are heavy-tailed', () => {
     const stream = new Streams('3').stream('x');
     const shape = { min: 100, spread: 1_000, max: 50_000 };
     const delays = Array.from({ length: 20_000 }, () => stream.delay(shape));
@@ -82,13 +82,13 @@ describe('streams', () => {
     expect(delays.every(Number.isInteger)).toBe(true);
   });
 
-  test('a weighted draw never picks a weight of nought', () => {
+  test('a weighted draw never picks a zero weight', () => {
     const stream = new Streams('4').stream('x');
     const picks = new Set(Array.from({ length: 500 }, () => stream.weighted([1, 0, 3])));
     expect([...picks].sort()).toEqual([0, 2]);
   });
 
-  test('a fork leaves the draws of its parent alone, however much it is used', () => {
+  test('drawing from a fork does not affect its parent', () => {
     const left = new Streams('5').stream('x');
     const right = new Streams('5').stream('x');
     const fork = left.fork();

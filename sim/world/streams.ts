@@ -1,14 +1,13 @@
 /**
- * Randomness: one seed string, any number of independent named streams.
+ * Derives any number of independent, named random streams from one seed.
  *
- * 1. A stream's sequence depends on the seed and on its own name, never on what other streams
- *    exist or have drawn: taking a fault away does not shift the others.
- * 2. seedrandom turns "seed/name" into four seed words; the draws come from the integer generator
- *    of src/base/prng.ts. No floating point takes part in a choice.
- * 3. `permille(0)` and `ppm(0)` still take a word, so that a rate of nought leaves the alignment of
- *    the same stream's later draws alone.
- * 4. Delays are heavy-tailed: the number of leading zeros of a random word is geometric, and a
- *    table of powers of √2 over it is a Pareto law with exponent 2, without a logarithm.
+ * 1. A stream's sequence depends only on the seed and its name. Removing one fault therefore does
+ *    not shift the others.
+ * 2. seedrandom turns "seed/name" into four seed words for the integer generator in
+ *    src/base/prng.ts. No choice uses floating point.
+ * 3. `permille(0)` and `ppm(0)` still consume a word, so a zero rate does not shift later draws.
+ * 4. Delays are heavy-tailed. The number of leading zeros in a random word is geometric. Using it
+ *    to index powers of √2 gives a Pareto distribution with exponent 2, without a logarithm.
  */
 import seedrandom from 'seedrandom';
 import { assert } from '../../src/base/assert.ts';
@@ -21,7 +20,7 @@ import {
   shuffle,
 } from '../../src/base/prng.ts';
 
-/** Multipliers by number of leading zeros; beyond the table the last one holds. */
+/** Multipliers by number of leading zeros. Larger counts use the last one. */
 const TAIL = [1, 1, 2, 3, 4, 6, 8, 11, 16, 23, 32, 45, 64, 91, 128, 181, 256] as const;
 
 /** A delay's shape, in microseconds: at least `min`, mostly below min + spread, never past `max`. */
@@ -76,7 +75,7 @@ export class Stream {
     return items[nextBelow(this.prng, items.length)]!;
   }
 
-  /** An index into `weights`, each with its weight; weights are whole and not all nought. */
+  /** A weighted random index. Weights are integers, and at least one is positive. */
   weighted(weights: readonly number[]): number {
     let total = 0;
     for (const weight of weights) total += weight;
@@ -99,12 +98,12 @@ export class Stream {
     return bytes;
   }
 
-  /** A new stream, for a thing that comes and goes (a connection): its draws leave ours alone. */
+  /** An independent stream for a short-lived object, such as a connection. */
   fork(): Stream {
     return new Stream(newPrng([nextWord(this.prng), nextWord(this.prng)]));
   }
 
-  /** The generator's state, to be written down or compared. */
+  /** A copy of the generator's state. */
   state(): Prng {
     return { ...this.prng };
   }
@@ -120,14 +119,14 @@ export class Streams {
     this.seed = canonical;
   }
 
-  /** The start of the stream `name`: asked for twice, it is the same sequence twice. */
+  /** A new stream. The same `name` always gives the same sequence. */
   stream(name: string): Stream {
     const expand = seedrandom(`${this.seed}/${name}`);
     return new Stream(newPrng([expand.int32(), expand.int32(), expand.int32(), expand.int32()]));
   }
 }
 
-/** A seed as users write it (0…2^64 - 1, decimal or 0x…) in canonical decimal; null if it is none. */
+/** Converts a seed (0…2^64 - 1, decimal or 0x…) to canonical decimal. Null if invalid. */
 export function parseSeed(text: string): string | null {
   if (!/^(?:\d+|0[xX][\da-fA-F]+)$/.test(text)) return null;
   const value = BigInt(text);

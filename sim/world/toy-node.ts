@@ -1,8 +1,8 @@
 /**
- * The smallest driver that uses every port: for the world's own tests and for measuring it.
+ * A minimal driver for testing and measuring the simulated world.
  *
- * Every `periodMs` it sends a numbered ping to each peer and writes its counter to disk; it answers
- * pings with pongs and clients with what they said, and reads its file when it starts.
+ * Every `periodMs` it sends a numbered ping to each peer and writes its counter to disk. It answers
+ * pings with pongs and echoes client bytes. It opens its file when it starts.
  */
 import { type Millis, millis, NEVER, type NodeId } from '../../src/base/units.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
@@ -15,7 +15,7 @@ export interface ToyOptions {
   readonly ports: NodePorts;
   readonly peers: readonly NodeId[];
   readonly periodMs: number;
-  /** Writes to disk every period, or not at all. */
+  /** Whether it writes to disk every period. */
   readonly writes: boolean;
 }
 

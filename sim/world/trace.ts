@@ -1,12 +1,11 @@
 /**
- * What happened, event by event: the rolling digest of a run and the record that finds the first
- * difference between two runs.
+ * A run's rolling digest, and an event trace that finds the first difference between two runs.
  *
- * 1. An event is its time, kind, node and whatever its components noted while it ran (frame and
- *    I/O contents, draws). Everything enters the digest in order.
- * 2. A digest proves equality between engines and between two runs of one version of the
- *    simulator. It says nothing over time.
- * 3. The recorder keeps 24 bytes an event, all of a run or the last `rowsMax` of it.
+ * 1. The digest covers, in order, each event's time, kind, node and noted values (frame and I/O
+ *    contents, random draws).
+ * 2. Digests are comparable between runs and JavaScript engines, but not between simulator
+ *    versions.
+ * 3. The recorder stores 24 bytes per event, for the whole run or the last `rowsMax` events.
  */
 import { assert } from '../../src/base/assert.ts';
 

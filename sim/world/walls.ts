@@ -1,15 +1,14 @@
 /**
- * The wall between a simulated run and the machine that it runs on.
+ * Enforces the purity rules at run time: isolates a simulated run from its host.
  *
- * 1. While `run` lasts, randomness, timers and other sources of nondeterminism throw, and dates
- *    show virtual time. Whatever leaks through makes a run differ from itself; here it is caught
- *    by name.
- * 2. The wall is built before the first run and stays; between runs its doors stand open. To change
- *    a global makes the engine throw away all code that it had optimized for the one before.
+ * 1. During a run, randomness, timers and other sources of nondeterminism throw an error that names
+ *    them. Dates show virtual time.
+ * 2. The guards are installed once, before the first run, and are inactive between runs. Replacing
+ *    a global each time would make the engine discard its optimized code.
  */
 import { InvariantViolation } from '../../src/base/assert.ts';
 
-/** Globals of Node and of browsers that a deterministic run has no use for. */
+/** Node and browser globals that a deterministic run must not use. */
 const FORBIDDEN = [
   'setTimeout',
   'setInterval',
@@ -21,11 +20,11 @@ const FORBIDDEN = [
   'performance',
 ] as const;
 
-/** Milliseconds since 1970 in the run that goes on; null: none does. */
+/** Returns the current run's time in milliseconds since 1970. Null between runs. */
 let virtualNow: (() => number) | null = null;
 let isBuilt = false;
 
-/** Runs `run` behind the wall and opens it again, whatever happens. */
+/** Calls `run` with the guards active, and restores them even if it throws. */
 export function withWalls<Result>(nowMs: () => number, run: () => Result): Result {
   if (!isBuilt) build();
   isBuilt = true;
@@ -64,14 +63,14 @@ function guard(name: string): void {
       pass(name);
       return held.get === undefined ? held.value : held.get.call(globalThis);
     },
-    // What replaces timers for a while (tests do) goes on doing so.
+    // Keep the global assignable, because tests install fake timers.
     set: (value: unknown) => {
       held = { value };
     },
   });
 }
 
-/** `new Date()` and `Date.now()` show virtual time behind the wall; everything else is as ever. */
+/** During a run, `new Date()` and `Date.now()` show virtual time. The rest of Date is unchanged. */
 function eitherDate(real: DateConstructor): DateConstructor {
   const now = (): number => (virtualNow ?? real.now)();
   return new Proxy(real, {

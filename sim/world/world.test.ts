@@ -65,7 +65,7 @@ describe('determinism', () => {
     }
   });
 
-  test('a seed alone and the same seed after another agree', () => {
+  test('an earlier run does not affect the next run', () => {
     const alone = plain('5').world.scheduler.digestHex();
     plain('6');
     expect(plain('5').world.scheduler.digestHex()).toBe(alone);
@@ -113,7 +113,7 @@ describe('determinism', () => {
   });
 });
 
-describe('drawn worlds', () => {
+describe('random configurations', () => {
   test('each class of faults is off in about a third of all worlds, and on in the others', () => {
     const configs = Array.from({ length: 400 }, (_, seed) => configOf(String(seed)));
     const rates: [string, (config: WorldConfig) => number][] = [
@@ -155,7 +155,7 @@ describe('drawn worlds', () => {
 });
 
 describe('calm', () => {
-  test('a calmed world strikes no more by rate', () => {
+  test('a calmed world injects no more random faults', () => {
     const { world } = run('1', configOf('1'), () => 2);
     world.calm();
     world.net.heal();
@@ -168,8 +168,8 @@ describe('calm', () => {
   });
 });
 
-describe('the wall', () => {
-  test('randomness and timers throw behind it, and dates show virtual time', () => {
+describe('the purity guards', () => {
+  test('make randomness and timers throw, and dates show virtual time', () => {
     const seen = withWalls(
       () => 1_700_000_000_123,
       () => {
@@ -182,7 +182,7 @@ describe('the wall', () => {
     expect(seen).toEqual(['1700000000123', '2023-11-14T22:13:20.123Z', '1970-01-01T00:00:00.005Z']);
   });
 
-  test('it is open again afterwards, even when the run throws', () => {
+  test('are inactive after a run, even if it throws', () => {
     const before = Date.now();
     expect(() =>
       withWalls(
@@ -199,7 +199,7 @@ describe('the wall', () => {
     clearTimeout(setTimeout(() => {}, 1));
   });
 
-  test('a whole world runs behind it', () => {
+  test('allow a whole world to run', () => {
     const digest = withWalls(
       () => 0,
       () => plain('3').world.scheduler.digestHex(),

@@ -1,11 +1,10 @@
 /**
- * A simulated world: N nodes, their disks, clocks and network, in one thread and virtual time.
+ * A simulated world: N nodes with their disks, clocks and network, in one thread and virtual time.
  *
- * 1. Everything is drawn from the seed and the configuration; two worlds of the same seed,
- *    configuration and driver run alike, event by event.
- * 2. Nodes are not started here: whoever builds the world decides when.
- * 3. The world knows no protocol. What a driver does and what it must never do is judged from
- *    outside, by the hooks of disk, net and process.
+ * 1. Two worlds with the same seed, configuration and driver run identically, event by event.
+ * 2. The caller decides when to start the nodes.
+ * 3. The world knows no protocol. Checkers observe drivers through the hooks of the disk, network
+ *    and process.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { NodeDriver, NodePorts } from '../../src/node/contract.ts';
@@ -26,7 +25,7 @@ export interface WorldOptions {
   readonly config: WorldConfig;
   readonly nodes: readonly NodeId[];
   readonly newDriver: (node: NodeId, ports: NodePorts, incarnation: number) => NodeDriver;
-  /** Called once for each node that dies of its own fault. */
+  /** Called once for each node that stops on its own error. */
   readonly onFailure: (failure: Failure) => void;
   /** The fault atlas; see disk-effects.ts. */
   readonly mayDamage: (site: DamageSite) => boolean;
@@ -81,8 +80,8 @@ export class World {
   }
 
   /**
-   * Ends every fault that strikes by rate, for the liveness phase; delays and sizes stay. But turns
-   * begin soon: where each hop takes long, the smallest windows serve next to nothing.
+   * Turns off all random faults for the liveness phase. Delays and sizes stay, except that the
+   * gather delay is capped: with slow hops, the smallest windows would allow almost no throughput.
    */
   calm(): void {
     const { net, process } = this.config;
@@ -96,7 +95,7 @@ export class World {
     for (const node of this.nodes) calmDisk(this.disk(node).options.knobs);
   }
 
-  /** Frames and datagrams take their shortest time, and none much longer. */
+  /** Sets the delay of frames and datagrams to its minimum. */
   steady(): void {
     const { frames, gossip } = this.config.net.peers;
     for (const path of [frames, gossip]) path.delay = { ...path.delay, spread: 0 };
@@ -155,7 +154,7 @@ export class World {
   }
 }
 
-/** Knobs are changed while a world runs; the caller's configuration stays as it was printed. */
+/** Knobs change during a run, so the world copies the caller's configuration. */
 function copyOf<Value>(value: Value): Value {
   return JSON.parse(JSON.stringify(value)) as Value;
 }

@@ -1,6 +1,6 @@
 /**
- * The definition of linearizability, tried out: every order of every subset. For histories of a
- * few operations, to judge the real checker by; it shares nothing with it but the model.
+ * A brute-force linearizability check that tries every order of every subset. Tests compare the
+ * real checker with it on short histories. The two share only the model.
  */
 import { type Model, type Operation, type State, UNKNOWN } from './model.ts';
 

@@ -62,7 +62,7 @@ const storeCalls: readonly ((draw: Draw) => StoreCall)[] = [
 ];
 const storeCall = (draw: Draw): StoreCall => pick(draw, storeCalls)(draw);
 
-/** Judges made-up histories by both checkers; answers how many were linearizable. */
+/** Runs both checkers on random histories. Returns how many were linearizable. */
 function agreeOnMany<Call>(model: Model<Call>, call: Shape<Call>['call'], rounds: number): number {
   let linearizable = 0;
   for (let seed = 1; seed <= rounds; seed++) {
@@ -83,18 +83,18 @@ function agreeOnMany<Call>(model: Model<Call>, call: Shape<Call>['call'], rounds
 describe('the checker agrees with the definition', () => {
   const rounds = 4000;
 
-  test('on thousands of small histories of a register, sound and spoilt', () => {
+  test('on thousands of small register histories, valid and corrupted', () => {
     const linearizable = agreeOnMany(register, registerCall, rounds);
     expect(Math.min(linearizable, rounds - linearizable)).toBeGreaterThan(300);
   });
 
-  test('on thousands of small histories of the store, sound and spoilt', () => {
+  test('on thousands of small store histories, valid and corrupted', () => {
     const linearizable = agreeOnMany(storeModel, storeCall, rounds);
     expect(Math.min(linearizable, rounds - linearizable)).toBeGreaterThan(300);
   });
 });
 
-/** Everything that model.ts lets the search assume, of one call in one state. */
+/** Checks all assumptions that model.ts allows the search, for one call in one state. */
 function expectTruth<Call>(model: Model<Call>, state: State, call: Call, others: State[]): void {
   const { next, result } = model.apply(state, call);
   const from = model.visible(state);
@@ -109,7 +109,7 @@ function expectTruth<Call>(model: Model<Call>, state: State, call: Call, others:
     if (kind === 'write') {
       for (const other of others) expect(model.apply(other, call).next).toBe(next);
     }
-    // Of an unknown outcome only what changes something counts.
+    // An operation with an unknown outcome matters only if it changes the state.
     if (!isKnown && next === state) continue;
     if (needs !== 'any') expect(from).toBe(needs.value);
     if (makes !== 'any' && next !== state) expect(to).toBe(makes.value);
@@ -120,8 +120,8 @@ function expectTruth<Call>(model: Model<Call>, state: State, call: Call, others:
   }
 }
 
-describe('what a model says about its calls is true', () => {
-  test('of every call of the store in every state', () => {
+describe('a model declares the correct effect', () => {
+  test('for every store call in every state', () => {
     const states = [
       '|',
       '|1',
@@ -140,7 +140,7 @@ describe('what a model says about its calls is true', () => {
     }
   });
 
-  test('of every call of the register in every state', () => {
+  test('for every register call in every state', () => {
     const states = ['1', '2', textValue(''), textValue('1'), textValue('11'), '[1]', null];
     for (let seed = 1; seed <= 200; seed++) {
       const call = registerCall(newDraw(seed));
@@ -180,7 +180,7 @@ describe('a register', () => {
     expect(judge([...early, [5, 6, read, '1']])).toBe('not-linearizable');
   });
 
-  test('operations that touch in one instant are concurrent', () => {
+  test('operations whose intervals touch are concurrent', () => {
     expect(
       judge([
         [0, 5, write('1'), DONE],
@@ -204,7 +204,7 @@ describe('a register', () => {
     expect(judge([...twice, [13, 14, read, '1']])).toBe('not-linearizable');
   });
 
-  test('a swap that did not hold saw another value', () => {
+  test('a failed swap saw another value', () => {
     const first: Line<RegisterCall> = [0, 1, write('1'), DONE];
     expect(judge([first, [2, 3, swap('1', '2'), MISMATCH]])).toBe('not-linearizable');
     expect(judge([first, [2, 3, swap('3', '2'), MISMATCH]])).toBe('linearizable');
@@ -234,7 +234,7 @@ describe('the store', () => {
     expect(judgeStore([...lines, [8, 9, { name: 'get' }, '3']])).toBe('not-linearizable');
   });
 
-  test('ends a key only by deleting it or at its deadline', () => {
+  test('removes a key only on a delete or at its deadline', () => {
     const lines: Line<StoreCall>[] = [
       [0, 1, put('1', { deadline: 100 }), OK],
       [8, 9, { name: 'get' }, null],
@@ -247,7 +247,7 @@ describe('the store', () => {
     );
   });
 
-  test('refuses with the value that stood in the way', () => {
+  test('returns the current value when a condition fails', () => {
     const guarded = put('2', { condition: 'absent' });
     expect(
       judgeStore([
@@ -271,7 +271,7 @@ describe('the store', () => {
     ).toBe('not-linearizable');
   });
 
-  test('answers the old value, the missing key and the bad number as they are', () => {
+  test('reports old values, missing keys and invalid numbers', () => {
     const one: StoreCall = { name: 'increment', by: '1' };
     const largest = '9223372036854775807';
     const lines: Line<StoreCall>[] = [
@@ -290,7 +290,7 @@ describe('the store', () => {
     }
   });
 
-  test('a value that looks like an answer is a value', () => {
+  test('does not mistake a value for a status', () => {
     for (const value of ['not-found', 'refused 1', 'ok']) {
       expect(
         judgeStore([
@@ -306,7 +306,7 @@ describe('a history of many keys', () => {
   const sound = historyOf<RegisterCall>([[0, 1, write('1'), DONE]], 'a');
   const broken = historyOf<RegisterCall>([[0, 1, read, '1']], 'b');
 
-  test('is judged key by key, and the broken key is named with what cannot be placed', () => {
+  test('is checked per key, and a failure names the key and the operation', () => {
     const verdict = checkLinearizable([...sound, ...broken], register, DEFAULT_LIMITS);
     expect(verdict).toMatchObject({ verdict: 'not-linearizable', key: 'b' });
     expect(verdict.detail).toContain('[0…1] process 0: read → 1');
@@ -336,7 +336,7 @@ describe('a history of many keys', () => {
     });
   });
 
-  test('the clock that the caller brings ends a search', () => {
+  test('the caller can end a search with its own clock', () => {
     const long = { operations: 1000, width: 8, unknownOneIn: 9, call: storeCall };
     const history = makeHistory(storeModel, long, newDraw(4));
     let asked = 0;
@@ -347,7 +347,7 @@ describe('a history of many keys', () => {
 });
 
 describe('speed', () => {
-  test('a long history of unique writes and reads takes a step per operation, about', () => {
+  test('a long history of unique writes and reads takes about one step per operation', () => {
     let serial = 0;
     const call = (draw: Draw): StoreCall => {
       if (draw(2) === 0) return { name: 'get' };
@@ -361,7 +361,7 @@ describe('speed', () => {
     expect(verdict.steps).toBeLessThan(100_000);
   });
 
-  test('a counter of which many increments and removals are unknown is decided, too', () => {
+  test('a counter with many unknown increments and deletes gets a verdict', () => {
     const call = (draw: Draw): StoreCall => {
       if (draw(3) === 0) return { name: 'get' };
       if (draw(40) === 0) return { name: 'delete' };

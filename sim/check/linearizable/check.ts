@@ -1,10 +1,10 @@
 /**
- * Judges a history of many keys: each key on its own (linearizability is local).
+ * Checks a history key by key. This is sufficient because linearizability is local.
  *
- * 1. Every key is first given a small budget, then the undecided ones the full one: a key that is
- *    hard must not hide one that is plainly wrong.
- * 2. `unknown` means that the budget ran out; it is never a verdict about the history.
- * 3. Nothing here reads a clock: the caller's `expired` does, or counts.
+ * 1. Every key gets a small budget first. Undecided keys then get the full budget. A hard key must
+ *    not hide a key that is clearly wrong.
+ * 2. `unknown` means that the budget ran out. It says nothing about the history.
+ * 3. The checker reads no clock. The caller's `expired` can read one, or count calls.
  */
 import { explain, explainOrphan } from './explain.ts';
 import type { Model, Operation } from './model.ts';
@@ -18,9 +18,9 @@ export interface Verdict {
   readonly verdict: 'linearizable' | 'not-linearizable' | 'unknown';
   /** The key that decided it; null if all keys are linearizable. */
   readonly key: string | null;
-  /** For a reader: how far a linearization gets and what cannot be placed. Empty if none needed. */
+  /** Explains how far a linearization gets and which operation fails. Empty on success. */
   readonly detail: string;
-  /** Configurations looked at, over all keys. */
+  /** Configurations visited, over all keys. */
   readonly steps: number;
 }
 
@@ -72,10 +72,10 @@ export function splitByKey<Call>(
 }
 
 /**
- * The operations must be of one key.
+ * Checks the operations of one key.
  *
- * To explain a failure the search is run once more, up to the farthest front that it reached: it
- * is deterministic, so it stops where it first got there, and no run keeps paths to be told later.
+ * To explain a failure, the search runs again up to the farthest front it reached. It is
+ * deterministic, so it finds the same path, and no run has to store paths.
  */
 export function checkKey<Call>(
   history: readonly Operation<Call>[],

@@ -1,8 +1,7 @@
 /**
- * A configuration of the search as words: [front, state, one bit a slot …, one byte a sort …].
+ * A search configuration as 32-bit words: [front, state, one bit per slot, one byte per pool].
  *
- * A slot's bit says that the operation open in it is placed; a sort's byte counts how many of its
- * members are spent.
+ * A slot's bit is set when its open operation is placed. A pool's byte counts its spent operations.
  */
 import type { Plan } from './plan.ts';
 
@@ -10,7 +9,7 @@ export const FRONT = 0;
 export const STATE = 1;
 const SLOTS = 2;
 
-/** Words before the sorts' bytes: the part in which configurations must be equal to compare. */
+/** The number of words before the pool bytes. Comparable configurations are equal in these. */
 export function fixedWords(plan: Plan<unknown>): number {
   return SLOTS + ((plan.slotCount + 31) >>> 5);
 }
@@ -31,7 +30,7 @@ export function clearPlaced(row: Int32Array, slot: number): void {
   row[SLOTS + (slot >>> 5)]! &= ~(1 << (slot & 31));
 }
 
-/** How many of a sort are spent. `spentAt` is where the sorts' bytes begin. */
+/** How many operations of a pool are spent. The pool bytes start at word `spentAt`. */
 export function spentOf(row: Int32Array, spentAt: number, sort: number): number {
   return (row[spentAt + (sort >>> 2)]! >>> ((sort & 3) * 8)) & 127;
 }

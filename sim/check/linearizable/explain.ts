@@ -1,6 +1,6 @@
 /**
- * Says why a key's history has no linearization: how far one gets, in which order, and which
- * operation it cannot pass.
+ * Explains why a key's history is not linearizable: the longest valid order found, and the
+ * operation that cannot be placed after it.
  */
 import { type Model, type Operation, UNKNOWN } from './model.ts';
 import type { Plan } from './plan.ts';
@@ -10,9 +10,9 @@ const LINES_SHOWN = 8;
 
 export interface Failure<Call> {
   readonly plan: Plan<Call>;
-  /** The first operation, in the order of returns, that no order found gets past. */
+  /** The first operation, in return order, that the search could not place. */
   readonly farthest: number;
-  /** The changes of an order that gets there, as the search numbers them. */
+  /** The moves that lead to `farthest`, in the search's numbering. */
   readonly moves: Int32Array;
   readonly model: Model<Call>;
 }
@@ -35,7 +35,7 @@ export function explain<Call>({ plan, farthest, moves, model }: Failure<Call>): 
 
 export function explainOrphan<Call>(plan: Plan<Call>, orphan: number, model: Model<Call>): string {
   const operation = tell(plan.table.operations[orphan]!, model);
-  return `nothing called before it returned could have left what it found:\n  ${operation}`;
+  return `no operation called before this one returned could have written the value it saw:\n  ${operation}`;
 }
 
 function tellPath<Call>(plan: Plan<Call>, moves: Int32Array, model: Model<Call>): string[] {

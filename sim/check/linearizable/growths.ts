@@ -1,21 +1,20 @@
 /**
- * What makes a value out of another one: the calls, and the values that they would find.
+ * Finds the calls that can derive a value from another one, and their source values.
  *
- * Each value is asked about once. A call that makes nothing but what ends with its own text is
- * looked up by the end of the value, so that a key to which a thousand texts were appended does not
- * cost a million comparisons.
+ * Results are cached per value. Appends are indexed by the suffix that they produce, so a thousand
+ * appends to one key do not cost a million comparisons.
  */
 import type { Model } from './model.ts';
 import type { Transitions } from './transitions.ts';
 
-/** One call that makes a value, and what it makes it out of. */
+/** A call that produces a value, and the values it can produce it from. */
 export interface Growth {
   readonly call: number;
   readonly sources: readonly number[];
 }
 
 const NOTHING: readonly Growth[] = [];
-/** Characters of an ending that are looked up. */
+/** The number of suffix characters in the index. */
 const TAIL = 4;
 
 export class Growths<Call> {
@@ -26,7 +25,7 @@ export class Growths<Call> {
   readonly #known = new Map<number, readonly Growth[]>();
   readonly isNone: boolean;
 
-  /** `calls`: the numbers of those that make a value out of the one they find, each once. */
+  /** `calls` holds the distinct ids of the calls that derive a value from the current one. */
   constructor(calls: readonly number[], transitions: Transitions<Call>, model: Model<Call>) {
     this.#transitions = transitions;
     this.#model = model;
@@ -44,7 +43,7 @@ export class Growths<Call> {
     return list;
   }
 
-  /** How the visible value with number `value` may come of another one. */
+  /** The ways to derive the visible value with id `value`. */
   of(value: number): readonly Growth[] {
     if (this.isNone) return NOTHING;
     const known = this.#known.get(value);

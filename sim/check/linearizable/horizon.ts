@@ -1,32 +1,31 @@
 /**
- * How long a value can matter.
+ * Computes how long each value matters to the search.
  *
- * The horizon of a visible value is the last front at which an operation may still be unplaced
- * that tells this value from others, or one that can be made of it. Beyond it the value is as
- * good as anonymous, so that histories differing in it only are one; and an operation of unknown
- * outcome that makes it need not be tried.
+ * A visible value's horizon is the last front at which an unplaced operation may distinguish it, or
+ * a value derived from it, from other values. After that the value is anonymous. The search merges
+ * states that differ only in anonymous values, and skips unknown operations that produce one.
  *
- * An operation of unknown outcome tells values for as long as what it makes is of use: the
- * horizons are the smallest that satisfy these rules, found by going round until nothing moves.
+ * An unknown operation distinguishes values for as long as its own effect is useful. The horizons
+ * are the least fixed point of these rules.
  */
 import { ANY, OBSERVATION, type Table, WRITE } from './table.ts';
 
-/** Values that may be told, per operation; beyond it nothing is taken for anonymous. */
+/** Limits the tracked values, per operation. Above the limit no value is anonymous. */
 const TOLD_MAX_FACTOR = 16;
 const TOLD_MAX_LEAST = 1024;
 
 export class Horizons {
-  /** The last front at which something can tell each value from any other. */
+  /** The last front at which some operation can distinguish all values. */
   any = -1;
-  /** The same for an operation that holds in some states and not in others, by what it finds. */
+  /** The last front at which an operation depends on the state without needing one value. */
   presence = -1;
-  /** By operation of unknown outcome: the last front at which its effect can serve anyone. */
+  /** For each unknown operation: the last front at which its effect is useful. */
   readonly ofUnknown: Int32Array;
   readonly #table: Table<unknown>;
-  /** By the number of a visible value. */
+  /** Horizons by visible value id. */
   readonly #told = new Map<number, number>();
   readonly #toldMax: number;
-  /** Calls that keep every value from being anonymous themselves: no need to trace theirs. */
+  /** Calls that distinguish all values. Their source values need no tracking. */
   readonly #tellsAny = new Set<number>();
 
   constructor(table: Table<unknown>) {
@@ -37,7 +36,7 @@ export class Horizons {
     table.tells.forEach((told, index) => {
       if (told === 'any') this.#tellsAny.add(table.call[index]!);
     });
-    // The last first: whoever needs a value already told until later changes nothing.
+    // Go backwards, so that earlier operations find most horizons raised already.
     for (let index = frontCount - 1; index >= 0; index--) this.#tell(index, index);
     for (let moved = true; moved; ) {
       moved = false;
@@ -51,12 +50,12 @@ export class Horizons {
     }
   }
 
-  /** Of the visible value with this number, but for `any`. */
+  /** The horizon of the visible value with this id, ignoring `any`. */
   of(value: number): number {
     return this.#told.get(value) ?? -1;
   }
 
-  /** Operation `index` is there to tell values up to `horizon`. */
+  /** Records that operation `index` distinguishes its values up to `horizon`. */
   #tell(index: number, horizon: number): void {
     const { needs, tells, kind, transitions } = this.#table;
     const told = tells[index]!;
@@ -66,7 +65,7 @@ export class Horizons {
     else for (const text of told) this.#raise(transitions.textId(text), horizon);
   }
 
-  /** Whatever `value` can be made of is told by the same. */
+  /** Raises the horizon of `value` and of every value that it can be derived from. */
   #raise(value: number, horizon: number): void {
     const { growths } = this.#table;
     const open = [value];

@@ -1,10 +1,10 @@
 /**
- * The configurations that a search has been in, as rows of one growing Int32Array.
+ * The configurations that a search has visited, as rows of one growing Int32Array.
  *
- * A row is [fixed words | used words]. The used words count, four to a word and at most 127 each,
- * how many unknown operations of each sort a configuration has spent. Of two rows with equal fixed
- * words the one that spent less can do whatever the other can: a row that spends at least what a
- * seen one spent is not worth a visit. That keeps the unknown from multiplying the search.
+ * A row is [fixed words | used words]. The used words count the spent operations of each pool: four
+ * counters per word, each at most 127. If two rows have equal fixed words, the one that spent less
+ * dominates: it can do everything the other can. The search skips dominated rows, so unknown
+ * operations do not multiply its work.
  */
 
 /** The sign bits of the four counters in a word. */
@@ -29,7 +29,7 @@ export class Memo {
     return this.#count;
   }
 
-  /** False if `row` was seen, or one that dominates it. */
+  /** Adds `row`. Returns false if the memo already holds it or a row that dominates it. */
   add(row: Int32Array): boolean {
     let bucket = this.#hash(row, 0) & (this.#heads.length - 1);
     for (let seen = this.#heads[bucket]!; seen >= 0; seen = this.#next(seen)) {
@@ -63,7 +63,7 @@ export class Memo {
     return true;
   }
 
-  /** Over the fixed words only: rows that differ in what they spent must meet in one chain. */
+  /** Hashes only the fixed words, so rows that differ in their counters share a chain. */
   #hash(words: Int32Array, at: number): number {
     let hash = 0x9e37_79b9 | 0;
     for (let word = 0; word < this.#fixed; word++) {

@@ -1,14 +1,13 @@
 /**
  * One key's history, laid out for the search.
  *
- * 1. The search stands at a *front*: the first operation, in the order of returns, that is not yet
- *    placed. Whatever was called before the front returned is a candidate for the next place, and
- *    nothing else is.
- * 2. So an operation is open from the first front whose return is not before its call up to its
- *    own number, and takes a slot for that span: a configuration is a front, a state and one bit a
- *    slot. Slots are as many as operations were ever open at once, however long the history.
- * 3. Operations of unknown outcome stay open for ever. Those that do the same are one *sort*,
- *    spent in the order of their calls.
+ * 1. The *front* is the first unplaced operation in return order. Only operations called before the
+ *    front returned can be placed next.
+ * 2. An operation is open from the first front that does not return before its call until it is the
+ *    front itself. It occupies a *slot* for that span. A configuration is a front, a state and one
+ *    bit per slot. The slot count is the peak concurrency, regardless of the history's length.
+ * 3. Unknown operations stay open forever. Those with the same effect form a *pool*. The search
+ *    spends a pool's operations in call order.
  */
 import { Horizons } from './horizon.ts';
 import type { Model, Operation } from './model.ts';
@@ -20,7 +19,7 @@ export interface Rows {
   readonly items: Int32Array;
 }
 
-/** Operations of unknown outcome that do the same. */
+/** Unknown operations with the same effect. */
 export interface Sort {
   readonly call: number;
   readonly kind: number;
@@ -30,11 +29,11 @@ export interface Sort {
   readonly opens: number[];
   /** The members, in that order. */
   readonly operations: number[];
-  /** After this front its effect can serve nobody. */
+  /** The last front at which its effect is useful. */
   readonly horizon: number;
 }
 
-/** What a counter of memo.ts holds. */
+/** The largest value of a counter in memo.ts. */
 export const SORT_MEMBERS_MAX = 127;
 
 export interface Plan<Call> {
@@ -43,7 +42,7 @@ export interface Plan<Call> {
   readonly initialState: number;
   readonly slot: Int32Array;
   readonly slotCount: number;
-  /** Per front: observations that open there; observations open there; the others open there. */
+  /** Per front: newly opened observations, all open observations, and other open operations. */
   readonly arriving: Rows;
   readonly observations: Rows;
   readonly changes: Rows;
@@ -82,7 +81,7 @@ function layOut({ frontCount, opens, kind }: Table<unknown>): Layout {
       (kind[index] === OBSERVATION ? observations : changes).items.push(index);
     }
     for (const rows of [arriving, observations, changes]) rows.starts.push(rows.items.length);
-    // The front itself is the first to return, so it stands first.
+    // The front returns first, so it is the first in the list.
     open.shift();
     free.push(slot[front]!);
   }
@@ -102,7 +101,7 @@ const pack = (rows: GrowingRows): Rows => ({
   items: Int32Array.from(rows.items),
 });
 
-/** Leaves out what can serve nobody: an observation, or a change that no later one could need. */
+/** Groups unknown operations. Omits observations, and changes that no operation can need. */
 function sortUnknown(table: Table<unknown>, horizons: Horizons, initialState: number): Sort[] {
   const { size, frontCount, opens, call, kind, makes } = table;
   const sorts: Sort[] = [];
@@ -130,7 +129,7 @@ function sortUnknown(table: Table<unknown>, horizons: Horizons, initialState: nu
   return sorts;
 }
 
-/** Equal calls do the same, and so do writes of values that nothing tells at any time. */
+/** Equal calls share a pool. So do writes of values that no operation distinguishes. */
 function nameSort(
   { transitions, call, kind }: Table<unknown>,
   horizons: Horizons,

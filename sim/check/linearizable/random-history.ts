@@ -1,16 +1,15 @@
 /**
- * Histories made up for judging the checker: linearizable by construction, then perhaps spoilt.
+ * Random histories for testing the checker. They are linearizable until `corrupt` changes them.
  *
- * Each operation gets a point in time at which it takes effect on the model, and an interval
- * around it; what it answers is what the model answered there. Some outcomes are hidden, and of
- * those some never took effect.
+ * Each operation takes effect on the model at one point inside its interval and returns the model's
+ * result. Some outcomes are unknown, and some of those operations never take effect.
  */
 import { type Model, type Operation, UNKNOWN } from './model.ts';
 
-/** A whole number in [0, bound). */
+/** Returns an integer in [0, bound). */
 export type Draw = (bound: number) => number;
 
-/** A small generator of our own, for tests and made-up histories only. */
+/** A small random generator, only for tests and generated histories. */
 export function newDraw(seed: number): Draw {
   let state = seed | 0;
   return (bound) => {
@@ -23,9 +22,9 @@ export function newDraw(seed: number): Draw {
 
 export interface Shape<Call> {
   readonly operations: number;
-  /** How many stand open at once, about. */
+  /** The approximate number of concurrent operations. */
   readonly width: number;
-  /** One in so many outcomes is unknown; 0: none. */
+  /** One in this many outcomes is unknown. 0 means none. */
   readonly unknownOneIn: number;
   readonly call: (draw: Draw) => Call;
 }
@@ -56,7 +55,7 @@ export function makeHistory<Call>(
   return history;
 }
 
-/** Gives one answered operation what it would have answered after a few calls of the others. */
+/** Replaces one operation's result with its result after a few random calls of the history. */
 export function spoil<Call>(
   history: readonly Operation<Call>[],
   model: Model<Call>,

@@ -1,20 +1,20 @@
 /**
- * How far the unknown increments of a counter reach.
+ * Computes which values a counter can reach with its unknown increments.
  *
- * What an operation needs can be made only if the difference to what is there, or to what can be
- * put there, can be paid with the increments that are left. And there is one reason to spend those
- * that nobody has seen: an open operation needs the sum. So one of them is worth a try only if the
- * rest can be paid then, and the one that leaves the least is tried first. Otherwise a search spends
- * them in every combination, and with fifty of each amount it does not end.
+ * A needed number is reachable only if the remaining increments add up to its distance from the
+ * current value or from a value that can be written. An unknown increment is useful only if an open
+ * operation needs the sum. So the search tries one only if the rest of the distance is reachable
+ * too, and starts with the one that leaves the least. Otherwise it would try every combination,
+ * which does not finish with fifty increments of each amount.
  *
- * Known only of keys on which all that changes values is increments and writes. Numbers that a
- * double does not hold have the benefit of the doubt.
+ * This applies only to keys that change by increments and writes alone. Numbers that a double
+ * cannot represent count as reachable.
  */
 import { FRONT, fixedWords, isPlaced, STATE, spentOf } from './configuration.ts';
 import type { Plan, Rows } from './plan.ts';
 import { ANY, OBSERVATION, WRITE } from './table.ts';
 
-/** A sort of increments: its number, and what each adds. */
+/** A pool of increments: its index, and the amount that each adds. */
 interface Coin {
   readonly sort: number;
   readonly amount: number;
@@ -23,7 +23,7 @@ interface Coin {
 export class Reach<Call> {
   readonly #plan: Plan<Call>;
   readonly #spentAt: number;
-  /** By descending amount, each a multiple of the next: then the largest first is the way to pay. */
+  /** In descending order. Each amount is a multiple of the next, so a greedy sum is exact. */
   readonly #coins: readonly Coin[] | null;
 
   constructor(plan: Plan<Call>) {
@@ -37,8 +37,8 @@ export class Reach<Call> {
   }
 
   /**
-   * How much is missing to a number that is needed, at the least, if unknown operation `move` leads
-   * from state `from` to state `to`. Infinity: nobody who is open would have use for it.
+   * The smallest distance to a needed number after unknown operation `move` changes state `from` to
+   * `to`. Infinity if the move helps no open operation.
    */
   missing(row: Int32Array, move: number, from: number, to: number): number {
     const { changes, observations, table } = this.#plan;
@@ -69,15 +69,15 @@ export class Reach<Call> {
     return least;
   }
 
-  /** Whether an operation without a need may yet do one thing or another, by the number it finds. */
+  /** Whether an operation that needs no specific value still depends on the current number. */
   #tellsMore(index: number): boolean {
     const { makes, tells } = this.#plan.table;
     return makes[index] === ANY || tells[index]!.length > 0;
   }
 
   /**
-   * Whether what `needer` needs can still be there before it returns. Takes for granted that what
-   * others answered can be made, and that a write can be used twice.
+   * Whether the value that `consumer` needs is reachable before it returns. Optimistic: assumes
+   * that other operations' results are reachable, and that a write can be used twice.
    */
   serves(row: Int32Array, needer: number): boolean {
     const { table, changes, sorts } = this.#plan;
@@ -100,7 +100,7 @@ export class Reach<Call> {
     return false;
   }
 
-  /** Whether `index` is yet to be placed and what it makes leads to `need`. */
+  /** Whether operation `index` is unplaced and its value can lead to `need`. */
   #offers(row: Int32Array, needer: number, index: number, need: number): boolean {
     const { table, slot } = this.#plan;
     if (index === needer) return false;
@@ -108,7 +108,7 @@ export class Reach<Call> {
     return this.#leads(row, needer, table.makes[index]!, need);
   }
 
-  /** Whether visible value `from` is `need`, or increments that open by front `by` make it that. */
+  /** Whether visible value `from` is `need`, or reaches it with increments open at front `by`. */
   #leads(row: Int32Array, by: number, from: number, need: number): boolean {
     const { transitions } = this.#plan.table;
     if (from === need || from === ANY) return true;
@@ -135,7 +135,7 @@ export class Reach<Call> {
 interface Ask {
   readonly row: Int32Array;
   readonly move: number;
-  /** Increments count that are open at this front. */
+  /** Only increments that are open at this front count. */
   readonly by: number;
   /** The number in the state after the move. */
   readonly at: number;
@@ -143,7 +143,10 @@ interface Ask {
   readonly isAppearing: boolean;
 }
 
-/** Null if anything else changes a value that it finds, or depends on it, and may be unknown. */
+/**
+ * Null if an unknown operation is neither a write nor an increment, if a completed one derives its
+ * value, or if the amounts do not allow a greedy sum.
+ */
 function coinsOf<Call>({ sorts, table }: Plan<Call>): Coin[] | null {
   for (let index = 0; index < table.frontCount; index++) {
     if (table.kind[index] !== OBSERVATION && table.makes[index] === ANY) return null;

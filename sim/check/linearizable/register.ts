@@ -1,9 +1,9 @@
 /**
- * The neutral register: one value that can be read, written, swapped, appended to and deleted.
+ * A generic register: one value that can be read, written, swapped, appended to and deleted.
  *
- * A value is a canonical text of which only equality matters, except to `append`: a text value
- * is written with a quote mark before it (`textValue`), and appending joins what follows the marks;
- * whatever else it is appended to counts as the text of its spelling. `null` is the absent value.
+ * Values are canonical strings, and `null` means absent. Only `append` looks inside them. A text
+ * value starts with a quote mark (`textValue`), and `append` extends the text after the mark. It
+ * first converts any other value to a text with the same spelling.
  */
 import type { Effect, Model, Outcome, State } from './model.ts';
 
@@ -13,12 +13,12 @@ export type RegisterCall =
   | { readonly name: 'swap'; readonly expected: State; readonly value: State }
   | { readonly name: 'append'; readonly text: string };
 
-/** The result of all that changes the register; a swap that did not hold answers MISMATCH. */
+/** The result of every change. A failed swap returns MISMATCH. */
 export const DONE = 'done';
 export const MISMATCH = 'mismatch';
 
 const MARK = '"';
-/** Neither a marked text nor the spelling of anything. */
+/** Differs from every real value. */
 const ANONYMOUS = '\u0000';
 
 export const textValue = (text: string): string => MARK + text;
@@ -59,7 +59,7 @@ function apply(state: State, call: RegisterCall): Outcome {
   }
 }
 
-/** What `text` was appended to, to make `value`. */
+/** The values that become `value` when the call appends its text. */
 function before(call: RegisterCall, value: State): readonly State[] {
   if (call.name !== 'append' || call.text === '') return [];
   if (value === null || !value.startsWith(MARK) || !value.endsWith(call.text)) return [];

@@ -1,26 +1,26 @@
 /**
- * Wing and Gong's search for a linearization of one key, with Lowe's memory of configurations.
+ * Wing and Gong's search for a linearization of one key, with Lowe's memoization.
  *
- * Depth first: at a front, place one operation that was called before the front returned, until
- * the front itself is placed and the next one comes. A configuration seen before, or one that can
- * do no more than one seen before, is not entered twice. What keeps the tree small:
+ * The search is depth first. At each front it places operations that were called before the front
+ * returned, until it places the front itself. It skips visited and dominated configurations. These
+ * rules keep the tree small:
  *
- * 1. An observation is placed as soon as the state agrees with it: it changes nothing, so no
- *    later place is better. The search branches on changes only.
- * 2. Of open operations that would do the same only the first to return is tried: the others
- *    could stand in its place, but it could not wait in theirs. Unknown ones come after all.
- * 3. States with values that no one left can tell are one state, with an anonymous value.
- * 4. A write of such a value is placed right before the next write, if no one left can tell even
- *    that the key was there.
- * 5. A configuration in which something needed can no longer be made is not entered (supply.ts).
- * 6. Unknown operations are tried last, and only if they change the state; they are counted, not
- *    named, and a configuration that spent fewer dominates (memo.ts).
- * 7. No write covers up one of those that nobody has seen: it leads no further than the write
- *    alone. And increments are spent only on the way to a number that is needed (reach.ts).
+ * 1. Place an observation as soon as it matches the state. It changes nothing, so no later position
+ *    is better. Only changes cause branches.
+ * 2. Among open operations with the same effect, try only the first to return. The others can wait
+ *    longer. Unknown operations come last.
+ * 3. Merge states whose values no remaining operation distinguishes. Their value is anonymous.
+ * 4. Place a write of such a value right before the next write, if no remaining operation depends
+ *    on the key's presence.
+ * 5. Skip a configuration in which a needed value can no longer be produced (supply.ts).
+ * 6. Try unknown operations last, and only if they change the state. Track only their counts: a
+ *    configuration that spent fewer dominates (memo.ts).
+ * 7. Never overwrite an unknown operation that nothing observed: the write alone gets as far. Spend
+ *    increments only to reach a needed number (reach.ts).
  *
  * Wing & Gong, "Testing and verifying concurrent objects" (1993); Lowe, "Testing for
- * linearizability" (2017). It does not look for the shortest counter-example: explain.ts says how
- * far a linearization gets.
+ * linearizability" (2017). The search does not find the shortest counterexample. explain.ts reports
+ * how far a linearization gets.
  */
 import {
   clearPlaced,
@@ -39,11 +39,11 @@ import type { Supply } from './supply.ts';
 import { ANY, OBSERVATION, WRITE } from './table.ts';
 
 export interface Limits {
-  /** How many configurations, and values on the way to what is needed, may be looked at. */
+  /** Limits the configurations visited plus the values that supply.ts examines. */
   readonly stepsMax: number;
-  /** How many may be remembered for one key; bounds the memory. */
+  /** Limits the memoized configurations per key, and so the memory. */
   readonly configurationsMax: number;
-  /** Asked every 1,024 steps; true ends the search undecided. */
+  /** Called every 1,024 steps. True ends the search without a verdict. */
   readonly expired: () => boolean;
 }
 
@@ -55,18 +55,18 @@ export class Search<Call> {
   readonly #spentAt: number;
   readonly #width: number;
   readonly #memo: Memo;
-  /** The path from the root: a configuration a level, and the move that led to it. */
+  /** The path from the root: one configuration per level, and the move that led to it. */
   #path: Int32Array;
   #moves: Int32Array;
-  /** By level: whether an unknown operation led there, and nothing was placed thanks to it. */
+  /** Per level: whether its move was an unknown operation that let nothing else be placed. */
   readonly #unseen: boolean[] = [false];
   #depth = 0;
   readonly #row: Int32Array;
-  /** Branches not yet taken: the level they leave from, the move, the state after it. */
+  /** Pending branches: the parent level, the move, and the state after the move. */
   readonly #levels: number[] = [];
   readonly #pending: number[] = [];
   readonly #states: number[] = [];
-  /** By call, and by state that a write leaves: the last branching that offered it. */
+  /** The last branching that offered each call, and each state produced by a write. */
   readonly #offeredCall: Int32Array;
   readonly #offeredState: number[] = [];
   #branching = 0;
@@ -95,12 +95,12 @@ export class Search<Call> {
     return this.#steps;
   }
 
-  /** The changes on the path found, in order: an operation's number, or -1 - a sort's. */
+  /** The moves on the current path, in order: an operation's index, or -1 - a pool's index. */
   get moves(): Int32Array {
     return this.#moves.subarray(1, this.#depth);
   }
 
-  /** Looks for a way to place all that returned before front `goal` did. To be called once. */
+  /** Tries to place every operation that returned before front `goal`. Call it only once. */
   run(goal: number, limits: Limits): Ending {
     const row = this.#row;
     row[STATE] = this.#plan.initialState;
@@ -126,7 +126,7 @@ export class Search<Call> {
     return 'reached';
   }
 
-  /** Makes the configuration at hand level `level` of the path and lists its branches. */
+  /** Stores the current configuration at `level` of the path and lists its branches. */
   #enter(level: number, move: number): void {
     if (level === this.#moves.length) this.#lengthen();
     this.#path.set(this.#row, level * this.#width);
@@ -136,7 +136,7 @@ export class Search<Call> {
     if (this.#row[FRONT]! < this.#plan.table.frontCount) this.#branch(level);
   }
 
-  /** Whether the configuration at hand has the same operations placed as that of `level`. */
+  /** Whether the current configuration has the same operations placed as the one at `level`. */
   #hasPlacedNoMore(level: number): boolean {
     const at = level * this.#width;
     for (let word = 0; word < this.#spentAt; word++) {
@@ -162,7 +162,7 @@ export class Search<Call> {
     const unknown = this.#pending.length;
     this.#offerUnknown(level);
     if (this.#supply.reach.isKnown && this.#pending.length > unknown) this.#direct(unknown);
-    // Branches leave from the end: turn them round, and take first what lets the front pass.
+    // Branches are popped from the end. Reverse them, and prefer one that satisfies the front.
     reverseFrom(this.#pending, first);
     reverseFrom(this.#states, first);
     const front = this.#row[FRONT]!;
@@ -176,7 +176,7 @@ export class Search<Call> {
     }
   }
 
-  /** What needs just this value first: anything else that is placed now covers it up. */
+  /** Operations that need the current value go first, because any other would overwrite it. */
   #offerReturned(level: number, isNeeding: boolean): void {
     const { changes, slot, table } = this.#plan;
     const front = this.#row[FRONT]!;
@@ -201,7 +201,7 @@ export class Search<Call> {
     }
   }
 
-  /** Of the branches from `first` on keeps those that may lead to what is needed; nearest first. */
+  /** Keeps the branches from `first` on that can reach a needed number, nearest first. */
   #direct(first: number): void {
     const missing = this.#missing;
     const state = this.#row[STATE]!;
@@ -224,7 +224,7 @@ export class Search<Call> {
     for (const list of [this.#levels, this.#pending, this.#states]) list.length = first + kept;
   }
 
-  /** Lists a branch, unless one that does the same stands in this list already. */
+  /** Adds a branch, unless an equivalent one is already listed. */
   #offer(level: number, move: number, kind: number, call: number): void {
     if (kind === WRITE && this.#unseen[level]!) return;
     const state = this.#row[STATE]!;
@@ -242,13 +242,13 @@ export class Search<Call> {
     this.#states.push(next);
   }
 
-  /** A write does not ask what it overwrites, so any state will do. */
+  /** A write does not depend on the old state, so any state will do. */
   #after(state: number, kind: number, call: number): number {
     const from = kind === WRITE ? this.#plan.initialState : state;
     return this.#plan.table.transitions.next(from, call);
   }
 
-  /** Whether the call of `index` in `state` answers what it was seen to answer. */
+  /** Whether operation `index` returns its recorded result in `state`. */
   #answers(index: number, state: number): boolean {
     const { transitions, kind, call, result } = this.#plan.table;
     return kind[index] === WRITE || transitions.result(state, call[index]!) === result[index];
@@ -280,7 +280,7 @@ export class Search<Call> {
     this.#settle();
   }
 
-  /** Places every open write of which nobody left can tell, right before the next write. */
+  /** Places open writes that no remaining operation can observe, right before the next write. */
   #hideWrites(): void {
     const { changes, table, slot, horizons } = this.#plan;
     const front = this.#row[FRONT]!;

@@ -1,16 +1,16 @@
 /**
- * What one key of our own store does: the sequential specification of every keyed command.
+ * The sequential specification of the store's commands on one key.
  *
- * 1. A state is the value and, if the key has one, the deadline: `deadline|value`. Values are
- *    texts; bytes go in as hex or Latin-1, as long as it is always the same.
- * 2. Results are built by the functions below, by whoever translates an answer: `OK`, `NOT_FOUND`,
- *    `refused(current)`, `replaced(old)`, a decimal, or a value (`null`: absent) for `get`.
- * 3. Time is an operation. Existence goes by log time, which clients do not see, so for each
- *    command that may have set a deadline the caller adds one `lapse` of that deadline: called
- *    when log time may first have reached it, and UNKNOWN in outcome, unless it is known by when
- *    the key must be gone. A lapse ends the key if it still has that very deadline.
- * 4. FLUSHALL is a `flush` of each key. TTL and sizes are not modelled: they are read off log
- *    time and the whole table.
+ * 1. A state is `deadline|value`, with an empty deadline if the key has none. Values are strings.
+ *    Encode bytes as either hex or Latin-1, consistently.
+ * 2. The caller translates each response to a result: `OK`, `NOT_FOUND`, `refused(current)`,
+ *    `replaced(old)`, a decimal, or for `get` the value (`null` if absent).
+ * 3. Expiry is an operation, because it depends on log time, which clients cannot see. The caller
+ *    adds one `lapse` for each command that may have set a deadline. The lapse starts when log time
+ *    may first have reached the deadline. Its outcome is UNKNOWN, unless the caller knows when the
+ *    key must be gone. It removes the key if the key still has that deadline.
+ * 4. FLUSHALL is a `flush` of each key. TTL and sizes are not modelled: they depend on log time and
+ *    the whole table.
  */
 import type { Effect, Model, Need, Outcome, State } from './model.ts';
 
@@ -23,7 +23,7 @@ export type StoreCall =
       readonly value: string;
       readonly deadline: Deadline;
       readonly condition: 'none' | 'absent' | 'present';
-      /** Whether it answers the value that it replaced. */
+      /** Whether it returns the old value. */
       readonly returnOld: boolean;
     }
   | { readonly name: 'delete' }
@@ -44,7 +44,7 @@ export const OK = 'ok';
 export const NOT_FOUND = 'not-found';
 export const NOT_AN_INTEGER = 'not-an-integer';
 export const OUT_OF_RANGE = 'out-of-range';
-/** A condition did not hold; the answer shows the current value. */
+/** The result of a failed condition. It includes the current value. */
 export const refused = (current: string | null): string => `refused ${JSON.stringify(current)}`;
 export const replaced = (old: string | null): string => `replaced ${JSON.stringify(old)}`;
 
@@ -66,7 +66,7 @@ export const storeModel: Model<StoreCall> = {
   show: (text) => JSON.stringify(text),
 };
 
-/** No integer, and no value that a history holds. */
+/** Not an integer, and not a value of any history. */
 const ANONYMOUS = '\u0000';
 
 const deadlineIn = (state: State): string =>
@@ -76,7 +76,7 @@ function valueIn(state: State): string | null {
   return state === null ? null : state.slice(state.indexOf('|') + 1);
 }
 
-/** The state of a key that held `old` and gets `value`. */
+/** The state after writing `value` in state `old`. */
 function present(old: State, value: string, deadline: Deadline): State {
   if (deadline === 'keep') return `${deadlineIn(old)}|${value}`;
   return `${deadline ?? ''}|${value}`;
@@ -225,11 +225,11 @@ function effectOfIncrement(by: string, result: string | null | undefined): Effec
   if (result === NOT_AN_INTEGER || result === OUT_OF_RANGE) {
     return { kind: 'observation', needs: 'any', makes: 'any', tells: 'any' };
   }
-  // There is no end to the numbers that it could be made to lead from.
+  // An unknown increment could have started from any number.
   if (typeof result !== 'string') return { ...updates('any', 'any'), tells: 'any' };
   const before = String(BigInt(result) - BigInt(by));
   if (before !== '0') return updates({ value: before }, { value: result });
-  // It may have found nothing, too.
+  // The key may also have been absent.
   return { kind: 'update', needs: 'any', makes: { value: result }, tells: ['0'] };
 }
 

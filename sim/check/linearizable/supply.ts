@@ -1,28 +1,29 @@
 /**
- * Whether what is still to be seen can still be made.
+ * Prunes configurations in which a needed value can no longer be produced.
  *
- * An operation that needs a visible value can be placed only if the key shows that value, or if
- * an operation that is not yet placed, and was called before this one returned, makes it: outright,
- * or out of a value of which the same holds. A configuration in which that fails is dead, however
- * much of the tree hangs below it. Asked about are the first operations that need anything, and
- * the first that needs what the last change has covered up. With one writer per value, this tells
- * at once that a write was placed too early.
+ * A *consumer* is an operation that needs a visible value. Either the key has that value now, or a
+ * *producer* must write it: an unplaced operation that was called before the consumer returned. The
+ * producer may derive it from another value that meets the same condition. Otherwise the
+ * configuration's whole subtree is dead.
  *
- * It errs on the side of life: it does not notice that one operation is counted on twice.
+ * The check covers the next few consumers, and the first consumer of the value just overwritten.
+ * With one writer per value, it detects at once that a write was placed too early.
+ *
+ * The check is optimistic: it may count one producer twice.
  */
 import { FRONT, fixedWords, isPlaced, STATE, spentOf, spentWords } from './configuration.ts';
 import type { Plan } from './plan.ts';
 import { Reach } from './reach.ts';
 import { ANY, OBSERVATION } from './table.ts';
 
-/** How many of the next operations with a need are asked about. */
+/** How many of the next consumers are checked. */
 const NEEDERS_ASKED = 2;
-/** How many values are looked at for one of them before it gets the benefit of the doubt. */
+/** After examining this many values for a consumer, assume that its value can be produced. */
 const VALUES_ASKED = 64;
 
-/** Who can make one value. */
+/** The operations that can produce one value. */
 interface Makers {
-  /** Operations that returned, in that order, and numbers of sorts. */
+  /** Completed operations in return order, and pool indexes. */
   readonly returned: number[];
   readonly sorts: number[];
 }
@@ -32,17 +33,17 @@ const NO_MAKERS: Makers = { returned: [], sorts: [] };
 export class Supply<Call> {
   readonly #plan: Plan<Call>;
   readonly #spentAt: number;
-  /** For counters, where it knows more. */
+  /** A more precise check for counters. */
   readonly reach: Reach<Call>;
   /** By value: the operations that need it, in the order of returns. */
   readonly #needers = new Map<number, number[]>();
-  /** By value: who makes it outright. By call: who makes values out of others. */
+  /** Direct producers by value, and deriving producers by call. */
   readonly #outright = new Map<number, Makers>();
   readonly #growing = new Map<number, Makers>();
   /** By front: the first operation from there on that needs a value. */
   readonly #nextNeeder: Int32Array;
   #asked = 0;
-  /** Values looked at so far, over all questions: work, as a step of the search is. */
+  /** The total number of values examined. Each counts as one search step. */
   work = 0;
 
   constructor(plan: Plan<Call>) {
@@ -84,7 +85,7 @@ export class Supply<Call> {
     return makers;
   }
 
-  /** The first operation that needs what nobody could have made when it returned; -1: none. */
+  /** The first operation whose needed value had no producer when it returned, or -1. */
   orphan(): number {
     const { frontCount } = this.#plan.table;
     const row = new Int32Array(this.#spentAt + spentWords(this.#plan));
@@ -97,7 +98,7 @@ export class Supply<Call> {
     return -1;
   }
 
-  /** Whether `row`, just entered from a state that showed `covered`, may lead anywhere. */
+  /** Whether `row` may lead to a linearization. `covered` is the previous visible value. */
   isViable(row: Int32Array, covered: number): boolean {
     const { frontCount } = this.#plan.table;
     let needer = this.#nextNeeder[row[FRONT]!]!;
@@ -148,13 +149,13 @@ export class Supply<Call> {
     return false;
   }
 
-  /** Whether one of `makers`, other than `needer`, may still be placed before it. */
+  /** Whether one of the producers, other than `consumer`, can still be placed before it. */
   #isAnyLeft(row: Int32Array, needer: number, { returned, sorts }: Makers): boolean {
     for (const sort of sorts) {
       const next = this.#plan.sorts[sort]!.opens[spentOf(row, this.#spentAt, sort)];
       if (next !== undefined && next <= needer) return true;
     }
-    // What is open when the needer returns stands in its row, in the order of returns.
+    // The consumer's row lists the operations that are open when it returns, in return order.
     const { changes, table } = this.#plan;
     const end = changes.starts[needer + 1]!;
     const last = end > changes.starts[needer]! ? changes.items[end - 1]! : needer;

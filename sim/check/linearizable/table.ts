@@ -1,6 +1,6 @@
 /**
- * One key's operations as columns of integers: those that returned in the order of their returns,
- * then those of unknown outcome in the order of their calls.
+ * One key's operations as integer columns. Completed operations come first, in return order.
+ * Unknown operations follow, in call order.
  */
 import { Growths } from './growths.ts';
 import { type Model, type Need, type Operation, UNKNOWN } from './model.ts';
@@ -10,17 +10,17 @@ export const OBSERVATION = 0;
 export const WRITE = 1;
 export const UPDATE = 2;
 
-/** In `needs` and `makes`: no one value. */
+/** In `needs` and `makes`: no specific value. */
 export const ANY = -1;
 
 export interface Table<Call> {
   readonly operations: readonly Operation<Call>[];
   readonly size: number;
-  /** How many returned. */
+  /** The number of completed operations. */
   readonly frontCount: number;
   readonly transitions: Transitions<Call>;
   readonly kind: Uint8Array;
-  /** Numbers of calls, of results, of visible values: see transitions.ts. */
+  /** Ids of calls, results and visible values. See transitions.ts. */
   readonly call: Int32Array;
   readonly result: Int32Array;
   readonly needs: Int32Array;
@@ -28,7 +28,7 @@ export interface Table<Call> {
   readonly tells: readonly (readonly (string | null)[] | 'any')[];
   /** The first front whose return is not before the call; frontCount if there is none. */
   readonly opens: Int32Array;
-  /** How values come of others. */
+  /** How values derive from other values. */
   readonly growths: Growths<Call>;
 }
 
@@ -77,7 +77,7 @@ function inOrder<Call>(history: readonly Operation<Call>[]): Operation<Call>[] {
   return [...returned, ...unknown];
 }
 
-/** A write that answered what it never answers fits nowhere: the search must ask the model. */
+/** A write with an impossible result fits nowhere, so the search must check it with the model. */
 function couldAnswer<Call>({ call, result }: Operation<Call>, model: Model<Call>): boolean {
   return model.apply(model.initial, call).result === result;
 }

@@ -53,7 +53,7 @@ export class Transitions<Call> {
     return this.#texts[id]!;
   }
 
-  /** All calls are to be named before the first `next`: the cache is keyed by their number. */
+  /** Register all calls before the first `next`: the cache key depends on the call count. */
   callId(call: Call): number {
     const name = this.#model.describe(call);
     const known = this.#callIds.get(name);
@@ -72,7 +72,7 @@ export class Transitions<Call> {
     return this.#states[state] === null;
   }
 
-  /** The model's `number` of the visible value with this number. */
+  /** The model's `number` for the visible value with this id. */
   number(id: number): number {
     return this.#numbers[id]!;
   }
@@ -95,12 +95,12 @@ export class Transitions<Call> {
     return id;
   }
 
-  /** The state after `call` in `state`, whatever it answers. */
+  /** The state after `call` in `state`. */
   next(state: number, call: number): number {
     return this.#nextStates[this.#outcome(state, call)]!;
   }
 
-  /** What `call` in `state` answers. */
+  /** The result of `call` in `state`. */
   result(state: number, call: number): number {
     return this.#results[this.#outcome(state, call)]!;
   }

@@ -1,23 +1,22 @@
 /**
- * Probes of what clients are told. A retry under a session proves something only if its first
- * attempt took effect before whoever answers had the office, or the table: the revision of the
- * effect, which the answer repeats, says so.
+ * Probes on client responses. A session retry counts only if its first attempt took effect before
+ * the current leader was elected or restored its store. The revision in the response shows this.
  */
 
 import { buildRing, type Ring } from '../../../src/core/router/ring.ts';
 import type { ClusterProbe } from './catalogue.ts';
 import type { ProbeLedger } from './ledger.ts';
 
-/** The newest office in a group. */
+/** A group's latest leadership. */
 export interface Office {
   leader: number;
-  /** Of the store, when the office was taken. */
+  /** The store's revision when the leader was elected. */
   revision: number;
-  /** By node: the revision of the table that it last took from a snapshot. */
+  /** By node: the revision of the last snapshot that it restored. */
   readonly restored: Map<number, number>;
 }
 
-/** What stood in the way of the first attempt's answer, when a request was asked again. */
+/** The leader's revisions at its election and its last restore, as of a retry. */
 export interface Retry {
   readonly officeRevision: number;
   readonly restoredRevision: number;
@@ -42,7 +41,7 @@ export class ClientProbes {
     this.#officeOf = officeOf;
   }
 
-  /** A request under a session is asked again. */
+  /** Called when a client retries a session request. */
   retried(key: Uint8Array): Retry {
     const { leader, revision, restored } = this.#officeOf(this.#groupOf(key));
     return { officeRevision: revision, restoredRevision: restored.get(leader) ?? 0 };
@@ -56,7 +55,7 @@ export class ClientProbes {
     this.#probes.sometimes('session-retry-over-restore', revision <= restoredRevision);
   }
 
-  /** A write that makes a value was executed. */
+  /** Called after a write stored a value. */
   grew(key: Uint8Array): void {
     if (this.#isOver.size === 0) return;
     this.#probes.sometimes('quota-recovered', this.#isOver.delete(this.#groupOf(key)));

@@ -1,6 +1,6 @@
 /**
- * The probes of a run of a cluster: it is told of every turn, of every crash, and of what clients
- * are told. It takes no part; see catalogue.ts.
+ * The probes of a cluster run. They observe every turn, crash and client response, and change
+ * nothing. See catalogue.ts.
  */
 import { isJoint } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
@@ -25,15 +25,15 @@ export interface ProbedCluster {
   readonly isCut: (left: number, right: number) => boolean;
 }
 
-/** One group, whatever node it is on. */
+/** One group, across all nodes. */
 interface Whole {
   configuration: Configuration | null;
-  /** Whom the leader told to take over; 0: nobody. */
+  /** The target of the leadership transfer, or 0. */
   successor: number;
   office: Office;
 }
 
-/** One node, through all its lives. */
+/** One node, across all its process runs. */
 interface Life {
   seen: NodeSeen;
   readonly groups: GroupSeen[];
@@ -84,7 +84,7 @@ export class ClusterProbes {
     }
   }
 
-  /** `state` is what is about to be lost. */
+  /** Called just before the node with this state crashes. */
   crashed(state: NodeState): void {
     const life = this.#life(state);
     life.taken = takenFrom(state, this.#ledger);
@@ -92,18 +92,18 @@ export class ClusterProbes {
     this.#ledger.sometimes('whole-cluster-down', others.length === 0);
   }
 
-  /** What only the run itself knows of. */
+  /** Records a probe that only the caller can detect. */
   sometimes(name: ClusterProbe, condition: boolean): void {
     this.#ledger.sometimes(name, condition);
   }
 
-  /** Hits by name. `faults`: what the world counted. */
+  /** Hits by name. `faults` holds the world's fault counts. */
   summary(faults: Readonly<Record<string, number>>): Record<string, number> {
     for (const [probe, fault] of FAULTS) this.#ledger.sometimes(probe, (faults[fault] ?? 0) > 0);
     return this.#ledger.summary();
   }
 
-  /** The first look at a group in this life of its node. */
+  /** Observes a group for the first time in this process run. */
   #begin(group: Group, life: Life, at: number): void {
     life.groups[at] = firstSight(group);
     if (group.raft.snapshotIndex > 0) this.#restored(group);
@@ -113,7 +113,7 @@ export class ClusterProbes {
     life.taken = life.taken.filter((other) => other !== taken);
   }
 
-  /** Its table came out of a snapshot: whatever it answers from there was made elsewhere, or before. */
+  /** Records that the store was restored, so its cached results come from a snapshot. */
   #restored({ id, raft, store }: Group): void {
     this.#whole(id).office.restored.set(raft.config.self.id, store.revision);
   }
@@ -141,7 +141,7 @@ export class ClusterProbes {
     probes.sometimes('groups-led-apart', nodes.some(isElsewhere));
   }
 
-  /** A configuration is committed: who is in it, and who was in the one before? */
+  /** Compares a newly committed configuration with the previous one. */
   #settled({ id, raft }: Group): void {
     const configuration = currentConfiguration(raft);
     const whole = this.#whole(id);

@@ -1,6 +1,6 @@
 /**
- * Probes of one group on one node: its Raft state is held against what was seen after the turn
- * before. A look costs some comparisons; whatever costs more is done on a change only.
+ * Probes for one group on one node. They compare its Raft state with the state after the previous
+ * turn. This costs a few comparisons; expensive work runs only after a change.
  */
 import { entryTerm } from '../../../src/core/entry.ts';
 import { isVoter } from '../../../src/core/members.ts';
@@ -16,7 +16,7 @@ import type { ForwardStream } from '../../../src/node/forward-stream.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { ProbeLedger } from './ledger.ts';
 
-/** What a group was like after its last turn. */
+/** A group's state after its last turn. */
 export interface GroupSeen {
   readonly raft: RaftState;
   role: Role;
@@ -27,7 +27,7 @@ export interface GroupSeen {
   isSkewed: boolean;
   configuration: number;
   isSettled: boolean;
-  /** The log's end, and the entry before those of its last term; null: below the base. */
+  /** The last entry, and the entry before the last term's first. Null if compacted. */
   lastIndex: number;
   last: Uint8Array | null;
   runIndex: number;
@@ -35,7 +35,7 @@ export interface GroupSeen {
   durable: number;
   durableTicket: number;
   lastTicket: number;
-  /** Truncated under writes up to this ticket, whose sync is still to come; 0: none. */
+  /** The last write ticket that was still unsynced at a truncation, or 0. */
   truncatedTicket: number;
   stream: ForwardStream | null;
   installedIndex: number;
@@ -43,18 +43,18 @@ export interface GroupSeen {
   saveAt: number;
   isRebuilding: boolean;
   settings: Settings | null;
-  /** Of the office: a deadline that it found, not passed yet. */
+  /** The earliest key deadline when this leader was elected, until it passes. */
   inheritedDeadline: number;
 }
 
-/** What the other nodes and the network have to do with it. */
+/** Access to the other nodes and the network. */
 export interface Surroundings {
   readonly probes: ProbeLedger;
   readonly isCut: (left: number, right: number) => boolean;
   readonly tookOffice: (group: Group) => void;
-  /** The leader has told `target` to take over. */
+  /** The leader sent TimeoutNow to `target`. */
   readonly handedOver: (group: Group, target: number) => void;
-  /** Its state came out of a leader's snapshot. */
+  /** The node installed a leader's snapshot. */
   readonly restored: (group: Group) => void;
   /** Its newest configuration is known to be committed. */
   readonly settled: (group: Group) => void;
@@ -153,7 +153,7 @@ function lookAtLog(raft: RaftState, seen: GroupSeen, around: Surroundings): void
   if (lastIndex(log) !== seen.lastIndex || log.entries.at(-1) !== seen.last) noteLog(seen, raft);
 }
 
-/** Whether the entry that was the last one has left the log from its end. */
+/** Whether the previous last entry was truncated. */
 function isTruncated({ log }: RaftState, { last, lastIndex: index }: GroupSeen): boolean {
   if (last === null || index <= log.baseIndex) return false;
   return log.entries[index - log.baseIndex - 1] !== last;
@@ -187,7 +187,7 @@ function lookAtConfiguration(group: Group, seen: GroupSeen, around: Surroundings
   const index = configurationIndex(raft);
   const isSettled = raft.commitIndex >= index;
   if (index === seen.configuration && isSettled === seen.isSettled) return;
-  // What a member believed whose state was lost may have been wrong.
+  // A member that lost its state may have had a wrong configuration.
   const isBack = index < seen.configuration && !seen.isQuarantined;
   around.probes.sometimes('configuration-truncated', isBack);
   seen.configuration = index;

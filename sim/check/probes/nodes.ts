@@ -1,6 +1,6 @@
 /**
- * Probes of whole nodes: how they boot, what their disks do to them, who is connected. And of what
- * a crash takes with it, which the next start shows.
+ * Probes for whole nodes: startup, disk faults and connections. They also record the unsynced state
+ * at a crash and compare it with what the next start recovers.
  */
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
@@ -10,7 +10,7 @@ import type { Group } from '../../../src/node/group.ts';
 import type { NodeState, Phase } from '../../../src/node/state.ts';
 import type { ProbeLedger } from './ledger.ts';
 
-/** What a node was like after its last turn. */
+/** A node's state after its last turn. */
 export interface NodeSeen {
   readonly state: NodeState;
   phase: Phase;
@@ -18,7 +18,7 @@ export interface NodeSeen {
   slowReaders: number;
   evicted: number;
   isSlowing: boolean;
-  /** Where the record stood that was moved last, in any group. */
+  /** The old address of the last moved record, in any group. */
   movedFrom: number;
 }
 
@@ -78,17 +78,17 @@ function changedPhase(state: NodeState, seen: NodeSeen, probes: ProbeLedger): vo
   probes.sometimes('state-lost', phase === 'serving' && isLost);
 }
 
-/** What a crash took from one group of a node. */
+/** The unsynced state of one group when its node crashed. */
 export interface Taken {
   readonly group: number;
-  /** A vote for another that the disk had not confirmed; null: none. */
+  /** An unsynced vote for another node, or null. */
   readonly vote: HardState | null;
-  /** The end of a log whose acknowledgement was waiting for the disk; 0: there was none. */
+  /** The last log index, if its acknowledgement was waiting for a sync. Otherwise 0. */
   readonly index: number;
   readonly term: number;
 }
 
-/** To be called before the crash. */
+/** Call this before the crash. */
 export function takenFrom({ groups }: NodeState, probes: ProbeLedger): Taken[] {
   const taken: Taken[] = [];
   for (const group of groups) {
@@ -111,7 +111,7 @@ function unsyncedVote({ hardStateTicket, durableTicket, config, ...raft }: RaftS
   return sameMember(votedFor, config.self) ? null : { term, votedFor };
 }
 
-/** The group as the next start found it. */
+/** Compares the recovered group with its unsynced state at the crash. */
 export function foundAgain(
   { raft }: Group,
   { vote, index, term }: Taken,

@@ -19,16 +19,16 @@ const PAGES = [
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();
 
 describe('probes', () => {
-  it('are named once, and say in one sentence what has happened', () => {
+  it('have unique names and one-sentence descriptions', () => {
     expect(new Set(PROBES.map(({ name }) => name)).size).toBe(PROBES.length);
     for (const { sentence } of PROBES) expect(sentence).toMatch(/^[A-Z][^.]*\.$/);
   });
 
-  it.each(PROBES.map(({ name }) => name))('%s is watched for', (name) => {
+  it.each(PROBES.map(({ name }) => name))('%s has code that detects it', (name) => {
     expect(sources).toContain(`'${name}'`);
   });
 
-  it('count only what holds', () => {
+  it('count only true conditions', () => {
     const ledger = new ProbeLedger();
     ledger.sometimes('truncation', false);
     ledger.sometimes('enospc', true);
@@ -56,7 +56,7 @@ describe('the coverage of many seeds', () => {
     probes,
   });
 
-  it('names what no run has hit, and counts runs', () => {
+  it('lists the probes that no run hit, and counts runs', () => {
     const coverage = new Coverage('swim');
     coverage.add(hit('1', { 'suspicion-refuted': 7 }));
     coverage.add(hit('2', { 'suspicion-refuted': 1, 'death-declared': 2 }));

@@ -1,4 +1,4 @@
-/** The commands of an entry, in the words of the reference: keys and values as Latin-1. */
+/** Decodes an entry's commands for the reference store, with Latin-1 keys and values. */
 import { eightLetters } from '../../../src/base/text.ts';
 import { type CommandView, newCommandView, readCommand } from '../../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, type EntryHeader } from '../../../src/core/entry.ts';
@@ -16,7 +16,7 @@ export interface TextCommand {
   readonly lowestUnacknowledged: number;
 }
 
-/** One for each that the header counts; null for what is none, and for all behind it. */
+/** Returns `count` commands. A command that fails to decode is null, and so are all later ones. */
 export function commandsOf(entry: Uint8Array, { count, bodyBytes }: EntryHeader) {
   const commands: (TextCommand | null)[] = [];
   const end = ENTRY_HEADER_BYTES + bodyBytes;
@@ -43,7 +43,7 @@ export function textIn(bytes: Uint8Array, at: number, count: number): string {
   return text;
 }
 
-/** The bytes of which `textIn` makes `text`. */
+/** The inverse of `textIn`. */
 export function bytesOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);

@@ -1,12 +1,12 @@
 /**
- * Follows the committed log of a group with the reference, and holds replicas against it.
+ * Applies a group's committed log to the reference store and compares replicas with it.
  *
- * 1. state-machine-safety: the chain of a replica is the one that the commands make; where it has
- *    applied exactly what the reference has, it holds the same keys, values, revisions, deadlines.
- * 2. sessions: … and the same sessions in the order of last use, with the same results.
- * 3. linearizable: … and shows them to its readers as they are (readers.ts).
+ * 1. state-machine-safety: a replica's hash chain equals the reference's. At the same applied
+ *    index, both have the same keys, values, revisions and deadlines.
+ * 2. sessions: both have the same sessions, in order of last use, with the same results.
+ * 3. linearizable: reads on the replica return that state (readers.ts).
  *
- * Replicas that agree with each other prove nothing about what they all do wrong: this does.
+ * This finds bugs that all replicas share, which comparing replicas with each other cannot.
  */
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
@@ -23,9 +23,9 @@ import { checkReaders } from './readers.ts';
 import { type Answer, type HeldSession, ReferenceStore } from './store.ts';
 
 const CHAIN_HEAD_BYTES = 40;
-/** A look at a whole state is worth so many entries. */
+/** The minimum number of entries between two full comparisons of a replica. */
 const ENTRIES_PER_LOOK = 40;
-/** Chains of so many indices are kept: nobody lags further who has not got a snapshot. */
+/** How many chain values are kept. A replica that lags further gets a snapshot. */
 const CHAINS_MAX = 20_000;
 
 interface Chain {
@@ -46,7 +46,7 @@ export class Follower {
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }
 
-  /** What is committed at `index`, in whatever order it is learnt. */
+  /** Records the entry committed at `index`. Entries may arrive in any order. */
   committed(index: number, entry: Uint8Array): void {
     if (index <= this.#index) return;
     this.#ahead.set(index, entry);
@@ -87,13 +87,13 @@ export class Follower {
     this.#chains.delete(this.#index - CHAINS_MAX);
   }
 
-  /** A replica as it is. */
+  /** Checks a replica's hash chain, and periodically its whole state. */
   check(state: StoreState): void {
     const { appliedIndex, chainLow, chainHigh } = state;
     const chain = this.#chains.get(appliedIndex);
     if (chain === undefined) return;
     if (chain.low !== chainLow || chain.high !== chainHigh) {
-      violate('state-machine-safety', `at ${appliedIndex} the state is not what was commanded`);
+      violate('state-machine-safety', `at index ${appliedIndex} the state differs from the reference`);
     }
     const looked = this.#looks.get(state) ?? 0;
     if (appliedIndex < this.#index || appliedIndex < looked + ENTRIES_PER_LOOK) return;
@@ -101,7 +101,7 @@ export class Follower {
     this.look(state);
   }
 
-  /** The whole state, where the replica has applied just what the reference has. */
+  /** Compares the whole state, if the replica and the reference are at the same index. */
   look(state: StoreState): void {
     if (state.appliedIndex !== this.#index || this.#store === null) return;
     checkKeys(state, this.#store);
@@ -123,7 +123,7 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
       held?.value === value &&
       held.revision === record.revision &&
       held.deadline === record.deadline;
-    if (!isSame) violate('state-machine-safety', `key ${key} is not what was commanded`);
+    if (!isSame) violate('state-machine-safety', `key ${key} differs from the reference`);
     count++;
   }
   if (count !== keys.size) violate('state-machine-safety', `${keys.size - count} keys are missing`);
@@ -133,14 +133,14 @@ function checkSessions({ sessions }: StoreState, reference: ReferenceStore): voi
   const all = sessions.all();
   const ids = [...reference.sessions.keys()];
   const isSame = all.length === ids.length && all.every(({ id }, at) => id === ids[at]);
-  if (!isSame) violate('sessions', 'other sessions are open than were commanded');
+  if (!isSame) violate('sessions', 'the open sessions differ from the reference');
   for (const session of all) checkSession(session, reference.sessions.get(session.id)!);
 }
 
 function checkSession(session: Session, held: HeldSession): void {
   const { id, floor, lastUsedTime, results } = session;
   if (floor !== held.floor) violate('sessions', `the floor of session ${id} is ${floor}`);
-  if (lastUsedTime !== held.usedTime) violate('sessions', `session ${id} was used at another time`);
+  if (lastUsedTime !== held.usedTime) violate('sessions', `session ${id} has the wrong last-use time`);
   const sequences = results.sequences(floor);
   const isEach = sequences.every((sequence) => {
     const kept: Answer | undefined = held.results.get(sequence);
@@ -152,5 +152,5 @@ function checkSession(session: Session, held: HeldSession): void {
     );
   });
   const isAll = sequences.length === held.results.size;
-  if (!isEach || !isAll) violate('sessions', `session ${id} remembers other answers than it gave`);
+  if (!isEach || !isAll) violate('sessions', `session ${id} has the wrong cached results`);
 }

@@ -1,4 +1,4 @@
-/** The reference has rules of its own. As long as nobody is wrong they are those of the store. */
+/** The reference store validates commands independently. It must agree with the real store. */
 import { expect, test } from 'vitest';
 import { asciiBytes, parseI64 } from '../../../src/base/text.ts';
 import type { ClusterId } from '../../../src/base/units.ts';
@@ -16,7 +16,7 @@ import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
 import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
 
-test('operations take the flags and operands that they know', () => {
+test('both stores accept the same flags and operands', () => {
   const differing: string[] = [];
   for (let operation = 0; operation < 256; operation++) {
     for (let flags = 0; flags < 256; flags++) {
@@ -40,7 +40,7 @@ test('operations take the flags and operands that they know', () => {
 const NUMBERS = ['', '0', '-0', '00', '7', '+7', '-7', ' 7', '7 ', '07', '7.0', '1e3', '0x7', '-'];
 const ENDS = [2n ** 53n, 2n ** 63n, -(2n ** 63n), 10n ** 15n, 10n ** 18n, 10n ** 19n];
 
-test('a number has one form, and ends where an i64 ends', () => {
+test('both stores accept only canonical integers in the i64 range', () => {
   const near = ENDS.flatMap((end) => [end - 1n, end, end + 1n]).map(String);
   for (const text of [...NUMBERS, ...near]) {
     const bytes = asciiBytes(text);
@@ -48,7 +48,7 @@ test('a number has one form, and ends where an i64 ends', () => {
   }
 });
 
-test('settings change as they may', () => {
+test('both stores accept the same settings changes', () => {
   const stream = new Streams('1').stream('settings');
   const clusterId = '0'.repeat(32) as ClusterId;
   let settings: Settings = { ...DEFAULT_SETTINGS, clusterId, tableSeed: '0'.repeat(16) };

@@ -1,6 +1,6 @@
 /**
- * Which flags, operands, numbers and settings make sense, from docs/formats/entry.md: the reference does
- * not ask the functions that the store asks, for what is wrong with those would be right for both.
+ * Validates flags, operands, integers and settings, following docs/formats/entry.md. It does not
+ * call the real store's validation, because a shared bug would go unnoticed.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
@@ -36,7 +36,7 @@ const RULES = new Map<number, Rule>([
   [OPERATION.SETTINGS, { flags: [SESSION], hasKey: false, hasValue: true }],
 ]);
 
-/** Of each of these pairs one flag at most. */
+/** A command may set at most one flag of each pair. */
 const RIVALS = [DEADLINE | KEEP_DEADLINE, IF_ABSENT | IF_PRESENT];
 
 export function isValidCommand(command: TextCommand): boolean {
@@ -51,7 +51,7 @@ export function isValidCommand(command: TextCommand): boolean {
   return flags === rule.flags.reduce((known, flag) => known | (flags & flag), 0);
 }
 
-/** The i64 that `text` is in its one decimal form, or null. */
+/** Parses a canonical decimal i64. Returns null for any other text. */
 export function integerOf(text: string): bigint | null {
   if (text.length > 20 || !/^(0|-?[1-9][0-9]*)$/.test(text)) return null;
   const value = BigInt(text);
@@ -61,7 +61,7 @@ export function integerOf(text: string): bigint | null {
 const DURABILITIES = ['unsafe', 'durable', 'strict'] as const;
 const LARGEST = Number.MAX_SAFE_INTEGER;
 
-/** By field; both ends included. */
+/** Indexed by field number. Ranges are inclusive. */
 const FIELDS = [
   null,
   { name: 'durability', low: 0, high: 2 },
@@ -73,7 +73,7 @@ const FIELDS = [
 ] as const;
 const ROW_BYTES = 16;
 
-/** What a SETTINGS command with this value makes of `before`, or null. */
+/** The settings after a SETTINGS command with this value, or null if it is invalid. */
 export function settingsAfter(before: Settings, value: string): Settings | null {
   const { buffer, byteLength } = bytesOf(value);
   const view = new DataView(buffer);
@@ -81,7 +81,7 @@ export function settingsAfter(before: Settings, value: string): Settings | null 
   let after = before;
   let last = 0;
   for (let at = 0; at < byteLength; at += ROW_BYTES) {
-    // The field and the six zeros behind it, as one number.
+    // Read the field number and its six zero padding bytes as one number.
     const number = Number(view.getBigUint64(at, true));
     const field = FIELDS[number] ?? null;
     const amount = Number(view.getBigUint64(at + 8, true));

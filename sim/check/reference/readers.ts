@@ -1,7 +1,7 @@
 /**
- * What readers are shown of a replica that holds what was commanded (linearizable): each key that is
- * there and whose time is not over, with its value and its revision, and no other; as many as SIZE
- * says; each once in a scan, however small its pages are.
+ * Checks reads on a replica against the reference store (checker: linearizable). GET returns
+ * exactly the unexpired keys, with their values and revisions. SIZE counts them. SCAN returns each
+ * once, at any page size.
  */
 import { getU32, putU32 } from '../../../src/base/bytes.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
@@ -18,14 +18,14 @@ import { violate } from '../online/violate.ts';
 import { bytesOf, textIn } from './commands.ts';
 import type { HeldKey, ReferenceStore } from './store.ts';
 
-/** A look is not to cost more than the run. */
+/** These limits keep the check cheaper than the run. */
 const KEYS_MAX = 100;
 const PAGES_MAX = 200;
-/** Nobody has written for so long. */
+/** How long after the last entry some TTL reads happen. */
 const LATER_MS = 1_000;
 const NO_NOW = 0 as Parameters<typeof machine.step>[2];
 const ABSENT = 'nobody wrote this';
-/** Where answers go: what the keys are, and whatever is asked while those are still looked at. */
+/** Two outboxes, because the GET results are still in use during the other reads. */
 const KEYS_OUT = newStoreOut();
 const MORE_OUT = newStoreOut();
 
@@ -49,7 +49,7 @@ export function checkReaders(state: StoreState, { keys, time }: ReferenceStore):
   });
   const present = [...keys].filter(([, held]) => isThere(held)).map(([key]) => key);
   const told = valueIn(lane, asked.length + 1);
-  if (told !== `${present.length}`) violate('linearizable', `${present.length} keys are ${told}`);
+  if (told !== `${present.length}`) violate('linearizable', `expected ${present.length} keys, SIZE returns ${told}`);
   checkScan(state, present);
 }
 
@@ -80,15 +80,15 @@ function checkShown(key: string, held: HeldKey | null, lane: ResultLane, row: nu
   const status = lane.status[row];
   if (held === null) {
     if (status !== STATUS.NOT_FOUND)
-      violate('linearizable', `key ${key} is shown, and is not there`);
+      violate('linearizable', `GET finds key ${key}, which does not exist`);
     return;
   }
   const isSame = valueIn(lane, row) === held.value && lane.revision[row] === held.revision;
   if (status === STATUS.VALUE && isSame) return;
-  violate('linearizable', `key ${key} is there, and something else is shown`);
+  violate('linearizable', `GET returns the wrong result for key ${key}`);
 }
 
-/** How long each key has left, at the last entry or a while after it: nothing is removed between entries. */
+/** Checks each TTL, at the last entry's time or later. No key expires between entries. */
 function checkLeft(
   state: StoreState,
   { asked, stampNow }: { readonly asked: readonly string[]; readonly stampNow: number },
@@ -103,7 +103,7 @@ function checkLeft(
   });
 }
 
-/** Pages of one key, two, three and so on: where they end differs each time. */
+/** Scans with page sizes 1, 2, 3, … to vary the page boundaries. */
 function checkScan(state: StoreState, present: readonly string[]): void {
   const seen = new Set<string>();
   let cursor = new Uint8Array(8);
@@ -117,7 +117,7 @@ function checkScan(state: StoreState, present: readonly string[]): void {
     for (let left = getU32(lane.values, at + 8); left > 0; left--) {
       const length = getU32(lane.values, next);
       const key = textIn(lane.values, next + 4, length);
-      if (seen.has(key)) violate('linearizable', `a scan shows ${key} twice`);
+      if (seen.has(key)) violate('linearizable', `a scan returns ${key} twice`);
       seen.add(key);
       next += 4 + length;
     }
@@ -127,5 +127,5 @@ function checkScan(state: StoreState, present: readonly string[]): void {
   }
   const missing = present.find((key) => !seen.has(key));
   if (missing !== undefined) violate('linearizable', `a scan misses ${missing}`);
-  if (seen.size > present.length) violate('linearizable', 'a scan shows what is not there');
+  if (seen.size > present.length) violate('linearizable', 'a scan returns a key that does not exist');
 }

@@ -17,7 +17,7 @@ import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
 
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD, SESSION } = COMMAND_FLAG;
 
-/** Status, revision, value; a value that was too large to keep is null. */
+/** A command's result. In a session's cache, `value` is null if it was too large to keep. */
 export interface Answer {
   readonly status: number;
   readonly revision: number;
@@ -55,7 +55,7 @@ export class ReferenceStore {
   readonly sessions = new Map<number, HeldSession>();
   revision = 0;
   time = 0;
-  /** Goes with `time`, by a quarter of the idle time an entry at most. */
+  /** Advances with `time`, but by at most a quarter of the idle timeout per entry. */
   #sessionTime = 0;
   #term = 0;
   readonly #group: number;
@@ -78,7 +78,7 @@ export class ReferenceStore {
     return sum;
   }
 
-  /** An entry begins: what is due goes, up to a bound, those due first and used longest ago first. */
+  /** Advances log time. Removes a bounded number of expired keys and sessions, oldest first. */
   beginEntry({ term, stamp }: { readonly term: number; readonly stamp: number }): void {
     const { featureLevel, sessionIdleMs } = this.#settings;
     const isBound = featureLevel >= SESSIONS_LEVEL;
@@ -193,7 +193,7 @@ export class ReferenceStore {
     return answer(STATUS.OK, id);
   }
 
-  /** 53 bits of a hash over who, when and which; the next one that is free. */
+  /** The first free id at or after a 53-bit hash of group, term, log time and revision. */
   #drawId(): number {
     const words = new BigUint64Array(4);
     words.set([this.#group, this.#term, this.time, this.revision].map(BigInt));
@@ -309,7 +309,7 @@ export class ReferenceStore {
 
 const sizeOf = (key: string, value: string): number => key.length + value.length + KEY_OVERHEAD;
 
-/** What a retry is told of the answer that was kept. */
+/** The response to a retry, given the cached result. */
 function told(kept: Answer): Answer {
   if (kept.value !== null) return kept;
   const hasFailed = kept.status === STATUS.CONDITION_FAILED;
@@ -327,7 +327,7 @@ function changed(revision: number, flags: number, before: HeldKey | undefined): 
   return answer(STATUS.VALUE, revision, before.value);
 }
 
-/** Null: it makes no sense. */
+/** Returns null if the value is malformed. */
 function splitSwap(value: string): { expected: string | null; next: string } | null {
   if (value.length < 4) return null;
   const bytes = bytesOf(value.slice(0, 4));

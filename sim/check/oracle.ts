@@ -202,11 +202,11 @@ export class ClientOracle {
   }
 
   #fail(checker: CheckerName, what: string, serial: number, newer = 0): never {
-    const than = newer === 0 ? '' : `, though ${this.#tell(newer)} came after it`;
-    throw new InvariantViolation(checker, `${what}: ${this.#tell(serial)}${than}`);
+    const than = newer === 0 ? '' : `, though ${this.#describe(newer)} came after it`;
+    throw new InvariantViolation(checker, `${what}: ${this.#describe(serial)}${than}`);
   }
 
-  #tell(serial: number): string {
+  #describe(serial: number): string {
     if (serial <= 0 || serial >= this.#count) return `serial ${serial}`;
     const by = this.#effectiveBy[serial]!;
     return [

@@ -36,10 +36,12 @@ describe('exactly once', () => {
 
   test('a retry of a failed command never reports it as applied', () => {
     const failed = command(1, { status: STATUS.CONDITION_FAILED });
-    const told = (status: number) => command(1, { status, value: null });
-    check(failed, told(STATUS.CONDITION_FAILED_VALUE_DROPPED));
-    expect(() => check(failed, told(STATUS.APPLIED_RESULT_DROPPED))).toThrow('has the wrong status');
-    const untrue = told(STATUS.CONDITION_FAILED_VALUE_DROPPED);
+    const retried = (status: number) => command(1, { status, value: null });
+    check(failed, retried(STATUS.CONDITION_FAILED_VALUE_DROPPED));
+    expect(() => check(failed, retried(STATUS.APPLIED_RESULT_DROPPED))).toThrow(
+      'has the wrong status',
+    );
+    const untrue = retried(STATUS.CONDITION_FAILED_VALUE_DROPPED);
     expect(() => check(command(1), untrue)).toThrow('has the wrong status');
     expect(() => checkSessions([OPENED, command(1)], [untrue])).toThrow('differs from the log');
   });

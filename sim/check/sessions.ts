@@ -149,7 +149,11 @@ function compareAnswer(sessions: Map<string, Session>, answer: SessionAnswer): v
   const { operation, group, session, sequence, status, revision } = answer;
   if (SILENT.has(status)) return;
   if (operation === OPERATION.OPEN_SESSION) {
-    expect(sessions.has(nameOf(group, revision)), 'a response names a session that was not opened', answer);
+    expect(
+      sessions.has(nameOf(group, revision)),
+      'a response names a session that was not opened',
+      answer,
+    );
     return;
   }
   if (session === 0) return;

@@ -36,7 +36,7 @@ interface Ping {
 }
 
 /** What one process sent and received. */
-interface Witness {
+interface ProcessRecord {
   readonly epoch: number;
   readonly pings: Map<NodeId, Ping>;
   /** Accusers, by suspect and incarnation. */
@@ -46,7 +46,7 @@ interface Witness {
 export class Accusations {
   private readonly knobs: SwimKnobs;
   private readonly made = new Set<string>();
-  private readonly witnesses = new Map<NodeId, Witness>();
+  private readonly records = new Map<NodeId, ProcessRecord>();
 
   constructor(knobs: SwimKnobs) {
     this.knobs = knobs;
@@ -63,10 +63,10 @@ export class Accusations {
   }
 
   /** Rule 1, for accusations and confirmations alike. */
-  judgeOwn(member: SwimMember): void {
+  checkOwn(member: SwimMember): void {
     for (const [id, { incarnation, accusers }] of member.state.suspicions) {
       if (!accusers.includes(member.id)) continue;
-      const heard = this.witnessOf(member).heard.get(nameOf(id, incarnation));
+      const heard = this.recordOf(member).heard.get(nameOf(id, incarnation));
       if (heard?.has(member.id) === true) continue;
       this.checkWaited(member, id);
       this.note(member, { id, incarnation, accuser: member.id });
@@ -76,7 +76,7 @@ export class Accusations {
 
   /** Call this before checking the step's accusations: the same step may ask helpers. */
   noteAsked(member: SwimMember, message: Message): void {
-    const ping = this.witnessOf(member).pings.get(message.subject);
+    const ping = this.recordOf(member).pings.get(message.subject);
     if (message.kind === 'ping-request' && ping !== undefined) ping.askedAtMs = member.nowMs();
   }
 
@@ -86,7 +86,7 @@ export class Accusations {
 
   /** Records a sent message. A ping starts the wait that must precede an accusation. */
   noteSent(member: SwimMember, message: Message, isTick: boolean): void {
-    const { pings } = this.witnessOf(member);
+    const { pings } = this.recordOf(member);
     if (message.kind === 'ping' && isTick) {
       const { stalledMs, state } = member;
       const ping = { atMs: member.nowMs(), health: state.health, stalledMs, askedAtMs: null };
@@ -123,51 +123,51 @@ export class Accusations {
 
   /** The number of accusers that the observer can know of, minus the first. */
   confirmations(member: SwimMember, id: NodeId, incarnation: number): number {
-    const heard = this.witnessOf(member).heard.get(nameOf(id, incarnation));
+    const heard = this.recordOf(member).heard.get(nameOf(id, incarnation));
     return Math.max(0, (heard?.size ?? 0) - 1);
   }
 
   private checkWaited(member: SwimMember, id: NodeId): void {
-    const ping = this.witnessOf(member).pings.get(id);
-    const said = `${member.id} accuses ${id}`;
-    assert(ping !== undefined, 'swim-accuracy', `${said} without a ping`);
+    const ping = this.recordOf(member).pings.get(id);
+    const claim = `${member.id} accuses ${id}`;
+    assert(ping !== undefined, 'swim-accuracy', `${claim} without a ping`);
     // A paused member reads nothing. Exclude the pause, and allow one more probe timeout.
     const stalledMs = member.stalledMs - ping.stalledMs;
     const waitedMs = member.nowMs() - ping.atMs - stalledMs;
     const answerMs = stalledMs > 0 ? this.knobs.probeTimeoutMs : 0;
     const dueMs = this.knobs.probePeriodMs * (ping.health + 1) + answerMs;
-    assert(waitedMs >= dueMs, 'swim-accuracy', `${said} after ${waitedMs} of ${dueMs} ms`);
+    assert(waitedMs >= dueMs, 'swim-accuracy', `${claim} after ${waitedMs} of ${dueMs} ms`);
     if (ping.askedAtMs === null) return;
     const helpedMs = member.nowMs() - ping.askedAtMs;
     const isHelped = helpedMs >= 2 * this.knobs.probeTimeoutMs;
-    assert(isHelped, 'swim-accuracy', `${said}: its helpers had ${helpedMs} ms`);
+    assert(isHelped, 'swim-accuracy', `${claim}: its helpers had ${helpedMs} ms`);
   }
 
   /** Rule 2. */
   private checkNamed(member: SwimMember, { id, state, incarnation, accuser }: Update): void {
     if (state !== 'suspect') return;
     const isSo = this.made.has(keyOf(accuser, id, incarnation));
-    const said = `${member.id} says that ${accuser} accuses ${id}@${incarnation}`;
-    assert(isSo, 'swim-accuracy', `${said}, which never did`);
+    const claim = `${member.id} says that ${accuser} accuses ${id}@${incarnation}`;
+    assert(isSo, 'swim-accuracy', `${claim}, which never did`);
   }
 
   private note(
     member: SwimMember,
-    said: { readonly id: NodeId; readonly incarnation: number; readonly accuser: NodeId },
+    claim: { readonly id: NodeId; readonly incarnation: number; readonly accuser: NodeId },
   ): void {
-    const { heard } = this.witnessOf(member);
-    const name = nameOf(said.id, said.incarnation);
+    const { heard } = this.recordOf(member);
+    const name = nameOf(claim.id, claim.incarnation);
     const known = heard.get(name);
-    if (known === undefined) heard.set(name, new Set([said.accuser]));
-    else known.add(said.accuser);
+    if (known === undefined) heard.set(name, new Set([claim.accuser]));
+    else known.add(claim.accuser);
   }
 
-  private witnessOf(member: SwimMember): Witness {
-    const known = this.witnesses.get(member.id);
+  private recordOf(member: SwimMember): ProcessRecord {
+    const known = this.records.get(member.id);
     if (known !== undefined && known.epoch === member.epoch) return known;
-    const witness = { epoch: member.epoch, pings: new Map(), heard: new Map() };
-    this.witnesses.set(member.id, witness);
-    return witness;
+    const record = { epoch: member.epoch, pings: new Map(), heard: new Map() };
+    this.records.set(member.id, record);
+    return record;
   }
 }
 

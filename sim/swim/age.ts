@@ -25,7 +25,7 @@ export interface Age {
 }
 
 /** A brand-new cluster. */
-export const NEWBORN: Age = {
+export const NEW_CLUSTER: Age = {
   uptimeMs: 0,
   firstIncarnations: [],
   firstSequences: [],

@@ -29,7 +29,7 @@ export function findDisagreement(members: readonly SwimMember[]): Disagreement |
 function disagreementAbout(observer: SwimMember, subject: SwimMember): Disagreement | null {
   const view = textOf(observer, subject);
   if (!subject.isUp()) {
-    if (!holdsLive(observer, subject)) return null;
+    if (!seesLive(observer, subject)) return null;
     const text = `${observer.id} sees ${subject.id} as ${view}, though it is down`;
     return { checker: 'swim-completeness', text };
   }
@@ -37,11 +37,11 @@ function disagreementAbout(observer: SwimMember, subject: SwimMember): Disagreem
   if (view === wanted) return null;
   const text = `${observer.id} sees ${subject.id} as ${view}, though it is ${wanted}`;
   // If neither sees the other as live, they lost contact. Otherwise one view is inaccurate.
-  const lost = !holdsLive(observer, subject) && !holdsLive(subject, observer);
+  const lost = !seesLive(observer, subject) && !seesLive(subject, observer);
   return { checker: lost ? 'liveness' : 'swim-accuracy', text };
 }
 
-function holdsLive(observer: SwimMember, subject: SwimMember): boolean {
+function seesLive(observer: SwimMember, subject: SwimMember): boolean {
   const held = observer.state.members.get(subject.id);
   return held !== undefined && isLive(held.state);
 }
@@ -53,7 +53,7 @@ function textOf(observer: SwimMember, subject: SwimMember): string {
 }
 
 /** The running members whose view of `subject` is not one of `states`. */
-export function holdOtherwise(
+export function disagreeingMembers(
   members: readonly SwimMember[],
   subject: SwimMember,
   states: readonly string[],

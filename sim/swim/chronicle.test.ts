@@ -5,12 +5,14 @@ import { DEFAULT_SWIM_OPTIONS, runSwimWorld } from './world.ts';
 test('the chronicle describes a run without changing it', () => {
   const chronicle = new SwimChronicle();
   const options = { ...DEFAULT_SWIM_OPTIONS, members: 3 };
-  const told = runSwimWorld('2', { ...options, chronicle });
-  expect(told.digest).toBe(runSwimWorld('2', options).digest);
+  const logged = runSwimWorld('2', { ...options, chronicle });
+  expect(logged.digest).toBe(runSwimWorld('2', options).digest);
   const text = chronicle.happenings.map(({ node, what }) => `${node} ${what}`).join('\n');
   expect(text).toMatch(/^1 starts at /);
   expect(text).toContain('0 the chaos is over');
-  expect(text).toMatch(/\n0 (\d) crashes, and is to be found dead\n(.*\n)*[^0] holds \1 dead/);
+  expect(text).toMatch(
+    /\n0 (\d) crashes, and the others must detect it\n(.*\n)*[^0] marks \1 dead/,
+  );
   expect(text).toMatch(/\n\d leaves, at incarnation/);
 });
 

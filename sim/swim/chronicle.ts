@@ -16,7 +16,7 @@ const NOISE: ReadonlySet<string> = new Set([
   'send-error',
 ]);
 
-const FAULT_WORDS: Readonly<Record<string, string>> = {
+const FAULT_TEXTS: Readonly<Record<string, string>> = {
   crash: 'crashes',
   pause: 'pauses',
   slow: 'reads datagrams late',
@@ -33,7 +33,7 @@ export class SwimChronicle {
   fault({ timeUs, kind, node, detail }: FaultRecord): void {
     // The leaving member's own step logs the leave.
     if (NOISE.has(kind) || kind === 'leave') return;
-    this.say(timeUs, node, `${FAULT_WORDS[kind] ?? kind}${detail === '' ? '' : `: ${detail}`}`);
+    this.say(timeUs, node, `${FAULT_TEXTS[kind] ?? kind}${detail === '' ? '' : `: ${detail}`}`);
   }
 
   /** `node` is 0 for an event that concerns no single member. */
@@ -42,24 +42,24 @@ export class SwimChronicle {
   }
 
   /** After a step of `member`. */
-  look(timeUs: number, member: SwimMember, event: SwimEvent, { changes }: SwimOut): void {
+  afterStep(timeUs: number, member: SwimMember, event: SwimEvent, { changes }: SwimOut): void {
     const { id, epoch, address } = member;
     if (this.#epochs.get(id) !== epoch) this.say(timeUs, id, `starts at ${address}`);
     this.#epochs.set(id, epoch);
     for (const change of changes) {
-      const what = change.id === id ? ownWords(change, event) : wordsOf(change);
+      const what = change.id === id ? describeOwnChange(change, event) : describeChange(change);
       this.say(timeUs, id, what);
     }
   }
 }
 
-function ownWords({ state, incarnation }: Change, event: SwimEvent): string {
+function describeOwnChange({ state, incarnation }: Change, event: SwimEvent): string {
   if (state === 'left') return `leaves, at incarnation ${incarnation}`;
   if (event.kind === 'join') return `joins again, at incarnation ${incarnation}`;
   return `refutes a claim about itself, at incarnation ${incarnation}`;
 }
 
-function wordsOf({ id, state, incarnation }: Change): string {
+function describeChange({ id, state, incarnation }: Change): string {
   const at = `at incarnation ${incarnation}`;
   switch (state) {
     case 'alive':

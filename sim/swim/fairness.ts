@@ -23,8 +23,8 @@ interface Queue {
   readonly waiting: Map<NodeId, number>;
   /** The order number of the newest update. */
   newsOrder: number;
-  farewells: number;
-  farewellsDue: number;
+  leavesSent: number;
+  leavesDue: number;
 }
 
 export class Fairness {
@@ -35,11 +35,11 @@ export class Fairness {
     this.gossipMultiplier = gossipMultiplier;
   }
 
-  judge(member: SwimMember, event: SwimEvent, out: SwimOut, sent: readonly Message[]): void {
+  check(member: SwimMember, event: SwimEvent, out: SwimOut, sent: readonly Message[]): void {
     const queue = this.queueOf(member);
     this.checkTurns(member, queue, event, sent);
     this.checkEnough(member, queue, out, sent);
-    this.checkFarewell(member, queue, event);
+    this.checkLeave(member, queue, event);
     checkNew(member, out, sent);
     queue.waiting.clear();
     for (const { id, transmissions } of member.state.news.values()) {
@@ -61,20 +61,20 @@ export class Fairness {
     const { news } = member.state;
     const isEarly = ({ kind }: Message): boolean =>
       event.kind === 'tick' && (kind === 'nack' || kind === 'ping-request');
-    const told = sent.flatMap(newsOf);
-    if (told.length === 0) return;
-    const toldLate = sent.filter((message) => !isEarly(message)).flatMap(newsOf);
+    const gossiped = sent.flatMap(newsOf);
+    if (gossiped.length === 0) return;
+    const gossipedLate = sent.filter((message) => !isEarly(message)).flatMap(newsOf);
     const named = new Set(sent.flatMap(({ updates }) => updates.map(({ id }) => id)));
     const times = new Map<NodeId, number>();
-    for (const { id } of told) times.set(id, (times.get(id) ?? 0) + 1);
+    for (const { id } of gossiped) times.set(id, (times.get(id) ?? 0) + 1);
     for (const waiting of news.values()) {
       if (named.has(waiting.id)) continue;
       const size = recordSize(member, waiting.id);
-      for (const update of waiting.order > queue.newsOrder ? toldLate : told) {
+      for (const update of waiting.order > queue.newsOrder ? gossipedLate : gossiped) {
         const { id } = update;
-        const toldBefore = (news.get(id)?.transmissions ?? 0) - times.get(id)!;
-        const isUnfair = toldBefore > waiting.transmissions && recordBytes(update) >= size;
-        const text = `${member.id} gossips about ${id} (transmission ${toldBefore + 1}) before ${waiting.id}`;
+        const gossipedBefore = (news.get(id)?.transmissions ?? 0) - times.get(id)!;
+        const isUnfair = gossipedBefore > waiting.transmissions && recordBytes(update) >= size;
+        const text = `${member.id} gossips about ${id} (transmission ${gossipedBefore + 1}) before ${waiting.id}`;
         assert(!isUnfair, 'swim-bounds', text);
       }
     }
@@ -100,25 +100,25 @@ export class Fairness {
   }
 
   /** Rule 3. */
-  private checkFarewell(member: SwimMember, queue: Queue, event: SwimEvent): void {
+  private checkLeave(member: SwimMember, queue: Queue, event: SwimEvent): void {
     if (!member.hasLeft) {
-      queue.farewells = 0;
+      queue.leavesSent = 0;
       return;
     }
-    if (event.kind === 'leave' && queue.farewells === 0) {
-      queue.farewellsDue = this.gossipMultiplier * decimalDigits(liveCount(member.state));
+    if (event.kind === 'leave' && queue.leavesSent === 0) {
+      queue.leavesDue = this.gossipMultiplier * decimalDigits(liveCount(member.state));
     }
-    if (event.kind === 'leave' || event.kind === 'tick') queue.farewells++;
+    if (event.kind === 'leave' || event.kind === 'tick') queue.leavesSent++;
     const isSilent = swim.deadline(member.state) === NEVER;
-    const text = `${member.id} left after only ${queue.farewells} announcements`;
-    assert(!isSilent || queue.farewells >= queue.farewellsDue, 'swim-bounds', text);
+    const text = `${member.id} left after only ${queue.leavesSent} announcements`;
+    assert(!isSilent || queue.leavesSent >= queue.leavesDue, 'swim-bounds', text);
   }
 
   private queueOf(member: SwimMember): Queue {
     const known = this.queues.get(member.id);
     if (known !== undefined && known.epoch === member.epoch) return known;
     const { epoch } = member;
-    const queue: Queue = { epoch, waiting: new Map(), newsOrder: 0, farewells: 0, farewellsDue: 0 };
+    const queue: Queue = { epoch, waiting: new Map(), newsOrder: 0, leavesSent: 0, leavesDue: 0 };
     this.queues.set(member.id, queue);
     return queue;
   }
@@ -127,10 +127,10 @@ export class Fairness {
 /** Rule 4. */
 function checkNew({ id: self, state }: SwimMember, out: SwimOut, sent: readonly Message[]): void {
   for (const { id } of out.changes) {
-    const told = state.news.get(id)?.transmissions ?? 0;
+    const gossiped = state.news.get(id)?.transmissions ?? 0;
     const now = sent.filter(({ updates }) => updates.some((update) => update.id === id)).length;
-    const text = `${self} counts ${told} transmissions about ${id}, but sent ${now}`;
-    assert(told <= now, 'swim-bounds', text);
+    const text = `${self} counts ${gossiped} transmissions about ${id}, but sent ${now}`;
+    assert(gossiped <= now, 'swim-bounds', text);
   }
 }
 

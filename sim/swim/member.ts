@@ -53,13 +53,13 @@ export class SwimMember {
   /** Pause time that the current process must exclude from its timeouts. */
   stalledMs = 0;
   /** Whether the process ever paused or left. Its timers may then fire late. */
-  hasRested = false;
+  hasPausedOrLeft = false;
   /** Changes on each start and stop. Events scheduled in an older epoch are ignored. */
   epoch = 0;
   private readonly options: MemberOptions;
   private machine: SwimState | null = null;
   private mailbox: SwimEvent[] = [];
-  private isDeaf = false;
+  private isInputBlocked = false;
   private wakeAtUs = NEVER as number;
   private steps = 0;
 
@@ -97,9 +97,9 @@ export class SwimMember {
     this.status = 'running';
     this.hasLeft = false;
     this.stalledMs = 0;
-    this.hasRested = false;
+    this.hasPausedOrLeft = false;
     this.mailbox = [];
-    this.isDeaf = false;
+    this.isInputBlocked = false;
     this.wakeAtUs = NEVER;
     this.clock.reboot((uptimeMs + stream.below(1_000_000)) * 1_000);
     const seed = [stream.word(), stream.word(), stream.word(), stream.word()];
@@ -108,7 +108,7 @@ export class SwimMember {
   }
 
   /** Sets the counters as if the process had refuted and pinged for a long time. */
-  beOld(incarnation: number, sequence: number): void {
+  setCounters(incarnation: number, sequence: number): void {
     this.state.incarnation = incarnation;
     this.state.sequence = sequence;
   }
@@ -121,9 +121,9 @@ export class SwimMember {
 
   pause(): void {
     if (this.status !== 'running') return;
-    this.hear();
+    this.unblockInput();
     this.status = 'paused';
-    this.hasRested = true;
+    this.hasPausedOrLeft = true;
   }
 
   resume(): void {
@@ -135,21 +135,21 @@ export class SwimMember {
     if (lateMs > this.options.knobs.probePeriodMs) this.stalledMs += lateMs;
     const ticksFirst = this.options.stream.permille(500);
     if (ticksFirst) this.tickIfDue();
-    this.readMail();
+    this.readMailbox();
     if (!ticksFirst) this.tickIfDue();
   }
 
-  deafen(): void {
-    if (this.status === 'running') this.isDeaf = true;
+  blockInput(): void {
+    if (this.status === 'running') this.isInputBlocked = true;
   }
 
-  hear(): void {
-    if (!this.isDeaf) return;
-    this.isDeaf = false;
-    this.readMail();
+  unblockInput(): void {
+    if (!this.isInputBlocked) return;
+    this.isInputBlocked = false;
+    this.readMailbox();
   }
 
-  private readMail(): void {
+  private readMailbox(): void {
     const mail = this.mailbox;
     this.mailbox = [];
     for (const event of mail) this.take(event);
@@ -158,7 +158,7 @@ export class SwimMember {
   /** Hands an event to the process, or to its mailbox. */
   take(event: SwimEvent): void {
     if (this.status === 'stopped') return;
-    const isUnread = this.isDeaf && event.kind === 'datagram';
+    const isUnread = this.isInputBlocked && event.kind === 'datagram';
     if (this.status === 'paused' || isUnread) {
       if (this.mailbox.length < MAILBOX_MAX) this.mailbox.push(event);
       return;
@@ -167,7 +167,7 @@ export class SwimMember {
     const out = newSwimOut();
     swim.step(state, event, millis(this.nowMs()), out);
     if (event.kind === 'leave') this.hasLeft = true;
-    if (event.kind === 'leave') this.hasRested = true;
+    if (event.kind === 'leave') this.hasPausedOrLeft = true;
     if (event.kind === 'join') this.hasLeft = false;
     this.steps++;
     const isSmall = this.options.worldSize <= CHECK_EVERY_STEP_UP_TO;

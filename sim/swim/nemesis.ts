@@ -14,7 +14,7 @@ import { eventKind } from '../world/trace.ts';
 import type { SwimMember } from './member.ts';
 import type { CutKind, SwimNetwork } from './network.ts';
 import type { SwimFault, SwimPlan } from './plan.ts';
-import { beSlow } from './slowness.ts';
+import { startSlowReads } from './slowness.ts';
 
 const NEMESIS_EVENT = eventKind('swim-nemesis');
 const RECOVER_EVENT = eventKind('swim-recover');
@@ -56,7 +56,7 @@ export class SwimNemesis {
 
   private act(): void {
     const { plan, stream, members } = this.options;
-    const doings: readonly [SwimFault, (victim: SwimMember) => void][] = [
+    const actions: readonly [SwimFault, (victim: SwimMember) => void][] = [
       ['cut', () => this.partition('cut')],
       ['send-error', () => this.partition('send-error')],
       ['crash', (victim) => this.crash(victim)],
@@ -66,7 +66,7 @@ export class SwimNemesis {
       ['drift', (victim) => this.drift(victim)],
     ];
     const victim = stream.pick(members);
-    const enabled = doings.filter(([fault]) => plan.faults.has(fault));
+    const enabled = actions.filter(([fault]) => plan.faults.has(fault));
     if (enabled.length > 0) stream.pick(enabled)[1](victim);
   }
 
@@ -76,7 +76,7 @@ export class SwimNemesis {
     for (const [from, to] of paths) network.cut(kind, from, to);
     faults.count(kind === 'cut' ? 'partition' : 'unroutable', 0, () => `${paths.length} paths`);
     this.later(stream.between(1, 6), () => {
-      for (const [from, to] of paths) network.mend(kind, from, to);
+      for (const [from, to] of paths) network.heal(kind, from, to);
     });
   }
 
@@ -127,7 +127,7 @@ export class SwimNemesis {
     const { scheduler, stream, faults } = this.options;
     if (victim.status !== 'running') return;
     const lateUs = { min: 100_000, spread: stream.between(1, 4) * 500_000, max: 30_000_000 };
-    const end = beSlow({ member: victim, scheduler, stream: stream.fork(), lateUs });
+    const end = startSlowReads({ member: victim, scheduler, stream: stream.fork(), lateUs });
     faults.count('slow', victim.id);
     this.slownesses.push(end);
     this.later(stream.between(2, 6), end);

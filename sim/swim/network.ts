@@ -60,7 +60,7 @@ export class SwimNetwork {
     counts.set(pathOf(from, to), (counts.get(pathOf(from, to)) ?? 0) + 1);
   }
 
-  mend(kind: CutKind, from: NodeId, to: NodeId): void {
+  heal(kind: CutKind, from: NodeId, to: NodeId): void {
     const counts = this.cuts.get(kind)!;
     const left = (counts.get(pathOf(from, to)) ?? 1) - 1;
     if (left > 0) counts.set(pathOf(from, to), left);
@@ -78,7 +78,7 @@ export class SwimNetwork {
     }
     if (this.isCut('cut', sender.id, target)) return;
     if (this.isLost(sender)) return;
-    this.deliverLater(sender, datagram, this.spoil(sender, bytes));
+    this.deliverLater(sender, datagram, this.corrupt(sender, bytes));
     if (this.happens('duplicate', plan.duplicatePermille)) {
       faults.count('duplicate', sender.id);
       this.deliverLater(sender, datagram, bytes);
@@ -105,14 +105,14 @@ export class SwimNetwork {
     return stream.permille(!this.isCalm && plan.faults.has(fault) ? permille : 0);
   }
 
-  private spoil(sender: SwimMember, bytes: Uint8Array): Uint8Array {
+  private corrupt(sender: SwimMember, bytes: Uint8Array): Uint8Array {
     const { plan, stream, faults } = this.options;
     if (!this.happens('corrupt', plan.corruptPermille)) return bytes;
     faults.count('corrupt', sender.id);
-    const spoiled = bytes.slice();
-    const at = stream.below(spoiled.length);
-    spoiled[at] = spoiled[at]! ^ (1 << stream.below(8));
-    return spoiled;
+    const corrupted = bytes.slice();
+    const at = stream.below(corrupted.length);
+    corrupted[at] = corrupted[at]! ^ (1 << stream.below(8));
+    return corrupted;
   }
 
   private deliverLater(sender: SwimMember, datagram: Datagram, bytes: Uint8Array): void {

@@ -30,11 +30,11 @@ import type { Message } from '../../src/core/swim/message.ts';
 import { type Change, isLive, type SwimEvent, type SwimOut } from '../../src/core/swim/state.ts';
 import { Accusations, type Timeouts } from './accusations.ts';
 import { Fairness } from './fairness.ts';
-import { Helping } from './helping.ts';
+import { IndirectProbes } from './indirect-probes.ts';
 import type { SwimMember } from './member.ts';
+import { PingSpread } from './ping-spread.ts';
 import type { SwimKnobs } from './plan.ts';
-import { Rhythm } from './rhythm.ts';
-import { isBelieved, Scores } from './scores.ts';
+import { isAccepted, Scores } from './scores.ts';
 import { Tables } from './tables.ts';
 import { Traffic } from './traffic.ts';
 
@@ -105,9 +105,9 @@ export class SwimOracle {
   private readonly traffic: Traffic;
   private readonly scores: Scores;
   private readonly fairness: Fairness;
-  private readonly helping: Helping;
+  private readonly indirectProbes: IndirectProbes;
   private readonly tables: Tables;
-  private readonly rhythm: Rhythm;
+  private readonly pingSpread: PingSpread;
   private readonly knobs: SwimKnobs;
   private readonly members: ReadonlyMap<NodeId, SwimMember>;
   private readonly observers = new Map<NodeId, Observer>();
@@ -121,9 +121,9 @@ export class SwimOracle {
     this.traffic = new Traffic(knobs, worldSize);
     this.scores = new Scores(knobs.healthMax);
     this.fairness = new Fairness(knobs.gossipMultiplier);
-    this.helping = new Helping(knobs.probeTimeoutMs);
+    this.indirectProbes = new IndirectProbes(knobs.probeTimeoutMs);
     this.tables = new Tables(knobs.syncEveryPeriods);
-    this.rhythm = new Rhythm(knobs.probePeriodMs, worldSize);
+    this.pingSpread = new PingSpread(knobs.probePeriodMs, worldSize);
   }
 
   afterStep(member: SwimMember, event: SwimEvent, out: SwimOut): void {
@@ -136,7 +136,7 @@ export class SwimOracle {
       const message = this.traffic.read(bytes);
       if (message !== null) this.accusations.noteAsked(member, message);
     }
-    if (event.kind === 'tick') this.accusations.judgeOwn(member);
+    if (event.kind === 'tick') this.accusations.checkOwn(member);
     for (const change of out.changes) {
       if (change.id === member.id) this.checkOwnChange(step, change);
       else this.checkChange(step, change);
@@ -147,20 +147,20 @@ export class SwimOracle {
       this.checkOverdue(member, observer);
     }
     const isTick = event.kind === 'tick';
-    const sent = out.datagrams.map(({ bytes }) => this.traffic.judge(member, bytes, isTick));
+    const sent = out.datagrams.map(({ bytes }) => this.traffic.check(member, bytes, isTick));
     for (const message of sent) this.accusations.noteSent(member, message, isTick);
-    const believed = heard !== null && isBelieved(member, heard) ? heard : null;
-    if (believed !== null) checkTold(member, believed, sent);
-    this.scores.judge(member, step, believed, sent);
-    this.helping.judge(member, step, believed, sent);
-    this.tables.judge(member, step, believed, sent);
-    this.fairness.judge(member, event, out, sent);
-    this.rhythm.judge(member, event, sent);
+    const accepted = heard !== null && isAccepted(member, heard) ? heard : null;
+    if (accepted !== null) checkInformed(member, accepted, sent);
+    this.scores.check(member, step, accepted, sent);
+    this.indirectProbes.check(member, step, accepted, sent);
+    this.tables.check(member, step, accepted, sent);
+    this.fairness.check(member, event, out, sent);
+    this.pingSpread.check(member, event, sent);
   }
 
   /** Records that the world has one more member. */
-  enlist(): void {
-    this.traffic.enlist();
+  addMember(): void {
+    this.traffic.addMember();
   }
 
   endChaos(): void {
@@ -198,11 +198,11 @@ export class SwimOracle {
     const { incarnation, config, members } = member.state;
     // Members ignore a sender whose address does not match its id.
     if (members.get(message.sender.id)?.address !== message.sender.address) return;
-    for (const said of message.updates) {
-      if (said.id !== member.id || said.incarnation < incarnation) continue;
-      const isTrue = said.state === 'alive' && said.address === config.address;
-      const agrees = isTrue && said.incarnation === incarnation;
-      const heard = `${member.id} received ${said.state}@${said.incarnation} at ${said.address}`;
+    for (const claim of message.updates) {
+      if (claim.id !== member.id || claim.incarnation < incarnation) continue;
+      const isTrue = claim.state === 'alive' && claim.address === config.address;
+      const agrees = isTrue && claim.incarnation === incarnation;
+      const heard = `${member.id} received ${claim.state}@${claim.incarnation} at ${claim.address}`;
       assert(agrees, 'swim-incarnation', `${heard} and stays at ${incarnation}`);
     }
   }
@@ -211,20 +211,20 @@ export class SwimOracle {
     const { member, observer } = step;
     const { id, state, incarnation, address } = change;
     const held = observer.views.get(id);
-    const said = `${member.id} marks ${id} ${state}@${incarnation}`;
+    const claim = `${member.id} marks ${id} ${state}@${incarnation}`;
     this.traffic.noteChange(member, change);
     if (state === 'forgotten') {
-      this.checkForgotten(member, observer, change, said);
+      this.checkForgotten(member, observer, change, claim);
       observer.views.delete(id);
       observer.known.delete(id);
       return;
     }
     const isIntroduced = observer.known.has(id) || state === 'alive';
-    assert(isIntroduced, 'swim-accuracy', `${said}, an unknown member`);
+    assert(isIntroduced, 'swim-accuracy', `${claim}, an unknown member`);
     observer.known.add(id);
-    assert(incarnation <= (this.taken.get(id) ?? 0), 'swim-incarnation', `${said}: never reached`);
+    assert(incarnation <= (this.taken.get(id) ?? 0), 'swim-incarnation', `${claim}: never reached`);
     if (held !== undefined) this.checkMoved(step, held, change);
-    this.checkCalm(member, change, said);
+    this.checkCalm(member, change, claim);
     const timeoutsMs = this.accusations.timeoutsMs(member, step.out);
     const { stalledMs } = member;
     const sinceMs = member.nowMs();
@@ -238,18 +238,18 @@ export class SwimOracle {
   /** Rule 2. */
   private checkMoved({ member, event, heard }: Step, held: View, change: Change): void {
     const { id, state, incarnation } = change;
-    const said = `${member.id} marks ${id} ${state}@${incarnation}`;
+    const claim = `${member.id} marks ${id} ${state}@${incarnation}`;
     const worse = SEVERITY.indexOf(state) > SEVERITY.indexOf(held.state);
     const moved = incarnation > held.incarnation || (incarnation === held.incarnation && worse);
-    assert(moved, 'swim-incarnation', `${said} after ${held.state}@${held.incarnation}`);
+    assert(moved, 'swim-incarnation', `${claim} after ${held.state}@${held.incarnation}`);
     if (event.kind === 'tick' && state === 'dead') this.checkVerdict(member, held, change);
     const isTable = heard?.kind === 'sync' || heard?.kind === 'table';
-    const isBuried = isTable && state === 'dead' && held.state !== 'dead';
-    assert(!isBuried, 'swim-accuracy', `${said}, based only on a table`);
+    const isDeadByTable = isTable && state === 'dead' && held.state !== 'dead';
+    assert(!isDeadByTable, 'swim-accuracy', `${claim}, based only on a table`);
     this.checkMove(member, held, change);
     const isDeath = heard?.updates.some((update) => update.id === id && update.state === 'dead');
     const isRevived = isTable && isDeath === true && state === 'suspect' && held.state === 'dead';
-    assert(!isRevived, 'swim-accuracy', `${said}, based on a dead record`);
+    assert(!isRevived, 'swim-accuracy', `${claim}, based on a dead record`);
     if (state === 'alive' && held.state !== 'alive') this.counts.returns++;
   }
 
@@ -257,9 +257,9 @@ export class SwimOracle {
   private checkMove(member: SwimMember, held: View, { id, address }: Change): void {
     if (address === held.address || held.incarnation === 0 || held.state === 'left') return;
     const deadMs = held.state === 'dead' ? member.nowMs() - held.sinceMs : 0;
-    const said = `${member.id} moves ${id} from ${held.address} to ${address}`;
+    const claim = `${member.id} moves ${id} from ${held.address} to ${address}`;
     const isFree = held.state === 'dead' && deadMs >= this.knobs.reclaimAfterMs;
-    assert(isFree, 'swim-accuracy', `${said}, ${held.state} for ${deadMs} ms`);
+    assert(isFree, 'swim-accuracy', `${claim}, ${held.state} for ${deadMs} ms`);
   }
 
   /** Rules 4 and 9: finds overdue suspicions and tombstones. */
@@ -267,42 +267,42 @@ export class SwimOracle {
     for (const [id, view] of views) {
       if (view.state === 'alive') continue;
       const lastedMs = member.nowMs() - view.sinceMs;
-      const said = `${member.id} has seen ${id} as ${view.state} for ${lastedMs} ms`;
+      const claim = `${member.id} has seen ${id} as ${view.state} for ${lastedMs} ms`;
       if (view.state !== 'suspect') {
-        assert(lastedMs < this.knobs.forgetAfterMs, 'swim-bounds', said);
+        assert(lastedMs < this.knobs.forgetAfterMs, 'swim-bounds', claim);
         continue;
       }
       const accusers = member.state.suspicions.get(id)?.accusers.length ?? 1;
       const dueMs = view.timeoutsMs.max(accusers - 1);
-      if (member.hasRested || lastedMs <= dueMs) continue;
+      if (member.hasPausedOrLeft || lastedMs <= dueMs) continue;
       // After a late confirmation, the suspicion ends on the next tick.
       const isNew = view.lateAccusers !== accusers;
-      assert(isNew, 'swim-completeness', `${said} of ${dueMs}, with ${accusers} accusers`);
+      assert(isNew, 'swim-completeness', `${claim} of ${dueMs}, with ${accusers} accusers`);
       view.lateAccusers = accusers;
     }
   }
 
   /** Rule 4. */
   private checkVerdict(member: SwimMember, held: View, { id, incarnation }: Change): void {
-    const said = `${member.id} marks ${id} dead@${incarnation}`;
-    assert(held.state === 'suspect', 'swim-accuracy', `${said} without an accusation`);
+    const claim = `${member.id} marks ${id} dead@${incarnation}`;
+    assert(held.state === 'suspect', 'swim-accuracy', `${claim} without an accusation`);
     const confirmations = this.accusations.confirmations(member, id, incarnation);
     const stalledMs = member.stalledMs - held.stalledMs;
     const lastedMs = member.nowMs() - held.sinceMs - stalledMs;
     const dueMs = held.timeoutsMs.min(confirmations);
     const after = `after ${lastedMs} of ${dueMs} ms, ${confirmations} confirmations`;
-    assert(lastedMs >= dueMs, 'swim-accuracy', `${said} ${after}`);
+    assert(lastedMs >= dueMs, 'swim-accuracy', `${claim} ${after}`);
   }
 
   /** Rule 6. */
-  private checkCalm(observer: SwimMember, change: Change, said: string): void {
+  private checkCalm(observer: SwimMember, change: Change, claim: string): void {
     const subject = this.members.get(change.id);
     if (change.incarnation === 0 || subject === undefined || !subject.isUp()) return;
     const isDead = change.state === 'dead';
     const isAccused = change.state === 'suspect' || isDead;
-    assert(!this.isCalm || !isAccused, 'swim-accuracy', `${said} though nothing is wrong`);
+    assert(!this.isCalm || !isAccused, 'swim-accuracy', `${claim} though nothing is wrong`);
     const isProtected = this.isProtected?.(observer.id, change.id) ?? false;
-    assert(!isDead || !isProtected, 'swim-accuracy', `${said} though it is healthy`);
+    assert(!isDead || !isProtected, 'swim-accuracy', `${claim} though it is healthy`);
   }
 
   /** Rule 9. */
@@ -310,7 +310,7 @@ export class SwimOracle {
     member: SwimMember,
     { views }: Observer,
     { id }: Change,
-    said: string,
+    claim: string,
   ): void {
     this.counts.forgotten++;
     const held = views.get(id);
@@ -318,24 +318,24 @@ export class SwimOracle {
     const keptMs = member.nowMs() - held.sinceMs;
     const isOver = keptMs >= this.knobs.forgetAfterMs;
     const isFull = member.state.members.size >= this.knobs.membersMax;
-    assert(isOver || isFull, 'swim-bounds', `${said} after ${keptMs} ms`);
+    assert(isOver || isFull, 'swim-bounds', `${claim} after ${keptMs} ms`);
     if (isOver) return;
     for (const [other, { state, sinceMs }] of views) {
       const isOlder = (state === 'dead' || state === 'left') && sinceMs < held.sinceMs;
-      assert(!isOlder, 'swim-bounds', `${said} before ${other}, whose tombstone is older`);
+      assert(!isOlder, 'swim-bounds', `${claim} before ${other}, whose tombstone is older`);
     }
   }
 }
 
 /** Rule 12. Gossip gets no reply, or two members that see each other as dead would loop. */
-function checkTold(member: SwimMember, heard: Message, sent: readonly Message[]): void {
+function checkInformed(member: SwimMember, heard: Message, sent: readonly Message[]): void {
   const { kind, sender } = heard;
   if (kind === 'gossip' || sender.state === 'left' || member.hasLeft) return;
   const held = member.state.members.get(sender.id);
   if (held === undefined || isLive(held.state)) return;
-  const isTold = sent.some(({ target }) => target === sender.id);
-  const said = `${member.id} does not inform sender ${sender.id} that it is marked ${held.state}`;
-  assert(isTold, 'swim-accuracy', said);
+  const isSent = sent.some(({ target }) => target === sender.id);
+  const claim = `${member.id} does not inform sender ${sender.id} that it is marked ${held.state}`;
+  assert(isSent, 'swim-accuracy', claim);
 }
 
 /** Rule 11. */

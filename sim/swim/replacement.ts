@@ -2,15 +2,15 @@
  * Replaces members with new ids until tombstones fill the tables. A table must then evict its
  * oldest tombstone to accept a live member.
  */
-import { holdOtherwise } from './agreement.ts';
+import { disagreeingMembers } from './agreement.ts';
 import { detectionPeriods } from './plan.ts';
-import { agree, returnPeriods, runWhile, type SceneOptions } from './stage.ts';
+import { agree, returnPeriods, runWhile, type ScenarioOptions } from './scenario-steps.ts';
 
 /** Larger worlds take long and add no coverage. */
 const MEMBERS_MAX = 12;
 
-export function replaceSome(options: SceneOptions): void {
-  const { members, plan, stream, restart, enlist } = options;
+export function replaceSome(options: ScenarioOptions): void {
+  const { members, plan, stream, restart, addMember } = options;
   if (plan.members > MEMBERS_MAX) return;
   // A table holds every member except its owner.
   const replaced = plan.knobs.membersMax - plan.members + 2;
@@ -20,10 +20,10 @@ export function replaceSome(options: SceneOptions): void {
     options.say(`a new member replaces ${leaver.id}`);
     leaver.take({ kind: 'leave' });
     runWhile(options, detectionPeriods(plan), () => {
-      return holdOtherwise(members, leaver, ['left', 'forgotten']).length > 0;
+      return disagreeingMembers(members, leaver, ['left', 'forgotten']).length > 0;
     });
     leaver.stop();
-    restart(enlist(), false);
+    restart(addMember(), false);
     agree(options, returnPeriods({ ...plan, members: members.length }));
   }
 }

@@ -36,7 +36,7 @@ export class Scores {
   }
 
   /** Checks a step. `heard` is the message that the member accepted, if any. */
-  judge(
+  check(
     member: SwimMember,
     step: { readonly event: SwimEvent; readonly out: SwimOut },
     heard: Message | null,
@@ -48,8 +48,8 @@ export class Scores {
     if (member.state.period > score.period) this.endPeriod(member, score);
     for (const message of sent) note(score, message, step.event);
     const { health } = member.state;
-    const said = `${member.id} has health score ${health}, expected ${score.health}`;
-    assert(health === score.health, 'swim-accuracy', said);
+    const claim = `${member.id} has health score ${health}, expected ${score.health}`;
+    assert(health === score.health, 'swim-accuracy', claim);
   }
 
   private read(member: SwimMember, score: Score, heard: Message, out: SwimOut): void {
@@ -99,7 +99,7 @@ function note(score: Score, message: Message, event: SwimEvent): void {
 }
 
 /** A sender's address must match its id, unless it left or its id can be reclaimed. */
-export function isBelieved(member: SwimMember, { target, sender }: Message): boolean {
+export function isAccepted(member: SwimMember, { target, sender }: Message): boolean {
   const held = member.state.members.get(sender.id);
   if (target !== member.id) return false;
   if (held === undefined || held.address === sender.address || held.state === 'left') return true;

@@ -19,18 +19,18 @@ export interface SlownessOptions {
 }
 
 /** Starts the fault and returns a function that ends it. A restart of the member also ends it. */
-export function beSlow({ member, scheduler, stream, lateUs }: SlownessOptions): () => void {
+export function startSlowReads({ member, scheduler, stream, lateUs }: SlownessOptions): () => void {
   const { epoch } = member;
   let isOver = false;
   const turn = (): void => {
     if (isOver || member.epoch !== epoch) return;
-    member.hear();
-    member.deafen();
+    member.unblockInput();
+    member.blockInput();
     scheduler.after(stream.delay(lateUs), READ_EVENT, member.id, turn);
   };
   turn();
   return () => {
     isOver = true;
-    if (member.epoch === epoch) member.hear();
+    if (member.epoch === epoch) member.unblockInput();
   };
 }

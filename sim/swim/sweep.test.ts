@@ -3,7 +3,7 @@ import { SWIM_DEFAULTS } from '../../src/core/swim/state.ts';
 import { detectionPeriods } from './plan.ts';
 import { runTrial, type TrialOptions } from './sweep.ts';
 
-const TRIAL: TrialOptions = {
+const MEASUREMENT: TrialOptions = {
   seed: '1',
   members: 5,
   periods: 500,
@@ -15,7 +15,7 @@ const TRIAL: TrialOptions = {
 
 describe('one member that reads datagrams 0.1 to 30 s late (S22)', () => {
   const falseDeaths = (members: number, hasLifeguard: boolean): number =>
-    runTrial({ ...TRIAL, members, hasLifeguard, isOneSlow: true }).falseDeathsByAll;
+    runTrial({ ...MEASUREMENT, members, hasLifeguard, isOneSlow: true }).falseDeathsByAll;
 
   test.each([3, 5, 10])('with %i members, no healthy member is declared dead', (members) => {
     expect(falseDeaths(members, true)).toBe(0);
@@ -28,24 +28,30 @@ describe('one member that reads datagrams 0.1 to 30 s late (S22)', () => {
 
   test('without Lifeguard there are several times as many suspicions', () => {
     const suspicions = (hasLifeguard: boolean): number =>
-      runTrial({ ...TRIAL, hasLifeguard, isOneSlow: true }).suspicions;
+      runTrial({ ...MEASUREMENT, hasLifeguard, isOneSlow: true }).suspicions;
     expect(suspicions(false)).toBeGreaterThan(3 * suspicions(true));
   });
 });
 
 describe('loss (S25)', () => {
   test('of 10 % causes suspicions but no false death', () => {
-    const trial = runTrial({ ...TRIAL, members: 10, lossPermille: 100 });
-    expect(trial.suspicions).toBeGreaterThan(10);
-    expect(trial.falseDeathsByAll).toBe(0);
+    const measurement = runTrial({ ...MEASUREMENT, members: 10, lossPermille: 100 });
+    expect(measurement.suspicions).toBeGreaterThan(10);
+    expect(measurement.falseDeathsByAll).toBe(0);
   });
 
   test.each([0, 100])('of %i permille still lets members detect a crash in time', (loss) => {
     const members = 10;
-    const trial = runTrial({ ...TRIAL, members, periods: 20, lossPermille: loss, crashes: 3 });
+    const measurement = runTrial({
+      ...MEASUREMENT,
+      members,
+      periods: 20,
+      lossPermille: loss,
+      crashes: 3,
+    });
     const knobs = { ...SWIM_DEFAULTS, membersMax: members };
-    expect(trial.detections.length).toBe(3);
-    for (const { first, last } of trial.detections) {
+    expect(measurement.detections.length).toBe(3);
+    for (const { first, last } of measurement.detections) {
       expect(first).toBeGreaterThanOrEqual(16);
       expect(last).toBeLessThanOrEqual(detectionPeriods({ members, knobs }));
     }

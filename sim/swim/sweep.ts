@@ -13,13 +13,13 @@ import { SWIM_DEFAULTS, type SwimOut } from '../../src/core/swim/state.ts';
 import { FaultLedger } from '../world/faults.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { Streams } from '../world/streams.ts';
-import { addressOf, NEWBORN } from './age.ts';
-import { holdOtherwise } from './agreement.ts';
+import { addressOf, NEW_CLUSTER } from './age.ts';
+import { disagreeingMembers } from './agreement.ts';
 import { SwimMember } from './member.ts';
 import { idsUpTo } from './nemesis.ts';
 import { SwimNetwork } from './network.ts';
 import { calmPlan, type SwimKnobs, type SwimPlan } from './plan.ts';
-import { beSlow } from './slowness.ts';
+import { startSlowReads } from './slowness.ts';
 import { SWIM_CLUSTER } from './world.ts';
 
 export interface TrialOptions {
@@ -50,7 +50,7 @@ const DETECTION_PERIODS_MAX = 2_000;
 
 const LIFEGUARD_OFF = { suspicionStretch: 1, confirmationsMax: 1, healthMax: 0 };
 
-interface Field {
+interface SweepWorld {
   readonly plan: SwimPlan;
   readonly scheduler: Scheduler;
   readonly streams: Streams;
@@ -58,7 +58,7 @@ interface Field {
 }
 
 export function runTrial(options: TrialOptions): Trial {
-  const trial: Trial = {
+  const measurement: Trial = {
     suspicions: 0,
     falseDeathsByAll: 0,
     falseDeathsByHealthy: 0,
@@ -66,25 +66,25 @@ export function runTrial(options: TrialOptions): Trial {
   };
   let slow: NodeId = NOBODY;
   let isMeasured = false;
-  const field = newField(options, (observer, out) => {
+  const world = newSweepWorld(options, (observer, out) => {
     if (!isMeasured) return;
     for (const { id, state } of out.changes) {
       if (id === slow) continue;
-      if (state === 'suspect') trial.suspicions++;
+      if (state === 'suspect') measurement.suspicions++;
       if (state !== 'dead') continue;
-      trial.falseDeathsByAll++;
-      if (observer.id !== slow) trial.falseDeathsByHealthy++;
+      measurement.falseDeathsByAll++;
+      if (observer.id !== slow) measurement.falseDeathsByHealthy++;
     }
   });
-  runPeriods(field, WARM_UP_PERIODS);
+  runPeriods(world, WARM_UP_PERIODS);
   isMeasured = true;
   if (options.isOneSlow) slow = SLOW;
-  const end = options.isOneSlow ? makeSlow(field) : null;
-  runPeriods(field, options.periods);
+  const end = options.isOneSlow ? makeSlow(world) : null;
+  runPeriods(world, options.periods);
   end?.();
   isMeasured = false;
-  for (let nth = 0; nth < options.crashes; nth++) trial.detections.push(crashOne(field));
-  return trial;
+  for (let nth = 0; nth < options.crashes; nth++) measurement.detections.push(crashOne(world));
+  return measurement;
 }
 
 function knobsOf({ members, hasLifeguard }: TrialOptions): SwimKnobs {
@@ -92,10 +92,10 @@ function knobsOf({ members, hasLifeguard }: TrialOptions): SwimKnobs {
   return hasLifeguard ? knobs : { ...knobs, ...LIFEGUARD_OFF };
 }
 
-function newField(
+function newSweepWorld(
   options: TrialOptions,
   count: (observer: SwimMember, out: SwimOut) => void,
-): Field {
+): SweepWorld {
   const streams = new Streams(options.seed);
   const plan = calmPlan(options.members, knobsOf(options));
   const scheduler = new Scheduler();
@@ -119,47 +119,47 @@ function newField(
         for (const datagram of out.datagrams) network.send(observer, datagram);
       },
     });
-    member.address = addressOf(NEWBORN, id, 0);
+    member.address = addressOf(NEW_CLUSTER, id, 0);
     members.push(member);
   }
-  const field = { plan, scheduler, streams, members };
-  for (const member of members) start(field, member);
-  return field;
+  const world = { plan, scheduler, streams, members };
+  for (const member of members) start(world, member);
+  return world;
 }
 
-function start({ members }: Field, member: SwimMember): void {
+function start({ members }: SweepWorld, member: SwimMember): void {
   member.start(members.map(({ id, address }) => ({ id, address })));
 }
 
-function makeSlow({ members, scheduler, streams }: Field): () => void {
+function makeSlow({ members, scheduler, streams }: SweepWorld): () => void {
   const member = members.find(({ id }) => id === SLOW)!;
   const lateUs = { min: 100_000, spread: 4_000_000, max: 30_000_000 };
-  return beSlow({ member, scheduler, stream: streams.stream('swim-slow'), lateUs });
+  return startSlowReads({ member, scheduler, stream: streams.stream('swim-slow'), lateUs });
 }
 
-function runPeriods({ scheduler, plan }: Field, periods: number): void {
+function runPeriods({ scheduler, plan }: SweepWorld, periods: number): void {
   scheduler.runUntil(scheduler.nowUs() + periods * plan.knobs.probePeriodMs * 1_000);
 }
 
 /** Crashes the last member, waits for detection, restarts it and waits until it is accepted. */
-function crashOne(field: Field): Trial['detections'][number] {
-  const { members } = field;
+function crashOne(world: SweepWorld): Trial['detections'][number] {
+  const { members } = world;
   const victim = members.at(-1)!;
   victim.stop();
   let first = 0;
   let last = 0;
   for (let late = members.length; late > 0 && last < DETECTION_PERIODS_MAX; ) {
-    runPeriods(field, 1);
+    runPeriods(world, 1);
     last++;
-    late = holdOtherwise(members, victim, ['dead', 'forgotten']).length;
+    late = disagreeingMembers(members, victim, ['dead', 'forgotten']).length;
     if (first === 0 && late < members.length - 1) first = last;
   }
-  start(field, victim);
-  const believed = (): boolean => holdOtherwise(members, victim, ['alive']).length === 0;
-  for (let period = 0; period < DETECTION_PERIODS_MAX && !believed(); period++) {
-    runPeriods(field, 1);
+  start(world, victim);
+  const accepted = (): boolean => disagreeingMembers(members, victim, ['alive']).length === 0;
+  for (let period = 0; period < DETECTION_PERIODS_MAX && !accepted(); period++) {
+    runPeriods(world, 1);
   }
   // Let the health scores recover before the next crash.
-  runPeriods(field, 2 * WARM_UP_PERIODS);
+  runPeriods(world, 2 * WARM_UP_PERIODS);
   return { first, last };
 }

@@ -30,7 +30,7 @@ export class Tables {
   }
 
   /** Checks a step. `heard` is the message that the member accepted, if any. */
-  judge(
+  check(
     member: SwimMember,
     { event }: { readonly event: SwimEvent },
     heard: Message | null,
@@ -58,9 +58,9 @@ export class Tables {
     assert(mayWait, 'swim-completeness', `${member.id} has no table and requests none`);
     const hasAsked = asked.some((id) => isLive(members.get(id)?.state ?? 'dead'));
     exchange.silentPeriods = hasAsked || isAlone ? 0 : exchange.silentPeriods + 1;
-    const said = `${member.id} has requested no table for ${exchange.silentPeriods} periods`;
+    const claim = `${member.id} has requested no table for ${exchange.silentPeriods} periods`;
     const isDue = exchange.silentPeriods > this.syncEveryPeriods;
-    assert(!isDue || !exchange.isJoined, 'swim-completeness', said);
+    assert(!isDue || !exchange.isJoined, 'swim-completeness', claim);
   }
 
   private exchangeOf(member: SwimMember): Exchange {
@@ -74,15 +74,16 @@ export class Tables {
 
 /** Rule 1. */
 function checkWhole(member: SwimMember, target: NodeId, pieces: readonly Message[]): void {
-  const told = new Map<NodeId, string>();
+  const gossiped = new Map<NodeId, string>();
   for (const piece of pieces) {
     if (piece.target !== target) continue;
-    for (const { id, state, incarnation } of piece.updates) told.set(id, `${state}@${incarnation}`);
+    for (const { id, state, incarnation } of piece.updates)
+      gossiped.set(id, `${state}@${incarnation}`);
   }
   for (const { id, state, incarnation } of member.state.members.values()) {
     if (incarnation === 0) continue;
-    const isTold = told.get(id) === `${state}@${incarnation}`;
-    const said = `${member.id} sends ${target} a table without ${id} ${state}@${incarnation}`;
-    assert(isTold, 'swim-completeness', said);
+    const isSent = gossiped.get(id) === `${state}@${incarnation}`;
+    const claim = `${member.id} sends ${target} a table without ${id} ${state}@${incarnation}`;
+    assert(isSent, 'swim-completeness', claim);
   }
 }

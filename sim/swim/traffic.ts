@@ -3,13 +3,13 @@
  *
  * swim-bounds
  *   1. Every datagram fits the size limit and decodes.
- *   2. An update is sent at most multiplier × digits of the cluster size times, and that often again
- *      for each confirmation of a suspicion. Mandatory records do not count: the recipient's, if it
+ *   2. An update is sent at most multiplier × digits of the cluster size times, and as often
+ *      again per confirmation of a suspicion. Mandatory records do not count: the recipient's, if it
  *      is not alive, and the subject's in a ping-request.
  *   3. A member pings each live member within 2n of its periods. Each new member may add two.
  * swim-accuracy
  *   4. A sender reports itself as left if and only if it has left.
- *   5. A ping or reply carries the recipient's record if that is not alive. A suspect can then refute
+ *   5. A ping or reply carries the recipient's record if that is not alive. A suspect can refute
  *      in its ack (the buddy system), and a restarted member learns the incarnation to exceed.
  *   7. A record names only one accuser, so updates rotate through the accusers.
  * swim-incarnation
@@ -25,7 +25,7 @@ import type { SwimMember } from './member.ts';
 import type { SwimKnobs } from './plan.ts';
 
 /** Message kinds that a step sends after all its state changes. */
-const TELLING: ReadonlySet<Message['kind']> = new Set(['ping', 'ack', 'gossip']);
+const SENT_AFTER_CHANGES: ReadonlySet<Message['kind']> = new Set(['ping', 'ack', 'gossip']);
 
 /** A datagram's piggybacked updates, without its mandatory records. */
 export function newsOf({ kind, target, subject, updates }: Message): readonly Update[] {
@@ -35,7 +35,7 @@ export function newsOf({ kind, target, subject, updates }: Message): readonly Up
   return updates.filter((update) => !must(update));
 }
 
-interface Told {
+interface Gossiped {
   readonly record: string;
   times: number;
   /** The accuser named last, and the number of accusers. */
@@ -47,7 +47,7 @@ interface Told {
 interface Sender {
   readonly epoch: number;
   /** How often each member's current record was piggybacked. */
-  readonly news: Map<NodeId, Told>;
+  readonly news: Map<NodeId, Gossiped>;
   /** Elapsed periods, counted by the process's pings. */
   periods: number;
   /** By when each live member must have been pinged. */
@@ -65,7 +65,7 @@ export class Traffic {
     this.members = members;
   }
 
-  enlist(): void {
+  addMember(): void {
     this.members++;
   }
 
@@ -93,17 +93,17 @@ export class Traffic {
   }
 
   /** Checks an outgoing datagram and returns its message. */
-  judge(member: SwimMember, bytes: Uint8Array, isTick: boolean): Message {
+  check(member: SwimMember, bytes: Uint8Array, isTick: boolean): Message {
     const fits = bytes.length <= this.knobs.datagramBytesMax;
     assert(fits, 'swim-bounds', `${member.id} sends ${bytes.length} bytes`);
     const message = this.read(bytes);
     assert(message !== null, 'swim-bounds', `${member.id} sends an invalid datagram`);
     const { state, incarnation } = message.sender;
-    const says = `${member.id} reports itself as ${state}@${incarnation}`;
-    assert((state === 'left') === member.hasLeft, 'swim-accuracy', says);
-    assert(incarnation === member.state.incarnation, 'swim-incarnation', says);
+    const claim = `${member.id} reports itself as ${state}@${incarnation}`;
+    assert((state === 'left') === member.hasLeft, 'swim-accuracy', claim);
+    assert(incarnation === member.state.incarnation, 'swim-incarnation', claim);
     this.countNews(member, message, isTick);
-    if (TELLING.has(message.kind)) this.checkTold(member, message);
+    if (SENT_AFTER_CHANGES.has(message.kind)) this.checkInformed(member, message);
     if (message.kind === 'ping' && isTick) this.notePing(member, message.target);
     return message;
   }
@@ -114,30 +114,30 @@ export class Traffic {
     for (const { id, state, incarnation, accuser } of newsOf(message)) {
       const record = `${state}@${incarnation}`;
       const known = news.get(id);
-      const told =
+      const gossiped =
         known?.record === record ? known : { record, times: 0, accuser: NOBODY, accusers: 0 };
-      told.times++;
-      news.set(id, told);
+      gossiped.times++;
+      news.set(id, gossiped);
       const spreads = state === 'suspect' ? 1 + this.knobs.confirmationsMax : 1;
-      const isFew = told.times <= newsMax * spreads;
-      const said = `${member.id} gossips ${told.times} times that ${id} is ${record}`;
-      assert(isFew, 'swim-bounds', said);
+      const isFew = gossiped.times <= newsMax * spreads;
+      const claim = `${member.id} gossips ${gossiped.times} times that ${id} is ${record}`;
+      assert(isFew, 'swim-bounds', claim);
       // A tick may confirm a suspicion after it has already sent it.
-      const isTurn = isTick || told.accusers < 2 || told.accuser !== accuser;
-      assert(isTurn, 'swim-accuracy', `${said}, and names ${accuser} only`);
-      told.accuser = accuser;
+      const isTurn = isTick || gossiped.accusers < 2 || gossiped.accuser !== accuser;
+      assert(isTurn, 'swim-accuracy', `${claim}, and names ${accuser} only`);
+      gossiped.accuser = accuser;
       const accusers = member.state.suspicions.get(id)?.accusers.length ?? 0;
-      told.accusers = state === 'suspect' ? accusers : 0;
+      gossiped.accusers = state === 'suspect' ? accusers : 0;
     }
   }
 
-  private checkTold(member: SwimMember, { target, updates }: Message): void {
+  private checkInformed(member: SwimMember, { target, updates }: Message): void {
     const held = member.state.members.get(target);
     if (held === undefined || held.state === 'alive') return;
-    const tells = ({ id, state, incarnation }: Update): boolean =>
+    const matches = ({ id, state, incarnation }: Update): boolean =>
       id === target && state === held.state && incarnation === held.incarnation;
-    const said = `${member.id} sends to ${target} without informing it that it is ${held.state}`;
-    assert(updates.some(tells), 'swim-accuracy', said);
+    const claim = `${member.id} sends to ${target} without informing it that it is ${held.state}`;
+    assert(updates.some(matches), 'swim-accuracy', claim);
   }
 
   private notePing(member: SwimMember, target: NodeId): void {

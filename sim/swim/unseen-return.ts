@@ -4,16 +4,16 @@
  * first, an old alive message from in between could revive the dead member.
  */
 import { assert } from '../../src/base/assert.ts';
-import { holdOtherwise } from './agreement.ts';
+import { disagreeingMembers } from './agreement.ts';
 import type { SwimMember } from './member.ts';
 import { convergencePeriods } from './plan.ts';
-import { agree, runWhile, type SceneOptions } from './stage.ts';
+import { agree, runWhile, type ScenarioOptions } from './scenario-steps.ts';
 
 const MEMBERS_MAX = 8;
 /** The scenario is slow, so only some runs include it. */
 const PERMILLE = 300;
 
-export function returnUnseen(options: SceneOptions): void {
+export function returnUnseen(options: ScenarioOptions): void {
   const { members, network, plan, restart, stream, say } = options;
   if (!stream.permille(PERMILLE) || plan.members > MEMBERS_MAX) return;
   const [victim, absent, ...others] = stream.shuffle(members.filter((member) => member.isUp()));
@@ -22,20 +22,20 @@ export function returnUnseen(options: SceneOptions): void {
   const down = ['dead', 'forgotten'];
   say(`${victim.id} will crash twice, and ${absent.id} will miss its restart`);
   victim.stop();
-  runWhile(options, periods, () => holdOtherwise(members, victim, down).length > 0);
+  runWhile(options, periods, () => disagreeingMembers(members, victim, down).length > 0);
   for (const { id } of members) {
     if (id === absent.id) continue;
     network.cut('cut', id, absent.id);
     network.cut('cut', absent.id, id);
   }
   restart(victim, false);
-  runWhile(options, periods, () => holdOtherwise(others, victim, ['alive']).length > 0);
+  runWhile(options, periods, () => disagreeingMembers(others, victim, ['alive']).length > 0);
   victim.stop();
-  runWhile(options, periods, () => holdOtherwise(others, victim, down).length > 0);
+  runWhile(options, periods, () => disagreeingMembers(others, victim, down).length > 0);
   for (const { id } of members) {
     if (id === absent.id) continue;
-    network.mend('cut', id, absent.id);
-    network.mend('cut', absent.id, id);
+    network.heal('cut', id, absent.id);
+    network.heal('cut', absent.id, id);
   }
   agree(options, periods);
   runWhile(options, periods, () => deathsOf(members, victim).size > 1);

@@ -18,13 +18,13 @@ import type { TraceRecorder } from '../world/trace.ts';
 import { withWalls } from '../world/walls.ts';
 import { type Age, addressOf, drawAge } from './age.ts';
 import type { SwimChronicle } from './chronicle.ts';
+import { startForeignMember } from './foreign-member.ts';
 import { SwimMember } from './member.ts';
 import { idsUpTo, SwimNemesis } from './nemesis.ts';
 import { SwimNetwork } from './network.ts';
 import { type OracleCounts, SwimOracle } from './oracle.ts';
 import { drawPlan, type PlanOptions, type SwimPlan } from './plan.ts';
-import { playScenes } from './scenes.ts';
-import { beStrange } from './stranger.ts';
+import { runScenarios } from './scenarios.ts';
 
 export const SWIM_CLUSTER = '5e1f0c0de5e1f0c0de5e1f0c0de5e1f0' as ClusterId;
 
@@ -71,7 +71,7 @@ export function runSwimWorld(seed: string, options: SwimWorldOptions): SwimWorld
   const world = buildWorld(seed, options);
   const { scheduler } = world;
   const nowMs = (): number => Math.floor(scheduler.nowUs() / 1_000);
-  const violation = withWalls(nowMs, () => play(world));
+  const violation = withWalls(nowMs, () => runPhases(world));
   return {
     seed: world.streams.seed,
     verdict: violation === null ? 'pass' : 'violation',
@@ -101,7 +101,7 @@ function probesOf({ refutations, deaths, returns, forgotten }: OracleCounts) {
 }
 
 /** The values drawn from the seed, and the simulation's infrastructure. */
-interface Ground {
+interface Setup {
   readonly plan: SwimPlan;
   readonly age: Age;
   readonly chaosMs: number;
@@ -115,25 +115,25 @@ interface Population {
   readonly members: readonly SwimMember[];
   readonly network: SwimNetwork;
   readonly oracle: SwimOracle;
-  readonly enlist: () => SwimMember;
+  readonly addMember: () => SwimMember;
 }
 
-interface World extends Ground, Population {
+interface World extends Setup, Population {
   readonly nemesis: SwimNemesis;
   readonly restart: (member: SwimMember, elsewhere: boolean) => void;
 }
 
 function buildWorld(seed: string, options: SwimWorldOptions): World {
-  const ground = layGround(seed, options);
-  const population = populate(ground, options.chronicle);
-  const { plan, age, streams } = ground;
+  const setup = newSetup(seed, options);
+  const population = populate(setup, options.chronicle);
+  const { plan, age, streams } = setup;
   const restart = starter(population.members, plan, age, streams.stream('swim-start'));
   const stream = streams.stream('swim-nemesis');
-  const nemesis = new SwimNemesis({ ...ground, ...population, stream, restart });
-  return { ...ground, ...population, nemesis, restart };
+  const nemesis = new SwimNemesis({ ...setup, ...population, stream, restart });
+  return { ...setup, ...population, nemesis, restart };
 }
 
-function layGround(seed: string, options: SwimWorldOptions): Ground {
+function newSetup(seed: string, options: SwimWorldOptions): Setup {
   const { recorder, chronicle, chaosMsMax } = options;
   const streams = new Streams(seed);
   const plan = drawPlan(streams.stream('swim-plan'), options);
@@ -148,8 +148,8 @@ function layGround(seed: string, options: SwimWorldOptions): Ground {
   return { plan, age, chaosMs, streams, scheduler, faults, say };
 }
 
-function populate(ground: Ground, chronicle: SwimChronicle | null): Population {
-  const { plan, age, streams, scheduler, faults } = ground;
+function populate(setup: Setup, chronicle: SwimChronicle | null): Population {
+  const { plan, age, streams, scheduler, faults } = setup;
   const members: SwimMember[] = [];
   const byId = new Map<NodeId, SwimMember>();
   const oracle = new SwimOracle(plan.knobs, plan.members, byId);
@@ -165,7 +165,7 @@ function populate(ground: Ground, chronicle: SwimChronicle | null): Population {
       scheduler,
       stream: streams.stream(`swim-member-${id}`),
       observe: (observed, event, out) => {
-        chronicle?.look(scheduler.nowUs(), observed, event, out);
+        chronicle?.afterStep(scheduler.nowUs(), observed, event, out);
         oracle.afterStep(observed, event, out);
         for (const datagram of out.datagrams) network.send(observed, datagram);
       },
@@ -175,13 +175,13 @@ function populate(ground: Ground, chronicle: SwimChronicle | null): Population {
     return member;
   };
   for (const id of idsUpTo(plan.members)) add(id);
-  const enlist = (): SwimMember => {
+  const addMember = (): SwimMember => {
     const member = add(nodeId(members.length + 1));
     member.address = addressOf(age, member.id, 0);
-    oracle.enlist();
+    oracle.addMember();
     return member;
   };
-  return { members, network, oracle, enlist };
+  return { members, network, oracle, addMember };
 }
 
 /**
@@ -208,12 +208,12 @@ function starter(
 }
 
 /** Runs both phases. Returns the violation that ended them, or null. */
-function play(world: World): InvariantViolation | null {
+function runPhases(world: World): InvariantViolation | null {
   try {
     makeChaos(world);
     makeCalm(world);
     const stream = world.streams.stream('swim-scenes');
-    playScenes({ ...world, stream });
+    runScenarios({ ...world, stream });
     return null;
   } catch (error) {
     if (error instanceof InvariantViolation) return error;
@@ -221,21 +221,23 @@ function play(world: World): InvariantViolation | null {
   }
 }
 
-const STRANGER_PERMILLE = 300;
+const FOREIGN_PERMILLE = 300;
 
 function makeChaos(world: World): void {
   const { chaosMs, scheduler, members, nemesis, age, restart, plan, streams } = world;
   for (const member of members) member.address = addressOf(age, member.id, 0);
   for (const [at, member] of members.entries()) {
     restart(member, false);
-    member.beOld(age.firstIncarnations[at]!, age.firstSequences[at]!);
+    member.setCounters(age.firstIncarnations[at]!, age.firstSequences[at]!);
   }
   const stream = streams.stream('swim-stranger');
-  const isVisited = stream.permille(STRANGER_PERMILLE);
-  const leave = isVisited ? beStrange({ ...world, knobs: plan.knobs, stream }) : null;
+  const hasForeignMember = stream.permille(FOREIGN_PERMILLE);
+  const stopForeignMember = hasForeignMember
+    ? startForeignMember({ ...world, knobs: plan.knobs, stream })
+    : null;
   nemesis.begin();
   scheduler.runUntil(chaosMs * 1_000);
-  leave?.();
+  stopForeignMember?.();
 }
 
 /** Ends the chaos phase. Some stopped members return, and the others stay down. */

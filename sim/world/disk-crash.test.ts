@@ -10,14 +10,14 @@ const SEEDS = Array.from({ length: 120 }, (_, seed) => String(seed));
 function outcomes(
   knobs: Partial<DiskKnobs>,
   prepare: (fixture: DiskFixture) => void,
-  judge: (fixture: DiskFixture) => string,
+  check: (fixture: DiskFixture) => string,
 ): Set<string> {
   const seen = new Set<string>();
   for (const seed of SEEDS) {
     const fixture = new DiskFixture(seed, { crash: TORN, ...knobs });
     prepare(fixture);
     fixture.disk.crash('power');
-    seen.add(judge(fixture));
+    seen.add(check(fixture));
   }
   return seen;
 }

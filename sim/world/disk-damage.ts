@@ -38,7 +38,7 @@ export function damageSector(
   kind: DamageKind,
   stream: Stream,
 ): boolean {
-  const file = spoilableFile(disk, target, kind);
+  const file = damageableFile(disk, target, kind);
   if (file === null) return false;
   if (kind === 'latent-sector') file.loseSector(target.offset);
   else
@@ -55,7 +55,7 @@ export function misplaceSector(
 ): boolean {
   const bytes = disk.find(source.file)?.read(source.offset, SECTOR_BYTES, true) ?? null;
   if (bytes === null || bytes.length < SECTOR_BYTES) return false;
-  const file = spoilableFile(disk, target, 'foreign-sector');
+  const file = damageableFile(disk, target, 'foreign-sector');
   if (file === null) return false;
   file.damage(target.offset, SECTOR_BYTES, (sector) => sector.set(bytes));
   note(disk, target, 'foreign-sector');
@@ -63,7 +63,7 @@ export function misplaceSector(
 }
 
 /** Returns the file if the sector is cold and the fault atlas allows the damage. */
-function spoilableFile(
+function damageableFile(
   disk: SimulatedDisk,
   { file: name, offset }: ColdSector,
   kind: DamageSite['kind'],

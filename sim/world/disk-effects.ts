@@ -139,7 +139,7 @@ export class DiskEffects {
   }
 
   private create(name: string, bytes: number): Outcome {
-    if (this.strikes('disk-write-error', this.options.knobs.writeErrorPpm)) return outcome('EIO');
+    if (this.drawFault('disk-write-error', this.options.knobs.writeErrorPpm)) return outcome('EIO');
     const existing = this.directory.find(name);
     if (existing === null && this.directory.isBroken) return outcome('EIO');
     const growth = bytes - (existing === null ? 0 : existing.size());
@@ -158,15 +158,15 @@ export class DiskEffects {
     const { parts } = operation;
     const bytes = parts.length === 1 ? parts[0]! : this.gathered(parts);
     const stamp = ++this.stamp;
-    const isFailing = this.strikes('disk-write-error', knobs.writeErrorPpm);
-    const isRefused = this.strikes('disk-no-space', knobs.noSpacePpm);
-    const room = this.room(file, operation.offset, bytes.length);
-    if (isFailing || isRefused || room < bytes.length) {
-      const written = stream.below(room + 1);
+    const isFailing = this.drawFault('disk-write-error', knobs.writeErrorPpm);
+    const isRefused = this.drawFault('disk-no-space', knobs.noSpacePpm);
+    const writableBytes = this.writableBytes(file, operation.offset, bytes.length);
+    if (isFailing || isRefused || writableBytes < bytes.length) {
+      const written = stream.below(writableBytes + 1);
       file.write(operation.offset, bytes.subarray(0, written), stamp);
       return isFailing ? outcome('EIO') : this.outOfSpace();
     }
-    const offset = this.aim(file, operation, bytes.length);
+    const offset = this.actualOffset(file, operation, bytes.length);
     file.write(offset, bytes, stamp);
     if (!operation.sync) return outcome('OK');
     const size = Math.max(submission.size, offset + bytes.length);
@@ -190,9 +190,9 @@ export class DiskEffects {
     const { knobs, stream } = this.options;
     const file = submission.file ?? this.directory.find(operation.file);
     if (file === null) return outcome('ENOENT');
-    if (this.strikes('disk-read-error', knobs.readErrorPpm)) return outcome('EIO');
+    if (this.drawFault('disk-read-error', knobs.readErrorPpm)) return outcome('EIO');
     let { offset } = operation;
-    if (this.strikes('disk-misdirected-read', this.misdirectedPpm())) {
+    if (this.drawFault('disk-misdirected-read', this.misdirectedPpm())) {
       offset = this.elsewhere(file, offset, operation.length);
       this.weakReads = stream.below(WEAK_READS_MAX);
     }
@@ -219,7 +219,7 @@ export class DiskEffects {
     size: number,
   ): Outcome {
     const { knobs, stream } = this.options;
-    if (this.strikes('disk-sync-error', knobs.syncErrorPpm)) {
+    if (this.drawFault('disk-sync-error', knobs.syncErrorPpm)) {
       file.failSync(reach, stream, stream.permille(500));
       return outcome('EIO');
     }
@@ -228,7 +228,7 @@ export class DiskEffects {
   }
 
   private syncDirectory(reach: number): Outcome {
-    if (this.strikes('disk-sync-error', this.options.knobs.syncErrorPpm)) {
+    if (this.drawFault('disk-sync-error', this.options.knobs.syncErrorPpm)) {
       this.directory.failSync(reach, this.options.stream);
       return outcome('EIO');
     }
@@ -237,14 +237,14 @@ export class DiskEffects {
   }
 
   /** How many of the `length` bytes at `offset` fit on the disk. */
-  private room(file: SimulatedFile, offset: number, length: number): number {
+  private writableBytes(file: SimulatedFile, offset: number, length: number): number {
     const growth = offset + length - file.size();
     if (growth <= 0) return length;
     return Math.max(0, Math.min(length, length - growth + this.freeBytes()));
   }
 
   /** The actual offset of a write. It differs from the requested one if misdirected. */
-  private aim(file: SimulatedFile, operation: Write, length: number): number {
+  private actualOffset(file: SimulatedFile, operation: Write, length: number): number {
     const { stream, knobs, mayDamage, node } = this.options;
     if (!stream.ppm(knobs.misdirectedWritePpm)) return operation.offset;
     const offset = this.elsewhere(file, operation.offset, length);
@@ -272,7 +272,7 @@ export class DiskEffects {
   }
 
   /** Draws whether a fault with this rate occurs, and counts it if so. */
-  private strikes(kind: string, ppm: number): boolean {
+  private drawFault(kind: string, ppm: number): boolean {
     if (!this.options.stream.ppm(ppm)) return false;
     this.options.faults.count(kind, this.options.node);
     return true;

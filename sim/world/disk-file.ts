@@ -51,7 +51,7 @@ export class SimulatedFile {
   private readonly durable = new SparseBytes();
   private readonly dirty = new Map<number, DirtySector>();
   /** Sectors that a failed sync marked clean without persisting them. */
-  private readonly forsaken = new Set<number>();
+  private readonly lostBySync = new Set<number>();
   private readonly unreadable = new Set<number>();
   private cachedSize = 0;
   private durableSize = 0;
@@ -70,7 +70,7 @@ export class SimulatedFile {
   write(offset: number, bytes: Uint8Array, stamp: number): void {
     if (bytes.length === 0) return;
     const { first, end } = sectorsIn(offset, bytes.length);
-    for (let sector = first; sector < end; sector++) this.soil(sector, stamp);
+    for (let sector = first; sector < end; sector++) this.markDirty(sector, stamp);
     this.cache.write(offset, bytes);
     this.extend(offset + bytes.length);
   }
@@ -85,7 +85,7 @@ export class SimulatedFile {
       }
     }
     const bytes = this.cache.read(offset, size);
-    if (fresh && this.forsaken.size > 0) this.overlayForsaken(offset, bytes);
+    if (fresh && this.lostBySync.size > 0) this.overlayLostSectors(offset, bytes);
     return bytes;
   }
 
@@ -120,7 +120,7 @@ export class SimulatedFile {
       }
       this.dirty.delete(sector);
       if (revert) this.cache.copySectors(sector, sector + 1, this.durable);
-      else this.forsaken.add(sector);
+      else this.lostBySync.add(sector);
     }
   }
 
@@ -131,9 +131,9 @@ export class SimulatedFile {
       this.durable.writeSector(sector, this.settledSector(sector, state, weights, stream));
       this.cache.copySectors(sector, sector + 1, this.durable);
     }
-    for (const sector of this.forsaken) this.cache.copySectors(sector, sector + 1, this.durable);
+    for (const sector of this.lostBySync) this.cache.copySectors(sector, sector + 1, this.durable);
     this.dirty.clear();
-    this.forsaken.clear();
+    this.lostBySync.clear();
     this.cachedSize = size;
     this.durableSize = size;
     this.durable.cut(size);
@@ -156,10 +156,10 @@ export class SimulatedFile {
 
   /** Changes durable data directly, without marking it dirty. */
   damage(offset: number, length: number, change: (bytes: Uint8Array) => void): void {
-    const platter = this.durable.read(offset, length);
-    change(platter);
-    this.durable.write(offset, platter);
-    if (!this.isDirty(offset, length)) this.cache.write(offset, platter);
+    const bytes = this.durable.read(offset, length);
+    change(bytes);
+    this.durable.write(offset, bytes);
+    if (!this.isDirty(offset, length)) this.cache.write(offset, bytes);
   }
 
   /** From now on the sector that holds `offset` cannot be read, until it is written again. */
@@ -183,9 +183,9 @@ export class SimulatedFile {
     return this.durable.read(0, this.durableSize);
   }
 
-  private soil(sector: number, stamp: number): void {
+  private markDirty(sector: number, stamp: number): void {
     this.unreadable.delete(sector);
-    this.forsaken.delete(sector);
+    this.lostBySync.delete(sector);
     const state = this.dirty.get(sector);
     if (state === undefined) {
       this.dirty.set(sector, { stamp, older: [] });
@@ -212,10 +212,10 @@ export class SimulatedFile {
     if (newest !== null) this.durable.writeSector(sector, newest.bytes);
   }
 
-  private overlayForsaken(offset: number, bytes: Uint8Array): void {
+  private overlayLostSectors(offset: number, bytes: Uint8Array): void {
     const { first, end } = sectorsIn(offset, bytes.length);
     for (let sector = first; sector < end; sector++) {
-      if (!this.forsaken.has(sector)) continue;
+      if (!this.lostBySync.has(sector)) continue;
       const from = Math.max(offset, sector * SECTOR_BYTES);
       const to = Math.min(offset + bytes.length, (sector + 1) * SECTOR_BYTES);
       bytes.set(this.durable.read(from, to - from), from - offset);

@@ -18,7 +18,7 @@ interface NameChange {
   readonly source: string | null;
   /** The new name; null for a remove. */
   readonly target: string | null;
-  isForsaken: boolean;
+  isLostBySync: boolean;
 }
 
 type Names = Map<string, SimulatedFile>;
@@ -60,14 +60,14 @@ export class Directory {
   }
 
   create(name: string, file: SimulatedFile, stamp: number): void {
-    this.change({ stamp, file, source: null, target: name, isForsaken: false });
+    this.change({ stamp, file, source: null, target: name, isLostBySync: false });
   }
 
   /** False when `source` does not exist. An existing `target` is replaced. */
   rename(source: string, target: string, stamp: number): boolean {
     const file = this.visible.get(source);
     if (file === undefined) return false;
-    this.change({ stamp, file, source, target, isForsaken: false });
+    this.change({ stamp, file, source, target, isLostBySync: false });
     return true;
   }
 
@@ -75,20 +75,20 @@ export class Directory {
   remove(name: string, stamp: number): boolean {
     const file = this.visible.get(name);
     if (file === undefined) return false;
-    this.change({ stamp, file, source: name, target: null, isForsaken: false });
+    this.change({ stamp, file, source: name, target: null, isLostBySync: false });
     return true;
   }
 
   sync(stamp: number): void {
     for (const change of this.unsynced) {
-      if (change.stamp <= stamp && !change.isForsaken) apply(this.durable, change);
+      if (change.stamp <= stamp && !change.isLostBySync) apply(this.durable, change);
     }
-    this.unsynced = this.unsynced.filter((change) => change.stamp > stamp || change.isForsaken);
+    this.unsynced = this.unsynced.filter((change) => change.stamp > stamp || change.isLostBySync);
   }
 
   failSync(stamp: number, stream: Stream): void {
     for (const change of this.unsynced) {
-      if (change.stamp <= stamp && stream.permille(700)) change.isForsaken = true;
+      if (change.stamp <= stamp && stream.permille(700)) change.isLostBySync = true;
     }
     this.sync(stamp);
     this.isBroken = true;
@@ -96,7 +96,7 @@ export class Directory {
 
   losePower(stream: Stream, isOrdered: boolean, keepPermille: number): void {
     for (const change of this.unsynced) {
-      if (change.isForsaken) continue;
+      if (change.isLostBySync) continue;
       if (stream.permille(keepPermille)) apply(this.durable, change);
       else if (isOrdered) break;
     }

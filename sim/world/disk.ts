@@ -27,7 +27,7 @@ import type { Stream } from './streams.ts';
 import { eventKind, fingerprint } from './trace.ts';
 
 const DISK_EVENT = eventKind('disk');
-const THAWED = 'a buffer was changed between submission and completion of a write';
+const BUFFER_MODIFIED = 'a buffer was changed between submission and completion of a write';
 
 export type DiskPhase = 'submitted' | 'before-effect' | 'completed';
 export type CrashKind = 'power' | 'process';
@@ -201,7 +201,8 @@ export class SimulatedDisk implements DiskPort {
     if (pending.epoch !== this.epoch) return;
     this.inFlight.delete(pending);
     release(pending);
-    if (pending.crc !== null && crcOf(pending.operation) !== pending.crc) this.reportThaw();
+    if (pending.crc !== null && crcOf(pending.operation) !== pending.crc)
+      this.reportModifiedBuffer();
     const { code, bytes, files } = this.effects.perform(pending);
     scheduler.note(fingerprint(bytes) ^ pending.ticket ^ Math.imul(code.length, 0x0100_0193));
     this.onOperation?.('completed', pending.operation, code);
@@ -238,8 +239,8 @@ export class SimulatedDisk implements DiskPort {
     }
   }
 
-  private reportThaw(): void {
-    this.options.report(new InvariantViolation('state-machine-safety', THAWED));
+  private reportModifiedBuffer(): void {
+    this.options.report(new InvariantViolation('state-machine-safety', BUFFER_MODIFIED));
   }
 
   private emptyDisk(): DiskEffects {

@@ -56,7 +56,7 @@ export class ClientNetwork {
       knobs: options.knobs,
       route: (node, delayUs, kind, run) => this.route(node, delayUs, kind, run),
       note: (word) => options.scheduler.note(word),
-      thawed: (node) => options.report(node, thawed()),
+      bytesModified: (node) => options.report(node, bytesModified()),
       forget: ({ node, id }) => this.listener(node).connections.delete(id),
     };
   }
@@ -106,21 +106,21 @@ export class ClientNetwork {
     const listener = this.listener(node);
     const stream = listener.stream.fork();
     let connection: Connection | null = null;
-    let isGivenUp = false;
+    let isAbandoned = false;
     const delayUs = (): number => stream.delay(this.options.knobs.delay);
     this.route(node, delayUs(), CONNECT_EVENT, () => {
-      if (isGivenUp) return;
+      if (isAbandoned) return;
       connection = this.accept(node, address, sink, stream);
       this.route(node, delayUs(), CONNECT_EVENT, () => {
-        if (isGivenUp) return;
+        if (isAbandoned) return;
         if (connection === null) sink.closed('refused');
-        else connection.greet();
+        else connection.notifyConnected();
       });
     });
     return {
       send: (bytes) => connection?.sendFromClient(bytes),
       close: (reset) => {
-        isGivenUp = true;
+        isAbandoned = true;
         connection?.closeFromClient(reset);
       },
       halfClose: () => connection?.halfCloseFromClient(),
@@ -172,7 +172,7 @@ export class ClientNetwork {
   }
 }
 
-const thawed = (): InvariantViolation =>
+const bytesModified = (): InvariantViolation =>
   new InvariantViolation(
     'state-machine-safety',
     'bytes handed to a connection were changed before they were sent',

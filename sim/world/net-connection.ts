@@ -39,7 +39,7 @@ export interface ConnectionHost {
   route(node: NodeId, delayUs: number, kind: EventKind, run: () => void): void;
   note(word: number): void;
   /** Reports that the node modified bytes that were queued but not yet sent. */
-  thawed(node: NodeId): void;
+  bytesModified(node: NodeId): void;
   /** The node's end is gone. */
   forget(connection: Connection): void;
 }
@@ -56,17 +56,17 @@ export class Connection {
   private readonly pipes: Record<Side, Pipe>;
   private readonly isPumping: Record<Side, boolean> = { toNode: false, toClient: false };
   /** Runs when a pipe becomes empty. */
-  private readonly whenDry: Record<Side, (() => void) | null> = { toNode: null, toClient: null };
+  private readonly whenEmpty: Record<Side, (() => void) | null> = { toNode: null, toClient: null };
   private nodeEnd: ((event: NetEvent) => void) | null;
   private isClientOpen = true;
   private isHalfClosed = false;
   private isNodePaused = false;
   private isClientReading = true;
   private isNodeClosing = false;
-  private isGreeted = false;
+  private isConnected = false;
   /** The network lost bytes, so no later byte may arrive. */
   private isBroken = false;
-  private owesDrained = false;
+  private needsDrained = false;
   private takenByNode = 0;
   private isShort = false;
 
@@ -95,8 +95,8 @@ export class Connection {
   }
 
   /** Notifies the client that it is connected, unless its end is already closed. */
-  greet(): void {
-    this.isGreeted = true;
+  notifyConnected(): void {
+    this.isConnected = true;
     if (this.isClientOpen) this.client.connected();
     this.pump('toClient');
   }
@@ -110,7 +110,7 @@ export class Connection {
   halfCloseFromClient(): void {
     if (!this.canClientSend()) return;
     this.isHalfClosed = true;
-    this.whenDry.toNode = () => {
+    this.whenEmpty.toNode = () => {
       if (!this.isNodeClosing) this.nodeEnd?.({ kind: 'half-closed', connection: this.id });
     };
     this.pump('toNode');
@@ -123,7 +123,7 @@ export class Connection {
   sendFromNode(bytes: Uint8Array): void {
     if (this.nodeEnd === null || this.isNodeClosing || this.isBroken) return;
     this.pipes.toClient.push(bytes);
-    if (this.pipes.toClient.unsent() > 0) this.owesDrained = true;
+    if (this.pipes.toClient.unsent() > 0) this.needsDrained = true;
     this.pump('toClient');
   }
 
@@ -164,7 +164,7 @@ export class Connection {
       this.endNode(0);
       this.endClient(isReset ? 'reset' : 'closed', this.delayUs());
     };
-    this.whenDry.toClient = isReset ? null : end;
+    this.whenEmpty.toClient = isReset ? null : end;
     if (isReset) {
       this.pipes.toClient.truncate(0);
       end();
@@ -181,7 +181,7 @@ export class Connection {
       this.endNode(this.delayUs());
       return;
     }
-    this.whenDry.toNode = () => this.endNode(this.delayUs());
+    this.whenEmpty.toNode = () => this.endNode(this.delayUs());
     this.pump('toNode');
   }
 
@@ -213,7 +213,7 @@ export class Connection {
     const kept = this.stream.below(pipe.queued() + 1);
     if (side === 'toClient' && kept < pipe.queued()) this.isShort = true;
     pipe.truncate(kept);
-    this.whenDry[side] = then;
+    this.whenEmpty[side] = then;
     this.pump(side);
   }
 
@@ -223,16 +223,16 @@ export class Connection {
 
   private isBlocked(side: Side): boolean {
     if (side === 'toNode') return this.isNodePaused && this.nodeEnd !== null;
-    return this.isClientOpen && !(this.isClientReading && this.isGreeted);
+    return this.isClientOpen && !(this.isClientReading && this.isConnected);
   }
 
   /** Schedules the pipe's next segment. */
   private pump(side: Side): void {
-    const isIdle = this.pipes[side].queued() === 0 && this.whenDry[side] === null;
+    const isIdle = this.pipes[side].queued() === 0 && this.whenEmpty[side] === null;
     if (this.isPumping[side] || isIdle || this.isBlocked(side)) return;
     this.isPumping[side] = true;
-    const isCrawling = side === 'toClient' && this.isSlowReader;
-    const delayUs = isCrawling ? this.host.knobs.slowReaderUs : this.delayUs();
+    const isSlow = side === 'toClient' && this.isSlowReader;
+    const delayUs = isSlow ? this.host.knobs.slowReaderUs : this.delayUs();
     this.host.route(this.node, delayUs, SEGMENT_EVENT, () => {
       this.isPumping[side] = false;
       this.move(side);
@@ -250,17 +250,17 @@ export class Connection {
       if (side === 'toNode') this.arriveAtNode(piece);
       else this.arriveAtClient(piece);
     }
-    const then = this.whenDry[side];
+    const then = this.whenEmpty[side];
     if (pipe.queued() > 0 || then === null) return;
-    this.whenDry[side] = null;
+    this.whenEmpty[side] = null;
     then();
   }
 
   private pieceLength(side: Side, queued: number): number {
     const { fragmentPermille, fragmentBytesMax, segmentBytesMax } = this.host.knobs;
     const isFragment = this.stream.permille(fragmentPermille);
-    const isCrawling = side === 'toClient' && this.isSlowReader;
-    if (isFragment || isCrawling) return this.stream.between(1, fragmentBytesMax);
+    const isSlow = side === 'toClient' && this.isSlowReader;
+    if (isFragment || isSlow) return this.stream.between(1, fragmentBytesMax);
     return Math.min(queued, segmentBytesMax);
   }
 
@@ -272,9 +272,9 @@ export class Connection {
 
   private arriveAtClient(bytes: Uint8Array): void {
     const pipe = this.pipes.toClient;
-    if (pipe.thawed()) this.host.thawed(this.node);
-    if (this.owesDrained && pipe.unsent() === 0) {
-      this.owesDrained = false;
+    if (pipe.wasModified()) this.host.bytesModified(this.node);
+    if (this.needsDrained && pipe.unsent() === 0) {
+      this.needsDrained = false;
       if (!this.isNodeClosing) this.nodeEnd?.({ kind: 'drained', connection: this.id });
     }
     if (this.isClientOpen) this.client.received(bytes);

@@ -51,8 +51,8 @@ export class LinkMonitor {
 
   /** Call this when the real state of the link may have changed. */
   changed(left: NodeId, right: NodeId): void {
-    this.tell(left, right);
-    this.tell(right, left);
+    this.notify(left, right);
+    this.notify(right, left);
   }
 
   /** Tells `node` that its link to `peer` went down, and then that it is up again. */
@@ -61,7 +61,7 @@ export class LinkMonitor {
     if (end?.linked.has(peer) !== true) return;
     end.linked.delete(peer);
     end.deliver({ kind: 'peer-link', peer, up: false });
-    this.tell(node, peer);
+    this.notify(node, peer);
   }
 
   private nodeChanged(node: NodeId): void {
@@ -72,15 +72,15 @@ export class LinkMonitor {
   }
 
   /** After a delay, notifies `node` if its link to `peer` has changed. */
-  private tell(node: NodeId, peer: NodeId): void {
+  private notify(node: NodeId, peer: NodeId): void {
     const end = this.ends.get(node);
     if (end === undefined) return;
     this.options.scheduler.after(end.stream.delay(this.options.detection), LINK_EVENT, node, () => {
-      if (this.ends.get(node) === end) this.tellNow(end, node, peer);
+      if (this.ends.get(node) === end) this.notifyNow(end, node, peer);
     });
   }
 
-  private tellNow(end: End, node: NodeId, peer: NodeId): void {
+  private notifyNow(end: End, node: NodeId, peer: NodeId): void {
     const up = this.options.isUp(node, peer);
     const other = this.ends.get(peer);
     const wasUp = end.linked.has(peer);

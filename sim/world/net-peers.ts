@@ -71,7 +71,7 @@ interface Path {
   /** Frames saved for replay, by length. */
   readonly kept: Map<number, Bound>;
   /** The number of frames sent, by length. */
-  readonly likes: Map<number, number>;
+  readonly countByLength: Map<number, number>;
 }
 
 interface Flight {
@@ -79,7 +79,7 @@ interface Flight {
   readonly delayUs: number;
 }
 
-interface Station {
+interface Host {
   isUp: boolean;
   /** When the uplink finishes sending its queued frames. */
   idleAtUs: number;
@@ -104,7 +104,7 @@ export type MessageFate = 'sent' | 'delivered' | 'dropped' | 'held';
 
 export class PeerNetwork {
   private readonly options: PeerOptions;
-  private readonly stations = new Map<NodeId, Station>();
+  private readonly hosts = new Map<NodeId, Host>();
   private readonly paths: Record<Channel, Map<number, Path>>;
   private readonly pool = new BytePool();
   private rules: Rule[] = [];
@@ -117,21 +117,21 @@ export class PeerNetwork {
   }
 
   up(node: NodeId, deliver: (event: NetEvent) => void): void {
-    const station = this.station(node);
-    station.isUp = true;
-    station.epoch++;
-    station.deliver = deliver;
+    const host = this.host(node);
+    host.isUp = true;
+    host.epoch++;
+    host.deliver = deliver;
   }
 
   down(node: NodeId): void {
-    const station = this.station(node);
-    station.isUp = false;
-    station.epoch++;
-    station.deliver = null;
+    const host = this.host(node);
+    host.isUp = false;
+    host.epoch++;
+    host.deliver = null;
   }
 
   isUp(node: NodeId): boolean {
-    return this.station(node).isUp;
+    return this.host(node).isUp;
   }
 
   send(channel: Channel, source: NodeId, target: NodeId, content: Uint8Array): void {
@@ -144,9 +144,9 @@ export class PeerNetwork {
     const isRepeated = stream.permille(path.knobs.duplicatePermille);
     const first = drawFlight(path);
     const second = drawFlight(path);
-    const likes = (path.likes.get(content.length) ?? 0) + 1;
-    const isRare = likes <= RARE_FRAMES;
-    path.likes.set(content.length, likes);
+    const countByLength = (path.countByLength.get(content.length) ?? 0) + 1;
+    const isRare = countByLength <= RARE_FRAMES;
+    path.countByLength.set(content.length, countByLength);
     const isReplayed = stream.permille(path.knobs.replayPermille * (isRare ? RARE_FACTOR : 1));
     const replayMs = stream.between(1, stream.pick(REPLAY_MS));
     const isKept = stream.permille(isRare ? KEPT_RARE_PERMILLE : KEPT_PERMILLE);
@@ -156,7 +156,7 @@ export class PeerNetwork {
       this.lose(message, path.isCut ? 'net-cut' : 'net-loss');
       return;
     }
-    const sentUs = this.leave(message);
+    const sentUs = this.transmit(message);
     this.launch(message, path, this.arrivalOf(first, path, sentUs));
     if (isReplayed && channel === 'frame') {
       const twin = path.kept.get(content.length);
@@ -245,13 +245,13 @@ export class PeerNetwork {
     }
   }
 
-  private station(node: NodeId): Station {
-    let station = this.stations.get(node);
-    if (station === undefined) {
-      station = { isUp: false, idleAtUs: 0, epoch: 0, deliver: null };
-      this.stations.set(node, station);
+  private host(node: NodeId): Host {
+    let host = this.hosts.get(node);
+    if (host === undefined) {
+      host = { isUp: false, idleAtUs: 0, epoch: 0, deliver: null };
+      this.hosts.set(node, host);
     }
-    return station;
+    return host;
   }
 
   private path(channel: Channel, source: NodeId, target: NodeId): Path {
@@ -270,7 +270,7 @@ export class PeerNetwork {
       lastArrivalUs: 0,
       clogged: [],
       kept: new Map(),
-      likes: new Map(),
+      countByLength: new Map(),
     };
     this.paths[channel].set(key, path);
     return path;
@@ -282,14 +282,14 @@ export class PeerNetwork {
   }
 
   /** Queues the message on the uplink. Returns when its last byte is sent. */
-  private leave({ channel, source, bytes }: Message): number {
+  private transmit({ channel, source, bytes }: Message): number {
     const nowUs = this.options.scheduler.nowUs();
     const { uplinkBytesPerMs } = this.options.knobs;
     if (uplinkBytesPerMs === 0 || channel === 'gossip') return nowUs;
-    const station = this.station(source);
+    const host = this.host(source);
     const spanUs = Math.ceil((bytes.length * 1_000) / uplinkBytesPerMs);
-    station.idleAtUs = Math.max(station.idleAtUs, nowUs) + spanUs;
-    return station.idleAtUs;
+    host.idleAtUs = Math.max(host.idleAtUs, nowUs) + spanUs;
+    return host.idleAtUs;
   }
 
   /** The arrival time. Unless it is reordered, a message never arrives before an earlier one. */
@@ -309,14 +309,14 @@ export class PeerNetwork {
     }
     path.frames++;
     path.bytes += size;
-    const targetEpoch = this.station(message.target).epoch;
+    const targetEpoch = this.host(message.target).epoch;
     const transit: Transit = { ...message, path, pathEpoch: path.epoch, targetEpoch };
     if (path.isClogged) path.clogged.push(transit);
     else this.fly(transit, arrivalUs);
   }
 
   private bound(message: Message): Bound {
-    return { ...message, targetEpoch: this.station(message.target).epoch };
+    return { ...message, targetEpoch: this.host(message.target).epoch };
   }
 
   private replay(message: Bound, path: Path, delayUs: number): void {
@@ -352,7 +352,7 @@ export class PeerNetwork {
 
   /** The reason to drop a message on arrival, or null. */
   private lossOf(transit: Transit): string | null {
-    const { isUp, epoch } = this.station(transit.target);
+    const { isUp, epoch } = this.host(transit.target);
     const isBound = transit.channel === 'frame' && epoch !== transit.targetEpoch;
     if (transit.path.epoch !== transit.pathEpoch) return 'net-reset-loss';
     return !isUp || isBound ? 'net-dead-target' : null;
@@ -362,7 +362,7 @@ export class PeerNetwork {
     this.observe?.('delivered', transit);
     this.options.scheduler.note(fingerprint(transit.bytes));
     const kind = transit.channel === 'frame' ? 'peer-frame' : 'gossip';
-    this.station(transit.target).deliver?.({ kind, bytes: transit.bytes });
+    this.host(transit.target).deliver?.({ kind, bytes: transit.bytes });
   }
 
   private catchBy(rule: Rule, message: Message): void {

@@ -75,7 +75,7 @@ export class Pipe {
   }
 
   /** Whether the sender modified bytes while they were unsent. */
-  thawed(): boolean {
+  wasModified(): boolean {
     while (this.frozen.length > 0 && this.frozen[0]!.end <= this.taken + this.windowBytes) {
       const { bytes, crc } = this.frozen.shift()!;
       if (crc32c(bytes, 0, bytes.length) !== crc) return true;

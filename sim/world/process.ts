@@ -27,7 +27,7 @@ import { eventKind } from './trace.ts';
 const TURN_EVENT = eventKind('turn');
 const WAKE_EVENT = eventKind('wake');
 const RESUME_EVENT = eventKind('resume');
-const SPOILT_BYTE = 0xdb;
+const POISON_BYTE = 0xdb;
 
 export interface ProcessOptions {
   readonly node: NodeId;
@@ -64,7 +64,7 @@ export class SimulatedProcess {
   private pauses = 0;
   private pausedAtUs = 0;
   private isSuspended = false;
-  private readonly standstills: { readonly fromUs: number; readonly untilUs: number }[] = [];
+  private readonly pastPauses: { readonly fromUs: number; readonly untilUs: number }[] = [];
   /** Called for every input, in order. This is enough to replay the node. */
   onInput: ((event: NodeEvent) => void) | null = null;
   onTurn: ((nowMs: number, wallMs: number) => void) | null = null;
@@ -160,7 +160,7 @@ export class SimulatedProcess {
     this.endSuspension();
     this.state = 'running';
     this.pauses++;
-    this.standstills.push({ fromUs: this.pausedAtUs, untilUs: this.options.scheduler.nowUs() });
+    this.pastPauses.push({ fromUs: this.pausedAtUs, untilUs: this.options.scheduler.nowUs() });
     this.planTurn();
   }
 
@@ -173,7 +173,7 @@ export class SimulatedProcess {
   stoodStillUs(spanUs: number): number {
     const sinceUs = this.options.scheduler.nowUs() - spanUs;
     let us = 0;
-    for (const { fromUs, untilUs } of this.standstills) {
+    for (const { fromUs, untilUs } of this.pastPauses) {
       us += Math.max(0, untilUs - Math.max(fromUs, sinceUs));
     }
     return us;
@@ -246,7 +246,7 @@ export class SimulatedProcess {
     this.busyUntilUs = scheduler.nowUs() + Math.max(1, costUs);
     const taken = this.take(knobs.turnInputsMax);
     const isDone = this.guarded(() => this.drive(taken, epoch));
-    spoil(taken);
+    poison(taken);
     if (!isDone || epoch !== this.epoch) return;
     scheduler.note(taken.length ^ (clock.wallMs() | 0));
     this.afterTurn?.();
@@ -344,6 +344,6 @@ export class SimulatedProcess {
 }
 
 /** Overwrites received client bytes, so that a node that kept a view of them reads garbage. */
-function spoil(taken: readonly NodeEvent[]): void {
-  for (const event of taken) if (event.kind === 'received') event.bytes.fill(SPOILT_BYTE);
+function poison(taken: readonly NodeEvent[]): void {
+  for (const event of taken) if (event.kind === 'received') event.bytes.fill(POISON_BYTE);
 }

@@ -64,10 +64,10 @@ describe('streams', () => {
 
   test('random events occur at about their rate', () => {
     const stream = new Streams('2').stream('x');
-    let strikes = 0;
-    for (let draw = 0; draw < 20_000; draw++) strikes += stream.permille(100) ? 1 : 0;
-    expect(strikes).toBeGreaterThan(1_800);
-    expect(strikes).toBeLessThan(2_200);
+    let hitCount = 0;
+    for (let draw = 0; draw < 20_000; draw++) hitCount += stream.permille(100) ? 1 : 0;
+    expect(hitCount).toBeGreaterThan(1_800);
+    expect(hitCount).toBeLessThan(2_200);
   });
 
   test('delays stay in bounds and are heavy-tailed', () => {

@@ -22,12 +22,12 @@ const FORBIDDEN = [
 
 /** Returns the current run's time in milliseconds since 1970. Null between runs. */
 let virtualNow: (() => number) | null = null;
-let isBuilt = false;
+let isInstalled = false;
 
 /** Calls `run` with the guards active, and restores them even if it throws. */
 export function withWalls<Result>(nowMs: () => number, run: () => Result): Result {
-  if (!isBuilt) build();
-  isBuilt = true;
+  if (!isInstalled) install();
+  isInstalled = true;
   const before = virtualNow;
   virtualNow = nowMs;
   try {
@@ -37,17 +37,17 @@ export function withWalls<Result>(nowMs: () => number, run: () => Result): Resul
   }
 }
 
-function build(): void {
+function install(): void {
   for (const name of FORBIDDEN) guard(name);
   const { random } = Math;
   Math.random = () => {
-    pass('Math.random');
+    assertOutsideRun('Math.random');
     return random();
   };
   globalThis.Date = eitherDate(Date);
 }
 
-function pass(name: string): void {
+function assertOutsideRun(name: string): void {
   if (virtualNow === null) return;
   throw new InvariantViolation('internal', `${name} was used in a simulated run`);
 }
@@ -60,7 +60,7 @@ function guard(name: string): void {
     configurable: true,
     enumerable: original.enumerable === true,
     get: () => {
-      pass(name);
+      assertOutsideRun(name);
       return held.get === undefined ? held.value : held.get.call(globalThis);
     },
     // Keep the global assignable, because tests install fake timers.

@@ -159,11 +159,11 @@ describe('calm', () => {
     const { world } = run('1', configOf('1'), () => 2);
     world.calm();
     world.net.heal();
-    const struck = /^(net-loss|net-duplicate|disk-(read|write|sync)-error|disk-no-space)$/;
+    const hits = /^(net-loss|net-duplicate|disk-(read|write|sync)-error|disk-no-space)$/;
     const before = world.faults.summary();
     world.scheduler.runUntil(4_000_000);
     for (const [kind, count] of Object.entries(world.faults.summary())) {
-      if (struck.test(kind)) expect(count, kind).toBe(before[kind]);
+      if (hits.test(kind)) expect(count, kind).toBe(before[kind]);
     }
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { isLinearizable } from './brute.ts';
 import { checkKey, checkLinearizable, DEFAULT_LIMITS } from './check.ts';
 import { type Model, type Operation, type State, UNKNOWN } from './model.ts';
-import { type Draw, makeHistory, newDraw, type Shape, spoil } from './random-history.ts';
+import { corrupt, type Draw, makeHistory, newDraw, type Shape } from './random-history.ts';
 import { DONE, MISMATCH, type RegisterCall, registerModel, textValue } from './register.ts';
 import {
   NOT_AN_INTEGER,
@@ -71,7 +71,7 @@ function agreeOnMany<Call>(model: Model<Call>, call: Shape<Call>['call'], rounds
     const sound = makeHistory(model, shape, draw);
     expect(checkKey(sound, model, DEFAULT_LIMITS).verdict, `seed ${seed}`).toBe('linearizable');
     let history = sound;
-    for (let times = 1 + draw(4); times > 0; times--) history = spoil(history, model, draw);
+    for (let times = 1 + draw(4); times > 0; times--) history = corrupt(history, model, draw);
     const truth = isLinearizable(history, model);
     const { verdict } = checkKey(history, model, DEFAULT_LIMITS);
     expect(verdict, `seed ${seed}`).toBe(truth ? 'linearizable' : 'not-linearizable');
@@ -103,7 +103,7 @@ function expectTruth<Call>(model: Model<Call>, state: State, call: Call, others:
   const sum = model.number(from) + (model.adds(call) ?? Number.NaN);
   if (Number.isSafeInteger(sum)) expect(model.number(to)).toBe(sum);
   for (const seen of [result, undefined]) {
-    const { kind, needs, makes, tells } = model.effect(call, seen);
+    const { kind, needs, makes, distinguishes } = model.effect(call, seen);
     const isKnown = seen !== undefined;
     if (kind === 'observation' && isKnown) expect(next).toBe(state);
     if (kind === 'write') {
@@ -114,7 +114,7 @@ function expectTruth<Call>(model: Model<Call>, state: State, call: Call, others:
     if (needs !== 'any') expect(from).toBe(needs.value);
     if (makes !== 'any' && next !== state) expect(to).toBe(makes.value);
     if (makes === 'any' && to !== from) expect(model.before(call, to)).toContain(from);
-    if (needs !== 'any' || tells === 'any' || tells.includes(from)) continue;
+    if (needs !== 'any' || distinguishes === 'any' || distinguishes.includes(from)) continue;
     if (isKnown) expect(same.result).toBe(result);
     expect(model.anonymous(same.next)).toBe(model.anonymous(next));
   }
@@ -165,7 +165,7 @@ const read = { name: 'read' } as const;
 const write = (value: string) => ({ name: 'write', value }) as const;
 const swap = (expected: string, value: string) => ({ name: 'swap', expected, value }) as const;
 
-const judge = (lines: readonly Line<RegisterCall>[]) =>
+const verdictOf = (lines: readonly Line<RegisterCall>[]) =>
   checkLinearizable(historyOf(lines), register, DEFAULT_LIMITS).verdict;
 
 describe('a register', () => {
@@ -175,20 +175,20 @@ describe('a register', () => {
       [2, 9, write('2'), DONE],
       [3, 4, read, '1'],
     ];
-    expect(judge([...both, [5, 6, read, '2']])).toBe('linearizable');
+    expect(verdictOf([...both, [5, 6, read, '2']])).toBe('linearizable');
     const early: Line<RegisterCall>[] = [...both.slice(0, 2), [3, 4, read, '2']];
-    expect(judge([...early, [5, 6, read, '1']])).toBe('not-linearizable');
+    expect(verdictOf([...early, [5, 6, read, '1']])).toBe('not-linearizable');
   });
 
   test('operations whose intervals touch are concurrent', () => {
     expect(
-      judge([
+      verdictOf([
         [0, 5, write('1'), DONE],
         [5, 6, read, null],
       ]),
     ).toBe('linearizable');
     expect(
-      judge([
+      verdictOf([
         [0, 4, write('1'), DONE],
         [5, 6, read, null],
       ]),
@@ -197,17 +197,17 @@ describe('a register', () => {
 
   test('an unknown write may take effect long after, once, or never', () => {
     const unknown: Line<RegisterCall> = [0, UNKNOWN, write('1'), null];
-    expect(judge([unknown, [9, 10, read, '1']])).toBe('linearizable');
-    expect(judge([unknown, [9, 10, read, null]])).toBe('linearizable');
+    expect(verdictOf([unknown, [9, 10, read, '1']])).toBe('linearizable');
+    expect(verdictOf([unknown, [9, 10, read, null]])).toBe('linearizable');
     const over: Line<RegisterCall> = [11, 12, write('2'), DONE];
     const twice: Line<RegisterCall>[] = [unknown, [9, 10, read, '1'], over];
-    expect(judge([...twice, [13, 14, read, '1']])).toBe('not-linearizable');
+    expect(verdictOf([...twice, [13, 14, read, '1']])).toBe('not-linearizable');
   });
 
   test('a failed swap saw another value', () => {
     const first: Line<RegisterCall> = [0, 1, write('1'), DONE];
-    expect(judge([first, [2, 3, swap('1', '2'), MISMATCH]])).toBe('not-linearizable');
-    expect(judge([first, [2, 3, swap('3', '2'), MISMATCH]])).toBe('linearizable');
+    expect(verdictOf([first, [2, 3, swap('1', '2'), MISMATCH]])).toBe('not-linearizable');
+    expect(verdictOf([first, [2, 3, swap('3', '2'), MISMATCH]])).toBe('linearizable');
   });
 });
 
@@ -221,7 +221,7 @@ describe('the store', () => {
       returnOld: false,
       ...extra,
     }) as StoreCall;
-  const judgeStore = (lines: readonly Line<StoreCall>[]) =>
+  const storeVerdictOf = (lines: readonly Line<StoreCall>[]) =>
     checkLinearizable(historyOf(lines), storeModel, DEFAULT_LIMITS).verdict;
 
   test('never applies an increment twice', () => {
@@ -230,8 +230,8 @@ describe('the store', () => {
       [0, 1, one, '1'],
       [2, UNKNOWN, one, null],
     ];
-    expect(judgeStore([...lines, [8, 9, { name: 'get' }, '2']])).toBe('linearizable');
-    expect(judgeStore([...lines, [8, 9, { name: 'get' }, '3']])).toBe('not-linearizable');
+    expect(storeVerdictOf([...lines, [8, 9, { name: 'get' }, '2']])).toBe('linearizable');
+    expect(storeVerdictOf([...lines, [8, 9, { name: 'get' }, '3']])).toBe('not-linearizable');
   });
 
   test('removes a key only on a delete or at its deadline', () => {
@@ -239,10 +239,10 @@ describe('the store', () => {
       [0, 1, put('1', { deadline: 100 }), OK],
       [8, 9, { name: 'get' }, null],
     ];
-    expect(judgeStore(lines)).toBe('not-linearizable');
+    expect(storeVerdictOf(lines)).toBe('not-linearizable');
     const lapse: Line<StoreCall> = [5, UNKNOWN, { name: 'lapse', deadline: 100 }, null];
-    expect(judgeStore([...lines, lapse])).toBe('linearizable');
-    expect(judgeStore([...lines, [5, 5, { name: 'lapse', deadline: 200 }, OK]])).toBe(
+    expect(storeVerdictOf([...lines, lapse])).toBe('linearizable');
+    expect(storeVerdictOf([...lines, [5, 5, { name: 'lapse', deadline: 200 }, OK]])).toBe(
       'not-linearizable',
     );
   });
@@ -250,21 +250,21 @@ describe('the store', () => {
   test('returns the current value when a condition fails', () => {
     const guarded = put('2', { condition: 'absent' });
     expect(
-      judgeStore([
+      storeVerdictOf([
         [0, 1, put('1'), OK],
         [2, 3, guarded, refused('1')],
       ]),
     ).toBe('linearizable');
     const wrong = refused('2');
     expect(
-      judgeStore([
+      storeVerdictOf([
         [0, 1, put('1'), OK],
         [2, 3, guarded, wrong],
       ]),
     ).toBe('not-linearizable');
     const same: StoreCall = { name: 'swap', expected: '1', value: '2', deadline: null };
     expect(
-      judgeStore([
+      storeVerdictOf([
         [0, 1, put('1'), OK],
         [2, 3, same, refused('1')],
       ]),
@@ -283,17 +283,17 @@ describe('the store', () => {
       [10, 11, { name: 'flush' }, OK],
       [12, 13, { name: 'get' }, null],
     ];
-    expect(judgeStore(lines)).toBe('linearizable');
+    expect(storeVerdictOf(lines)).toBe('linearizable');
     for (const broken of [1, 3]) {
       const changed = lines.with(broken, [...lines[broken]!.slice(0, 3), replaced('y')] as never);
-      expect(judgeStore(changed)).toBe('not-linearizable');
+      expect(storeVerdictOf(changed)).toBe('not-linearizable');
     }
   });
 
   test('does not mistake a value for a status', () => {
     for (const value of ['not-found', 'refused 1', 'ok']) {
       expect(
-        judgeStore([
+        storeVerdictOf([
           [0, 1, put(value), OK],
           [2, 3, { name: 'get' }, value],
         ]),

@@ -45,11 +45,11 @@ export function checkLinearizable<Call>(
   for (const budget of quick.stepsMax < limits.stepsMax ? [quick, limits] : [limits]) {
     const undecided: string[] = [];
     for (const key of keys) {
-      const judged = checkKey(byKey.get(key)!, model, budget);
-      steps += judged.steps;
-      if (judged.verdict === 'not-linearizable') return { ...judged, key, steps };
-      if (judged.verdict === 'linearizable') continue;
-      if (undecided.length === 0) detail = judged.detail;
+      const checked = checkKey(byKey.get(key)!, model, budget);
+      steps += checked.steps;
+      if (checked.verdict === 'not-linearizable') return { ...checked, key, steps };
+      if (checked.verdict === 'linearizable') continue;
+      if (undecided.length === 0) detail = checked.detail;
       undecided.push(key);
     }
     keys = undecided;

@@ -15,7 +15,7 @@ export function fixedWords(plan: Plan<unknown>): number {
 }
 
 export function spentWords(plan: Plan<unknown>): number {
-  return (plan.sorts.length + 3) >>> 2;
+  return (plan.pools.length + 3) >>> 2;
 }
 
 export function isPlaced(row: Int32Array, slot: number): boolean {
@@ -31,10 +31,10 @@ export function clearPlaced(row: Int32Array, slot: number): void {
 }
 
 /** How many operations of a pool are spent. The pool bytes start at word `spentAt`. */
-export function spentOf(row: Int32Array, spentAt: number, sort: number): number {
-  return (row[spentAt + (sort >>> 2)]! >>> ((sort & 3) * 8)) & 127;
+export function spentOf(row: Int32Array, spentAt: number, pool: number): number {
+  return (row[spentAt + (pool >>> 2)]! >>> ((pool & 3) * 8)) & 127;
 }
 
-export function spend(row: Int32Array, spentAt: number, sort: number): void {
-  row[spentAt + (sort >>> 2)]! += 1 << ((sort & 3) * 8);
+export function spend(row: Int32Array, spentAt: number, pool: number): void {
+  row[spentAt + (pool >>> 2)]! += 1 << ((pool & 3) * 8);
 }

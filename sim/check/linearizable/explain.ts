@@ -26,42 +26,42 @@ export function explain<Call>({ plan, farthest, moves, model }: Failure<Call>): 
   );
   return [
     `${farthest} of ${frontCount} answered operations can be placed; this one cannot:`,
-    `  ${tell(stuck, model)}`,
-    ...tellPath(plan, moves, model),
+    `  ${describe(stuck, model)}`,
+    ...describePath(plan, moves, model),
     `open at the same time: ${open.length}`,
-    ...open.slice(0, LINES_SHOWN).map((operation) => `  ${tell(operation, model)}`),
+    ...open.slice(0, LINES_SHOWN).map((operation) => `  ${describe(operation, model)}`),
   ].join('\n');
 }
 
 export function explainOrphan<Call>(plan: Plan<Call>, orphan: number, model: Model<Call>): string {
-  const operation = tell(plan.table.operations[orphan]!, model);
+  const operation = describe(plan.table.operations[orphan]!, model);
   return `no operation called before this one returned could have written the value it saw:\n  ${operation}`;
 }
 
-function tellPath<Call>(plan: Plan<Call>, moves: Int32Array, model: Model<Call>): string[] {
-  const spent = new Int32Array(plan.sorts.length);
+function describePath<Call>(plan: Plan<Call>, moves: Int32Array, model: Model<Call>): string[] {
+  const spent = new Int32Array(plan.pools.length);
   let state = model.initial;
-  const told = Array.from(moves, (move) => {
+  const lines = Array.from(moves, (move) => {
     const operation = plan.table.operations[numberOf(plan, move, spent)]!;
     state = model.apply(state, operation.call).next;
-    return `  ${tell(operation, model)}; leaves ${model.show(model.visible(state))}`;
+    return `  ${describe(operation, model)}; leaves ${model.show(model.visible(state))}`;
   });
-  if (told.length === 0) return [`nothing changed ${model.show(model.visible(state))} before`];
+  if (lines.length === 0) return [`nothing changed ${model.show(model.visible(state))} before`];
   return [
-    told.length > LINES_SHOWN
-      ? `the last ${LINES_SHOWN} of ${told.length} changes in an order that gets there:`
+    lines.length > LINES_SHOWN
+      ? `the last ${LINES_SHOWN} of ${lines.length} changes in an order that gets there:`
       : 'the changes in an order that gets there:',
-    ...told.slice(-LINES_SHOWN),
+    ...lines.slice(-LINES_SHOWN),
   ];
 }
 
 function numberOf(plan: Plan<unknown>, move: number, spent: Int32Array): number {
   if (move >= 0) return move;
-  const sort = -1 - move;
-  return plan.sorts[sort]!.operations[spent[sort]!++]!;
+  const pool = -1 - move;
+  return plan.pools[pool]!.operations[spent[pool]!++]!;
 }
 
-function tell<Call>(operation: Operation<Call>, model: Model<Call>): string {
+function describe<Call>(operation: Operation<Call>, model: Model<Call>): string {
   const { process, callAt, returnAt, call, result } = operation;
   const answer = returnAt === UNKNOWN ? 'unknown' : model.show(result);
   const until = returnAt === UNKNOWN ? '∞' : returnAt;

@@ -50,7 +50,7 @@ export interface Effect {
   /** The visible value after it, if it changes the state. For `any`, see `before`. */
   readonly makes: Need;
   /** The visible values, besides `needs`, that it distinguishes from an anonymous value. */
-  readonly tells: readonly (string | null)[] | 'any';
+  readonly distinguishes: readonly (string | null)[] | 'any';
 }
 
 /** One visible value, or any. A visible value is what a read returns; `null` means absent. */

@@ -20,7 +20,7 @@ export interface Rows {
 }
 
 /** Unknown operations with the same effect. */
-export interface Sort {
+export interface Pool {
   readonly call: number;
   readonly kind: number;
   /** The visible value it makes, or ANY. */
@@ -34,7 +34,7 @@ export interface Sort {
 }
 
 /** The largest value of a counter in memo.ts. */
-export const SORT_MEMBERS_MAX = 127;
+export const POOL_MEMBERS_MAX = 127;
 
 export interface Plan<Call> {
   readonly table: Table<Call>;
@@ -46,15 +46,15 @@ export interface Plan<Call> {
   readonly arriving: Rows;
   readonly observations: Rows;
   readonly changes: Rows;
-  readonly sorts: readonly Sort[];
+  readonly pools: readonly Pool[];
 }
 
 export function planKey<Call>(history: readonly Operation<Call>[], model: Model<Call>): Plan<Call> {
   const table = tabulate(history, model);
   const horizons = new Horizons(table);
   const initialState = table.transitions.stateId(model.initial);
-  const sorts = sortUnknown(table, horizons, initialState);
-  return { table, horizons, initialState, ...layOut(table), sorts };
+  const pools = poolUnknown(table, horizons, initialState);
+  return { table, horizons, initialState, ...layOut(table), pools };
 }
 
 type Layout = Pick<Plan<unknown>, 'slot' | 'slotCount' | 'arriving' | 'observations' | 'changes'>;
@@ -102,17 +102,17 @@ const pack = (rows: GrowingRows): Rows => ({
 });
 
 /** Groups unknown operations. Omits observations, and changes that no operation can need. */
-function sortUnknown(table: Table<unknown>, horizons: Horizons, initialState: number): Sort[] {
+function poolUnknown(table: Table<unknown>, horizons: Horizons, initialState: number): Pool[] {
   const { size, frontCount, opens, call, kind, makes } = table;
-  const sorts: Sort[] = [];
-  const latest = new Map<string, Sort>();
+  const pools: Pool[] = [];
+  const latest = new Map<string, Pool>();
   for (let index = frontCount; index < size; index++) {
     const horizon = horizons.ofUnknown[index - frontCount]!;
     if (opens[index]! > horizon) continue;
-    const name = nameSort(table, horizons, initialState, index);
-    let sort = latest.get(name);
-    if (sort === undefined || sort.opens.length === SORT_MEMBERS_MAX) {
-      sort = {
+    const name = poolName(table, horizons, initialState, index);
+    let pool = latest.get(name);
+    if (pool === undefined || pool.opens.length === POOL_MEMBERS_MAX) {
+      pool = {
         call: call[index]!,
         kind: kind[index]!,
         makes: makes[index]!,
@@ -120,17 +120,17 @@ function sortUnknown(table: Table<unknown>, horizons: Horizons, initialState: nu
         operations: [],
         horizon,
       };
-      latest.set(name, sort);
-      sorts.push(sort);
+      latest.set(name, pool);
+      pools.push(pool);
     }
-    sort.opens.push(opens[index]!);
-    sort.operations.push(index);
+    pool.opens.push(opens[index]!);
+    pool.operations.push(index);
   }
-  return sorts;
+  return pools;
 }
 
 /** Equal calls share a pool. So do writes of values that no operation distinguishes. */
-function nameSort(
+function poolName(
   { transitions, call, kind }: Table<unknown>,
   horizons: Horizons,
   initialState: number,

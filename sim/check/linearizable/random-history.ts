@@ -56,18 +56,20 @@ export function makeHistory<Call>(
 }
 
 /** Replaces one operation's result with its result after a few random calls of the history. */
-export function spoil<Call>(
+export function corrupt<Call>(
   history: readonly Operation<Call>[],
   model: Model<Call>,
   draw: Draw,
 ): Operation<Call>[] {
   const answered = history.filter((operation) => operation.returnAt !== UNKNOWN);
-  const spoilt = answered[draw(Math.max(1, answered.length))];
-  if (spoilt === undefined) return [...history];
+  const corrupted = answered[draw(Math.max(1, answered.length))];
+  if (corrupted === undefined) return [...history];
   let state = model.initial;
   for (let steps = draw(4); steps > 0; steps--) {
     state = model.apply(state, history[draw(history.length)]!.call).next;
   }
-  const { result } = model.apply(state, spoilt.call);
-  return history.map((operation) => (operation === spoilt ? { ...spoilt, result } : operation));
+  const { result } = model.apply(state, corrupted.call);
+  return history.map((operation) =>
+    operation === corrupted ? { ...corrupted, result } : operation,
+  );
 }

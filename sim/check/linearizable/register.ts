@@ -71,21 +71,26 @@ function before(call: RegisterCall, value: State): readonly State[] {
 function effect(call: RegisterCall, result: string | null | undefined): Effect {
   switch (call.name) {
     case 'read':
-      return { kind: 'observation', needs: { value: result ?? null }, makes: 'any', tells: [] };
+      return {
+        kind: 'observation',
+        needs: { value: result ?? null },
+        makes: 'any',
+        distinguishes: [],
+      };
     case 'write':
-      return { kind: 'write', needs: 'any', makes: { value: call.value }, tells: [] };
+      return { kind: 'write', needs: 'any', makes: { value: call.value }, distinguishes: [] };
     case 'swap':
       if (result === MISMATCH) {
-        return { kind: 'observation', needs: 'any', makes: 'any', tells: [call.expected] };
+        return { kind: 'observation', needs: 'any', makes: 'any', distinguishes: [call.expected] };
       }
       return {
         kind: call.expected === call.value ? 'observation' : 'update',
         needs: { value: call.expected },
         makes: { value: call.value },
-        tells: [],
+        distinguishes: [],
       };
     case 'append':
-      return { kind: 'update', needs: 'any', makes: 'any', tells: [] };
+      return { kind: 'update', needs: 'any', makes: 'any', distinguishes: [] };
   }
 }
 

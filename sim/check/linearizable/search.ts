@@ -190,14 +190,14 @@ export class Search<Call> {
   }
 
   #offerUnknown(level: number): void {
-    const { sorts } = this.#plan;
+    const { pools } = this.#plan;
     const front = this.#row[FRONT]!;
-    for (let number = 0; number < sorts.length; number++) {
-      const sort = sorts[number]!;
-      if (sort.horizon < front) continue;
+    for (let number = 0; number < pools.length; number++) {
+      const pool = pools[number]!;
+      if (pool.horizon < front) continue;
       const spent = spentOf(this.#row, this.#spentAt, number);
-      if (spent === sort.opens.length || sort.opens[spent]! > front) continue;
-      this.#offer(level, -1 - number, sort.kind, sort.call);
+      if (spent === pool.opens.length || pool.opens[spent]! > front) continue;
+      this.#offer(level, -1 - number, pool.kind, pool.call);
     }
   }
 
@@ -271,8 +271,8 @@ export class Search<Call> {
   }
 
   #place(move: number, next: number): void {
-    const { table, sorts, slot } = this.#plan;
-    const kind = move >= 0 ? table.kind[move]! : sorts[-1 - move]!.kind;
+    const { table, pools, slot } = this.#plan;
+    const kind = move >= 0 ? table.kind[move]! : pools[-1 - move]!.kind;
     if (kind === WRITE) this.#hideWrites();
     if (move >= 0) markPlaced(this.#row, slot[move]!);
     else spend(this.#row, this.#spentAt, -1 - move);

@@ -159,19 +159,19 @@ const observes = (value: string | null): Effect => ({
   kind: 'observation',
   needs: { value },
   makes: 'any',
-  tells: [],
+  distinguishes: [],
 });
 const updates = (needs: Need, makes: Need): Effect => ({
   kind: 'update',
   needs,
   makes,
-  tells: [],
+  distinguishes: [],
 });
 const writes = (value: string | null): Effect => ({
   kind: 'write',
   needs: 'any',
   makes: { value },
-  tells: [],
+  distinguishes: [],
 });
 
 function effect(call: StoreCall, result: string | null | undefined): Effect {
@@ -192,7 +192,7 @@ function effect(call: StoreCall, result: string | null | undefined): Effect {
       return writes(null);
     case 'persist':
       if (result !== NOT_FOUND) return updates('any', 'any');
-      return { kind: 'observation', needs: 'any', makes: 'any', tells: [] };
+      return { kind: 'observation', needs: 'any', makes: 'any', distinguishes: [] };
     case 'lapse':
       return updates('any', ABSENT);
     case 'expire':
@@ -223,14 +223,14 @@ function effectOfPut(
 
 function effectOfIncrement(by: string, result: string | null | undefined): Effect {
   if (result === NOT_AN_INTEGER || result === OUT_OF_RANGE) {
-    return { kind: 'observation', needs: 'any', makes: 'any', tells: 'any' };
+    return { kind: 'observation', needs: 'any', makes: 'any', distinguishes: 'any' };
   }
   // An unknown increment could have started from any number.
-  if (typeof result !== 'string') return { ...updates('any', 'any'), tells: 'any' };
+  if (typeof result !== 'string') return { ...updates('any', 'any'), distinguishes: 'any' };
   const before = String(BigInt(result) - BigInt(by));
   if (before !== '0') return updates({ value: before }, { value: result });
   // The key may also have been absent.
-  return { kind: 'update', needs: 'any', makes: { value: result }, tells: ['0'] };
+  return { kind: 'update', needs: 'any', makes: { value: result }, distinguishes: ['0'] };
 }
 
 function describe(call: StoreCall): string {

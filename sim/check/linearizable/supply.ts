@@ -17,18 +17,18 @@ import { Reach } from './reach.ts';
 import { ANY, OBSERVATION } from './table.ts';
 
 /** How many of the next consumers are checked. */
-const NEEDERS_ASKED = 2;
+const CONSUMERS_CHECKED = 2;
 /** After examining this many values for a consumer, assume that its value can be produced. */
-const VALUES_ASKED = 64;
+const VALUES_CHECKED = 64;
 
 /** The operations that can produce one value. */
-interface Makers {
+interface Producers {
   /** Completed operations in return order, and pool indexes. */
   readonly returned: number[];
-  readonly sorts: number[];
+  readonly pools: number[];
 }
 
-const NO_MAKERS: Makers = { returned: [], sorts: [] };
+const NO_PRODUCERS: Producers = { returned: [], pools: [] };
 
 export class Supply<Call> {
   readonly #plan: Plan<Call>;
@@ -36,12 +36,12 @@ export class Supply<Call> {
   /** A more precise check for counters. */
   readonly reach: Reach<Call>;
   /** By value: the operations that need it, in the order of returns. */
-  readonly #needers = new Map<number, number[]>();
+  readonly #consumers = new Map<number, number[]>();
   /** Direct producers by value, and deriving producers by call. */
-  readonly #outright = new Map<number, Makers>();
-  readonly #growing = new Map<number, Makers>();
+  readonly #outright = new Map<number, Producers>();
+  readonly #deriving = new Map<number, Producers>();
   /** By front: the first operation from there on that needs a value. */
-  readonly #nextNeeder: Int32Array;
+  readonly #nextConsumer: Int32Array;
   #asked = 0;
   /** The total number of values examined. Each counts as one search step. */
   work = 0;
@@ -51,38 +51,38 @@ export class Supply<Call> {
     this.#spentAt = fixedWords(plan);
     this.reach = new Reach(plan);
     const { frontCount, needs, makes, kind, call } = plan.table;
-    this.#nextNeeder = new Int32Array(frontCount + 1).fill(frontCount);
+    this.#nextConsumer = new Int32Array(frontCount + 1).fill(frontCount);
     for (let index = 0; index < frontCount; index++) {
-      if (needs[index] !== ANY) this.#neederList(needs[index]!).push(index);
+      if (needs[index] !== ANY) this.#consumerList(needs[index]!).push(index);
       if (kind[index] === OBSERVATION) continue;
-      this.#makers(makes[index]!, call[index]!).returned.push(index);
+      this.#producers(makes[index]!, call[index]!).returned.push(index);
     }
-    plan.sorts.forEach((sort, number) => {
-      this.#makers(sort.makes, sort.call).sorts.push(number);
+    plan.pools.forEach((pool, number) => {
+      this.#producers(pool.makes, pool.call).pools.push(number);
     });
     for (let index = frontCount - 1; index >= 0; index--) {
-      this.#nextNeeder[index] = needs[index] === ANY ? this.#nextNeeder[index + 1]! : index;
+      this.#nextConsumer[index] = needs[index] === ANY ? this.#nextConsumer[index + 1]! : index;
     }
   }
 
-  #neederList(value: number): number[] {
-    let list = this.#needers.get(value);
+  #consumerList(value: number): number[] {
+    let list = this.#consumers.get(value);
     if (list === undefined) {
       list = [];
-      this.#needers.set(value, list);
+      this.#consumers.set(value, list);
     }
     return list;
   }
 
-  #makers(made: number, call: number): Makers {
-    const lists = made === ANY ? this.#growing : this.#outright;
+  #producers(made: number, call: number): Producers {
+    const lists = made === ANY ? this.#deriving : this.#outright;
     const key = made === ANY ? call : made;
-    let makers = lists.get(key);
-    if (makers === undefined) {
-      makers = { returned: [], sorts: [] };
-      lists.set(key, makers);
+    let producers = lists.get(key);
+    if (producers === undefined) {
+      producers = { returned: [], pools: [] };
+      lists.set(key, producers);
     }
-    return makers;
+    return producers;
   }
 
   /** The first operation whose needed value had no producer when it returned, or -1. */
@@ -90,10 +90,10 @@ export class Supply<Call> {
     const { frontCount } = this.#plan.table;
     const row = new Int32Array(this.#spentAt + spentWords(this.#plan));
     row[STATE] = this.#plan.initialState;
-    let needer = this.#nextNeeder[0]!;
-    while (needer < frontCount) {
-      if (!this.#isServed(row, needer)) return needer;
-      needer = this.#nextNeeder[needer + 1]!;
+    let consumer = this.#nextConsumer[0]!;
+    while (consumer < frontCount) {
+      if (!this.#isServed(row, consumer)) return consumer;
+      consumer = this.#nextConsumer[consumer + 1]!;
     }
     return -1;
   }
@@ -101,24 +101,24 @@ export class Supply<Call> {
   /** Whether `row` may lead to a linearization. `covered` is the previous visible value. */
   isViable(row: Int32Array, covered: number): boolean {
     const { frontCount } = this.#plan.table;
-    let needer = this.#nextNeeder[row[FRONT]!]!;
-    for (let asked = 0; needer < frontCount && asked < NEEDERS_ASKED; ) {
-      if (!this.#isSettled(row, needer)) {
-        if (!this.#isServed(row, needer)) return false;
+    let consumer = this.#nextConsumer[row[FRONT]!]!;
+    for (let asked = 0; consumer < frontCount && asked < CONSUMERS_CHECKED; ) {
+      if (!this.#isSettled(row, consumer)) {
+        if (!this.#isServed(row, consumer)) return false;
         asked++;
       }
-      needer = this.#nextNeeder[needer + 1]!;
+      consumer = this.#nextConsumer[consumer + 1]!;
     }
     if (this.#plan.table.transitions.visible(row[STATE]!) === covered) return true;
-    const deprived = this.#firstNeederOf(row, covered);
+    const deprived = this.#firstConsumerOf(row, covered);
     return deprived < 0 || this.#isServed(row, deprived);
   }
 
-  #firstNeederOf(row: Int32Array, value: number): number {
-    const needers = this.#needers.get(value);
-    if (needers === undefined) return -1;
-    for (let at = firstFrom(needers, row[FRONT]!); at < needers.length; at++) {
-      if (!this.#isSettled(row, needers[at]!)) return needers[at]!;
+  #firstConsumerOf(row: Int32Array, value: number): number {
+    const consumers = this.#consumers.get(value);
+    if (consumers === undefined) return -1;
+    for (let at = firstFrom(consumers, row[FRONT]!); at < consumers.length; at++) {
+      if (!this.#isSettled(row, consumers[at]!)) return consumers[at]!;
     }
     return -1;
   }
@@ -129,40 +129,40 @@ export class Supply<Call> {
     return table.opens[index]! <= row[FRONT]! && isPlaced(row, slot[index]!);
   }
 
-  #isServed(row: Int32Array, needer: number): boolean {
-    if (this.reach.isKnown) return this.reach.serves(row, needer);
+  #isServed(row: Int32Array, consumer: number): boolean {
+    if (this.reach.isKnown) return this.reach.serves(row, consumer);
     this.#asked = 0;
-    return this.#isMakeable(row, needer, this.#plan.table.needs[needer]!);
+    return this.#isProducible(row, consumer, this.#plan.table.needs[consumer]!);
   }
 
-  #isMakeable(row: Int32Array, needer: number, value: number): boolean {
-    const { transitions, growths } = this.#plan.table;
+  #isProducible(row: Int32Array, consumer: number, value: number): boolean {
+    const { transitions, derivations } = this.#plan.table;
     if (transitions.visible(row[STATE]!) === value) return true;
-    if (this.#isAnyLeft(row, needer, this.#outright.get(value) ?? NO_MAKERS)) return true;
-    if (growths.isNone) return false;
+    if (this.#isAnyLeft(row, consumer, this.#outright.get(value) ?? NO_PRODUCERS)) return true;
+    if (derivations.isNone) return false;
     this.work++;
-    if (++this.#asked > VALUES_ASKED) return true;
-    for (const { call, sources } of growths.of(value)) {
-      if (!this.#isAnyLeft(row, needer, this.#growing.get(call) ?? NO_MAKERS)) continue;
-      for (const source of sources) if (this.#isMakeable(row, needer, source)) return true;
+    if (++this.#asked > VALUES_CHECKED) return true;
+    for (const { call, sources } of derivations.of(value)) {
+      if (!this.#isAnyLeft(row, consumer, this.#deriving.get(call) ?? NO_PRODUCERS)) continue;
+      for (const source of sources) if (this.#isProducible(row, consumer, source)) return true;
     }
     return false;
   }
 
   /** Whether one of the producers, other than `consumer`, can still be placed before it. */
-  #isAnyLeft(row: Int32Array, needer: number, { returned, sorts }: Makers): boolean {
-    for (const sort of sorts) {
-      const next = this.#plan.sorts[sort]!.opens[spentOf(row, this.#spentAt, sort)];
-      if (next !== undefined && next <= needer) return true;
+  #isAnyLeft(row: Int32Array, consumer: number, { returned, pools }: Producers): boolean {
+    for (const pool of pools) {
+      const next = this.#plan.pools[pool]!.opens[spentOf(row, this.#spentAt, pool)];
+      if (next !== undefined && next <= consumer) return true;
     }
     // The consumer's row lists the operations that are open when it returns, in return order.
     const { changes, table } = this.#plan;
-    const end = changes.starts[needer + 1]!;
-    const last = end > changes.starts[needer]! ? changes.items[end - 1]! : needer;
+    const end = changes.starts[consumer + 1]!;
+    const last = end > changes.starts[consumer]! ? changes.items[end - 1]! : consumer;
     for (let at = firstFrom(returned, row[FRONT]!); at < returned.length; at++) {
       const index = returned[at]!;
       if (index > last) return false;
-      if (index === needer || table.opens[index]! > needer) continue;
+      if (index === consumer || table.opens[index]! > consumer) continue;
       if (!this.#isSettled(row, index)) return true;
     }
     return false;

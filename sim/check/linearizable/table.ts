@@ -2,7 +2,7 @@
  * One key's operations as integer columns. Completed operations come first, in return order.
  * Unknown operations follow, in call order.
  */
-import { Growths } from './growths.ts';
+import { Derivations } from './derivations.ts';
 import { type Model, type Need, type Operation, UNKNOWN } from './model.ts';
 import { Transitions } from './transitions.ts';
 
@@ -25,11 +25,11 @@ export interface Table<Call> {
   readonly result: Int32Array;
   readonly needs: Int32Array;
   readonly makes: Int32Array;
-  readonly tells: readonly (readonly (string | null)[] | 'any')[];
+  readonly distinguishes: readonly (readonly (string | null)[] | 'any')[];
   /** The first front whose return is not before the call; frontCount if there is none. */
   readonly opens: Int32Array;
   /** How values derive from other values. */
-  readonly growths: Growths<Call>;
+  readonly derivations: Derivations<Call>;
 }
 
 const KINDS = { observation: OBSERVATION, write: WRITE, update: UPDATE } as const;
@@ -49,7 +49,7 @@ export function tabulate<Call>(
   const needs = new Int32Array(size);
   const makes = new Int32Array(size);
   const opens = new Int32Array(size);
-  const tells = operations.map((operation, index) => {
+  const distinguishes = operations.map((operation, index) => {
     const isAnswered = index < frontCount;
     const effect = model.effect(operation.call, isAnswered ? operation.result : undefined);
     const isOdd = isAnswered && effect.kind === 'write' && !couldAnswer(operation, model);
@@ -59,14 +59,14 @@ export function tabulate<Call>(
     needs[index] = numberOf(effect.needs);
     makes[index] = numberOf(effect.makes);
     opens[index] = firstFront(operations, frontCount, operation.callAt);
-    return effect.tells;
+    return effect.distinguishes;
   });
-  const columns = { kind, call, result, needs, makes, tells, opens };
-  const growing = new Set(
+  const columns = { kind, call, result, needs, makes, distinguishes, opens };
+  const deriving = new Set(
     call.filter((_, index) => makes[index] === ANY && kind[index] !== OBSERVATION),
   );
-  const growths = new Growths([...growing], transitions, model);
-  return { operations, size, frontCount, transitions, ...columns, growths };
+  const derivations = new Derivations([...deriving], transitions, model);
+  return { operations, size, frontCount, transitions, ...columns, derivations };
 }
 
 function inOrder<Call>(history: readonly Operation<Call>[]): Operation<Call>[] {

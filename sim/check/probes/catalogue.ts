@@ -23,7 +23,8 @@ const CLUSTER = {
   'pre-vote-in-vain': 'A node lost a pre-vote.',
   'two-leaders-at-once': 'A leader was elected before an older leader had stepped down.',
   'inherited-uncommitted': 'A new leader started with entries not known to be committed.',
-  'transfer-under-partition': 'A leader tried to transfer leadership to a member that it was partitioned from.',
+  'transfer-under-partition':
+    'A leader tried to transfer leadership to a member that it was partitioned from.',
   'transfer-done': 'The target of a leadership transfer became the next leader.',
   'groups-led-apart': 'Two groups had different leaders at once.',
   'clock-skew-seen': 'A node detected a large clock skew and did not campaign.',
@@ -71,11 +72,11 @@ const CLUSTER = {
   'expiry-over-failover': 'A deadline set under one leader passed under another.',
   'read-refused-cut-off': 'A leader that had lost touch with a quorum refused its reads.',
   'read-over-leader-change': 'A leader saw a higher term while reads waited for confirmation.',
-  'forward-lost':
-    'A leader failed or went silent before it answered forwarded requests.',
+  'forward-lost': 'A leader failed or went silent before it answered forwarded requests.',
   'request-parked': 'A request waited for a leader.',
   'slow-reader-closed': 'A client that did not read its replies was disconnected.',
-  'reader-evicted': 'A client was disconnected because all clients together had too many unsent bytes.',
+  'reader-evicted':
+    'A client was disconnected because all clients together had too many unsent bytes.',
   'answer-short': 'A turn had no capacity left for the value of a read.',
   'settings-changed': 'The cluster settings changed.',
   'record-moved': 'A record was moved in memory so that a page could be freed.',

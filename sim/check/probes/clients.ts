@@ -8,7 +8,7 @@ import type { ClusterProbe } from './catalogue.ts';
 import type { ProbeLedger } from './ledger.ts';
 
 /** A group's latest leadership. */
-export interface Office {
+export interface Leadership {
   leader: number;
   /** The store's revision when the leader was elected. */
   revision: number;
@@ -18,7 +18,7 @@ export interface Office {
 
 /** The leader's revisions at its election and its last restore, as of a retry. */
 export interface Retry {
-  readonly officeRevision: number;
+  readonly electionRevision: number;
   readonly restoredRevision: number;
 }
 
@@ -31,27 +31,31 @@ const REFUSALS: Readonly<Record<string, ClusterProbe>> = {
 export class ClientProbes {
   readonly #probes: ProbeLedger;
   readonly #ring: Ring;
-  readonly #officeOf: (group: number) => Office;
+  readonly #leadershipOf: (group: number) => Leadership;
   /** Groups whose quota has refused a write since one was accepted. */
   readonly #isOver = new Set<number>();
 
-  constructor(probes: ProbeLedger, groupCount: number, officeOf: (group: number) => Office) {
+  constructor(
+    probes: ProbeLedger,
+    groupCount: number,
+    leadershipOf: (group: number) => Leadership,
+  ) {
     this.#probes = probes;
     this.#ring = buildRing(groupCount);
-    this.#officeOf = officeOf;
+    this.#leadershipOf = leadershipOf;
   }
 
   /** Called when a client retries a session request. */
   retried(key: Uint8Array): Retry {
-    const { leader, revision, restored } = this.#officeOf(this.#groupOf(key));
-    return { officeRevision: revision, restoredRevision: restored.get(leader) ?? 0 };
+    const { leader, revision, restored } = this.#leadershipOf(this.#groupOf(key));
+    return { electionRevision: revision, restoredRevision: restored.get(leader) ?? 0 };
   }
 
   /** A request was executed, and its effect has this revision. */
   answered(revision: number, retry: Retry | null): void {
     if (retry === null || revision === 0) return;
-    const { officeRevision, restoredRevision } = retry;
-    this.#probes.sometimes('session-retry-over-failover', revision <= officeRevision);
+    const { electionRevision, restoredRevision } = retry;
+    this.#probes.sometimes('session-retry-over-failover', revision <= electionRevision);
     this.#probes.sometimes('session-retry-over-restore', revision <= restoredRevision);
   }
 

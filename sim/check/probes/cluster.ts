@@ -8,16 +8,16 @@ import type { Configuration } from '../../../src/core/types.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ClusterProbe } from './catalogue.ts';
-import { ClientProbes, type Office } from './clients.ts';
-import { firstSight, type GroupSeen, lookAtGroup, type Surroundings } from './groups.ts';
+import { ClientProbes, type Leadership } from './clients.ts';
+import { type GroupSeen, newGroupSeen, observeGroup, type ProbeContext } from './groups.ts';
 import { ProbeLedger } from './ledger.ts';
 import {
-  firstLook,
-  foundAgain,
-  lookAtNode,
   type NodeSeen,
-  type Taken,
-  takenFrom,
+  newNodeSeen,
+  observeNode,
+  observeRecovery,
+  type Unsynced,
+  unsyncedOf,
 } from './nodes.ts';
 
 export interface ProbedCluster {
@@ -26,18 +26,18 @@ export interface ProbedCluster {
 }
 
 /** One group, across all nodes. */
-interface Whole {
+interface GroupRecord {
   configuration: Configuration | null;
   /** The target of the leadership transfer, or 0. */
-  successor: number;
-  office: Office;
+  transferTarget: number;
+  leadership: Leadership;
 }
 
 /** One node, across all its process runs. */
-interface Life {
+interface NodeRecord {
   seen: NodeSeen;
   readonly groups: GroupSeen[];
-  taken: Taken[];
+  unsynced: Unsynced[];
 }
 
 /** Faults that the world itself counts. */
@@ -51,21 +51,25 @@ const FAULTS: readonly (readonly [ClusterProbe, string])[] = [
 export class ClusterProbes {
   readonly #ledger = new ProbeLedger();
   readonly #cluster: ProbedCluster;
-  readonly #around: Surroundings;
+  readonly #context: ProbeContext;
   /** By node id. */
-  readonly #lives: (Life | undefined)[] = [];
-  readonly #wholes = new Map<number, Whole>();
+  readonly #nodeRecords: (NodeRecord | undefined)[] = [];
+  readonly #groupRecords = new Map<number, GroupRecord>();
   readonly clients: ClientProbes;
 
   constructor(cluster: ProbedCluster, groupCount: number) {
     this.#cluster = cluster;
-    this.clients = new ClientProbes(this.#ledger, groupCount, (group) => this.#whole(group).office);
-    this.#around = {
+    this.clients = new ClientProbes(
+      this.#ledger,
+      groupCount,
+      (group) => this.#groupRecord(group).leadership,
+    );
+    this.#context = {
       probes: this.#ledger,
       isCut: cluster.isCut,
-      tookOffice: (group) => this.#tookOffice(group),
-      handedOver: ({ id }, target) => {
-        this.#whole(id).successor = target;
+      becameLeader: (group) => this.#becameLeader(group),
+      sentTimeoutNow: ({ id }, target) => {
+        this.#groupRecord(id).transferTarget = target;
       },
       restored: (group) => this.#restored(group),
       settled: (group) => this.#settled(group),
@@ -73,21 +77,21 @@ export class ClusterProbes {
   }
 
   afterTurn(state: NodeState): void {
-    const life = this.#life(state);
-    lookAtNode(state, life.seen, this.#ledger);
+    const nodeRecord = this.#nodeRecord(state);
+    observeNode(state, nodeRecord.seen, this.#ledger);
     const { groups } = state;
     for (let at = 0; at < groups.length; at++) {
       const group = groups[at]!;
-      const seen = life.groups[at];
-      if (seen?.raft === group.raft) lookAtGroup(group, seen, this.#around);
-      else this.#begin(group, life, at);
+      const seen = nodeRecord.groups[at];
+      if (seen?.raft === group.raft) observeGroup(group, seen, this.#context);
+      else this.#begin(group, nodeRecord, at);
     }
   }
 
   /** Called just before the node with this state crashes. */
   crashed(state: NodeState): void {
-    const life = this.#life(state);
-    life.taken = takenFrom(state, this.#ledger);
+    const nodeRecord = this.#nodeRecord(state);
+    nodeRecord.unsynced = unsyncedOf(state, this.#ledger);
     const others = this.#cluster.states().filter((other) => other !== state);
     this.#ledger.sometimes('whole-cluster-down', others.length === 0);
   }
@@ -104,36 +108,36 @@ export class ClusterProbes {
   }
 
   /** Observes a group for the first time in this process run. */
-  #begin(group: Group, life: Life, at: number): void {
-    life.groups[at] = firstSight(group);
+  #begin(group: Group, nodeRecord: NodeRecord, at: number): void {
+    nodeRecord.groups[at] = newGroupSeen(group);
     if (group.raft.snapshotIndex > 0) this.#restored(group);
-    const taken = life.taken.find(({ group: id }) => id === group.id);
-    if (taken === undefined) return;
-    foundAgain(group, taken, this.#ledger);
-    life.taken = life.taken.filter((other) => other !== taken);
+    const unsynced = nodeRecord.unsynced.find(({ group: id }) => id === group.id);
+    if (unsynced === undefined) return;
+    observeRecovery(group, unsynced, this.#ledger);
+    nodeRecord.unsynced = nodeRecord.unsynced.filter((other) => other !== unsynced);
   }
 
   /** Records that the store was restored, so its cached results come from a snapshot. */
   #restored({ id, raft, store }: Group): void {
-    this.#whole(id).office.restored.set(raft.config.self.id, store.revision);
+    this.#groupRecord(id).leadership.restored.set(raft.config.self.id, store.revision);
   }
 
-  #tookOffice(group: Group): void {
+  #becameLeader(group: Group): void {
     const { id, raft, store } = group;
-    const whole = this.#whole(id);
+    const groupRecord = this.#groupRecord(id);
     const probes = this.#ledger;
     const self = raft.config.self.id;
     const nodes = this.#cluster.states();
-    probes.sometimes('transfer-done', whole.successor === self);
-    whole.successor = 0;
-    whole.office.leader = self;
-    whole.office.revision = store.revision;
+    probes.sometimes('transfer-done', groupRecord.transferTarget === self);
+    groupRecord.transferTarget = 0;
+    groupRecord.leadership.leader = self;
+    groupRecord.leadership.revision = store.revision;
     for (const { groups } of nodes) {
       for (const other of groups) {
         if (other.id !== id) continue;
         probes.sometimes('two-leaders-at-once', other !== group && isLeading(other));
-        const isLanding = other.installing !== null || other.files.receipt !== null;
-        probes.sometimes('election-during-install', isLanding);
+        const isInstalling = other.installing !== null || other.files.receipt !== null;
+        probes.sometimes('election-during-install', isInstalling);
       }
     }
     const isElsewhere = ({ groups, config }: NodeState): boolean =>
@@ -144,34 +148,34 @@ export class ClusterProbes {
   /** Compares a newly committed configuration with the previous one. */
   #settled({ id, raft }: Group): void {
     const configuration = currentConfiguration(raft);
-    const whole = this.#whole(id);
-    const before = whole.configuration;
+    const groupRecord = this.#groupRecord(id);
+    const before = groupRecord.configuration;
     if (isJoint(configuration) || raft.leading === null || before === configuration) return;
-    whole.configuration = configuration;
+    groupRecord.configuration = configuration;
     if (before === null) return;
     for (const voter of configuration.voters) {
       const held = before.voters.find((other) => other.id === voter.id);
-      const learnt = before.learners.some(({ store }) => store === voter.store);
-      this.#ledger.sometimes('learner-promoted', held === undefined && learnt);
+      const wasLearner = before.learners.some(({ store }) => store === voter.store);
+      this.#ledger.sometimes('learner-promoted', held === undefined && wasLearner);
       this.#ledger.sometimes('store-replaced', held !== undefined && held.store !== voter.store);
     }
   }
 
-  #life(state: NodeState): Life {
+  #nodeRecord(state: NodeState): NodeRecord {
     const { id } = state.config;
-    this.#lives[id] ??= { seen: firstLook(state), groups: [], taken: [] };
-    const life = this.#lives[id];
-    if (life.seen.state !== state) life.seen = firstLook(state);
-    return life;
+    this.#nodeRecords[id] ??= { seen: newNodeSeen(state), groups: [], unsynced: [] };
+    const nodeRecord = this.#nodeRecords[id];
+    if (nodeRecord.seen.state !== state) nodeRecord.seen = newNodeSeen(state);
+    return nodeRecord;
   }
 
-  #whole(id: number): Whole {
-    let whole = this.#wholes.get(id);
-    if (whole === undefined) {
-      const office = { leader: 0, revision: 0, restored: new Map() };
-      whole = { configuration: null, successor: 0, office };
-      this.#wholes.set(id, whole);
+  #groupRecord(id: number): GroupRecord {
+    let groupRecord = this.#groupRecords.get(id);
+    if (groupRecord === undefined) {
+      const leadership = { leader: 0, revision: 0, restored: new Map() };
+      groupRecord = { configuration: null, transferTarget: 0, leadership };
+      this.#groupRecords.set(id, groupRecord);
     }
-    return whole;
+    return groupRecord;
   }
 }

@@ -48,19 +48,19 @@ export interface GroupSeen {
 }
 
 /** Access to the other nodes and the network. */
-export interface Surroundings {
+export interface ProbeContext {
   readonly probes: ProbeLedger;
   readonly isCut: (left: number, right: number) => boolean;
-  readonly tookOffice: (group: Group) => void;
+  readonly becameLeader: (group: Group) => void;
   /** The leader sent TimeoutNow to `target`. */
-  readonly handedOver: (group: Group, target: number) => void;
+  readonly sentTimeoutNow: (group: Group, target: number) => void;
   /** The node installed a leader's snapshot. */
   readonly restored: (group: Group) => void;
   /** Its newest configuration is known to be committed. */
   readonly settled: (group: Group) => void;
 }
 
-export function firstSight({ raft, stream, sliceFactor, saveAt, rebuild }: Group): GroupSeen {
+export function newGroupSeen({ raft, stream, sliceFactor, saveAt, rebuild }: Group): GroupSeen {
   const seen: GroupSeen = {
     raft,
     role: raft.role,
@@ -90,19 +90,19 @@ export function firstSight({ raft, stream, sliceFactor, saveAt, rebuild }: Group
   return seen;
 }
 
-export function lookAtGroup(group: Group, seen: GroupSeen, around: Surroundings): void {
+export function observeGroup(group: Group, seen: GroupSeen, context: ProbeContext): void {
   const { raft } = group;
-  if (raft.role !== seen.role || raft.currentTerm !== seen.term) changedRole(group, seen, around);
-  if (raft.leading !== null) lookAtLeader(group, seen, around);
+  if (raft.role !== seen.role || raft.currentTerm !== seen.term) changedRole(group, seen, context);
+  if (raft.leading !== null) observeLeader(group, seen, context);
   else seen.reads = 0;
-  lookAtLog(raft, seen, around);
-  lookAtConfiguration(group, seen, around);
-  lookAtState(group, seen, around);
+  observeLog(raft, seen, context);
+  observeConfiguration(group, seen, context);
+  observeState(group, seen, context);
 }
 
-function changedRole(group: Group, seen: GroupSeen, around: Surroundings): void {
+function changedRole(group: Group, seen: GroupSeen, context: ProbeContext): void {
   const { raft } = group;
-  const { probes } = around;
+  const { probes } = context;
   const { role, currentTerm } = raft;
   const wasLeading = seen.role === 'leader';
   if (wasLeading && role !== 'leader' && currentTerm === seen.term) {
@@ -111,8 +111,8 @@ function changedRole(group: Group, seen: GroupSeen, around: Surroundings): void 
     probes.sometimes('read-refused-cut-off', !isOut && !raft.isQuarantined && seen.reads > 0);
   }
   probes.sometimes('read-over-leader-change', currentTerm > seen.term && seen.reads > 0);
-  const isStanding = seen.role === 'candidate' && role === 'candidate';
-  probes.sometimes('candidate-again', isStanding && currentTerm > seen.term);
+  const isCampaigning = seen.role === 'candidate' && role === 'candidate';
+  probes.sometimes('candidate-again', isCampaigning && currentTerm > seen.term);
   const isDenied = seen.role === 'pre-candidate' && role === 'follower';
   probes.sometimes('pre-vote-in-vain', isDenied);
   seen.inheritedDeadline = Number.POSITIVE_INFINITY;
@@ -121,11 +121,11 @@ function changedRole(group: Group, seen: GroupSeen, around: Surroundings): void 
   if (raft.leading === null) return;
   probes.sometimes('inherited-uncommitted', raft.leading.noopIndex - 1 > raft.commitIndex);
   seen.inheritedDeadline = group.store.table.earliestDeadline();
-  around.tookOffice(group);
+  context.becameLeader(group);
 }
 
-function lookAtLeader(group: Group, seen: GroupSeen, around: Surroundings): void {
-  const { probes, isCut } = around;
+function observeLeader(group: Group, seen: GroupSeen, context: ProbeContext): void {
+  const { probes, isCut } = context;
   const { raft, store } = group;
   const { reads, transfer } = raft.leading!;
   seen.reads = reads.length;
@@ -137,14 +137,14 @@ function lookAtLeader(group: Group, seen: GroupSeen, around: Surroundings): void
   if (transfer === null) return;
   const [self, target] = [raft.config.self.id, transfer.target.id];
   probes.sometimes('transfer-under-partition', isCut(self, target) || isCut(target, self));
-  if (transfer.isTimeoutNowSent) around.handedOver(group, target);
+  if (transfer.isTimeoutNowSent) context.sentTimeoutNow(group, target);
 }
 
-function lookAtLog(raft: RaftState, seen: GroupSeen, around: Surroundings): void {
+function observeLog(raft: RaftState, seen: GroupSeen, context: ProbeContext): void {
   const { log, durableTicket } = raft;
-  if (isTruncated(raft, seen)) truncated(raft, seen, around.probes);
+  if (isTruncated(raft, seen)) truncated(raft, seen, context.probes);
   else if (seen.truncatedTicket > 0 && durableTicket > seen.durableTicket) {
-    around.probes.sometimes('sync-after-truncation', true);
+    context.probes.sometimes('sync-after-truncation', true);
     seen.truncatedTicket = 0;
   }
   seen.durable = raft.durableIndex;
@@ -182,21 +182,21 @@ function noteLog(seen: GroupSeen, { log }: RaftState): void {
   seen.runBefore = entries[run - 1] ?? null;
 }
 
-function lookAtConfiguration(group: Group, seen: GroupSeen, around: Surroundings): void {
+function observeConfiguration(group: Group, seen: GroupSeen, context: ProbeContext): void {
   const { raft } = group;
   const index = configurationIndex(raft);
   const isSettled = raft.commitIndex >= index;
   if (index === seen.configuration && isSettled === seen.isSettled) return;
   // A member that lost its state may have had a wrong configuration.
   const isBack = index < seen.configuration && !seen.isQuarantined;
-  around.probes.sometimes('configuration-truncated', isBack);
+  context.probes.sometimes('configuration-truncated', isBack);
   seen.configuration = index;
   seen.isSettled = isSettled;
-  if (isSettled) around.settled(group);
+  if (isSettled) context.settled(group);
 }
 
-function lookAtState(group: Group, seen: GroupSeen, around: Surroundings): void {
-  const { probes } = around;
+function observeState(group: Group, seen: GroupSeen, context: ProbeContext): void {
+  const { probes } = context;
   const { raft, rebuild, stream } = group;
   seen.isQuarantined = raft.isQuarantined;
   if (group.parked.length > 0) probes.sometimes('request-parked', true);
@@ -213,7 +213,7 @@ function lookAtState(group: Group, seen: GroupSeen, around: Surroundings): void 
   if (group.installedIndex !== seen.installedIndex) {
     probes.sometimes('snapshot-installed', true);
     seen.installedIndex = group.installedIndex;
-    around.restored(group);
+    context.restored(group);
   }
   if (group.sliceFactor !== seen.sliceFactor) {
     probes.sometimes('snapshot-abandoned', group.sliceFactor > seen.sliceFactor);

@@ -22,7 +22,7 @@ export interface NodeSeen {
   movedFrom: number;
 }
 
-export const firstLook = (state: NodeState): NodeSeen => ({
+export const newNodeSeen = (state: NodeState): NodeSeen => ({
   state,
   phase: 'identifying',
   refutations: 0,
@@ -32,7 +32,7 @@ export const firstLook = (state: NodeState): NodeSeen => ({
   movedFrom: 0,
 });
 
-export function lookAtNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
+export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
   const { phase, connections, swim, slowSince, room, storeOut, groups } = state;
   if (phase !== seen.phase) changedPhase(state, seen, probes);
   if (connections.slowReadersClosed !== seen.slowReaders) {
@@ -79,7 +79,7 @@ function changedPhase(state: NodeState, seen: NodeSeen, probes: ProbeLedger): vo
 }
 
 /** The unsynced state of one group when its node crashed. */
-export interface Taken {
+export interface Unsynced {
   readonly group: number;
   /** An unsynced vote for another node, or null. */
   readonly vote: HardState | null;
@@ -89,8 +89,8 @@ export interface Taken {
 }
 
 /** Call this before the crash. */
-export function takenFrom({ groups }: NodeState, probes: ProbeLedger): Taken[] {
-  const taken: Taken[] = [];
+export function unsyncedOf({ groups }: NodeState, probes: ProbeLedger): Unsynced[] {
+  const unsynced: Unsynced[] = [];
   for (const group of groups) {
     const { raft } = group;
     const isLeading = raft.role === 'leader';
@@ -100,9 +100,14 @@ export function takenFrom({ groups }: NodeState, probes: ProbeLedger): Taken[] {
     const isWaiting = group.held.count > 0 && lastIndex(raft.log) > raft.durableIndex;
     if (vote === null && !isWaiting) continue;
     const index = isWaiting ? lastIndex(raft.log) : 0;
-    taken.push({ group: group.id, vote, index, term: termAt(raft.log, lastIndex(raft.log)) ?? 0 });
+    unsynced.push({
+      group: group.id,
+      vote,
+      index,
+      term: termAt(raft.log, lastIndex(raft.log)) ?? 0,
+    });
   }
-  return taken;
+  return unsynced;
 }
 
 function unsyncedVote({ hardStateTicket, durableTicket, config, ...raft }: RaftState) {
@@ -112,9 +117,9 @@ function unsyncedVote({ hardStateTicket, durableTicket, config, ...raft }: RaftS
 }
 
 /** Compares the recovered group with its unsynced state at the crash. */
-export function foundAgain(
+export function observeRecovery(
   { raft }: Group,
-  { vote, index, term }: Taken,
+  { vote, index, term }: Unsynced,
   probes: ProbeLedger,
 ): void {
   if (vote !== null) {

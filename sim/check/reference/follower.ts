@@ -20,11 +20,11 @@ import { STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { commandsOf, textIn } from './commands.ts';
 import { checkReaders } from './readers.ts';
-import { type Answer, type HeldSession, ReferenceStore } from './store.ts';
+import { type Answer, ReferenceStore, type StoredSession } from './store.ts';
 
 const CHAIN_HEAD_BYTES = 40;
 /** The minimum number of entries between two full comparisons of a replica. */
-const ENTRIES_PER_LOOK = 40;
+const ENTRIES_PER_COMPARISON = 40;
 /** How many chain values are kept. A replica that lags further gets a snapshot. */
 const CHAINS_MAX = 20_000;
 
@@ -39,7 +39,7 @@ export class Follower {
   #chain: Chain = { low: 0, high: 0 };
   readonly #chains = new Map<number, Chain>();
   readonly #ahead = new Map<number, Uint8Array>();
-  readonly #looks = new WeakMap<StoreState, number>();
+  readonly #comparedAt = new WeakMap<StoreState, number>();
   readonly #expiredPerEntryMax: number;
 
   constructor(expiredPerEntryMax: number) {
@@ -93,11 +93,14 @@ export class Follower {
     const chain = this.#chains.get(appliedIndex);
     if (chain === undefined) return;
     if (chain.low !== chainLow || chain.high !== chainHigh) {
-      violate('state-machine-safety', `at index ${appliedIndex} the state differs from the reference`);
+      violate(
+        'state-machine-safety',
+        `at index ${appliedIndex} the state differs from the reference`,
+      );
     }
-    const looked = this.#looks.get(state) ?? 0;
-    if (appliedIndex < this.#index || appliedIndex < looked + ENTRIES_PER_LOOK) return;
-    this.#looks.set(state, appliedIndex);
+    const comparedAt = this.#comparedAt.get(state) ?? 0;
+    if (appliedIndex < this.#index || appliedIndex < comparedAt + ENTRIES_PER_COMPARISON) return;
+    this.#comparedAt.set(state, appliedIndex);
     this.look(state);
   }
 
@@ -118,11 +121,11 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
     readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
     const key = textIn(record.bytes, record.keyAt, record.keyBytes);
     const value = textIn(record.bytes, record.valueAt, record.valueBytes);
-    const held = keys.get(key);
+    const stored = keys.get(key);
     const isSame =
-      held?.value === value &&
-      held.revision === record.revision &&
-      held.deadline === record.deadline;
+      stored?.value === value &&
+      stored.revision === record.revision &&
+      stored.deadline === record.deadline;
     if (!isSame) violate('state-machine-safety', `key ${key} differs from the reference`);
     count++;
   }
@@ -137,13 +140,14 @@ function checkSessions({ sessions }: StoreState, reference: ReferenceStore): voi
   for (const session of all) checkSession(session, reference.sessions.get(session.id)!);
 }
 
-function checkSession(session: Session, held: HeldSession): void {
+function checkSession(session: Session, stored: StoredSession): void {
   const { id, floor, lastUsedTime, results } = session;
-  if (floor !== held.floor) violate('sessions', `the floor of session ${id} is ${floor}`);
-  if (lastUsedTime !== held.usedTime) violate('sessions', `session ${id} has the wrong last-use time`);
+  if (floor !== stored.floor) violate('sessions', `the floor of session ${id} is ${floor}`);
+  if (lastUsedTime !== stored.usedTime)
+    violate('sessions', `session ${id} has the wrong last-use time`);
   const sequences = results.sequences(floor);
   const isEach = sequences.every((sequence) => {
-    const kept: Answer | undefined = held.results.get(sequence);
+    const kept: Answer | undefined = stored.results.get(sequence);
     const value = results.valueOf(sequence);
     return (
       kept?.status === results.statusOf(sequence) &&
@@ -151,6 +155,6 @@ function checkSession(session: Session, held: HeldSession): void {
       kept.value === (value === null ? null : textIn(value, 0, value.length))
     );
   });
-  const isAll = sequences.length === held.results.size;
+  const isAll = sequences.length === stored.results.size;
   if (!isEach || !isAll) violate('sessions', `session ${id} has the wrong cached results`);
 }

@@ -37,7 +37,7 @@ const RULES = new Map<number, Rule>([
 ]);
 
 /** A command may set at most one flag of each pair. */
-const RIVALS = [DEADLINE | KEEP_DEADLINE, IF_ABSENT | IF_PRESENT];
+const EXCLUSIVE_FLAGS = [DEADLINE | KEEP_DEADLINE, IF_ABSENT | IF_PRESENT];
 
 export function isValidCommand(command: TextCommand): boolean {
   const { operation, flags } = command;
@@ -46,7 +46,7 @@ export function isValidCommand(command: TextCommand): boolean {
   const rule = RULES.get(operation);
   if (rule === undefined || keyBytes > KEY_BYTES_MAX) return false;
   if ((!rule.hasKey && keyBytes > 0) || (!rule.hasValue && valueBytes > 0)) return false;
-  if (RIVALS.some((pair) => (flags & pair) === pair)) return false;
+  if (EXCLUSIVE_FLAGS.some((pair) => (flags & pair) === pair)) return false;
   if (operation === OPERATION.EXPIRE && (flags & DEADLINE) === 0) return false;
   return flags === rule.flags.reduce((known, flag) => known | (flags & flag), 0);
 }

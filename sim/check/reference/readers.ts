@@ -16,7 +16,7 @@ import { store as machine } from '../../../src/core/store/step.ts';
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { bytesOf, textIn } from './commands.ts';
-import type { HeldKey, ReferenceStore } from './store.ts';
+import type { ReferenceStore, StoredKey } from './store.ts';
 
 /** These limits keep the check cheaper than the run. */
 const KEYS_MAX = 100;
@@ -30,26 +30,27 @@ const KEYS_OUT = newStoreOut();
 const MORE_OUT = newStoreOut();
 
 export function checkReaders(state: StoreState, { keys, time }: ReferenceStore): void {
-  const isThere = ({ deadline }: HeldKey): boolean => deadline >= time;
+  const isPresent = ({ deadline }: StoredKey): boolean => deadline >= time;
   const asked = [...keys.keys()].slice(0, KEYS_MAX);
   const gets = [...asked, ABSENT].map((key) => ({ operation: OPERATION.GET, key: bytesOf(key) }));
   const size = encodeCommand({ operation: OPERATION.SIZE });
   const lane = readOf(state, [...gets.map(encodeCommand), size], KEYS_OUT);
   asked.forEach((key, row) => {
-    const held = keys.get(key)!;
-    checkShown(key, isThere(held) ? held : null, lane, row);
+    const stored = keys.get(key)!;
+    checkGet(key, isPresent(stored) ? stored : null, lane, row);
   });
-  checkShown(ABSENT, null, lane, asked.length);
+  checkGet(ABSENT, null, lane, asked.length);
   const stampNow = state.appliedIndex % 2 === 0 ? 0 : time + LATER_MS;
   const now = Math.max(time, stampNow);
-  checkLeft(state, { asked, stampNow }, (key) => {
-    const held = keys.get(key)!;
-    if (!isThere(held)) return '-2';
-    return Number.isFinite(held.deadline) ? `${Math.max(1, held.deadline - now)}` : '-1';
+  checkTtls(state, { asked, stampNow }, (key) => {
+    const stored = keys.get(key)!;
+    if (!isPresent(stored)) return '-2';
+    return Number.isFinite(stored.deadline) ? `${Math.max(1, stored.deadline - now)}` : '-1';
   });
-  const present = [...keys].filter(([, held]) => isThere(held)).map(([key]) => key);
-  const told = valueIn(lane, asked.length + 1);
-  if (told !== `${present.length}`) violate('linearizable', `expected ${present.length} keys, SIZE returns ${told}`);
+  const present = [...keys].filter(([, stored]) => isPresent(stored)).map(([key]) => key);
+  const reported = valueIn(lane, asked.length + 1);
+  if (reported !== `${present.length}`)
+    violate('linearizable', `expected ${present.length} keys, SIZE returns ${reported}`);
   checkScan(state, present);
 }
 
@@ -76,20 +77,20 @@ function readOf(
 const valueIn = ({ values, valueAt, valueBytes }: ResultLane, row: number): string =>
   textIn(values, valueAt[row]!, valueBytes[row]!);
 
-function checkShown(key: string, held: HeldKey | null, lane: ResultLane, row: number): void {
+function checkGet(key: string, stored: StoredKey | null, lane: ResultLane, row: number): void {
   const status = lane.status[row];
-  if (held === null) {
+  if (stored === null) {
     if (status !== STATUS.NOT_FOUND)
       violate('linearizable', `GET finds key ${key}, which does not exist`);
     return;
   }
-  const isSame = valueIn(lane, row) === held.value && lane.revision[row] === held.revision;
+  const isSame = valueIn(lane, row) === stored.value && lane.revision[row] === stored.revision;
   if (status === STATUS.VALUE && isSame) return;
   violate('linearizable', `GET returns the wrong result for key ${key}`);
 }
 
 /** Checks each TTL, at the last entry's time or later. No key expires between entries. */
-function checkLeft(
+function checkTtls(
   state: StoreState,
   { asked, stampNow }: { readonly asked: readonly string[]; readonly stampNow: number },
   leftOf: (key: string) => string,
@@ -127,5 +128,6 @@ function checkScan(state: StoreState, present: readonly string[]): void {
   }
   const missing = present.find((key) => !seen.has(key));
   if (missing !== undefined) violate('linearizable', `a scan misses ${missing}`);
-  if (seen.size > present.length) violate('linearizable', 'a scan returns a key that does not exist');
+  if (seen.size > present.length)
+    violate('linearizable', 'a scan returns a key that does not exist');
 }

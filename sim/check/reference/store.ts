@@ -24,13 +24,13 @@ export interface Answer {
   readonly value: string | null;
 }
 
-export interface HeldKey {
+export interface StoredKey {
   readonly value: string;
   readonly revision: number;
   readonly deadline: number;
 }
 
-export interface HeldSession {
+export interface StoredSession {
   floor: number;
   usedTime: number;
   readonly results: Map<number, Answer>;
@@ -50,9 +50,9 @@ const SESSION_RESULT_BYTES_MAX = 4096;
 const ABSENT = 0xffff_ffff;
 
 export class ReferenceStore {
-  readonly keys = new Map<string, HeldKey>();
+  readonly keys = new Map<string, StoredKey>();
   /** In the order of last use. */
-  readonly sessions = new Map<number, HeldSession>();
+  readonly sessions = new Map<number, StoredSession>();
   revision = 0;
   time = 0;
   /** Advances with `time`, but by at most a quarter of the idle timeout per entry. */
@@ -86,8 +86,9 @@ export class ReferenceStore {
     this.#sessionTime += Math.min(stamp - this.time, most);
     this.#term = term;
     this.time = stamp;
-    const due: [string, HeldKey][] = [];
-    for (const [key, held] of this.keys) if (this.#isOver(held.deadline)) due.push([key, held]);
+    const due: [string, StoredKey][] = [];
+    for (const [key, stored] of this.keys)
+      if (this.#isExpired(stored.deadline)) due.push([key, stored]);
     due.sort(([left, a], [right, b]) => a.deadline - b.deadline || this.#inOrder(left, right));
     for (const [key] of due.slice(0, this.#expiredPerEntryMax)) this.keys.delete(key);
     let ended = 0;
@@ -101,9 +102,9 @@ export class ReferenceStore {
 
   /** The result of a GET at the current log time. */
   get(key: string): Answer {
-    const held = this.keys.get(key);
-    if (held === undefined || this.#isOver(held.deadline)) return answer(STATUS.NOT_FOUND);
-    return answer(STATUS.VALUE, held.revision, held.value);
+    const stored = this.keys.get(key);
+    if (stored === undefined || this.#isExpired(stored.deadline)) return answer(STATUS.NOT_FOUND);
+    return answer(STATUS.VALUE, stored.revision, stored.value);
   }
 
   apply(command: TextCommand): Answer {
@@ -117,20 +118,20 @@ export class ReferenceStore {
     this.sessions.set(command.session, session);
     session.usedTime = this.#sessionTime;
     session.floor = Math.max(session.floor, command.lowestUnacknowledged);
-    for (const held of [...session.results.keys()]) {
-      if (held < session.floor) session.results.delete(held);
+    for (const stored of [...session.results.keys()]) {
+      if (stored < session.floor) session.results.delete(stored);
     }
     return this.#applyOnce(session, command);
   }
 
-  #applyOnce(session: HeldSession, command: TextCommand): Answer {
+  #applyOnce(session: StoredSession, command: TextCommand): Answer {
     const { sequence } = command;
     if (sequence < session.floor) return answer(STATUS.SEQUENCE_BELOW_FLOOR);
     if (sequence > session.floor + SESSION_WINDOW - 1) {
       return answer(STATUS.SEQUENCE_BEYOND_WINDOW);
     }
     const before = session.results.get(sequence);
-    if (before !== undefined) return told(before);
+    if (before !== undefined) return retryAnswer(before);
     const now = this.#execute(command);
     session.results.set(sequence, this.#mayKeep(now) ? now : { ...now, value: null });
     return now;
@@ -138,19 +139,19 @@ export class ReferenceStore {
 
   #mayKeep({ value }: Answer): boolean {
     const size = value!.length;
-    let held = 0;
+    let stored = 0;
     for (const { results } of this.sessions.values()) {
-      for (const kept of results.values()) held += kept.value?.length ?? 0;
+      for (const kept of results.values()) stored += kept.value?.length ?? 0;
     }
-    const fits = held + size <= this.#settings.sessionResultBytesMax;
+    const fits = stored + size <= this.#settings.sessionResultBytesMax;
     return size === 0 || (size <= SESSION_RESULT_BYTES_MAX && fits);
   }
 
-  #isOver(deadline: number): boolean {
+  #isExpired(deadline: number): boolean {
     return this.time > deadline;
   }
 
-  #isIdle({ usedTime }: HeldSession): boolean {
+  #isIdle({ usedTime }: StoredSession): boolean {
     return this.#sessionTime - usedTime > this.#settings.sessionIdleMs;
   }
 
@@ -214,39 +215,39 @@ export class ReferenceStore {
     const isSplit = operation !== OPERATION.COMPARE_AND_SWAP || splitSwap(value) !== null;
     if (!isSplit) return answer(STATUS.MALFORMED);
     const found = this.keys.get(key);
-    if (found !== undefined && this.#isOver(found.deadline)) this.keys.delete(key);
-    const held = this.keys.get(key);
+    if (found !== undefined && this.#isExpired(found.deadline)) this.keys.delete(key);
+    const stored = this.keys.get(key);
     switch (operation) {
       case OPERATION.PUT: {
-        const forbidden = held === undefined ? IF_PRESENT : IF_ABSENT;
-        return (flags & forbidden) !== 0 ? failed(held) : this.#write(command, value);
+        const forbidden = stored === undefined ? IF_PRESENT : IF_ABSENT;
+        return (flags & forbidden) !== 0 ? failed(stored) : this.#write(command, value);
       }
       case OPERATION.COMPARE_AND_SWAP: {
         const { expected, next } = splitSwap(value)!;
-        return (held?.value ?? null) === expected ? this.#write(command, next) : failed(held);
+        return (stored?.value ?? null) === expected ? this.#write(command, next) : failed(stored);
       }
       case OPERATION.DELETE:
-        if (held === undefined) return answer(STATUS.NOT_FOUND);
+        if (stored === undefined) return answer(STATUS.NOT_FOUND);
         this.keys.delete(key);
-        return changed(++this.revision, flags, held);
+        return changed(++this.revision, flags, stored);
       case OPERATION.INCREMENT:
-        return this.#increment(key, held, value);
+        return this.#increment(key, stored, value);
       case OPERATION.APPEND: {
-        const whole = (held?.value ?? '') + value;
+        const whole = (stored?.value ?? '') + value;
         if (whole.length > VALUE_BYTES_MAX) return answer(STATUS.VALUE_TOO_LARGE);
         return this.#rewrite(key, whole, `${whole.length}`);
       }
       case OPERATION.EXPIRE:
-        return this.#expire(key, held, deadline);
+        return this.#expire(key, stored, deadline);
       case OPERATION.PERSIST:
-        return this.#persist(key, held);
+        return this.#persist(key, stored);
       default:
         throw new Error(`the reference store does not implement operation ${operation}`);
     }
   }
 
-  #increment(key: string, held: HeldKey | undefined, by: string): Answer {
-    const current = integerOf(held?.value ?? '0');
+  #increment(key: string, stored: StoredKey | undefined, by: string): Answer {
+    const current = integerOf(stored?.value ?? '0');
     const delta = integerOf(by);
     if (current === null || delta === null) return answer(STATUS.NOT_AN_INTEGER);
     const sum = current + delta;
@@ -254,54 +255,54 @@ export class ReferenceStore {
     return this.#rewrite(key, `${sum}`, `${sum}`);
   }
 
-  #expire(key: string, held: HeldKey | undefined, deadline: number): Answer {
-    if (held === undefined) return answer(STATUS.NOT_FOUND);
+  #expire(key: string, stored: StoredKey | undefined, deadline: number): Answer {
+    if (stored === undefined) return answer(STATUS.NOT_FOUND);
     const revision = ++this.revision;
-    if (this.#isOver(deadline)) this.keys.delete(key);
-    else this.keys.set(key, { ...held, revision, deadline });
+    if (this.#isExpired(deadline)) this.keys.delete(key);
+    else this.keys.set(key, { ...stored, revision, deadline });
     return answer(STATUS.OK, revision);
   }
 
-  #persist(key: string, held: HeldKey | undefined): Answer {
-    if (held === undefined) return answer(STATUS.NOT_FOUND);
-    if (held.deadline === Number.POSITIVE_INFINITY) {
-      return answer(STATUS.CONDITION_FAILED, held.revision);
+  #persist(key: string, stored: StoredKey | undefined): Answer {
+    if (stored === undefined) return answer(STATUS.NOT_FOUND);
+    if (stored.deadline === Number.POSITIVE_INFINITY) {
+      return answer(STATUS.CONDITION_FAILED, stored.revision);
     }
     const revision = ++this.revision;
-    this.keys.set(key, { ...held, revision, deadline: Number.POSITIVE_INFINITY });
+    this.keys.set(key, { ...stored, revision, deadline: Number.POSITIVE_INFINITY });
     return answer(STATUS.OK, revision);
   }
 
   #write({ key, flags, deadline: asked }: TextCommand, value: string): Answer {
-    const held = this.keys.get(key);
-    const keeps = (flags & KEEP_DEADLINE) !== 0 && held !== undefined;
+    const stored = this.keys.get(key);
+    const keeps = (flags & KEEP_DEADLINE) !== 0 && stored !== undefined;
     const given = (flags & DEADLINE) !== 0 ? asked : Number.POSITIVE_INFINITY;
-    const deadline = keeps ? held.deadline : given;
-    if (this.#isOver(deadline)) {
-      if (held === undefined) return answer(STATUS.OK);
+    const deadline = keeps ? stored.deadline : given;
+    if (this.#isExpired(deadline)) {
+      if (stored === undefined) return answer(STATUS.OK);
       this.keys.delete(key);
-      return changed(++this.revision, flags, held);
+      return changed(++this.revision, flags, stored);
     }
     const refusal = this.#refusalOf(key, value);
     if (refusal !== null) return refusal;
     const revision = ++this.revision;
     this.keys.set(key, { value, revision, deadline });
-    return changed(revision, flags, held);
+    return changed(revision, flags, stored);
   }
 
-  #rewrite(key: string, value: string, said: string): Answer {
+  #rewrite(key: string, value: string, reply: string): Answer {
     const refusal = this.#refusalOf(key, value);
     if (refusal !== null) return refusal;
     const deadline = this.keys.get(key)?.deadline ?? Number.POSITIVE_INFINITY;
     const revision = ++this.revision;
     this.keys.set(key, { value, revision, deadline });
-    return answer(STATUS.VALUE, revision, said);
+    return answer(STATUS.VALUE, revision, reply);
   }
 
   #refusalOf(key: string, value: string): Answer | null {
     if (value.length > VALUE_BYTES_MAX) return answer(STATUS.VALUE_TOO_LARGE);
-    const held = this.keys.get(key);
-    const raised = sizeOf(key, value) - (held === undefined ? 0 : sizeOf(key, held.value));
+    const stored = this.keys.get(key);
+    const raised = sizeOf(key, value) - (stored === undefined ? 0 : sizeOf(key, stored.value));
     const fits = raised <= 0 || this.logicalBytes + raised <= this.#settings.quotaBytes;
     return fits ? null : answer(STATUS.QUOTA_EXCEEDED);
   }
@@ -310,19 +311,19 @@ export class ReferenceStore {
 const sizeOf = (key: string, value: string): number => key.length + value.length + KEY_OVERHEAD;
 
 /** The response to a retry, given the cached result. */
-function told(kept: Answer): Answer {
+function retryAnswer(kept: Answer): Answer {
   if (kept.value !== null) return kept;
   const hasFailed = kept.status === STATUS.CONDITION_FAILED;
   const status = hasFailed ? STATUS.CONDITION_FAILED_VALUE_DROPPED : STATUS.APPLIED_RESULT_DROPPED;
   return answer(status, kept.revision);
 }
 
-function failed(held: HeldKey | undefined): Answer {
-  if (held === undefined) return answer(STATUS.CONDITION_FAILED);
-  return answer(STATUS.CONDITION_FAILED, held.revision, held.value);
+function failed(stored: StoredKey | undefined): Answer {
+  if (stored === undefined) return answer(STATUS.CONDITION_FAILED);
+  return answer(STATUS.CONDITION_FAILED, stored.revision, stored.value);
 }
 
-function changed(revision: number, flags: number, before: HeldKey | undefined): Answer {
+function changed(revision: number, flags: number, before: StoredKey | undefined): Answer {
   if ((flags & RETURN_OLD) === 0 || before === undefined) return answer(STATUS.OK, revision);
   return answer(STATUS.VALUE, revision, before.value);
 }

@@ -12,14 +12,14 @@ import { SwimMember } from './member.ts';
 import type { SwimNetwork } from './network.ts';
 import type { SwimKnobs } from './plan.ts';
 
-const STRANGE_EVENT = eventKind('swim-stranger');
+const FOREIGN_EVENT = eventKind('swim-stranger');
 const OTHER_CLUSTER = '0ddc0ffee0ddc0ffee0ddc0ffee0ddc0' as ClusterId;
 /** Higher than every id in this cluster. */
-const STRANGE_ID = nodeId(60_000);
-const STRANGE_ADDRESS = '10.9.9.9:7946';
+const FOREIGN_ID = nodeId(60_000);
+const FOREIGN_ADDRESS = '10.9.9.9:7946';
 const DELAY_US = 300;
 
-export interface StrangerOptions {
+export interface ForeignMemberOptions {
   readonly members: readonly SwimMember[];
   readonly knobs: SwimKnobs;
   readonly scheduler: Scheduler;
@@ -29,9 +29,15 @@ export interface StrangerOptions {
 }
 
 /** Starts the foreign member and returns a function that stops it. */
-export function beStrange({ members, knobs, scheduler, network, stream }: StrangerOptions) {
-  const stranger = new SwimMember({
-    id: STRANGE_ID,
+export function startForeignMember({
+  members,
+  knobs,
+  scheduler,
+  network,
+  stream,
+}: ForeignMemberOptions) {
+  const foreign = new SwimMember({
+    id: FOREIGN_ID,
     clusterId: OTHER_CLUSTER,
     knobs,
     worldSize: members.length,
@@ -40,11 +46,11 @@ export function beStrange({ members, knobs, scheduler, network, stream }: Strang
     stream,
     observe: (_, __, { datagrams }) => {
       for (const { address, bytes } of datagrams) {
-        scheduler.after(DELAY_US, STRANGE_EVENT, 0, () => network.deliver(address, bytes));
+        scheduler.after(DELAY_US, FOREIGN_EVENT, 0, () => network.deliver(address, bytes));
       }
     },
   });
-  stranger.address = STRANGE_ADDRESS;
-  stranger.start(members.map(({ id, address }) => ({ id, address })));
-  return () => stranger.stop();
+  foreign.address = FOREIGN_ADDRESS;
+  foreign.start(members.map(({ id, address }) => ({ id, address })));
+  return () => foreign.stop();
 }

@@ -34,15 +34,15 @@ interface Ping {
 }
 
 /** The requests that one process received, and its own probe. */
-interface Duties {
+interface ProbeState {
   readonly epoch: number;
   requests: Request[];
   ping: Ping | null;
 }
 
-export class Helping {
+export class IndirectProbes {
   private readonly probeTimeoutMs: number;
-  private readonly duties = new Map<NodeId, Duties>();
+  private readonly probes = new Map<NodeId, ProbeState>();
   /** The first ping sequence number of each member's latest process. */
   private readonly firstSequences = new Map<NodeId, number>();
 
@@ -51,27 +51,27 @@ export class Helping {
   }
 
   /** Checks a step. `heard` is the message that the member accepted, if any. */
-  judge(
+  check(
     member: SwimMember,
     step: { readonly event: SwimEvent; readonly out: SwimOut },
     heard: Message | null,
     sent: readonly Message[],
   ): void {
     const { event } = step;
-    const duties = this.dutiesOf(member);
-    if (event.kind === 'leave') duties.requests = [];
+    const probes = this.probesOf(member);
+    if (event.kind === 'leave') probes.requests = [];
     for (const message of sent) {
-      if (message.kind === 'ping-request') this.checkAsked(member, duties, step, message);
-      if (message.kind === 'nack') checkNack(member, duties, message);
+      if (message.kind === 'ping-request') this.checkAsked(member, probes, step, message);
+      if (message.kind === 'nack') checkNack(member, probes, message);
       if (message.kind === 'ping' && event.kind === 'tick') {
-        if (duties.ping === null) this.checkNumbered(member, message);
+        if (probes.ping === null) this.checkNumbered(member, message);
         const dueMs = member.nowMs() + this.probeTimeoutMs * (member.state.health + 1);
-        duties.ping = { target: message.target, dueMs, asked: new Set() };
+        probes.ping = { target: message.target, dueMs, asked: new Set() };
       }
     }
-    if (heard?.kind === 'ack') noteAnswer(duties, heard);
-    if (heard?.kind === 'ping-request') this.takeRequest(member, duties, heard, sent);
-    if (event.kind === 'tick') checkDue(member, duties);
+    if (heard?.kind === 'ack') noteAnswer(probes, heard);
+    if (heard?.kind === 'ping-request') this.takeRequest(member, probes, heard, sent);
+    if (event.kind === 'tick') checkDue(member, probes);
   }
 
   /** Rule 5. */
@@ -84,57 +84,57 @@ export class Helping {
   /** Rules 1 and 2. */
   private checkAsked(
     member: SwimMember,
-    { ping }: Duties,
+    { ping }: ProbeState,
     { event, out }: { readonly event: SwimEvent; readonly out: SwimOut },
     { target, subject }: Message,
   ): void {
-    const said = `${member.id} asks ${target} to help with ${subject}`;
+    const claim = `${member.id} asks ${target} to help with ${subject}`;
     const isProbed = ping !== null && ping.target === subject && target !== subject;
-    assert(isProbed, 'swim-accuracy', `${said}, which it does not probe`);
-    assert(!ping.asked.has(target), 'swim-accuracy', `${said} twice`);
+    assert(isProbed, 'swim-accuracy', `${claim}, which it does not probe`);
+    assert(!ping.asked.has(target), 'swim-accuracy', `${claim} twice`);
     ping.asked.add(target);
     const held = member.state.members.get(target)?.state;
     // The step may change the helper's state after it sends the request.
     const isTrusted = held === 'alive' || out.changes.some(({ id }) => id === target);
-    assert(isTrusted, 'swim-accuracy', `${said}, but sees it as ${held}`);
+    assert(isTrusted, 'swim-accuracy', `${claim}, but sees it as ${held}`);
     const isRefused = event.kind === 'send-failed' && event.peer === subject;
     const isTime = isRefused || member.nowMs() >= ping.dueMs;
-    assert(isTime, 'swim-accuracy', `${said} before its timeout`);
+    assert(isTime, 'swim-accuracy', `${claim} before its timeout`);
   }
 
   /** Rule 3. */
   private takeRequest(
     member: SwimMember,
-    duties: Duties,
+    probes: ProbeState,
     { sender, sequence, subject, updates }: Message,
     sent: readonly Message[],
   ): void {
     if (member.hasLeft || subject === member.id) return;
     if (!updates.some(({ id }) => id === subject)) return;
     const { period } = member.state;
-    duties.requests = duties.requests.filter((request) => request.period + 1 >= period);
+    probes.requests = probes.requests.filter((request) => request.period + 1 >= period);
     const ping = sent.find(({ kind, target }) => kind === 'ping' && target === subject);
     if (ping === undefined) {
-      const isBusy = duties.requests.length >= RELAYS_MAX;
-      const said = `${member.id} does not ping ${subject} for ${sender.id}`;
-      assert(isBusy, 'swim-accuracy', `${said}, with ${duties.requests.length} requests`);
+      const isBusy = probes.requests.length >= RELAYS_MAX;
+      const claim = `${member.id} does not ping ${subject} for ${sender.id}`;
+      assert(isBusy, 'swim-accuracy', `${claim}, with ${probes.requests.length} requests`);
       return;
     }
     const dueMs = member.nowMs() + this.probeTimeoutMs;
     const known = { requester: sender.id, sequence, subject, pingSequence: ping.sequence };
-    duties.requests.push({ ...known, dueMs, period, isAnswered: false });
+    probes.requests.push({ ...known, dueMs, period, isAnswered: false });
   }
 
-  private dutiesOf(member: SwimMember): Duties {
-    const known = this.duties.get(member.id);
+  private probesOf(member: SwimMember): ProbeState {
+    const known = this.probes.get(member.id);
     if (known !== undefined && known.epoch === member.epoch) return known;
-    const duties: Duties = { epoch: member.epoch, requests: [], ping: null };
-    this.duties.set(member.id, duties);
-    return duties;
+    const probes: ProbeState = { epoch: member.epoch, requests: [], ping: null };
+    this.probes.set(member.id, probes);
+    return probes;
   }
 }
 
-function noteAnswer({ requests }: Duties, { sequence, sender }: Message): void {
+function noteAnswer({ requests }: ProbeState, { sequence, sender }: Message): void {
   for (const request of requests) {
     if (request.pingSequence !== sequence || request.subject !== sender.id) continue;
     request.isAnswered = true;
@@ -142,22 +142,22 @@ function noteAnswer({ requests }: Duties, { sequence, sender }: Message): void {
 }
 
 /** Rule 4. */
-function checkNack(member: SwimMember, { requests }: Duties, nack: Message): void {
+function checkNack(member: SwimMember, { requests }: ProbeState, nack: Message): void {
   const { target, sequence, subject } = nack;
   const asked = requests.filter(
     (request) => request.requester === target && request.sequence === sequence,
   );
   if (asked.length === 0) return;
   const open = asked.find((request) => !request.isAnswered);
-  const said = `${member.id} sends ${target} a nack for ${subject}`;
-  assert(open !== undefined, 'swim-accuracy', `${said}, but has its ack`);
+  const claim = `${member.id} sends ${target} a nack for ${subject}`;
+  assert(open !== undefined, 'swim-accuracy', `${claim}, but has its ack`);
   open.isAnswered = true;
 }
 
 /** Rule 4. */
-function checkDue(member: SwimMember, { requests }: Duties): void {
+function checkDue(member: SwimMember, { requests }: ProbeState): void {
   for (const { requester, subject, dueMs, isAnswered } of requests) {
-    const said = `${member.id} has not sent ${requester} a nack for ${subject}`;
-    assert(isAnswered || dueMs > member.nowMs(), 'swim-accuracy', said);
+    const claim = `${member.id} has not sent ${requester} a nack for ${subject}`;
+    assert(isAnswered || dueMs > member.nowMs(), 'swim-accuracy', claim);
   }
 }

@@ -8,21 +8,21 @@ import type { Model } from './model.ts';
 import type { Transitions } from './transitions.ts';
 
 /** A call that produces a value, and the values it can produce it from. */
-export interface Growth {
+export interface Derivation {
   readonly call: number;
   readonly sources: readonly number[];
 }
 
-const NOTHING: readonly Growth[] = [];
+const NOTHING: readonly Derivation[] = [];
 /** The number of suffix characters in the index. */
 const TAIL = 4;
 
-export class Growths<Call> {
+export class Derivations<Call> {
   readonly #transitions: Transitions<Call>;
   readonly #model: Model<Call>;
   readonly #anyEnding: number[] = [];
   readonly #byTail = new Map<string, number[]>();
-  readonly #known = new Map<number, readonly Growth[]>();
+  readonly #known = new Map<number, readonly Derivation[]>();
   readonly isNone: boolean;
 
   /** `calls` holds the distinct ids of the calls that derive a value from the current one. */
@@ -44,19 +44,19 @@ export class Growths<Call> {
   }
 
   /** The ways to derive the visible value with id `value`. */
-  of(value: number): readonly Growth[] {
+  of(value: number): readonly Derivation[] {
     if (this.isNone) return NOTHING;
     const known = this.#known.get(value);
     if (known !== undefined) return known;
     const text = this.#transitions.text(value);
-    const found: Growth[] = [];
-    this.#look(this.#anyEnding, text, found);
-    if (text !== null) this.#look(this.#byTail.get(text.slice(-TAIL)) ?? [], text, found);
+    const found: Derivation[] = [];
+    this.#collect(this.#anyEnding, text, found);
+    if (text !== null) this.#collect(this.#byTail.get(text.slice(-TAIL)) ?? [], text, found);
     this.#known.set(value, found);
     return found;
   }
 
-  #look(calls: readonly number[], text: string | null, found: Growth[]): void {
+  #collect(calls: readonly number[], text: string | null, found: Derivation[]): void {
     for (const call of calls) {
       const sources = this.#model.before(this.#transitions.call(call), text);
       if (sources.length === 0) continue;

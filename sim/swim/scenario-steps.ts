@@ -8,7 +8,7 @@ import type { SwimNetwork } from './network.ts';
 import type { SwimOracle } from './oracle.ts';
 import { loneDetectionPeriods, type PlanSize, type SwimPlan, spreadPeriods } from './plan.ts';
 
-export interface SceneOptions {
+export interface ScenarioOptions {
   readonly plan: SwimPlan;
   /** Adds a line to the chronicle, if there is one. */
   readonly say: (what: string) => void;
@@ -19,11 +19,11 @@ export interface SceneOptions {
   readonly members: readonly SwimMember[];
   readonly restart: (member: SwimMember, elsewhere: boolean) => void;
   /** Adds a member with a new id, without starting it. */
-  readonly enlist: () => SwimMember;
+  readonly addMember: () => SwimMember;
 }
 
 /** Runs until all members agree. A disagreement after `periods` is a violation. */
-export function agree(options: SceneOptions, periods: number): void {
+export function agree(options: ScenarioOptions, periods: number): void {
   runWhile(options, periods, () => findDisagreement(options.members) !== null);
   const left = findDisagreement(options.members);
   if (left !== null) {
@@ -31,18 +31,18 @@ export function agree(options: SceneOptions, periods: number): void {
   }
 }
 
-export function runWhile(options: SceneOptions, periods: number, isWanted: () => boolean): void {
+export function runWhile(options: ScenarioOptions, periods: number, isWanted: () => boolean): void {
   for (let period = 0; period < periods && isWanted(); period++) runPeriods(options, 1);
 }
 
 /** Runs for periods of virtual time. A member's own periods differ by its clock drift. */
-export function runPeriods(options: SceneOptions, periods: number): void {
+export function runPeriods(options: ScenarioOptions, periods: number): void {
   const { plan, scheduler } = options;
   const slackUs = plan.knobs.probePeriodMs * (1_000 + Math.ceil(plan.driftPpmMax / 500));
   scheduler.runUntil(scheduler.nowUs() + periods * slackUs);
 }
 
-export const pickUp = (options: SceneOptions): SwimMember =>
+export const pickRunning = (options: ScenarioOptions): SwimMember =>
   options.stream.pick(options.members.filter((member) => member.isUp()));
 
 /**

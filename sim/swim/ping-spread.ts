@@ -14,7 +14,7 @@ const MEMBERS_MIN = 8;
 /** The members' pings must span at least this fraction of a period. */
 const SHARE_MIN = 1 / 20;
 
-export class Rhythm {
+export class PingSpread {
   private readonly leastMs: number;
   private readonly membersMin: number;
   /** The time of each member's last ping, oldest first. */
@@ -25,7 +25,7 @@ export class Rhythm {
     this.membersMin = Math.max(worldSize, MEMBERS_MIN);
   }
 
-  judge(member: SwimMember, event: SwimEvent, sent: readonly Message[]): void {
+  check(member: SwimMember, event: SwimEvent, sent: readonly Message[]): void {
     // Ignore indirect pings: the requester determines their timing.
     if (event.kind !== 'tick' || !sent.some(({ kind }) => kind === 'ping')) return;
     const nowMs = member.trueMs();
@@ -34,7 +34,7 @@ export class Rhythm {
     const { size } = this.pingedAtMs;
     if (size < this.membersMin) return;
     const [firstAtMs] = this.pingedAtMs.values();
-    const said = `all ${size} members ping within ${nowMs - firstAtMs!} ms`;
-    assert(nowMs - firstAtMs! >= this.leastMs, 'swim-bounds', said);
+    const claim = `all ${size} members ping within ${nowMs - firstAtMs!} ms`;
+    assert(nowMs - firstAtMs! >= this.leastMs, 'swim-bounds', claim);
   }
 }

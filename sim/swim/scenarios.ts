@@ -22,35 +22,44 @@
  * All members must agree again after each scenario.
  */
 import { assert } from '../../src/base/assert.ts';
-import { holdOtherwise } from './agreement.ts';
+import { disagreeingMembers } from './agreement.ts';
 import { cutInHalves } from './halves.ts';
 import type { SwimMember } from './member.ts';
 import { convergencePeriods, detectionPeriods } from './plan.ts';
 import { replaceSome } from './replacement.ts';
-import { beSlow } from './slowness.ts';
-import { agree, pickUp, returnPeriods, runPeriods, runWhile, type SceneOptions } from './stage.ts';
+import {
+  agree,
+  pickRunning,
+  returnPeriods,
+  runPeriods,
+  runWhile,
+  type ScenarioOptions,
+} from './scenario-steps.ts';
+import { startSlowReads } from './slowness.ts';
 import { returnUnseen } from './unseen-return.ts';
 
 /** Covers one period stretched by a bad health score, and the next period. */
 const SETTLING_PERIODS = 12;
-const UNCALM_PERIODS = 60;
+const FAULT_PERIODS = 60;
 
-export function playScenes(options: SceneOptions): void {
+export function runScenarios(options: ScenarioOptions): void {
   agree(options, convergencePeriods(options.plan));
   // A ping lost in the chaos phase may still cause a suspicion and a refutation.
   runPeriods(options, SETTLING_PERIODS);
   agree(options, convergencePeriods(options.plan));
   options.say('all agree');
   options.oracle.isCalm = true;
-  for (const scene of options.stream.shuffle([cutOneLink, crashOne, leaveOne])) scene(options);
+  for (const scenario of options.stream.shuffle([cutOneLink, crashOne, leaveOne]))
+    scenario(options);
   options.oracle.isCalm = false;
-  for (const scene of options.stream.shuffle([loseSome, slowOne, cutInHalves])) scene(options);
-  stutter(options);
+  for (const scenario of options.stream.shuffle([loseSome, slowOne, cutInHalves]))
+    scenario(options);
+  pauseInTurn(options);
   returnUnseen(options);
   replaceSome(options);
 }
 
-function cutOneLink(options: SceneOptions): void {
+function cutOneLink(options: ScenarioOptions): void {
   const { members, network, stream, plan } = options;
   const ids = members.filter((member) => member.isUp()).map((member) => member.id);
   if (ids.length < 3) return;
@@ -59,37 +68,37 @@ function cutOneLink(options: SceneOptions): void {
   network.cut('cut', from!, to!);
   network.cut('cut', to!, from!);
   runPeriods(options, 3 * plan.members);
-  network.mend('cut', from!, to!);
-  network.mend('cut', to!, from!);
+  network.heal('cut', from!, to!);
+  network.heal('cut', to!, from!);
   // Probes in flight may still need a helper that the next scenario stops.
   runPeriods(options, SETTLING_PERIODS);
 }
 
-function crashOne(options: SceneOptions): void {
+function crashOne(options: ScenarioOptions): void {
   const { members, plan, restart, network, stream } = options;
-  const victim = pickUp(options);
+  const victim = pickRunning(options);
   options.say(`${victim.id} crashes, and the others must detect it`);
   victim.stop();
   // Its host may be gone (silence) or only its process (every send is refused).
   const isRefused = stream.permille(500);
   if (isRefused) for (const { id } of members) network.cut('send-error', id, victim.id);
   const periods = detectionPeriods(plan);
-  const late = (): SwimMember[] => holdOtherwise(members, victim, ['dead', 'forgotten']);
+  const late = (): SwimMember[] => disagreeingMembers(members, victim, ['dead', 'forgotten']);
   runWhile(options, periods, () => late().length > 0);
   const ids = late().map((observer) => observer.id);
   const message = `${ids} have not found ${victim.id} dead in ${periods} periods`;
   assert(ids.length === 0, 'swim-completeness', message);
-  if (isRefused) for (const { id } of members) network.mend('send-error', id, victim.id);
+  if (isRefused) for (const { id } of members) network.heal('send-error', id, victim.id);
   restart(victim, false);
   agree(options, returnPeriods(plan));
 }
 
-function leaveOne(options: SceneOptions): void {
+function leaveOne(options: ScenarioOptions): void {
   const { members, plan, restart } = options;
-  const victim = pickUp(options);
+  const victim = pickRunning(options);
   options.say(`${victim.id} will leave and return at a new address`);
   victim.take({ kind: 'leave' });
-  const late = (): SwimMember[] => holdOtherwise(members, victim, ['left', 'forgotten']);
+  const late = (): SwimMember[] => disagreeingMembers(members, victim, ['left', 'forgotten']);
   const periods = detectionPeriods(plan);
   runWhile(options, periods, () => late().length > 0);
   const ids = late().map((observer) => observer.id);
@@ -99,25 +108,25 @@ function leaveOne(options: SceneOptions): void {
   agree(options, returnPeriods(plan));
 }
 
-function loseSome(options: SceneOptions): void {
+function loseSome(options: ScenarioOptions): void {
   options.say('a tenth of all datagrams is lost');
   const { oracle, network, plan } = options;
   oracle.isProtected = () => true;
   network.lose(100);
-  runPeriods(options, UNCALM_PERIODS);
+  runPeriods(options, FAULT_PERIODS);
   network.lose(0);
   agree(options, convergencePeriods(plan));
   oracle.isProtected = null;
 }
 
-function slowOne(options: SceneOptions): void {
+function slowOne(options: ScenarioOptions): void {
   const { oracle, scheduler, stream, plan } = options;
-  const member = pickUp(options);
+  const member = pickRunning(options);
   options.say(`${member.id} reads datagrams late`);
   oracle.isProtected = (observer, subject) => observer !== member.id && subject !== member.id;
   const lateUs = { min: 100_000, spread: 1_000_000, max: 30_000_000 };
-  const end = beSlow({ member, scheduler, stream, lateUs });
-  runPeriods(options, UNCALM_PERIODS);
+  const end = startSlowReads({ member, scheduler, stream, lateUs });
+  runPeriods(options, FAULT_PERIODS);
   end();
   agree(options, convergencePeriods(plan));
   oracle.isProtected = null;
@@ -125,14 +134,14 @@ function slowOne(options: SceneOptions): void {
 
 const STALLS = 60;
 
-function stutter(options: SceneOptions): void {
+function pauseInTurn(options: ScenarioOptions): void {
   const { oracle, scheduler, stream, plan, restart } = options;
-  const victim = pickUp(options);
+  const victim = pickRunning(options);
   options.say(`${victim.id} crashes, and the others pause in turn`);
   victim.stop();
   oracle.isProtected = (_, subject) => subject !== victim.id;
   for (let nth = 0; nth < STALLS; nth++) {
-    const member = pickUp(options);
+    const member = pickRunning(options);
     const tenths = stream.permille(800) ? stream.between(1, 9) : stream.between(10, 30);
     member.pause();
     scheduler.runUntil(scheduler.nowUs() + tenths * plan.knobs.probePeriodMs * 100);

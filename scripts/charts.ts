@@ -1,9 +1,9 @@
 /**
- * Writes docs/charts.md: the node's charts, drawn from the charts themselves.
+ * Generates docs/charts.md from the state charts.
  *
  * Usage: node scripts/charts.ts
  *
- * A test beside the charts fails while the page is not what this makes.
+ * A test fails when that file is out of date.
  */
 import { writeFileSync } from 'node:fs';
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
@@ -24,62 +24,58 @@ interface Section {
 
 const INTRODUCTION = `# Charts
 
-Five state charts say what a node's life, a Raft role, a change of members, a snapshot's transfer and
-a helper's life look like. They are XState machines in \`src/node/charts/\`; this page is written by
-\`node scripts/charts.ts\`, and a test fails when it is out of date.
+Five XState charts describe a node. The node runs the two in \`src/node/charts/\`: its lifecycle and
+the supervision of its helpers. The simulator checks nodes against the three in \`sim/check/charts/\`.
+\`node scripts/charts.ts\` generates this file, and a test fails when it is out of date.
 
-Charts are for what happens a few times in a life, waits long, and is worth drawing. Nothing of
-XState runs while a node serves: a test wraps XState's methods and counts none in a thousand turns
-of work.
+Charts are for rare events with long waits. No XState code runs while a node serves requests: a test
+counts zero XState calls in a thousand turns.
 `;
 
 const SECTIONS: readonly Section[] = [
   {
-    title: "A node's life",
+    title: 'Node lifecycle',
     chart: lifecycleChart,
-    text: `Each node drives this one (\`lifecycle.ts\`). An event that the state at hand has no arrow for is an
-assertion and stops the node. \`node.phase\` is the outermost state, a plain string: it is
-\`serving\` while a node hands over and closes, for it answers to the last. \`overdue\` comes from
-deadlines that the node keeps as numbers; the charts have no timers.`,
+    text: `Every node runs this chart (\`lifecycle.ts\`). An event without a transition fails an assertion and
+stops the node. \`node.phase\` is the outermost state, as a string. It stays \`serving\` during a
+graceful shutdown, because the node still answers requests. Charts have no timers: the node keeps
+the deadlines and sends \`overdue\`.`,
   },
   {
-    title: 'A Raft role',
+    title: 'Raft roles',
     chart: roleChart,
-    text: `Made from the table of \`src/core/raft/roles.ts\`, by which the machine asserts each change it makes.
-An arrow's event is the role that is taken on. A follower's seat is what the configurations of its
-log say of its store, and only one that votes campaigns. Seen from outside, between two turns, several
-arrows may have been taken; the judge in \`role.ts\` asks whether any way through the chart leads
-from the one state to the other and fits the terms: a candidate enters a new term, a follower may,
-nobody else does.`,
+    text: `This chart is built from the table in \`src/core/raft/roles.ts\`, which the Raft machine asserts on
+every role change. Each event is named after the new role. The configurations in a follower's log
+make it a voter, a learner or an outsider. Only voters campaign. One turn may take several
+transitions, so the checker (\`role.ts\`) looks for any path that fits the terms: a candidate enters a
+new term, a follower may, and no other role does.`,
   },
   {
-    title: 'A change of members',
+    title: 'Membership changes',
     chart: membershipChart,
-    text: `What may follow what in a group's log (\`membership.ts\`). Replacing a lost store is the walk settled,
-learning, joint, settled. Nobody holds this state but the log, and whoever leads next goes on from
-there; so nobody runs the chart, and the judge holds every two configurations that follow each other
-in a log against it.`,
+    text: `The allowed sequences of configurations in a log (\`membership.ts\`). Replacing a lost store takes the
+path settled, learning, joint, settled. The log holds this state, and the next leader continues from
+it. The simulator checks every pair of consecutive configurations.`,
   },
   {
-    title: "A snapshot's transfer",
+    title: 'Snapshot transfer',
     chart: transferChart,
-    text: `A leader's snapshot on its way into a follower's state (\`transfer.ts\`). The machine of snapshot files
-and the group hold this state; nobody runs the chart. The judge looks after every turn: a receipt
-never goes back, nothing lands in the turn in which it began to arrive, and only what has landed,
-whole and proved, is loaded.`,
+    text: `How a follower receives and installs a snapshot (\`transfer.ts\`). The snapshot machine and the group
+hold this state. After every turn the simulator checks that a transfer never moves backwards, takes
+more than one turn, and loads only a complete, verified file.`,
   },
   {
-    title: "A helper's life",
+    title: 'Helper supervision',
     chart: supervisionChart,
-    text: `What works for the node and may die while it lives (\`supervision.ts\`): the disk, the listeners, the
-gossip socket, the HTTP door. The daemon drives one for each (\`src/runtime/supervisor.ts\`); the
-numbers, and the choice between \`failed\` and \`give-up\`, are in \`src/node/supervision.ts\`. A disk
-has no way but the one to its end. The simulator holds each node's disk against it.
+    text: `A helper is a part that can fail while the node keeps running: the disk, the listeners, the gossip
+socket or the HTTP endpoint. The daemon runs this chart (\`supervision.ts\`) for each one
+(\`src/runtime/supervisor.ts\`). \`src/node/supervision.ts\` holds the limits and chooses between
+\`failed\` and \`give-up\`. A disk is never restarted, and the simulator checks that.
 [ADR 0006](adr/0006-supervision.md) says what a restart may do.`,
   },
 ];
 
-/** The page as it should be. */
+/** The expected content of docs/charts.md. */
 export function chartsPage(): string {
   return [INTRODUCTION, ...SECTIONS.map(sectionText)].join('\n');
 }
@@ -116,7 +112,7 @@ function joinedArrows(chart: AnyStateMachine): readonly DrawnArrow[] {
   return [...joined.values()];
 }
 
-/** Where a state begins, its children, and the arrows between them, which no child holds. */
+/** Draws a state's initial arrow, its children and the arrows between them. */
 function insideOf(
   state: AnyStateNode,
   arrows: readonly DrawnArrow[],
@@ -148,8 +144,8 @@ function commonParent(source: string, target: string): string {
 const idOf = (path: string): string => path.replaceAll(/[.-]/g, '_');
 
 function stateTable(chart: AnyStateMachine): string {
-  const told = statesOf(chart).filter(({ description }) => description !== undefined);
-  const rows = told.map((state) => `| ${pathOfState(state)} | ${state.description} |`);
+  const described = statesOf(chart).filter(({ description }) => description !== undefined);
+  const rows = described.map((state) => `| ${pathOfState(state)} | ${state.description} |`);
   if (rows.length === 0) return '';
   return ['| state | what it is |', '|---|---|', ...rows, ''].join('\n');
 }

@@ -1,12 +1,12 @@
-/** A chart as a list of arrows: what is drawn, and what is walked to judge. */
+/** Lists the states and transitions (arrows) of a chart, for drawing and checking. */
 import type { AnyStateMachine, AnyStateNode } from 'xstate';
 
 export interface Arrow {
-  /** Paths of states; an arrow may begin at a state with states inside. */
+  /** State paths. The source may be a compound state. */
   readonly source: string;
   readonly event: string;
   readonly target: string;
-  /** What makes it happen, for a reader. */
+  /** The cause of the transition, for the docs. */
   readonly reason: string;
 }
 

@@ -22,7 +22,7 @@ function configuration(voters: string, outgoing = '', learners = ''): Configurat
 }
 
 const NOBODY = configuration('');
-const FOUNDERS = configuration('1a 2a 3a');
+const INITIAL = configuration('1a 2a 3a');
 const LEARNING = configuration('1a 2a 3a', '', '3b');
 const JOINT = configuration('1a 2a 3b', '1a 2a 3a');
 const REPLACED = configuration('1a 2a 3b');
@@ -33,7 +33,7 @@ function next({ voters, learners }: Configuration, event: MembershipEvent): Conf
   const others = learners.filter(({ id }) => !voters.some((voter) => voter.id === id));
   switch (event.type) {
     case 'form':
-      return FOUNDERS;
+      return INITIAL;
     case 'learners':
       return { voters, outgoing: [], learners: event.isLearning ? [...others, successor] : others };
     case 'enter':
@@ -43,7 +43,7 @@ function next({ voters, learners }: Configuration, event: MembershipEvent): Conf
   }
 }
 
-/** What `next` cannot choose: leaving joint keeps the learners that there are. */
+/** Leaving a joint configuration keeps the learners, so `next` cannot choose them. */
 function isPossible(from: Configuration, event: MembershipEvent): boolean {
   return event.type !== 'leave' || membershipOf(next(from, event)) === stateAfterLeave(event);
 }
@@ -59,8 +59,8 @@ const walks = getSimplePaths(membershipChart, { events: [...EVENTS] }).map(({ st
   steps.filter(({ event }) => event.type in { form: 1, learners: 1, enter: 1, leave: 1 }),
 );
 
-describe('the judge of configurations', () => {
-  test('accepts every walk through the chart, each state as the chart says', () => {
+describe('the configuration checker', () => {
+  test('accepts every path through the chart', () => {
     let walked = 0;
     for (const steps of walks) {
       let current = NOBODY;
@@ -76,35 +76,35 @@ describe('the judge of configurations', () => {
     expect(walked).toBeGreaterThan(10);
   });
 
-  test('accepts the replacement of a lost store, from the founding on', () => {
-    const walk = [NOBODY, FOUNDERS, FOUNDERS, LEARNING, JOINT, REPLACED];
+  test('accepts a bootstrap followed by the replacement of a lost store', () => {
+    const walk = [NOBODY, INITIAL, INITIAL, LEARNING, JOINT, REPLACED];
     expect(walk.map(membershipOf)).toEqual([
       ...['unformed', 'settled', 'settled', 'learning', 'joint', 'settled'],
     ]);
     checkConfigurations(walk.map((each, at) => ({ index: at as LogIndex, configuration: each })));
   });
 
-  test('accepts that another successor learns on while one takes its seat', () => {
+  test('accepts that one replacement stays a learner while another is promoted', () => {
     const joint = configuration('1a 2a 3b', '1a 2a 3a', '2b');
     checkMembershipStep(configuration('1a 2a 3a', '', '2b 3b'), joint);
     checkMembershipStep(joint, configuration('1a 2a 3b', '', '2b'));
   });
 
   test.each([
-    ['voters that change directly', FOUNDERS, REPLACED],
-    ['a successor that votes without a joint configuration', LEARNING, REPLACED],
-    ['a joint configuration upon another', JOINT, configuration('1a 2a', '1a 2a 3b')],
+    ['voters that change directly', INITIAL, REPLACED],
+    ['a replacement that votes without a joint configuration', LEARNING, REPLACED],
+    ['two joint configurations in a row', JOINT, configuration('1a 2a', '1a 2a 3b')],
     ['a joint configuration that forgets an old voter', LEARNING, configuration('1a 3b', '1a 2a')],
-    ['a way back out of a joint configuration', JOINT, FOUNDERS],
-    ['learners that change on the way out', JOINT, configuration('1a 2a 3b', '', '4a')],
-    ['the loss of all members', FOUNDERS, NOBODY],
-    ['a founding into a joint configuration', NOBODY, JOINT],
+    ['a rollback of a joint configuration', JOINT, INITIAL],
+    ['learners that change while leaving it', JOINT, configuration('1a 2a 3b', '', '4a')],
+    ['the loss of all members', INITIAL, NOBODY],
+    ['a bootstrap into a joint configuration', NOBODY, JOINT],
   ])('refuses %s', (_, before, after) => {
     expect(() => checkMembershipStep(before, after)).toThrow('election-safety');
   });
 
   test('refuses configurations out of order', () => {
-    const at = (index: number) => ({ index: index as LogIndex, configuration: FOUNDERS });
+    const at = (index: number) => ({ index: index as LogIndex, configuration: INITIAL });
     expect(() => checkConfigurations([at(2), at(2)])).toThrow('index-order');
   });
 });

@@ -1,15 +1,15 @@
 /**
- * A group's configurations, one after the other as its log has them (thesis chapter 4), and the
- * judge of what may follow what. Replacing a lost store is a walk through it:
+ * The allowed sequences of configurations in a log (thesis chapter 4), and their checker. Replacing
+ * a lost store takes this path:
  *
  *   settled → learning → joint → settled
  *
- * 1. Voters change by way of a joint configuration alone, and what is left is what was in force.
- * 2. A joint configuration is left as it was entered: the new voters stay, the learners too.
- * 3. Learners come and go directly; they decide nothing.
+ * 1. Voters change only through a joint configuration, whose old half is the previous voters.
+ * 2. Leaving a joint configuration keeps its new voters and its learners.
+ * 3. Learners are added and removed directly, because they do not vote.
  *
- * The chart is not run, for nobody holds its state: the log does, and whoever leads next goes on
- * from there (replacement.ts). So every node's log is judged, whole, by what stands in it.
+ * No node runs this chart. The log holds the state, and the next leader continues from it. So the
+ * simulator checks every node's log.
  */
 import { setup } from 'xstate';
 import { assert } from '../../../src/base/assert.ts';
@@ -20,16 +20,16 @@ import { arrowsOf } from './arrows.ts';
 
 export type MembershipState = 'unformed' | 'settled' | 'learning' | 'joint';
 
-/** `isLearning`: after it, a lost voter's successor learns. */
+/** `isLearning`: after the event, the replacement of a lost voter is a learner. */
 export interface MembershipEvent {
   readonly type: 'form' | 'learners' | 'enter' | 'leave';
   readonly isLearning: boolean;
 }
 
 const toLearning = { guard: 'isLearning', target: 'learning' } as const;
-const enters = 'voters change, by hand or because a successor has caught up';
-const silent = 'a voter has long been silent, and its successor is taken as a learner';
-const others = 'other learners come or go, or the founders confirm that all hold entry 1';
+const enters = 'an operator changes the voters, or a replacement has caught up';
+const silent = 'a voter has long been silent, and its replacement joins as a learner';
+const others = 'other learners change, or all initial members are confirmed to hold entry 1';
 
 export const membershipChart = setup({
   types: { events: {} as MembershipEvent },
@@ -39,8 +39,8 @@ export const membershipChart = setup({
   initial: 'unformed',
   states: {
     unformed: {
-      description: 'the log names nobody',
-      on: { form: { target: 'settled', description: 'entry 1 names the founders' } },
+      description: 'the log has no configuration',
+      on: { form: { target: 'settled', description: 'entry 1 lists the initial members' } },
     },
     settled: {
       description: 'one majority decides',
@@ -56,18 +56,18 @@ export const membershipChart = setup({
       description: 'one majority decides; a learner has the id of a voter',
       on: {
         learners: [
-          { ...toLearning, description: 'learners come or go, a successor is among them' },
-          { target: 'settled', description: 'no learner is a successor any more' },
+          { ...toLearning, description: 'learners change, and one is a replacement' },
+          { target: 'settled', description: 'no learner is a replacement any more' },
         ],
         enter: { target: 'joint', description: enters },
       },
     },
     joint: {
-      description: 'two majorities decide, of the old voters and of the new ones',
+      description: 'decisions need a majority of both the old and the new voters',
       on: {
         leave: [
-          { ...toLearning, description: 'committed; another successor still learns' },
-          { target: 'settled', description: 'committed; the old voters have no say any more' },
+          { ...toLearning, description: 'committed; another replacement is still a learner' },
+          { target: 'settled', description: 'committed; the old voters no longer count' },
         ],
       },
     },
@@ -77,11 +77,11 @@ export const membershipChart = setup({
 export function membershipOf(configuration: Configuration): MembershipState {
   if (configuration.voters.length === 0) return 'unformed';
   if (isJoint(configuration)) return 'joint';
-  return hasSuccessor(configuration) ? 'learning' : 'settled';
+  return hasReplacement(configuration) ? 'learning' : 'settled';
 }
 
-/** A learner is no voter, so whoever shares a voter's id has another store. */
-function hasSuccessor({ voters, learners }: Configuration): boolean {
+/** A learner with the node id of a voter is a different store of that node. */
+function hasReplacement({ voters, learners }: Configuration): boolean {
   return learners.some(({ id }) => voters.some((voter) => voter.id === id));
 }
 
@@ -100,7 +100,7 @@ export function checkMembershipStep(before: Configuration, after: Configuration)
   const target = membershipOf(after);
   const event = eventOf(source, target);
   const isDrawn = LEGAL.has(`${source} ${event} ${target}`);
-  assert(isDrawn, 'election-safety', `no such change of members: ${source} → ${target}`);
+  assert(isDrawn, 'election-safety', `illegal membership change: ${source} → ${target}`);
   checkMembers(event, before, after);
 }
 

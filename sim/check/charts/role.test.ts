@@ -12,7 +12,7 @@ const at = (path: string, term: number): RoleAt => ({ path, term });
 const pathOf = (value: unknown): string =>
   typeof value === 'string' ? value : Object.entries(value as object)[0]!.join('.');
 
-/** The states of a walk with the terms that it costs at least. */
+/** The states of a path, each with the lowest term in which it can be reached. */
 function seenOn(values: readonly unknown[]): readonly RoleAt[] {
   let term = 7;
   return values.map((value) => {
@@ -27,9 +27,9 @@ const walks = getSimplePaths(roleChart).map(({ steps }) =>
 );
 
 describe('the role chart', () => {
-  test('has the arrows of the table that the machine obeys, and no other between roles', () => {
+  test('has exactly the role transitions of the Raft machine', () => {
     const drawn = arrowsOf(roleChart)
-      .filter(({ event }) => !event.startsWith('seat-'))
+      .filter(({ event }) => !event.startsWith('become-'))
       .map(({ source, target }) => `${roleOf(source)} ${target}`);
     const table = Object.entries(ROLE_TRANSITIONS).flatMap(([source, targets]) =>
       targets.map((target) => `${source} ${target}`),
@@ -37,14 +37,14 @@ describe('the role chart', () => {
     expect(drawn.sort()).toEqual(table.sort());
   });
 
-  test('tells a reason for each change of the table, and for no other', () => {
+  test('gives a reason for exactly those transitions', () => {
     for (const [source, targets] of Object.entries(ROLE_TRANSITIONS)) {
       const reasons = Object.keys(ROLE_REASONS[source as Role]);
       expect(reasons.sort()).toEqual([...targets].sort());
     }
   });
 
-  test('lets nobody campaign who does not vote', () => {
+  test('lets only voters campaign', () => {
     const campaigns = arrowsOf(roleChart).filter(
       ({ source, target }) => source.startsWith('follower') && !target.startsWith('follower'),
     );
@@ -52,7 +52,7 @@ describe('the role chart', () => {
   });
 });
 
-describe('the judge of roles', () => {
+describe('the role checker', () => {
   test('accepts every walk, step by step and with steps left out', () => {
     let accepted = 0;
     for (const walk of walks) {
@@ -66,22 +66,22 @@ describe('the judge of roles', () => {
     expect(accepted).toBeGreaterThan(50);
   });
 
-  test('accepts a follower of any seat in whatever later term', () => {
-    for (const seat of ['voter', 'learner', 'outsider']) {
-      checkRoleStep(at(`follower.${seat}`, 3), at(`follower.${seat}`, 9));
-      checkRoleStep(at('leader', 3), at(`follower.${seat}`, 4));
+  test('accepts any kind of follower in any later term', () => {
+    for (const kind of ['voter', 'learner', 'outsider']) {
+      checkRoleStep(at(`follower.${kind}`, 3), at(`follower.${kind}`, 9));
+      checkRoleStep(at('leader', 3), at(`follower.${kind}`, 4));
     }
   });
 
   test.each([
     ['a leader without an election', at('follower.voter', 3), at('leader', 3)],
     ['a leader by pre-votes', at('pre-candidate', 3), at('leader', 3)],
-    ['a candidate in the term it had', at('follower.voter', 3), at('candidate', 3)],
-    ['a candidate by pre-votes in the term it had', at('pre-candidate', 3), at('candidate', 3)],
+    ['a candidate without a new term', at('follower.voter', 3), at('candidate', 3)],
+    ['a pre-vote winner without a new term', at('pre-candidate', 3), at('candidate', 3)],
     ['a second candidacy in the term of the first', at('leader', 3), at('candidate', 3)],
     ['a learner that campaigns', at('follower.voter', 3), at('candidate.learner', 4)],
-    ['an outsider that asks', at('follower.outsider', 3), at('pre-candidate.outsider', 3)],
-    ['a term that falls', at('leader', 4), at('follower.voter', 3)],
+    ['an outsider in pre-vote', at('follower.outsider', 3), at('pre-candidate.outsider', 3)],
+    ['a term that decreases', at('leader', 4), at('follower.voter', 3)],
   ])('refuses %s', (_, before, after) => {
     const checker = after.term < before.term ? 'monotonic' : 'election-safety';
     expect(CHECKERS).toContain(checker);

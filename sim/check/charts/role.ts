@@ -1,15 +1,14 @@
 /**
- * Raft's roles as a chart (thesis figure 3.3), made from the very table that the machine obeys, and
- * a judge that holds what was seen of a node from outside against it.
+ * Raft's roles as a chart (thesis figure 3.3), built from the machine's own transition table, and a
+ * checker for the roles observed between turns.
  *
- * 1. A follower has a seat: it votes, learns, or is no member. Only one that votes campaigns. Who
- *    is removed keeps the seat until that is known to be committed, and a leader leads (§4.2.2).
- * 2. A turn may take several arrows at once. What is judged is whether any way through the chart
- *    leads from what was seen to what is seen, and costs the terms that passed: a candidate enters
- *    a new term, a follower may, and nobody else does.
+ * 1. A follower is a voter, a learner or an outsider. Only voters campaign. A removed voter or
+ *    leader keeps its role until it knows that the removal is committed (§4.2.2).
+ * 2. One turn may take several transitions. Some path must connect the two observed states and fit
+ *    their terms: a candidate enters a new term, a follower may, and no other role does.
  *
- * The chart is not run. The machine asserts each change by the table; that it also tells the
- * truth about terms and seats shows only to somebody who looks on.
+ * No node runs this chart. The machine asserts each role change. This checker adds terms and
+ * membership.
  */
 import { type AnyStateMachine, createMachine } from 'xstate';
 import { assert } from '../../../src/base/assert.ts';
@@ -19,11 +18,11 @@ import { ROLE_TRANSITIONS } from '../../../src/core/raft/roles.ts';
 import { currentConfiguration, type RaftState, type Role } from '../../../src/core/raft/state.ts';
 import { type Arrow, arrowsOf, pathOfState, statesOf } from './arrows.ts';
 
-/** Why each change of the table happens, for a reader. */
+/** The cause of each transition, for the docs. */
 export const ROLE_REASONS: Readonly<Record<Role, Readonly<Partial<Record<Role, string>>>>> = {
   follower: {
     'pre-candidate': 'no leader was heard for an election timeout',
-    candidate: 'the leader hands over, or a cluster is founded',
+    candidate: 'the leader transfers leadership, or the cluster bootstraps',
   },
   'pre-candidate': {
     follower: 'a leader or a higher term is heard, or no majority would vote for it',
@@ -32,25 +31,25 @@ export const ROLE_REASONS: Readonly<Record<Role, Readonly<Partial<Record<Role, s
   },
   candidate: {
     follower: 'a leader or a higher term is heard, or no majority votes for it',
-    leader: 'a majority votes for it, itself by a vote that its disk holds',
+    leader: 'a majority votes for it; its own vote counts once durable',
     'pre-candidate': 'another election timeout has passed',
   },
   leader: {
-    follower: 'a higher term is heard, a quorum is not, or it was removed',
+    follower: 'it sees a higher term, loses its quorum, or is removed',
   },
 };
 
-const SEATS = {
-  voter: 'its vote counts, or may yet: its removal is not known to be committed',
-  learner: 'it gets the log and does not count',
-  outsider: 'removed, or not taken in yet',
+const MEMBER_KINDS = {
+  voter: 'it has a vote, or its removal is not known to be committed',
+  learner: 'it receives the log and has no vote',
+  outsider: 'removed, or not yet added',
 } as const;
 
-export type Seat = keyof typeof SEATS;
+export type MemberKind = keyof typeof MEMBER_KINDS;
 
 const ROLES = Object.keys(ROLE_TRANSITIONS) as readonly Role[];
 
-/** An arrow's event is the role that is taken on. */
+/** Each event is named after the new role. */
 function arrowsFrom(role: Role) {
   return Object.fromEntries(
     ROLE_TRANSITIONS[role].map((target) => {
@@ -60,23 +59,23 @@ function arrowsFrom(role: Role) {
   );
 }
 
-/** A follower's seat changes with the configuration in force. */
-function seatState(seat: Seat) {
-  const others = Object.keys(SEATS).filter((other) => other !== seat);
+/** A follower's membership follows the current configuration. */
+function followerSubstate(kind: MemberKind) {
+  const others = Object.keys(MEMBER_KINDS).filter((other) => other !== kind);
   const moves = others.map((other) => [
-    `seat-${other}`,
-    { target: other, description: 'another configuration is in force, or committed' },
+    `become-${other}`,
+    { target: other, description: 'a new configuration takes effect or is committed' },
   ]);
-  const campaigns = seat === 'voter' ? arrowsFrom('follower') : {};
-  return { description: SEATS[seat], on: { ...campaigns, ...Object.fromEntries(moves) } };
+  const campaigns = kind === 'voter' ? arrowsFrom('follower') : {};
+  return { description: MEMBER_KINDS[kind], on: { ...campaigns, ...Object.fromEntries(moves) } };
 }
 
 const followerState = {
   initial: 'voter',
   states: {
-    voter: seatState('voter'),
-    learner: seatState('learner'),
-    outsider: seatState('outsider'),
+    voter: followerSubstate('voter'),
+    learner: followerSubstate('learner'),
+    outsider: followerSubstate('outsider'),
   },
 };
 
@@ -88,7 +87,7 @@ export const roleChart: AnyStateMachine = createMachine({
   ),
 });
 
-/** What can be seen of one group's Raft between two turns. */
+/** The role and term of one Raft machine between two turns. */
 export interface RoleAt {
   /** The state of the chart. */
   readonly path: string;
@@ -97,19 +96,19 @@ export interface RoleAt {
 
 export function roleAt(raft: RaftState): RoleAt {
   const { role, currentTerm: term } = raft;
-  const seat = seatOf(raft);
-  // A leader's seat is free; a campaigner's is part of its name, and only voters are in the chart.
-  const isPlain = role === 'leader' || (role !== 'follower' && seat === 'voter');
-  return { path: isPlain ? role : `${role}.${seat}`, term };
+  const kind = memberKindOf(raft);
+  // A leader may have any membership. A campaigning non-voter gets a path outside the chart.
+  const isPlain = role === 'leader' || (role !== 'follower' && kind === 'voter');
+  return { path: isPlain ? role : `${role}.${kind}`, term };
 }
 
-export function seatOf(raft: RaftState): Seat {
+export function memberKindOf(raft: RaftState): MemberKind {
   if (isVoteNeeded(raft)) return 'voter';
   const { learners } = currentConfiguration(raft);
   return includesMember(learners, raft.config.self) ? 'learner' : 'outsider';
 }
 
-/** Whether the term may stay, or rise, when a role is taken on or kept. */
+/** Whether the term may stay or rise when a node enters or keeps a role. */
 const TERMS: Readonly<Record<Role, { readonly mayStay: boolean; readonly mayRise: boolean }>> = {
   follower: { mayStay: true, mayRise: true },
   'pre-candidate': { mayStay: true, mayRise: false },
@@ -117,15 +116,15 @@ const TERMS: Readonly<Record<Role, { readonly mayStay: boolean; readonly mayRise
   leader: { mayStay: true, mayRise: false },
 };
 
-/** Throws if no way through the chart leads from `before` to `after`. */
+/** Throws if no path through the chart leads from `before` to `after`. */
 export function checkRoleStep(before: RoleAt, after: RoleAt): void {
-  assert(after.term >= before.term, 'monotonic', 'the term fell');
+  assert(after.term >= before.term, 'monotonic', 'the term decreased');
   const reachable = REACHABLE.get(before.path);
   assert(reachable !== undefined, 'election-safety', `no role: ${before.path}`);
   const hasRisen = after.term > before.term;
   if (reachable.has(keyOf(after.path, hasRisen))) return;
   const way = `${before.path} → ${after.path}, ${hasRisen ? 'in a later term' : 'in one term'}`;
-  assert(false, 'election-safety', `no way through the roles: ${way}`);
+  assert(false, 'election-safety', `illegal role change: ${way}`);
 }
 
 const keyOf = (path: string, hasRisen: boolean): string => `${path} ${hasRisen}`;

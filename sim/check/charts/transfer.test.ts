@@ -16,36 +16,36 @@ const step = (
 };
 
 describe('a snapshot that comes from a leader', () => {
-  test('arrives, lands, is loaded, and is over', () => {
+  test('is received, verified and loaded', () => {
     expect(step(['idle', null], ['arriving', FIRST])).not.toThrow();
     expect(step(['arriving', FIRST], ['landed', FIRST])).not.toThrow();
     expect(step(['landed', LANDED], ['loading', LANDED])).not.toThrow();
     expect(step(['loading', LANDED], ['idle', null])).not.toThrow();
   });
 
-  test('may land and be loaded in one turn', () => {
+  test('may be verified and loaded in one turn', () => {
     expect(step(['arriving', LANDED], ['loading', LANDED])).not.toThrow();
   });
 
-  test('is never loaded before it has landed', () => {
-    expect(step(['arriving', FIRST], ['loading', FIRST])).toThrow('has not landed');
-    expect(step(['idle', null], ['loading', SECOND])).toThrow('has not landed');
+  test('is never loaded before it is verified', () => {
+    expect(step(['arriving', FIRST], ['loading', FIRST])).toThrow('unverified');
+    expect(step(['idle', null], ['loading', SECOND])).toThrow('unverified');
     expect(step(['idle', null], ['loading', LANDED])).toThrow('never arrived');
   });
 
-  test('does not land in the turn in which it began', () => {
+  test('is not verified in the turn in which it starts', () => {
     expect(step(['idle', null], ['landed', FIRST])).toThrow('never arrived');
     expect(step(['arriving', FIRST], ['landed', SECOND])).toThrow('never arrived');
   });
 
   test('never goes back, but another one may begin', () => {
-    expect(step(['landed', FIRST], ['arriving', FIRST])).toThrow('no way');
+    expect(step(['landed', FIRST], ['arriving', FIRST])).toThrow('illegal');
     expect(step(['landed', FIRST], ['arriving', SECOND])).not.toThrow();
     expect(step(['arriving', FIRST], ['idle', null])).not.toThrow();
   });
 });
 
-test('what is seen of a group is a state of the chart', () => {
+test('maps a group to a state of the chart', () => {
   const seen = (phase: Receipt['phase'] | null, isLoading: boolean): TransferState => {
     const files = { receipt: phase === null ? null : receipt(phase) } as never;
     return transferAt({ files, installing: isLoading ? ({} as never) : null }).state;

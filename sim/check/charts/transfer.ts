@@ -1,15 +1,15 @@
 /**
- * A leader's snapshot on its way into a follower's state, and the judge of what was seen of it.
+ * How a follower receives and installs a leader's snapshot, and the checker for it.
  *
  *   idle → arriving → landed → loading → idle
  *
- * 1. A file lands when it is whole, synced and read back, which takes turns of its own: nothing
- *    lands in the turn in which it began to arrive, and only what has landed is loaded.
- * 2. A receipt never goes back. Whatever arrives after it has landed is another receipt.
- * 3. A receipt may be given up at any moment, and so may a load; what was loaded in part is cleared.
+ * 1. A file is `landed` once it is complete, synced and read back. That takes more than one turn.
+ *    Only such a file is loaded.
+ * 2. A transfer never moves backwards. Data that arrives after `landed` starts a new transfer.
+ * 3. A transfer or a load may be abandoned at any time. A partly loaded state is cleared.
  *
- * The chart is not run: the machine of snapshot files and the group hold this state. A look from
- * outside, after each turn, is held against it.
+ * No node runs this chart. The snapshot machine and the group hold the state, and the simulator
+ * checks it after each turn.
  */
 import { setup } from 'xstate';
 import { assert } from '../../../src/base/assert.ts';
@@ -23,43 +23,43 @@ export interface TransferEvent {
   readonly type: 'begin' | 'land' | 'load' | 'drop' | 'end';
 }
 
-const drops = 'the sender is silent, another leader sends, or it is no news any more';
+const drops = 'the sender is silent, another leader sends, or the snapshot is outdated';
 
 export const transferChart = setup({ types: { events: {} as TransferEvent } }).createMachine({
   id: 'transfer',
   initial: 'idle',
   states: {
     idle: {
-      description: 'no snapshot is on its way here',
-      on: { begin: { target: 'arriving', description: 'the first chunk of a file comes' } },
+      description: 'no snapshot is being received',
+      on: { begin: { target: 'arriving', description: 'the first chunk of a file arrives' } },
     },
     arriving: {
       description: 'chunks are written, or the whole file is synced and read back',
       on: {
-        land: { target: 'landed', description: 'the file has its name, and its content is proved' },
+        land: { target: 'landed', description: 'the file is verified and renamed' },
         begin: { target: 'arriving', description: 'a newer leader sends another file' },
         drop: { target: 'idle', description: drops },
       },
     },
     landed: {
-      description: 'the file waits for the word of the group',
+      description: 'the file waits for the group to accept it',
       on: {
-        load: { target: 'loading', description: 'it tells more than our log does' },
+        load: { target: 'loading', description: 'the snapshot is ahead of the local log' },
         begin: { target: 'arriving', description: 'a newer leader sends another file' },
         drop: { target: 'idle', description: drops },
       },
     },
     loading: {
-      description: 'the state is made anew from the file',
-      on: { end: { target: 'idle', description: 'it is installed, or cleared away as no good' } },
+      description: 'the state is rebuilt from the file',
+      on: { end: { target: 'idle', description: 'it is installed, or discarded as invalid' } },
     },
   } satisfies Record<TransferState, object>,
 });
 
-/** What can be seen of a group's transfer between two turns. */
+/** The state of a group's incoming snapshot between two turns. */
 export interface TransferAt {
   readonly state: TransferState;
-  /** Tells one receipt from the next. */
+  /** Identifies the transfer. */
   readonly receipt: Receipt | null;
 }
 
@@ -73,19 +73,19 @@ export function transferAt({ files, installing }: Pick<Group, 'files' | 'install
 export function checkTransferStep(before: TransferAt, after: TransferAt): void {
   const { state, receipt } = after;
   if (before.state === state && before.receipt === receipt) return;
-  const isProved = state !== 'loading' || receipt === null || receipt.phase === 'landed';
-  assert(isProved, 'state-machine-safety', 'a snapshot is loaded that has not landed');
+  const isVerified = state !== 'loading' || receipt === null || receipt.phase === 'landed';
+  assert(isVerified, 'state-machine-safety', 'an unverified snapshot is loaded');
   if (receipt === null) return;
   if (receipt === before.receipt) {
     const way = `${before.state} → ${state}`;
-    assert(ONWARD.has(way), 'state-machine-safety', `no way for a snapshot: ${way}`);
+    assert(ONWARD.has(way), 'state-machine-safety', `illegal snapshot transition: ${way}`);
     return;
   }
-  // What was there is over, and another has begun.
+  // The previous transfer has ended and a new one has started.
   assert(state === 'arriving', 'state-machine-safety', `a snapshot is ${state} that never arrived`);
 }
 
-/** Where one receipt may get in a turn: arrows that do not end it, one after the other. */
+/** The state changes that one transfer can make in a turn without ending. */
 const ONWARD: ReadonlySet<string> = onward();
 
 function onward(): ReadonlySet<string> {

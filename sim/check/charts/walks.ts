@@ -1,4 +1,4 @@
-/** Ways through a chart as `xstate/graph` finds them, for tests to take with a live one. */
+/** Paths through a chart, found by `xstate/graph`. Tests replay them on a running chart. */
 import type { AnyStateMachine } from 'xstate';
 import { getShortestPaths, getSimplePaths } from 'xstate/graph';
 import { arrowsOf, pathOfState, statesOf } from './arrows.ts';
@@ -9,12 +9,12 @@ export interface Walk<Event> {
   readonly states: readonly string[];
 }
 
-/** Every way without a loop. */
+/** Every path without a loop. */
 export function simpleWalks<Event>(chart: AnyStateMachine): readonly Walk<Event>[] {
   return getSimplePaths(chart).map(walkOf<Event>);
 }
 
-/** One way to each state. */
+/** One path to each state. */
 export function shortestWalks<Event>(chart: AnyStateMachine): readonly Walk<Event>[] {
   return getShortestPaths(chart).map(walkOf<Event>);
 }
@@ -46,14 +46,14 @@ export function eventsOf<Event>(chart: AnyStateMachine): readonly Event[] {
   return [...new Set(arrowsOf(chart).map(({ event }) => event as Event))];
 }
 
-/** The innermost states, where a chart may come to rest. */
+/** The innermost states. */
 export function leavesOf(chart: AnyStateMachine): readonly string[] {
   return statesOf(chart)
     .filter(({ type }) => type !== 'compound')
     .map(pathOfState);
 }
 
-/** An arrow of a state holds for the states inside. */
+/** Whether `state` or one of its parents has a transition for `event`. */
 export function isDrawn(chart: AnyStateMachine, state: string, event: string): boolean {
   return arrowsOf(chart).some(
     (arrow) =>

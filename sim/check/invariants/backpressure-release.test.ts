@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
-import { HeededCheck } from './backpressure-release.ts';
+import { BackpressureCheck } from './backpressure-release.ts';
 
 const LIMITS = { pipelineMax: 2, unsentBytesMax: 300 };
 
@@ -27,31 +27,31 @@ function nodeWith(client: Client | null): NodeState {
 }
 
 function after(kind: 'drained' | 'closed', client: Client | null): () => void {
-  const check = new HeededCheck();
+  const check = new BackpressureCheck();
   check.heard({ kind, connection: 7 });
   return () => check.afterTurn(nodeWith(client));
 }
 
-test('who has taken everything is read from again, and does not count as slow', () => {
+test('a drained client is resumed and no longer counts as slow', () => {
   expect(after('drained', {})).not.toThrow();
   expect(after('drained', { isPaused: true })).toThrow('does not read from a client');
-  expect(after('drained', { stuckSince: 5 })).toThrow('takes a client for slow');
+  expect(after('drained', { stuckSince: 5 })).toThrow('as slow');
 });
 
-test('there are reasons not to read from somebody', () => {
+test('a drained client stays paused while another limit applies', () => {
   expect(after('drained', { isPaused: true, isSlowed: true })).not.toThrow();
   expect(after('drained', { isPaused: true, pending: 2 })).not.toThrow();
   expect(after('drained', { isPaused: true, stuckSince: 5, unsent: 300 })).not.toThrow();
   expect(after('drained', { isPaused: true, keptBytes: 300 })).not.toThrow();
 });
 
-test('who is gone is forgotten', () => {
+test('a closed connection is freed', () => {
   expect(after('closed', null)).not.toThrow();
   expect(after('closed', {})).toThrow('keeps a connection that is closed');
 });
 
-test('another process has heard nothing', () => {
-  const check = new HeededCheck();
+test('a restart clears the recorded events', () => {
+  const check = new BackpressureCheck();
   check.heard({ kind: 'closed', connection: 7 });
   check.restarted();
   expect(() => check.afterTurn(nodeWith({}))).not.toThrow();

@@ -11,17 +11,17 @@ import type { NodeState } from '../../../src/node/state.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
 import { violate } from '../online/violate.ts';
 
-export class HeededCheck {
+export class BackpressureCheck {
   #drained: ConnectionId[] = [];
   #closed: ConnectionId[] = [];
 
-  /** To be told all that enters the node, in order. */
+  /** Call with every input of the node, in order. */
   heard(event: NodeEvent): void {
     if (event.kind === 'drained') this.#drained.push(event.connection);
     else if (event.kind === 'closed') this.#closed.push(event.connection);
   }
 
-  /** Another process knows nobody. */
+  /** A new process has no connections. */
   restarted(): void {
     this.#drained = [];
     this.#closed = [];
@@ -41,14 +41,14 @@ function checkRead({ connections, config, ports }: NodeState, id: ConnectionId):
   const { pipelineMax } = config.limits;
   if (connection === null) return;
   const unsentBytesMax = unsentLimit(connection, config.limits);
-  // Answers that wait for earlier ones are owed, too.
+  // Replies that wait for earlier ones also count as unsent.
   if (ports.net.unsentBytes(id) + connection.slots.keptBytes >= unsentBytesMax) return;
   const { isPaused, isSlowed, slots, stuckSince } = connection;
   if (stuckSince !== 0) {
-    violate('liveness', `node ${config.id} takes a client for slow that has taken everything`);
+    violate('liveness', `node ${config.id} treats a drained client as slow`);
   }
   if (!isPaused || isSlowed || slots.pending >= pipelineMax) return;
-  violate('liveness', `node ${config.id} does not read from a client that owes it nothing`);
+  violate('liveness', `node ${config.id} does not read from a client that is within its limits`);
 }
 
 function checkForgotten({ connections, config }: NodeState, id: ConnectionId): void {

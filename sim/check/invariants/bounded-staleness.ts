@@ -12,25 +12,27 @@ import { violate } from '../online/violate.ts';
 
 type Awaited = Group['freshness']['awaited'];
 
-export class FreshCheck {
+export class StalenessCheck {
   readonly #awaited = new WeakMap<Group, Awaited>();
 
-  /** At the end of a turn. */
   afterTurn({ config, groups }: NodeState): void {
     for (const group of groups) {
       const { awaited, currentAt } = group.freshness;
       const before = this.#awaited.get(group) ?? null;
       if (awaited === before) continue;
       this.#awaited.set(group, awaited);
-      // Whoever has slept, or rebuilds its state, knows nothing of its age.
+      // After a pause or during a rebuild, the age of the state is unknown.
       if (before === null || currentAt === null) continue;
       if (currentAt < before.at) {
-        violate('liveness', `node ${config.id} waits for newer news before it has the last`);
+        violate(
+          'liveness',
+          `node ${config.id} awaits a newer commit index before reaching the last`,
+        );
       }
       const { appliedIndex, appliedTerm } = group.store;
       if (appliedIndex >= before.index && appliedTerm >= before.term) continue;
-      const message = `node ${config.id} calls its state new at ${appliedIndex} of term ${appliedTerm}`;
-      violate('linearizable', `${message}, by the word of term ${before.term}`);
+      const message = `node ${config.id} reports a fresh state at ${appliedIndex} of term ${appliedTerm}`;
+      violate('linearizable', `${message}, based on a message of term ${before.term}`);
     }
   }
 }

@@ -18,26 +18,25 @@ import { violate } from '../online/violate.ts';
 
 const FROM_AT = 16;
 
-interface Office {
+interface Leadership {
   readonly leading: LeaderState;
-  /** Its members count as heard when they joined. */
+  /** A new configuration restarts the interval: new members count as heard when they join. */
   readonly configurationIndex: number;
   readonly sinceMs: number;
-  /** Nothing can be wrong before. */
-  soundUntilMs: number;
+  /** No check is needed before this time. */
+  nextCheckMs: number;
 }
 
-export class OfficeCheck {
+export class QuorumContactCheck {
   readonly #heardAtMs = new Map<number, number>();
-  readonly #offices = new WeakMap<RaftState, Office>();
+  readonly #leaderships = new WeakMap<RaftState, Leadership>();
   #arrived = new Set<number>();
 
-  /** A frame enters the node; its turn comes at once. */
+  /** Records an incoming frame. The node's turn follows at once. */
   heard(frame: Uint8Array): void {
     this.#arrived.add(getU16(frame, FROM_AT));
   }
 
-  /** Another process remembers nothing. */
   restarted(): void {
     this.#arrived.clear();
     this.#heardAtMs.clear();
@@ -49,37 +48,37 @@ export class OfficeCheck {
       this.#arrived.clear();
     }
     if (phase !== 'serving') return;
-    for (const { raft } of groups) if (raft.leading !== null) this.#checkOffice(raft, now);
+    for (const { raft } of groups) if (raft.leading !== null) this.#checkLeader(raft, now);
   }
 
-  #checkOffice(raft: RaftState, now: number): void {
-    const office = this.#officeOf(raft, now);
-    if (now <= office.soundUntilMs) return;
+  #checkLeader(raft: RaftState, now: number): void {
+    const leadership = this.#leadershipOf(raft, now);
+    if (now <= leadership.nextCheckMs) return;
     const configuration = currentConfiguration(raft);
     const { self, electionTimeoutMs } = raft.config;
     const spanMs = 2 * electionTimeoutMs;
     const isHeard = ({ id }: { readonly id: number }): boolean =>
-      id === self.id || now - Math.max(office.sinceMs, this.#heardAtMs.get(id) ?? 0) <= spanMs;
+      id === self.id || now - Math.max(leadership.sinceMs, this.#heardAtMs.get(id) ?? 0) <= spanMs;
     if (!isQuorum(configuration, isHeard)) {
       const role = hasVote(configuration, self) ? 'leads' : 'leads without a vote';
       violate('liveness', `node ${self.id} ${role}, and has heard no quorum for ${spanMs} ms`);
     }
-    office.soundUntilMs = now + electionTimeoutMs / 4;
+    leadership.nextCheckMs = now + electionTimeoutMs / 4;
   }
 
-  #officeOf(raft: RaftState, now: number): Office {
-    const known = this.#offices.get(raft);
+  #leadershipOf(raft: RaftState, now: number): Leadership {
+    const known = this.#leaderships.get(raft);
     const index = configurationIndex(raft);
     const leading = raft.leading!;
     if (known?.leading === leading && known.configurationIndex === index) return known;
     const spanMs = 2 * raft.config.electionTimeoutMs;
-    const office = {
+    const leadership = {
       leading,
       configurationIndex: index,
       sinceMs: now,
-      soundUntilMs: now + spanMs,
+      nextCheckMs: now + spanMs,
     };
-    this.#offices.set(raft, office);
-    return office;
+    this.#leaderships.set(raft, leadership);
+    return leadership;
   }
 }

@@ -7,7 +7,7 @@ const RIGHT = { index: 7, high: 0, low: 5 };
 const OTHER = { index: 7, high: 0, low: 9 };
 const [ONE, TWO, THREE] = [1, 2, 3].map((id) => memberOf(id)) as [never, never, never];
 
-function look(outgoing: readonly object[], isTold: boolean, chains: readonly object[]): void {
+function runCheck(outgoing: readonly object[], isTold: boolean, chains: readonly object[]): void {
   const testimonies = chains.map((chain, at) => ({ member: memberOf(at + 1), chain, isTold }));
   const configuration = { voters: [ONE], outgoing, learners: [] };
   const raft = { configurations: [{ index: 1, configuration }] };
@@ -15,11 +15,11 @@ function look(outgoing: readonly object[], isTold: boolean, chains: readonly obj
   new VerdictCheck().afterTurn({ config: { id: 1 }, groups } as unknown as NodeState);
 }
 
-test('a state is right when a quorum has it, and not before', () => {
+test('a hash is declared correct only when a quorum has it', () => {
   const outgoing = [ONE, TWO, THREE];
-  look([], true, [RIGHT]);
-  look(outgoing, false, [RIGHT]);
-  look(outgoing, true, [RIGHT, RIGHT, OTHER]);
-  expect(() => look(outgoing, true, [RIGHT])).toThrow('no quorum has it');
-  expect(() => look(outgoing, true, [RIGHT, OTHER, OTHER])).toThrow('no quorum has it');
+  runCheck([], true, [RIGHT]);
+  runCheck(outgoing, false, [RIGHT]);
+  runCheck(outgoing, true, [RIGHT, RIGHT, OTHER]);
+  expect(() => runCheck(outgoing, true, [RIGHT])).toThrow('no quorum has it');
+  expect(() => runCheck(outgoing, true, [RIGHT, OTHER, OTHER])).toThrow('no quorum has it');
 });

@@ -21,27 +21,27 @@ import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 
-type Inquest = NonNullable<Group['hashes']['inquest']>;
-type Chain = Inquest['chain'];
+type HashCheck = NonNullable<Group['hashes']['inquest']>;
+type Chain = HashCheck['chain'];
 
 export class VerdictCheck {
-  readonly #seen = new WeakSet<Inquest>();
+  readonly #seen = new WeakSet<HashCheck>();
 
   afterTurn({ config, groups }: NodeState): void {
     for (const group of groups) {
       const { inquest } = group.hashes;
       if (inquest === null || this.#seen.has(inquest)) continue;
-      // With a verdict everybody who has answered is told, oneself first.
+      // The leader announces a verdict to every responder, starting with itself.
       if (!inquest.testimonies[0]!.isTold) continue;
       this.#seen.add(inquest);
       if (inquest.testimonies.some(({ chain }) => isOfQuorum(group, inquest, chain))) continue;
-      violate('state-hash', `node ${config.id} says which state is right, and no quorum has it`);
+      violate('state-hash', `node ${config.id} declares a hash correct, but no quorum has it`);
     }
   }
 }
 
-/** The members may have changed in this very turn, after the verdict. */
-function isOfQuorum({ raft }: Group, { testimonies }: Inquest, right: Chain): boolean {
+/** Tries the last two configurations, because membership may have changed after the verdict. */
+function isOfQuorum({ raft }: Group, { testimonies }: HashCheck, right: Chain): boolean {
   const has = (voter: Member): boolean =>
     testimonies.some(
       ({ member, chain }) =>
@@ -50,29 +50,29 @@ function isOfQuorum({ raft }: Group, { testimonies }: Inquest, right: Chain): bo
   return raft.configurations.slice(-2).some(({ configuration }) => isQuorum(configuration, has));
 }
 
-/** Of a node whose state is right; `isAnyWrong`: there is one whose state is not. */
+/** Call for a node with a correct state. `isAnyWrong`: some other node is corrupted. */
 export function checkNoFalseDivergence({ config, groups }: NodeState, isAnyWrong: boolean): void {
-  for (const { rebuild, hashes: inquiry } of groups) {
-    const isTied = inquiry.tiedIndex > 0 && !isAnyWrong;
+  for (const { rebuild, hashes: hashState } of groups) {
+    const isTied = hashState.tiedIndex > 0 && !isAnyWrong;
     if (rebuild?.code !== 'STATE_DIVERGED' && !isTied) continue;
-    violate('state-hash', `node ${config.id} takes a state for wrong that is right`);
+    violate('state-hash', `node ${config.id} reports a correct state as diverged`);
   }
 }
 
 /** Small, so that a pass takes several slices. */
 const BUDGET = 4;
-/** Value bytes that take as much of it as a record, or more. */
+/** This many value bytes cost about as much of the budget as one record. */
 const VALUE_BYTES = 512;
-/** Between two passes, and more. */
+/** Longer than the pause between two passes. */
 const REST_SLICES = 64;
 const NO_NOW = 0 as Millis;
 
 export function checkScrub(state: StoreState): void {
-  if (!spoilLast(state)) return;
+  if (!corruptLastValue(state)) return;
   const { table, config } = state;
   const passSlices = (table.keys + table.contentBytes / VALUE_BYTES) / BUDGET;
   const out = newStoreOut();
-  // The pass under way may have been there already.
+  // Allow two passes, because the current one may already be past the value.
   for (let left = state.scrubRest + 2 * passSlices + REST_SLICES; left > 0; left--) {
     try {
       machine.step(state, { kind: 'background', budget: BUDGET }, NO_NOW, out);
@@ -81,14 +81,11 @@ export function checkScrub(state: StoreState): void {
       throw error;
     }
   }
-  violate(
-    'state-hash',
-    `group ${config.group} takes no notice of a value that has changed in memory`,
-  );
+  violate('state-hash', `group ${config.group} does not detect a value that changed in memory`);
 }
 
-/** Changes the last value in the order in which they are read; false: there is none. */
-function spoilLast({ table, slab }: StoreState): boolean {
+/** Corrupts the last value in scrub order. Returns false if there is none. */
+function corruptLastValue({ table, slab }: StoreState): boolean {
   const record = newRecordView();
   const walk = new TableWalk(table);
   let last = 0;

@@ -8,16 +8,16 @@ import { keptDurability } from '../../../src/core/wal/queue.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** At the end of a turn of service. */
-export function checkPromised({ config, groups, wal: log }: NodeState): void {
+/** Runs after a turn of a serving node. */
+export function checkDurabilityLevel({ config, groups, wal: log }: NodeState): void {
   const wanted = groups.find(({ id }) => id === 0)?.store.settings?.durability;
   if (log === null || wanted === undefined) return;
   if (DURABILITIES.indexOf(log.durability) < DURABILITIES.indexOf(wanted)) {
-    violate('durable-quorum', `node ${config.id} is to be ${wanted}, its log is ${log.durability}`);
+    violate('durable-quorum', `node ${config.id} must be ${wanted}, but is ${log.durability}`);
   }
   const kept = keptDurability(log);
   for (const { raft } of groups) {
     if (raft.kept === kept || raft.kept === 'unsafe') continue;
-    violate('durable-quorum', `node ${config.id} is taken for ${raft.kept}, and keeps ${kept}`);
+    violate('durable-quorum', `node ${config.id} assumes ${raft.kept}, but its WAL is ${kept}`);
   }
 }

@@ -14,23 +14,23 @@ import { isQuorum } from '../online/quorum.ts';
 import {
   configurationInForce,
   type GroupRecord,
-  type Held,
   holds,
   nameOf,
-  type Scene,
+  type RecoveredLog,
+  type Replica,
   type StoreRecord,
 } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 
 /**
- * What the store says is durable now: the record follows its log, from the end. To be called while
- * the record still shows the log of the last look.
+ * Records which entries the store now claims to be durable. Call before checkLog, while the record
+ * still holds the log of the previous check.
  */
-export function noteClaims({ store, raft }: Scene): void {
+export function noteClaims({ store, raft }: Replica): void {
   const { log, durableIndex } = raft;
   const { claims } = store;
   const isBaseDurable = log.baseTicket <= raft.durableTicket;
-  // Until the mark of a new base is durable, what was there before stands for it.
+  // The old entries count until the mark of the new base is durable.
   if (isBaseDurable && store.claimBase !== log.baseIndex) {
     claims.splice(0, Math.max(0, log.baseIndex - store.claimBase));
     store.claimBase = log.baseIndex;
@@ -45,21 +45,21 @@ export function noteClaims({ store, raft }: Scene): void {
   }
   for (; index < durableIndex; index++) {
     const term = termOf(store, raft, index + 1);
-    // Behind a leader's snapshot that is not durable yet: its log held what the snapshot covers, or
-    // nothing behind that could be durable before the mark is.
+    // Entries after an installed snapshot can be durable before its mark only if the log already
+    // held the entries that the snapshot covers.
     const isCovered = !isBaseDurable && durableIndex > log.baseIndex;
     if (term === null && !isCovered) break;
     claims.push(term ?? ANY_TERM);
   }
 }
 
-/** Of an entry that is durable in whatever form: memory does not tell any more which it is. */
+/** Marks a durable entry whose term is no longer in memory. */
 const ANY_TERM = 0;
 
-/** Of an entry that the log holds, or has given up for a snapshot of its own since the last look. */
+/** The term of an entry in the log, or of one compacted locally since the last check. */
 function termOf(store: StoreRecord, { log }: RaftState, index: number): number | null {
   if (index > log.baseIndex) return termAt(log, index as LogIndex);
-  // What a snapshot of its own covers has been applied, so it was durable before.
+  // A local snapshot covers only applied entries, so they were already durable.
   if (index > store.durable) return null;
   const { seen, seenBase } = store;
   const last = seen[log.baseIndex - seenBase - 1];
@@ -68,57 +68,60 @@ function termOf(store: StoreRecord, { log }: RaftState, index: number): number |
   return entry === undefined ? null : entryTerm(entry);
 }
 
-/** What was found of a store must hold what it had claimed to hold. */
-export function checkClaims({ claimBase, claims, isUnsafe }: StoreRecord, held: Held): void {
-  // What is not synced may go with the power, and is said to.
+/** A recovered log must hold every entry that the store claimed to be durable. */
+export function checkClaims(
+  { claimBase, claims, isUnsafe }: StoreRecord,
+  held: RecoveredLog,
+): void {
+  // The `unsafe` level may lose unsynced entries in a power loss.
   if (isUnsafe) return;
-  if (held.lastIndex < claimBase) violate('durable-quorum', `nothing is left up to ${claimBase}`);
+  if (held.lastIndex < claimBase) violate('durable-quorum', `the log ends before ${claimBase}`);
   for (let at = 0; at < claims.length; at++) {
     const index = claimBase + 1 + at;
     if (index <= held.baseIndex) continue;
     const term = held.termAt(index);
     if (term === null) violate('durable-quorum', `entry ${index} was durable and is lost`);
     if (claims[at] === ANY_TERM) continue;
-    // A newer entry may have replaced it since the last look.
-    if (term < claims[at]!) violate('durable-quorum', `entry ${index} went back in time`);
+    // A newer entry may have replaced it since the last check.
+    if (term < claims[at]!) violate('durable-quorum', `entry ${index} reverted to an older term`);
     if (term > claims[at]!) break;
   }
 }
 
-/** To be called when a commit is first seen. */
-export function checkDurable({ store, stores, raft }: Scene): void {
+/** Call when a commit is first observed. */
+export function checkDurable({ store, stores, raft }: Replica): void {
   const { commitIndex: index } = raft;
   const term = entryTerm(entryAt(raft.log, index));
   const configuration = configurationInForce(store);
-  if (configuration === null) violate('durable-quorum', `${index} is committed by nobody`);
+  if (configuration === null) violate('durable-quorum', `${index} is committed without voters`);
   const isHeld = isQuorum(configuration, (voter) => holds(stores.get(nameOf(voter)), index, term));
   if (!isHeld) violate('durable-quorum', `no quorum holds entry ${index} of term ${term}`);
 }
 
-function matchesIn({ matches }: GroupRecord, office: LeaderState): Map<string, number> {
-  let known = matches.get(office);
+function matchesIn({ matches }: GroupRecord, leadership: LeaderState): Map<string, number> {
+  let known = matches.get(leadership);
   if (known === undefined) {
     known = new Map();
-    matches.set(office, known);
+    matches.set(leadership, known);
   }
   return known;
 }
 
-/** Of a member that has left nothing counts any more: it may come back with less. */
-function forgetGone(group: GroupRecord, leading: LeaderState): void {
-  group.rowsSeen.add(leading.progress);
+/** Forgets the match index of removed members. They may rejoin with a shorter log. */
+function forgetRemoved(group: GroupRecord, leading: LeaderState): void {
+  group.progressSeen.add(leading.progress);
   const matches = matchesIn(group, leading);
   const names = new Set(leading.progress.map(({ member }) => nameOf(member)));
   for (const name of matches.keys()) if (!names.has(name)) matches.delete(name);
 }
 
-/** What the leader takes the others to hold. */
-export function checkMatches({ group, store, stores, raft }: Scene): void {
+/** Checks a leader's match indices against what the followers acknowledged and hold. */
+export function checkMatches({ group, store, stores, raft }: Replica): void {
   const { leading, log } = raft;
   store.isUnsafe = raft.kept === 'unsafe';
   store.wasUnsafe ||= raft.durability === 'unsafe';
   if (leading === null) return;
-  if (!group.rowsSeen.has(leading.progress)) forgetGone(group, leading);
+  if (!group.progressSeen.has(leading.progress)) forgetRemoved(group, leading);
   for (const progress of leading.progress) {
     const { member, matchIndex } = progress;
     if (group.matchesSeen.get(progress) === matchIndex) continue;
@@ -129,21 +132,24 @@ export function checkMatches({ group, store, stores, raft }: Scene): void {
     if (matchIndex === known) continue;
     const isForgotten = matchIndex === 0 && store.wasUnsafe;
     if (matchIndex < known && !isForgotten)
-      violate('monotonic', `the match of node ${member.id} fell`);
+      violate('monotonic', `the match index of node ${member.id} decreased`);
     matches.set(name, matchIndex);
-    const told = group.acknowledged.get(`${raft.currentTerm} ${store.name} ${name}`) ?? 0;
-    if (matchIndex > told && name !== store.name) {
+    const acknowledged = group.acknowledged.get(`${raft.currentTerm} ${store.name} ${name}`) ?? 0;
+    if (matchIndex > acknowledged && name !== store.name) {
       violate(
         'durable-quorum',
-        `node ${member.id} acknowledged ${told} in this term, not ${matchIndex}`,
+        `node ${member.id} acknowledged ${acknowledged} in this term, not ${matchIndex}`,
       );
     }
     const other = stores.get(name);
     const term = termAt(log, matchIndex);
-    // A store that serves a later term may have given up what it held.
+    // A store in a later term may have truncated the entry.
     if (name === store.name || term === null || (other?.term ?? 0) > raft.currentTerm) continue;
     if (!holds(other, matchIndex, term)) {
-      violate('durable-quorum', `node ${member.id} is taken to hold entry ${matchIndex}`);
+      violate(
+        'durable-quorum',
+        `node ${member.id} lacks the entry at its match index ${matchIndex}`,
+      );
     }
   }
 }

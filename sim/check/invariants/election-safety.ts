@@ -8,46 +8,47 @@
  */
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
 import { isQuorum } from '../online/quorum.ts';
-import { configurationInForce, nameOf, type Scene } from '../online/records.ts';
+import { configurationInForce, nameOf, type Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 import { checkCompleteness } from './leader-completeness.ts';
 import { checkVote } from './one-vote.ts';
 
-export function checkElections(scene: Scene): void {
-  noteCandidacy(scene);
-  checkTally(scene);
-  checkVote(scene);
-  checkLeader(scene);
+export function checkElections(replica: Replica): void {
+  noteCandidacy(replica);
+  checkTally(replica);
+  checkVote(replica);
+  checkLeader(replica);
 }
 
-function noteCandidacy(scene: Scene): void {
-  const { store, raft } = scene;
-  // The newest look counts: a candidacy that no disk held yet is over after a crash, was never told,
-  // and may be begun again in the same term with a longer log.
+function noteCandidacy(replica: Replica): void {
+  const { store, raft } = replica;
+  // Keep the latest log end. A crash ends a candidacy that was not durable and so was never sent.
+  // The node may then campaign again in the same term with a longer log.
   if (raft.role !== 'candidate') return;
-  if (!store.candidacies.has(raft.currentTerm)) checkCandidacy(scene);
+  if (!store.candidacies.has(raft.currentTerm)) checkCandidacy(replica);
   const end = { index: lastIndex(raft.log), term: lastTerm(raft.log) };
   store.candidacies.set(raft.currentTerm, end);
 }
 
-/** Of a store that is first seen as the candidate of its term. */
-function checkCandidacy({ group, store, raft }: Scene): void {
+/** Runs when a store first appears as a candidate in a term. */
+function checkCandidacy({ group, store, raft }: Replica): void {
   const { currentTerm: term } = raft;
-  // The founder campaigns at once.
-  if (term <= 2 || group.handovers.has(`${term - 1} ${store.name}`)) return;
+  // The node that bootstraps the cluster campaigns without pre-votes.
+  if (term <= 2 || group.transfers.has(`${term - 1} ${store.name}`)) return;
   const configuration = configurationInForce(store);
   const granted = group.preVotes.get(`${term} ${store.name}`);
-  const isAsked =
+  const hasPreVotes =
     configuration !== null &&
     isQuorum(configuration, (voter) => {
       const name = nameOf(voter);
       return name === store.name || granted?.has(name) === true;
     });
-  if (!isAsked) violate('election-safety', `a candidate of ${term} that no quorum would vote for`);
+  if (!hasPreVotes)
+    violate('election-safety', `a candidate of ${term} that no quorum would vote for`);
 }
 
-/** Who is counted has said so, in answer to this very question. */
-function checkTally({ group, store, stores, raft }: Scene): void {
+/** Every counted vote or pre-vote was granted for this campaign. */
+function checkTally({ group, store, stores, raft }: Replica): void {
   if (raft.candidate === null) return;
   const { currentTerm: term } = raft;
   const preVotes = group.preVotes.get(`${term + 1} ${store.name}`);
@@ -58,22 +59,22 @@ function checkTally({ group, store, stores, raft }: Scene): void {
       raft.role === 'candidate'
         ? stores.get(name)?.votes.get(term) === store.name
         : preVotes?.has(name) === true;
-    if (!isGiven) violate('election-safety', `node ${member.id} is counted, and gave no vote`);
+    if (!isGiven) violate('election-safety', `node ${member.id} is counted, but did not vote`);
   }
 }
 
-function checkLeader(scene: Scene): void {
-  const { group, store, raft } = scene;
+function checkLeader(replica: Replica): void {
+  const { group, store, raft } = replica;
   if (raft.role !== 'leader') return;
   const known = group.leaders.get(raft.currentTerm);
   if (known === store.name) return;
   if (known !== undefined) violate('election-safety', `two leaders in term ${raft.currentTerm}`);
   group.leaders.set(raft.currentTerm, store.name);
-  checkElected(scene);
+  checkElected(replica);
   checkCompleteness(group, raft.log, raft.currentTerm);
 }
 
-function checkElected({ store, stores, raft }: Scene): void {
+function checkElected({ store, stores, raft }: Replica): void {
   const configuration = configurationInForce(store);
   if (configuration === null) violate('election-safety', 'a leader whose log names no voters');
   const { currentTerm } = raft;

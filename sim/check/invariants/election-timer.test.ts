@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import { TimerCheck } from './election-timer.ts';
 
-function bench() {
+function setup() {
   const raft = {
     config: { self: { id: 1, store: 's1' } },
     role: 'follower',
@@ -17,14 +17,14 @@ function bench() {
   return { raft, turn };
 }
 
-test('a follower that nobody spoke to lets its timer run out', () => {
-  const { raft, turn } = bench();
+test('a follower without leader contact does not reset its timer', () => {
+  const { raft, turn } = setup();
   raft.electionDeadline = 500;
   expect(() => turn(200)).toThrow('heard from no leader');
 });
 
-test('its leader’s word, a vote and a timeout that has passed begin it anew', () => {
-  const { raft, turn } = bench();
+test('leader contact, a vote or a timeout resets the timer', () => {
+  const { raft, turn } = setup();
   raft.electionDeadline = 500;
   raft.lastLeaderContact = 200;
   turn(200);

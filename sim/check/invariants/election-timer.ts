@@ -28,12 +28,15 @@ export class TimerCheck {
       return;
     }
     if (seen.deadline !== deadline) {
-      // One that has run out begins anew whatever comes of it.
+      // An expired timer always restarts.
       const isRunning = seen.deadline > now && seen.role === 'follower' && role === 'follower';
-      // Two turns may come in one millisecond: contact that is as of now may be new.
-      const isUnspoken = seen.contact === contact && contact < now;
-      if (isRunning && isUnspoken && seen.term === term && raft.votedFor === null) {
-        violate('liveness', `node ${raft.config.self.id} waits longer, and heard from no leader`);
+      // Two turns can share a millisecond, so a contact at `now` may be new.
+      const hasNoContact = seen.contact === contact && contact < now;
+      if (isRunning && hasNoContact && seen.term === term && raft.votedFor === null) {
+        violate(
+          'liveness',
+          `node ${raft.config.self.id} reset its timer, but heard from no leader`,
+        );
       }
     }
     seen.role = role;

@@ -19,9 +19,9 @@ import type { NodeState } from '../../../src/node/state.ts';
 import { checkSessions, type SessionOutcome } from '../sessions.ts';
 
 export class SessionCheck {
-  /** By group: what came of each index; empty where no session was used. */
+  /** Results by group and index. Empty for an entry that used no session. */
   readonly #outcomes = new Map<GroupId, Map<number, readonly SessionOutcome[]>>();
-  /** How far a running state was watched. */
+  /** The applied index of each running replica at the last check. */
   readonly #watched = new WeakMap<Group['raft'], number>();
   readonly #command = newCommandView();
 
@@ -31,7 +31,7 @@ export class SessionCheck {
     for (const { raft, store } of groups) this.#watched.set(raft, store.appliedIndex);
   }
 
-  /** The commands of all entries that were applied since the last look; -1: nobody can tell. */
+  /** Counts the commands applied since the last check. Returns -1 if that is unknown. */
   #rowsOf(groups: readonly Group[]): number {
     let rows = 0;
     for (const { raft, store } of groups) {
@@ -103,7 +103,7 @@ export class SessionCheck {
     };
   }
 
-  /** At the end of a run. */
+  /** Call at the end of a run. */
   check(): void {
     for (const known of this.#outcomes.values()) {
       const indices = [...known.keys()].sort((left, right) => left - right);
@@ -117,7 +117,7 @@ export class SessionCheck {
   }
 }
 
-/** Whether a value found no room in the lane: then what came of that entry is not known. */
+/** Whether a value did not fit in the lane. The entry's results are then unknown. */
 function hasShort(lane: ResultLane, from: number, end: number): boolean {
   for (let row = from; row < end; row++) if (lane.isShort(row)) return true;
   return false;

@@ -15,7 +15,7 @@ const YEARS = 2 ** 33;
 const SLICE_BYTES = 1_000;
 const KEY = asciiBytes('aged');
 
-/** The same state in another store, or null: it has none yet. */
+/** Raises the counters and copies the store through a snapshot. Null if it has no settings yet. */
 export function ageAndCopy(state: StoreState): StoreState | null {
   if (state.settings === null) return null;
   state.revision += YEARS;
@@ -39,7 +39,7 @@ function step(state: StoreState, event: StoreEvent): ReturnType<typeof newStoreO
   return out;
 }
 
-/** What is written has the revision that its writer is told. */
+/** Writes a key and checks that a read returns the same revision. */
 function write(state: StoreState): void {
   const put = encodeCommand({ operation: OPERATION.PUT, key: KEY, value: KEY });
   const head = { kind: ENTRY_KIND.COMMANDS, group: state.config.group as GroupId, count: 1 };
@@ -51,11 +51,11 @@ function write(state: StoreState): void {
   const batch = { bytes, used: bytes.length, count: 1, ordinals: new Uint32Array(1) };
   const { reads } = step(state, { kind: 'read', batch, stampNow: 0 });
   if (reads.revision[0] === writes.revision[0]) return;
-  const message = `what was written at revision ${writes.revision[0]} is shown`;
+  const message = `a value written at revision ${writes.revision[0]} is read`;
   violate('state-machine-safety', `${message} with revision ${reads.revision[0]}`);
 }
 
-/** In slices; what was taken of it does not wait any more. */
+/** Yields a snapshot in slices, then checks that no bytes remain pending. */
 function* snapshotOf(state: StoreState): Generator<Uint8Array> {
   const { config, appliedIndex: index, appliedTerm: term, configuration } = state;
   const meta = { group: config.group as GroupId, index, term, configuration: configuration! };
@@ -65,5 +65,5 @@ function* snapshotOf(state: StoreState): Generator<Uint8Array> {
     yield step(state, { kind: 'snapshot-slice', bytesMax: SLICE_BYTES }).snapshot!;
   }
   if (writer.pendingBytes === 0) return;
-  violate('memory-bound', `${writer.pendingBytes} bytes wait of a snapshot that has been taken`);
+  violate('memory-bound', `a finished snapshot still has ${writer.pendingBytes} pending bytes`);
 }

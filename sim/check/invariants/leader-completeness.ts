@@ -18,15 +18,15 @@ import {
   type GroupRecord,
   mayVoteFor,
   nameOf,
-  type Scene,
+  type Replica,
   type StoreRecord,
 } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 
-export function checkUpToDate({ store, stores, raft }: Scene, vote: string): void {
+export function checkUpToDate({ store, stores, raft }: Replica, vote: string): void {
   const candidate = stores.get(vote)?.candidacies.get(raft.currentTerm);
   if (vote === store.name || candidate === undefined) return;
-  // Once there was a leader in this term the log may have grown since the vote.
+  // If this term already had a leader, the log may have grown since the vote.
   if (raft.role !== 'follower' || raft.leader !== NOBODY) return;
   const index = lastIndex(raft.log);
   const term = lastTerm(raft.log);
@@ -47,20 +47,20 @@ export function checkCompleteness(group: GroupRecord, log: Log, term: number): v
   }
 }
 
-/** By counting a leader commits entries of its own term only, and older ones with them (§3.6.2). */
-export function checkCounted({ store, raft }: Scene): void {
+/** A leader commits entries of older terms only together with one of its own term (§3.6.2). */
+export function checkCounted({ store, raft }: Replica): void {
   const { leading, commitIndex, log } = raft;
-  const { looked } = store;
-  const isInOffice = leading !== null && looked.leading === leading;
-  looked.leading = leading;
-  // Behind a base that it was given nothing was counted.
-  if (!isInOffice || commitIndex <= Math.max(store.commit, log.baseIndex)) return;
+  const { lastChecked } = store;
+  const isSameLeadership = leading !== null && lastChecked.leading === leading;
+  lastChecked.leading = leading;
+  // An installed snapshot advances the commit index without counting replicas.
+  if (!isSameLeadership || commitIndex <= Math.max(store.commit, log.baseIndex)) return;
   const term = termAt(log, commitIndex);
   if (term === raft.currentTerm) return;
   violate('leader-completeness', `entry ${commitIndex} of term ${term} is committed by counting`);
 }
 
-/** What is committed is not truncated: it need not be remembered. */
+/** Committed configurations are exempt, because they are never truncated. */
 export function checkConfigurationsKept(
   { commit, configurations }: StoreRecord,
   raft: RaftState,
@@ -73,8 +73,8 @@ export function checkConfigurationsKept(
   }
 }
 
-/** To be called when a commit is first seen. */
-export function checkElectable({ stores, raft }: Scene): void {
+/** Call when a commit is first observed. */
+export function checkElectable({ stores, raft }: Replica): void {
   const { commitIndex: index } = raft;
   const term = entryTerm(entryAt(raft.log, index));
   for (const record of stores.values()) {
@@ -88,7 +88,7 @@ export function checkElectable({ stores, raft }: Scene): void {
 const hasEntry = ({ log }: RaftState, index: LogIndex, term: number): boolean =>
   index <= log.baseIndex || termAt(log, index) === term;
 
-function isElectable(record: StoreRecord, raft: RaftState, stores: Scene['stores']): boolean {
+function isElectable(record: StoreRecord, raft: RaftState, stores: Replica['stores']): boolean {
   const configuration = configurationInForce(record);
   if (configuration === null || raft.isQuarantined) return false;
   return isQuorum(configuration, (voter) =>

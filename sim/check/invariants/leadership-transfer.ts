@@ -17,78 +17,78 @@ const NOTHING = -1;
 
 type Transfer = NonNullable<RaftState['leading']>['transfer'];
 
-interface Owed {
+interface PendingWrite {
   ticket: number;
   since: number;
 }
 
-export class HandedCheck {
-  /** The oldest write that each log owes, and since when that is the oldest. */
-  readonly #disks = new WeakMap<WalState, Owed>();
+export class LeadershipTransferCheck {
+  /** The oldest pending write of each WAL, and when it became the oldest. */
+  readonly #disks = new WeakMap<WalState, PendingWrite>();
   readonly #transfers = new WeakMap<Group, Transfer>();
-  /** Nodes whose next turn begins with an operator's word. */
-  readonly #told = new Set<NodeId>();
+  /** Nodes whose next turn starts with an operator's transfer request. */
+  readonly #requested = new Set<NodeId>();
 
-  /** Of nodes that were stopping when a turn began, and what they campaigned for. */
-  readonly #leaving = new WeakSet<object>();
+  /** The shutdown states and campaigns already seen on stopping nodes. */
+  readonly #seenWhileStopping = new WeakSet<object>();
 
-  /** An operator hands an office to whomever it likes. */
-  told(node: NodeId): void {
-    this.#told.add(node);
+  /** An operator may transfer leadership to any target. */
+  onTransferRequest(node: NodeId): void {
+    this.#requested.add(node);
   }
 
-  /** At the end of a turn, of a node that serves. */
+  /** Runs after a turn of a serving node. */
   afterTurn({ config, wal, pace, room, now, groups, stopping }: NodeState): void {
     if (wal === null) return;
-    if (stopping !== null) this.#checkLeaving(config.id, stopping, groups);
-    const since = this.#owedSince(wal, groups, now);
+    if (stopping !== null) this.#checkStopping(config.id, stopping, groups);
+    const since = this.#pendingSince(wal, groups, now);
     if (pace.isStalled && now - since < STALLED_TIMEOUTS * config.electionTimeoutMs) {
-      violate('availability', `node ${config.id} takes a disk for stalled that works`);
+      violate('availability', `node ${config.id} treats a working disk as stalled`);
     }
-    // Whoever stops or is told to in that very turn hands on what it did not hand on for its disk.
-    const isTold = this.#told.delete(config.id) || stopping !== null;
-    // So does a leader that is short of room, for whoever has some.
-    const isForRoom = room.handedAt === now && room.level !== 'ample';
-    const isForItsDisk = pace.isStalled && pace.since === now && !isTold && !isForRoom;
-    for (const group of groups) this.#checkHeir(config.id, group, isForItsDisk);
+    // A shutdown or an operator may cause a transfer in the same turn.
+    const isRequested = this.#requested.delete(config.id) || stopping !== null;
+    // So may low disk space.
+    const isForSpace = room.handedAt === now && room.level !== 'ample';
+    const isForItsDisk = pace.isStalled && pace.since === now && !isRequested && !isForSpace;
+    for (const group of groups) this.#checkTarget(config.id, group, isForItsDisk);
   }
 
-  #checkLeaving(node: number, stopping: object, groups: readonly Group[]): void {
-    const wasLeaving = this.#leaving.has(stopping);
-    this.#leaving.add(stopping);
+  #checkStopping(node: number, stopping: object, groups: readonly Group[]): void {
+    const wasStopping = this.#seenWhileStopping.has(stopping);
+    this.#seenWhileStopping.add(stopping);
     for (const { raft } of groups) {
       const { candidate } = raft;
-      if (candidate === null || this.#leaving.has(candidate)) continue;
-      this.#leaving.add(candidate);
-      if (!wasLeaving || !candidate.isTransfer) continue;
-      violate('availability', `node ${node} stops, and takes over the office that it is handed`);
+      if (candidate === null || this.#seenWhileStopping.has(candidate)) continue;
+      this.#seenWhileStopping.add(candidate);
+      if (!wasStopping || !candidate.isTransfer) continue;
+      violate('availability', `node ${node} accepts a leadership transfer while stopping`);
     }
   }
 
-  #owedSince(wal: WalState, groups: readonly Group[], now: number): number {
+  #pendingSince(wal: WalState, groups: readonly Group[], now: number): number {
     let ticket = NOTHING;
     for (const { tickets } of groups) {
       const oldest = tickets[0]?.node ?? NOTHING;
       if (ticket === NOTHING || (oldest !== NOTHING && oldest < ticket)) ticket = oldest;
     }
-    let owed = this.#disks.get(wal);
-    if (owed === undefined) {
-      owed = { ticket, since: now };
-      this.#disks.set(wal, owed);
+    let pending = this.#disks.get(wal);
+    if (pending === undefined) {
+      pending = { ticket, since: now };
+      this.#disks.set(wal, pending);
     }
-    if (ticket === NOTHING || ticket !== owed.ticket) owed.since = now;
-    owed.ticket = ticket;
-    return owed.since;
+    if (ticket === NOTHING || ticket !== pending.ticket) pending.since = now;
+    pending.ticket = ticket;
+    return pending.since;
   }
 
-  #checkHeir(node: number, group: Group, isForItsDisk: boolean): void {
+  #checkTarget(node: number, group: Group, isForItsDisk: boolean): void {
     const { leading, durableIndex } = group.raft;
     const transfer = leading?.transfer ?? null;
     const isNew = transfer !== (this.#transfers.get(group) ?? null);
     if (isNew) this.#transfers.set(group, transfer);
     if (!isNew || transfer === null || !isForItsDisk) return;
-    const heir = leading!.progress.find(({ member }) => sameMember(member, transfer.target));
-    if (heir === undefined || heir.matchIndex > durableIndex) return;
-    violate('availability', `node ${node} hands its office to somebody who holds no more`);
+    const target = leading!.progress.find(({ member }) => sameMember(member, transfer.target));
+    if (target === undefined || target.matchIndex > durableIndex) return;
+    violate('availability', `node ${node} transfers leadership to a node that is not ahead`);
   }
 }

@@ -14,19 +14,19 @@ import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** At the end of a turn, now and then. */
-export function checkLetGo({ config, groups, phase, wal, walEvents }: NodeState): void {
+/** Runs periodically, after a turn. */
+export function checkWalReleased({ config, groups, phase, wal, walEvents }: NodeState): void {
   if (phase !== 'serving' || walEvents.length > 0) return;
   for (const { id, raft, marks } of groups) {
     if (marks.length > 0 || raft.snapshotIndex === 0) continue;
     const releasedIndex = wal!.ledger.groups.get(id)?.releasedIndex ?? 0;
     if (releasedIndex >= raft.snapshotIndex) continue;
-    const message = `node ${config.id} keeps the log of group ${id} behind ${releasedIndex}`;
-    violate('memory-bound', `${message}, where a snapshot holds all up to ${raft.snapshotIndex}`);
+    const message = `node ${config.id} keeps the log of group ${id} after ${releasedIndex}`;
+    violate('memory-bound', `${message}, but has a snapshot at ${raft.snapshotIndex}`);
   }
 }
 
-/** Times the entries that call for a snapshot. */
+/** A multiple of the entry count that triggers a snapshot. */
 const KEPT_ENTRIES = 2;
 
 interface Seen {
@@ -34,7 +34,7 @@ interface Seen {
   contentBytes: number;
 }
 
-export class ShortCheck {
+export class LogRetentionCheck {
   readonly #seen = new WeakMap<RaftState, Seen>();
 
   afterTurn({ config, groups }: NodeState): void {
@@ -47,15 +47,15 @@ export class ShortCheck {
         this.#seen.set(raft, { snapshotIndex, contentBytes });
         continue;
       }
-      if (snapshotIndex !== seen.snapshotIndex) checkShort(config, group, seen);
+      if (snapshotIndex !== seen.snapshotIndex) checkRetention(config, group, seen);
       seen.snapshotIndex = snapshotIndex;
       seen.contentBytes = contentBytes;
     }
   }
 }
 
-/** The snapshot is new. What it was allowed to leave went by the content before this turn, or in it. */
-function checkShort(config: NodeState['config'], { raft, store }: Group, before: Seen): void {
+/** Runs after a new snapshot. The limit may depend on the content size before or after the turn. */
+function checkRetention(config: NodeState['config'], { raft, store }: Group, before: Seen): void {
   const { snapshotIndex, log } = raft;
   const entries = snapshotIndex - log.baseIndex;
   if (entries <= raft.config.trailingEntries || log.baseIndex >= before.snapshotIndex) return;

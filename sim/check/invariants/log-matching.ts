@@ -19,20 +19,20 @@ import type { WalState } from '../../../src/core/wal/state.ts';
 import {
   crcOf,
   type GroupRecord,
-  type Held,
-  type Scene,
+  type RecoveredLog,
+  type Replica,
   type StoreRecord,
 } from '../online/records.ts';
-import type { PlatterFile } from '../online/recovery.ts';
+import type { SyncedFile } from '../online/recovery.ts';
 import { violate } from '../online/violate.ts';
 import { checkBase } from './quorum-overlap.ts';
 import { checkUnchanged } from './state-machine-safety.ts';
 
-/** Brings the store's record up to what its log holds now. */
-export function checkLog(scene: Scene): void {
-  const { store, raft } = scene;
+/** Updates the store's record from its log and checks the new entries. */
+export function checkLog(replica: Replica): void {
+  const { store, raft } = replica;
   const { log } = raft;
-  if (store.seenBase !== log.baseIndex) rebase(scene);
+  if (store.seenBase !== log.baseIndex) rebase(replica);
   const { seen } = store;
   const { entries } = log;
   let agreed = Math.min(seen.length, entries.length);
@@ -41,12 +41,12 @@ export function checkLog(scene: Scene): void {
   checkUnchanged(store);
   for (let at = agreed; at < entries.length; at++) {
     const before = at === 0 ? log.baseTerm : entryTerm(entries[at - 1]!);
-    learn(scene, entries[at]!, log.baseIndex + at + 1, before);
+    recordEntry(replica, entries[at]!, log.baseIndex + at + 1, before);
   }
 }
 
-/** The log was compacted, or starts behind a snapshot. */
-function rebase({ store, group, raft }: Scene): void {
+/** Handles a new log base after compaction or an installed snapshot. */
+function rebase({ store, group, raft }: Replica): void {
   const { baseIndex } = raft.log;
   const dropped = baseIndex - store.seenBase;
   if (dropped > 0 && dropped < store.seen.length) {
@@ -66,15 +66,16 @@ function rebase({ store, group, raft }: Scene): void {
 
 function forgetFrom(store: StoreRecord, count: number): void {
   const from = store.seenBase + count + 1;
-  if (from <= store.commit) violate('committed-immutable', `entry ${from} was committed, and left`);
+  if (from <= store.commit) violate('committed-immutable', `committed entry ${from} was truncated`);
   store.seen.length = count;
   store.seenCrcs.length = count;
   while ((store.configurations.at(-1)?.index ?? 0) >= from) store.configurations.pop();
 }
 
-function learn(scene: Scene, entry: Uint8Array, index: number, before: number): void {
-  const { store, group } = scene;
-  if (index === 1 && isUnfounded(scene)) group.entries.delete(placeOf(1, entryTerm(entry)));
+function recordEntry(replica: Replica, entry: Uint8Array, index: number, before: number): void {
+  const { store, group } = replica;
+  if (index === 1 && isBeforeBootstrap(replica))
+    group.entries.delete(entryKey(1, entryTerm(entry)));
   store.seen.push(entry);
   store.seenCrcs.push(crcOf(entry));
   checkMatching(group, entry, index, before);
@@ -83,19 +84,19 @@ function learn(scene: Scene, entry: Uint8Array, index: number, before: number): 
   store.configurations.push({ index: index as LogIndex, configuration });
 }
 
-/** Nobody's disk has held a first entry: a founder that lost its own founds anew, with another one. */
-function isUnfounded({ stores, store }: Scene): boolean {
+/** Whether entry 1 was never durable anywhere. A node may then bootstrap again with another. */
+function isBeforeBootstrap({ stores, store }: Replica): boolean {
   return [...stores.values()].every(
     ({ claimBase, claims, seen, name }) =>
       claimBase + claims.length === 0 && (name === store.name || seen.length === 0),
   );
 }
 
-/** No run has more entries; and of terms there is one bit more than 32 (ageing.ts). */
+/** More than the entries of any run. Terms take up to 33 bits. */
 const INDICES = 2 ** 20;
 
-/** One number for both: a text would be made, and hashed, for each entry on each node. */
-const placeOf = (index: number, term: number): number => term * INDICES + index;
+/** A numeric key avoids building and hashing a string per entry and node. */
+const entryKey = (index: number, term: number): number => term * INDICES + index;
 
 function checkMatching(
   group: GroupRecord,
@@ -104,7 +105,7 @@ function checkMatching(
   previousTerm: number,
 ): void {
   const term = entryTerm(entry);
-  const key = placeOf(index, term);
+  const key = entryKey(index, term);
   const crc = crcOf(entry);
   const known = group.entries.get(key);
   if (known === undefined) group.entries.set(key, { crc, previousTerm });
@@ -114,23 +115,23 @@ function checkMatching(
   }
 }
 
-/** What a disk holds beyond what it was said to hold: nothing comes back behind another history. */
-export function checkUnclaimed(group: GroupRecord, store: StoreRecord, held: Held): void {
+/** Checks recovered entries beyond the durable claims: none may follow a different history. */
+export function checkUnclaimed(group: GroupRecord, store: StoreRecord, held: RecoveredLog): void {
   const { claimBase, claims } = store;
   const first = Math.max(claimBase + claims.length, held.baseIndex) + 1;
   for (let index = first; index <= held.lastIndex; index++) {
     const term = held.termAt(index);
     const before = held.termAt(index - 1);
     if (term === null || before === null) continue;
-    const known = group.entries.get(placeOf(index, term))?.previousTerm ?? before;
+    const known = group.entries.get(entryKey(index, term))?.previousTerm ?? before;
     if (known === before && before <= term) continue;
-    violate('log-matching', `entry ${index} of term ${term} is back, behind one of term ${before}`);
+    violate('log-matching', `recovered entry ${index} of term ${term} follows term ${before}`);
   }
 }
 
-/** To be called while the log's machine runs: `end` is where its next flush goes. */
+/** Call while the WAL is running. `end` is the position of its next flush. */
 export function checkTruncatedTail(
-  files: readonly PlatterFile[],
+  files: readonly SyncedFile[],
   { config, segments, end }: WalState,
 ): void {
   const segment = segments.find(({ sequence }) => sequence === end.sequence);
@@ -139,5 +140,5 @@ export function checkTruncatedTail(
   const header = readFlushHeader(bytes, end.offset, fromHex(config.storeId), end.sequence);
   if (header === null || comparePositions(header.previousEnd, end) !== 0) return;
   if (readFlushRecords(bytes, header, segmentSalt(config.storeId, end.sequence)) === null) return;
-  violate('log-matching', 'what was cut off the log is still there, behind its end');
+  violate('log-matching', 'a truncated flush is still readable after the end of the WAL');
 }

@@ -11,18 +11,18 @@ import type { Configuration } from '../../../src/core/types.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-const isOfOne = ({ voters, outgoing }: Configuration): boolean =>
+const hasOneVoter = ({ voters, outgoing }: Configuration): boolean =>
   new Set([...voters, ...outgoing].map(({ id }) => id)).size === 1;
 
-/** Clocks are read on the way of messages, and drift. */
+/** Allows for message delay and clock drift. */
 const SLACK_MS = 2_000;
 
 export class LogTimeCheck {
   readonly #aheadMs = new Map<NodeId, number>();
-  /** By group: the newest stamp that was found good. */
+  /** The latest checked timestamp of each group. */
   readonly #stamps = new Map<number, number>();
 
-  /** What the wall clock of `node` shows, beside the world's. */
+  /** Records how far the wall clock of `node` is ahead of simulated time. */
   recordClock(node: NodeId, wallMs: number, worldMs: number): void {
     const aheadMs = wallMs - worldMs;
     if (aheadMs > (this.#aheadMs.get(node) ?? Number.NEGATIVE_INFINITY)) {
@@ -37,7 +37,7 @@ export class LogTimeCheck {
       if (stamp <= (this.#stamps.get(id) ?? 0)) continue;
       this.#stamps.set(id, stamp);
       const aheadMs = stamp - worldMs;
-      const isSole = raft.configurations.some(({ configuration }) => isOfOne(configuration));
+      const isSole = raft.configurations.some(({ configuration }) => hasOneVoter(configuration));
       if (isSole || aheadMs <= this.#secondMs() + SLACK_MS) continue;
       const clocks = [...this.#aheadMs.values()].sort((left, right) => left - right);
       violate(
@@ -47,7 +47,7 @@ export class LogTimeCheck {
     }
   }
 
-  /** That of the second clock from above. */
+  /** The second largest lead of any clock. */
   #secondMs(): number {
     let first = Number.NEGATIVE_INFINITY;
     let second = Number.NEGATIVE_INFINITY;

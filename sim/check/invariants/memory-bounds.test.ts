@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
-import { checkRecovered, checkViews } from './memory-bounds.ts';
+import { checkRecoveryBuffersFreed, checkRetainedBuffers } from './memory-bounds.ts';
 
 const KIB = 1024;
 
@@ -10,19 +10,21 @@ const nodeWith = (entries: readonly Uint8Array[]): NodeState =>
 test('entries may share a buffer that is about as large as they are', () => {
   const frame = new Uint8Array(300 * KIB);
   const halves = [frame.subarray(0, 100 * KIB), frame.subarray(100 * KIB, 200 * KIB)];
-  expect(() => checkViews(nodeWith(halves))).not.toThrow();
+  expect(() => checkRetainedBuffers(nodeWith(halves))).not.toThrow();
 });
 
-test('small entries that keep large buffers are found', () => {
+test('detects small entries that retain large buffers', () => {
   const few = Array.from({ length: 5 }, () => new Uint8Array(64 * KIB).subarray(0, 100));
-  expect(() => checkViews(nodeWith(few))).toThrow(
-    'its entries keep 130472 bytes of something else',
+  expect(() => checkRetainedBuffers(nodeWith(few))).toThrow(
+    'its entries retain 130472 unused bytes',
   );
-  expect(() => checkViews(nodeWith(few.slice(0, 4)))).not.toThrow();
+  expect(() => checkRetainedBuffers(nodeWith(few.slice(0, 4)))).not.toThrow();
 });
 
-test('a node that begins to serve keeps nothing of what it read its log from', () => {
+test('a node frees its recovery buffers before it serves', () => {
   const segment = new Uint8Array(64 * KIB);
-  expect(() => checkRecovered(nodeWith([segment.slice(0, 100)]))).not.toThrow();
-  expect(() => checkRecovered(nodeWith([segment.subarray(0, 100)]))).toThrow('read its log from');
+  expect(() => checkRecoveryBuffersFreed(nodeWith([segment.slice(0, 100)]))).not.toThrow();
+  expect(() => checkRecoveryBuffersFreed(nodeWith([segment.subarray(0, 100)]))).toThrow(
+    'recovery buffers',
+  );
 });

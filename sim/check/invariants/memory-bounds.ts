@@ -15,36 +15,38 @@ import type { StoreState } from '../../../src/core/store/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-const PILE_MAX = 400;
-/** What a client asks for at once, and more. */
-const PILE_PER_CLIENT_MAX = 24;
+const ITEMS_MAX = 400;
+/** More than the requests that one client has open. */
+const ITEMS_PER_CLIENT_MAX = 24;
 
 const CONTENT: ReadonlySet<string> = new Set([
   ...['config', 'ports', 'log', 'store', 'wal', 'files'],
-  // Of the log's outbox, until it is used again: what was read, and what one flush writes.
+  // The WAL's outbox keeps the recovered data and the last flush until it is reused.
   ...['recovered', 'parts'],
-  // A column of requests, as long as the busiest turn was.
+  // A request column, sized by the busiest turn.
   'error',
 ]);
-/** So are these, while they hold numbers; whatever else is called so is looked at. */
+/** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'owner', 'slot']);
 
-interface Pile {
+interface Collection {
   readonly path: string;
   readonly size: number;
 }
 
-/** At the end of a turn, now and then. */
-export function checkPiles(node: NodeState): void {
-  // Until a node serves, what it has recovered is its log.
-  const { path, size } = largestPile(node.phase === 'serving' ? node : { ...node, recovery: null });
-  if (size <= PILE_MAX + PILE_PER_CLIENT_MAX * node.connections.count) return;
-  violate('memory-bound', `node ${node.config.id} has gathered ${size} things in ${path}`);
+/** Runs periodically, after a turn. */
+export function checkCollectionSizes(node: NodeState): void {
+  // Until a node serves, `recovery` holds its log.
+  const { path, size } = largestCollection(
+    node.phase === 'serving' ? node : { ...node, recovery: null },
+  );
+  if (size <= ITEMS_MAX + ITEMS_PER_CLIENT_MAX * node.connections.count) return;
+  violate('memory-bound', `node ${node.config.id} has accumulated ${size} items in ${path}`);
 }
 
-function largestPile(node: object): Pile {
+function largestCollection(node: object): Collection {
   const seen = new Set<object>();
-  let largest: Pile = { path: '', size: 0 };
+  let largest: Collection = { path: '', size: 0 };
   const open: { readonly value: object; readonly path: string }[] = [{ value: node, path: '' }];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { value, path } = next;
@@ -73,35 +75,35 @@ function partsOf(value: object): Iterable<[string, unknown]> {
   return Object.entries(value);
 }
 
-/** Entries share a buffer, of which up to half was something else. */
+/** Entries share a buffer, and up to half of it may be other data. */
 const KEPT_SHARE_MAX = 3;
-/** Of these most may have been compacted, or known before: what is sent again brings little that is new. */
+/** This many buffers may be mostly unused, after compaction or a retransmission. */
 const RARE_BUFFERS = 3;
-const KEPT_IN_VAIN_MAX = 64 * 1024;
+const WASTED_BYTES_MAX = 64 * 1024;
 
-/** At the end of a turn, now and then. */
-export function checkViews({ config, groups }: NodeState): void {
+/** Runs periodically, after a turn. */
+export function checkRetainedBuffers({ config, groups }: NodeState): void {
   for (const { raft } of groups) {
-    const inVain = bytesInVain(raft.log.entries);
-    if (inVain.length <= RARE_BUFFERS) continue;
-    inVain.sort((left, right) => right - left);
-    const bytes = inVain.slice(RARE_BUFFERS).reduce((sum, more) => sum + more, 0);
-    if (bytes <= KEPT_IN_VAIN_MAX) continue;
-    violate('memory-bound', `node ${config.id}: its entries keep ${bytes} bytes of something else`);
+    const wasted = wastedBytes(raft.log.entries);
+    if (wasted.length <= RARE_BUFFERS) continue;
+    wasted.sort((left, right) => right - left);
+    const bytes = wasted.slice(RARE_BUFFERS).reduce((sum, more) => sum + more, 0);
+    if (bytes <= WASTED_BYTES_MAX) continue;
+    violate('memory-bound', `node ${config.id}: its entries retain ${bytes} unused bytes`);
   }
 }
 
-/** When a node begins to serve: nobody has sent it anything yet, and what it read is not needed any more. */
-export function checkRecovered({ config, groups }: NodeState): void {
+/** Runs when a node starts serving. All its entries then come from recovery. */
+export function checkRecoveryBuffersFreed({ config, groups }: NodeState): void {
   for (const { raft } of groups) {
-    const bytes = bytesInVain(raft.log.entries).reduce((sum, more) => sum + more, 0);
+    const bytes = wastedBytes(raft.log.entries).reduce((sum, more) => sum + more, 0);
     if (bytes === 0) continue;
-    violate('memory-bound', `node ${config.id} keeps ${bytes} bytes of what it read its log from`);
+    violate('memory-bound', `node ${config.id} retains ${bytes} bytes of recovery buffers`);
   }
 }
 
-/** Of each buffer that entries are views of. */
-function bytesInVain(entries: readonly Uint8Array[]): number[] {
+/** The bytes above the allowance in each buffer that the entries retain. */
+function wastedBytes(entries: readonly Uint8Array[]): number[] {
   const usedBytes = new Map<ArrayBufferLike, number>();
   for (const { buffer, length } of entries) {
     usedBytes.set(buffer, (usedBytes.get(buffer) ?? 0) + length);
@@ -111,11 +113,11 @@ function bytesInVain(entries: readonly Uint8Array[]): number[] {
   );
 }
 
-/** Small ones, of which a page holds many; larger ones; and some that have blocks of their own. */
+/** Small records that share a page, larger ones, and some that need their own blocks. */
 const SIZES = [20, 100, 700, 7 * BLOCK_UNITS, 8 * BLOCK_UNITS, 6 * BLOCK_UNITS];
 const PAGES = 3;
 
-export function checkGivenBack({ slab, config }: StoreState): void {
+export function checkSlabReuse({ slab, config }: StoreState): void {
   const { heldBytes, blocks } = slab;
   const takenBlocks = (): number => blocks.reservedBytes / BLOCK_BYTES - blocks.freeBlocks;
   const before = takenBlocks();
@@ -127,5 +129,5 @@ export function checkGivenBack({ slab, config }: StoreState): void {
   slab.check();
   if (slab.heldBytes === heldBytes && takenBlocks() === before) return;
   const message = `group ${config.group} held ${heldBytes} bytes, and holds ${slab.heldBytes}`;
-  violate('memory-bound', `${message} when all that came is gone`);
+  violate('memory-bound', `${message} after freeing all new records`);
 }

@@ -4,7 +4,7 @@ import { CHANNEL, PeerFrameWriter } from '../../../src/core/protocol/peer-frame.
 import { encodeMessage, MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
 import type { Message } from '../../../src/core/raft/message.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { HeardCheck } from './message-delivery.ts';
+import { DeliveryCheck } from './message-delivery.ts';
 
 const [CLUSTER, FROM, TO] = ['c', 'a', 'b'].map((digit) => digit.repeat(32)) as [
   string,
@@ -35,14 +35,14 @@ const append = (term: number, entries: readonly Uint8Array[] = []): Uint8Array =
 const refusal = (term: number): Uint8Array =>
   frameOf({ type: 'vote-reply', term, granted: false, wall: 0 });
 
-function bench() {
+function setup() {
   const raft = { config: { self: { id: 1 } }, currentTerm: 3, lastLeaderContact: 100 };
   const node = {
     ...{ phase: 'serving', self: { store: TO }, cluster: CLUSTER, now: 100 },
     ...{ groups: [{ id: 0, raft }] },
     wal: { config: { queueBytesMax: 1_000 }, queuedBytes: 0 },
   };
-  const check = new HeardCheck();
+  const check = new DeliveryCheck();
   const turn = (now: number, ...frames: Uint8Array[]): void => {
     for (const frame of frames) check.heard(frame);
     node.now = now;
@@ -52,20 +52,20 @@ function bench() {
   return { raft, turn };
 }
 
-test('who is told of a later term is in it when its turn ends', () => {
-  const { turn } = bench();
+test('a node adopts a higher term in the same turn', () => {
+  const { turn } = setup();
   turn(110, refusal(3));
-  expect(() => turn(120, refusal(4))).toThrow('was told of term 4, and is in 3');
+  expect(() => turn(120, refusal(4))).toThrow('received term 4, but is in 3');
 });
 
-test('who hears a heartbeat has heard its leader', () => {
-  const { raft, turn } = bench();
+test('a heartbeat counts as leader contact', () => {
+  const { raft, turn } = setup();
   raft.lastLeaderContact = 110;
   turn(110, append(3), append(2));
-  expect(() => turn(120, append(3))).toThrow('does not hear the heartbeats of its leader');
+  expect(() => turn(120, append(3))).toThrow('ignores a heartbeat');
 });
 
-test('for entries there may be no room', () => {
-  const { turn } = bench();
+test('an append with entries may be dropped for lack of space', () => {
+  const { turn } = setup();
   turn(110, append(3, [new Uint8Array(64)]));
 });

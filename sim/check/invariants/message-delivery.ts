@@ -27,22 +27,22 @@ import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 
-/** Answers and heartbeats are short; what is longer is not read. */
+/** Replies and heartbeats are short, so longer frames are skipped. */
 const FRAME_BYTES_MAX = 1024;
-const ANSWERS: readonly number[] = [
+const REPLY_TYPES: readonly number[] = [
   MESSAGE_TYPE['pre-vote-reply'],
   MESSAGE_TYPE['vote-reply'],
   MESSAGE_TYPE['append-reply'],
 ];
 
-const FOLLOWS = MESSAGE_TYPE['append-reply'];
+const APPEND_REPLY = MESSAGE_TYPE['append-reply'];
 
-/** In an append: how many entries it brings. */
+/** Offset of the entry count in an append. */
 const COUNT_AT = 48;
 
-interface Told {
+interface Received {
   readonly isHeartbeat: boolean;
-  /** Null: it is no follower's answer. */
+  /** The sender of an append reply. Null for other messages. */
   readonly follower: string | null;
   readonly cluster: string;
   readonly store: string;
@@ -50,17 +50,17 @@ interface Told {
   readonly term: number;
 }
 
-export class HeardCheck {
+export class DeliveryCheck {
   readonly #view = newPeerFrameView();
-  #told: Told[] = [];
-  /** Before it serves a node hears nothing. */
+  #received: Received[] = [];
+  /** A node ignores messages until it serves. */
   #wasServing = false;
-  /** By group, the term in which it led when its last turn ended. */
-  readonly #offices = new Map<number, number>();
+  /** The term of each group that the node led at the end of its last turn. */
+  readonly #leaderships = new Map<number, number>();
 
   restarted(): void {
-    this.#told = [];
-    this.#offices.clear();
+    this.#received = [];
+    this.#leaderships.clear();
     this.#wasServing = false;
   }
 
@@ -70,10 +70,10 @@ export class HeardCheck {
     while (nextMessage(view)) {
       if (view.channel !== CHANNEL.RAFT) continue;
       const isHeartbeat = view.type === MESSAGE_TYPE.append && isEmpty(view);
-      if (!isHeartbeat && !ANSWERS.includes(view.type)) continue;
-      this.#told.push({
+      if (!isHeartbeat && !REPLY_TYPES.includes(view.type)) continue;
+      this.#received.push({
         isHeartbeat,
-        follower: view.type === FOLLOWS ? `${view.from} ${peerFrameFromStore(view)}` : null,
+        follower: view.type === APPEND_REPLY ? `${view.from} ${peerFrameFromStore(view)}` : null,
         cluster: peerFrameCluster(view),
         store: peerFrameToStore(view),
         group: view.group,
@@ -83,42 +83,49 @@ export class HeardCheck {
   }
 
   afterTurn(node: NodeState): void {
-    const told = this.#told;
-    this.#told = [];
+    const received = this.#received;
+    this.#received = [];
     for (const { id, raft } of node.groups) {
-      const term = this.#offices.get(id);
-      if (raft.leading !== null) this.#offices.set(id, raft.currentTerm);
+      const term = this.#leaderships.get(id);
+      if (raft.leading !== null) this.#leaderships.set(id, raft.currentTerm);
       else if (term !== undefined) {
-        this.#offices.delete(id);
-        if (raft.currentTerm === term) checkLeft(node, raft, told);
+        this.#leaderships.delete(id);
+        if (raft.currentTerm === term) checkStepDown(node, raft, received);
       }
     }
-    this.#listen(node, told);
+    this.#checkHandled(node, received);
   }
 
-  #listen({ phase, self, cluster, groups, wal, now }: NodeState, told: readonly Told[]): void {
+  #checkHandled(
+    { phase, self, cluster, groups, wal, now }: NodeState,
+    received: readonly Received[],
+  ): void {
     const hasListened = this.#wasServing && phase === 'serving';
     this.#wasServing = phase === 'serving';
     if (!hasListened || wal === null || queueRoomBytes(wal) <= wal.config.queueBytesMax / 2) return;
-    for (const { cluster: toCluster, store, group, term, isHeartbeat } of told) {
+    for (const { cluster: toCluster, store, group, term, isHeartbeat } of received) {
       if (store !== self?.store || toCluster !== cluster) continue;
       const raft = groups.find(({ id }) => id === group)?.raft;
       if (raft === undefined || raft.currentTerm > term) continue;
       const { id } = raft.config.self;
       if (raft.currentTerm === term) {
         if (!isHeartbeat || raft.lastLeaderContact === now) continue;
-        violate('liveness', `node ${id} does not hear the heartbeats of its leader`);
+        violate('liveness', `node ${id} ignores a heartbeat of its leader`);
       }
-      violate('liveness', `node ${id} was told of term ${term}, and is in ${raft.currentTerm}`);
+      violate('liveness', `node ${id} received term ${term}, but is in ${raft.currentTerm}`);
     }
   }
 }
 
-/** It left its office in this turn, and in this term. */
-function checkLeft({ self, cluster }: NodeState, raft: RaftState, told: readonly Told[]): void {
+/** Runs when the leader stepped down in this turn without a term change. */
+function checkStepDown(
+  { self, cluster }: NodeState,
+  raft: RaftState,
+  received: readonly Received[],
+): void {
   const { group, self: own } = raft.config;
   const followers = new Set<string>();
-  for (const { follower, group: of, term, cluster: toCluster, store } of told) {
+  for (const { follower, group: of, term, cluster: toCluster, store } of received) {
     const isForUs = store === self?.store && toCluster === cluster && of === group;
     if (isForUs && term === raft.currentTerm && follower !== null) followers.add(follower);
   }
@@ -129,7 +136,7 @@ function checkLeft({ self, cluster }: NodeState, raft: RaftState, told: readonly
   );
   const hasOtherReason = raft.isQuarantined || !isVoter(configuration, own);
   if (!isFollowed || hasOtherReason) return;
-  violate('availability', `node ${own.id} leaves its office, and has just heard a quorum`);
+  violate('availability', `node ${own.id} steps down although a quorum has just replied`);
 }
 
 const isEmpty = ({ bytes, bodyAt }: PeerFrameView): boolean =>

@@ -3,7 +3,7 @@ import type { Millis } from '../../../src/base/units.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { BusyLoopCheck } from './no-busy-loop.ts';
 
-/** Turns of a millisecond each; `dueIn`: when the next one is wanted. */
+/** Runs one turn per millisecond. `dueIn` is the time to the node's next deadline. */
 function run(turns: number, dueIn: number, group: object = {}): void {
   const check = new BusyLoopCheck();
   const store = { appliedIndex: 3, table: { swapped: null }, ...group };
@@ -15,14 +15,14 @@ function run(turns: number, dueIn: number, group: object = {}): void {
   }
 }
 
-test('a timer is set anew when its time has come', () => {
+test('an expired timer must be rescheduled', () => {
   run(100, 2);
   run(30, 0);
-  expect(() => run(100, 0)).toThrow('is woken again and again');
-  expect(() => run(100, 1)).toThrow('is woken again and again');
+  expect(() => run(100, 0)).toThrow('keeps waking up');
+  expect(() => run(100, 1)).toThrow('keeps waking up');
 });
 
-test('what is done in slices goes on at once', () => {
+test('sliced work may continue at once', () => {
   run(100, 0, { files: { save: {} } });
   run(100, 0, { applyThrough: 4 });
 });

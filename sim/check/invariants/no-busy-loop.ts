@@ -1,16 +1,16 @@
 /**
- * queue-bound: a node sleeps until there is something to do. A timer that is not set anew when its time has come
- * is due again at once: it keeps a core busy, and whatever it says goes out in each turn.
+ * queue-bound: an idle node sleeps. An expired timer that is not rescheduled fires in every turn.
+ * It uses a whole core and repeats its messages without limit.
  *
- * Only work that is done in slices has the next turn follow at once: a snapshot that is being written, memory
- * that is given back, and entries that came into force when their turn had applied all others.
+ * Only sliced work may ask for the next turn at once: writing a snapshot, freeing memory, and
+ * applying entries that were committed late in the turn.
  */
 import type { Millis } from '../../../src/base/units.ts';
 import { store } from '../../../src/core/store/step.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** A timer may well be about to end when a turn does; not in so many milliseconds in a row. */
+/** A deadline may be this close after a turn, but not for many milliseconds in a row. */
 const NEAR_MS = 1;
 const MOMENTS_MAX = 32;
 
@@ -22,21 +22,18 @@ export class BusyLoopCheck {
     this.#moments = 0;
   }
 
-  /** `dueAt`: what the node wanted to be woken at when the turn before this one had ended. */
+  /** `dueAt` is the deadline that the node set at the end of its previous turn. */
   afterTurn(node: NodeState, dueAt: Millis): void {
     const before = this.#lastTurn;
     this.#lastTurn = node.now;
-    if (dueAt > before + NEAR_MS || isAtWork(node)) this.#moments = 0;
+    if (dueAt > before + NEAR_MS || hasWork(node)) this.#moments = 0;
     else if (node.now > before) this.#moments++;
     if (this.#moments <= MOMENTS_MAX) return;
-    violate(
-      'queue-bound',
-      `node ${node.config.id} is woken again and again, and has nothing to do`,
-    );
+    violate('queue-bound', `node ${node.config.id} keeps waking up with nothing to do`);
   }
 }
 
-function isAtWork({ groups, records, now }: NodeState): boolean {
+function hasWork({ groups, records, now }: NodeState): boolean {
   if (records.length > 0) return true;
   for (const { files, store: state, applyThrough } of groups) {
     if (files.save !== null || state.appliedIndex < applyThrough) return true;

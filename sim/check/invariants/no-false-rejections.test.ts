@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { term, ZERO_INDEX } from '../../../src/base/units.ts';
 import { newLog } from '../../../src/core/raft/log.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { PretextCheck } from './no-false-rejections.ts';
+import { RejectionCheck } from './no-false-rejections.ts';
 
-function bench() {
+function setup() {
   const counters = { badFrames: 0, proposalsFailed: { overloaded: 0 } };
   const group = {
     raft: {
@@ -19,20 +19,20 @@ function bench() {
     isSnapshotRoomless: false,
   };
   const node = { config: { id: 1 }, counters, groups: [group] } as unknown as NodeState;
-  const check = new PretextCheck();
+  const check = new RejectionCheck();
   const turn = (isGarbled = false) => check.afterTurn(node, isGarbled);
   turn();
   return { counters, group, turn };
 }
 
-test('who has nothing to do is not too busy', () => {
-  const { counters, turn } = bench();
+test('an idle leader must not report overload', () => {
+  const { counters, turn } = setup();
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
-test('who waits for an entry may be, and who has just waited for one', () => {
-  const { counters, group, turn } = bench();
+test('a leader may report overload while an entry is pending, or just was', () => {
+  const { counters, group, turn } = setup();
   group.waiting = [{}];
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
@@ -43,8 +43,8 @@ test('who waits for an entry may be, and who has just waited for one', () => {
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
-test('what was given up counts in its own term', () => {
-  const { counters, group, turn } = bench();
+test('an abandoned entry counts as work only in its own term', () => {
+  const { counters, group, turn } = setup();
   group.givenUp = { index: 9, term: 3 };
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
@@ -54,8 +54,8 @@ test('what was given up counts in its own term', () => {
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
-test('who has lost an office may have had something to do in it', () => {
-  const { counters, group, turn } = bench();
+test('a leader may report overload in the turn in which it steps down', () => {
+  const { counters, group, turn } = setup();
   group.raft.leading = null;
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
@@ -63,15 +63,15 @@ test('who has lost an office may have had something to do in it', () => {
   expect(() => turn()).toThrow('node 1 has nothing to do');
 });
 
-test('no frame is bad that nobody has damaged', () => {
-  const { counters, turn } = bench();
+test('an undamaged frame is never counted as bad', () => {
+  const { counters, turn } = setup();
   counters.badFrames++;
   expect(() => turn(true)).not.toThrow();
   expect(() => turn()).toThrow('node 1 drops a good frame');
 });
 
-test('a disk that has kept a snapshot has room for one', () => {
-  const { group, turn } = bench();
+test('a saved snapshot clears the out-of-space flag', () => {
+  const { group, turn } = setup();
   group.files.save = { meta: { index: 5 } };
   group.isSnapshotRoomless = true;
   turn();
@@ -81,5 +81,5 @@ test('a disk that has kept a snapshot has room for one', () => {
   turn();
   group.files.files = [{ index: 6 }];
   group.files.save = null;
-  expect(() => turn()).toThrow('node 1 has kept a snapshot');
+  expect(() => turn()).toThrow('node 1 saved a snapshot');
 });

@@ -11,65 +11,62 @@ import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** When a node's last turn ended. */
+/** A node's load at the end of its last turn. */
 interface Known {
   readonly refused: number;
   readonly isBusy: boolean;
   /** How many groups it led. */
-  readonly offices: number;
+  readonly leaderships: number;
 }
 
-export class PretextCheck {
+export class RejectionCheck {
   readonly #known = new WeakMap<NodeState, Known>();
   readonly #saves = new WeakMap<Group, Save | null>();
 
-  /** `isGarbled`: frames come damaged. */
+  /** `isGarbled`: the run has damaged frames. */
   afterTurn(node: NodeState, isGarbled: boolean): void {
     const { config, counters, groups } = node;
     if (counters.badFrames > 0 && !isGarbled) {
-      violate('availability', `node ${config.id} drops a good frame, and calls it bad`);
+      violate('availability', `node ${config.id} drops a good frame as bad`);
     }
     this.#checkOverload(node);
-    for (const group of groups) this.#checkRoom(config.id, group);
+    for (const group of groups) this.#checkDiskSpace(config.id, group);
   }
 
   #checkOverload(node: NodeState): void {
     const refused = node.counters.proposalsFailed.overloaded;
     const before = this.#known.get(node);
-    const isBusy = node.groups.some(isAtWork);
-    let offices = 0;
-    for (const { raft } of node.groups) if (raft.leading !== null) offices++;
-    const isSame = before?.isBusy === isBusy && before.offices === offices;
+    const isBusy = node.groups.some(hasWork);
+    let leaderships = 0;
+    for (const { raft } of node.groups) if (raft.leading !== null) leaderships++;
+    const isSame = before?.isBusy === isBusy && before.leaderships === leaderships;
     if (isSame && before.refused === refused) return;
-    this.#known.set(node, { refused, isBusy, offices });
+    this.#known.set(node, { refused, isBusy, leaderships });
     if (refused === (before?.refused ?? 0) || isBusy || before?.isBusy === true) return;
-    // What it had to do went with its office, in this very turn.
-    if (offices < (before?.offices ?? 0)) return;
+    // The node stepped down in this turn and dropped its pending work.
+    if (leaderships < (before?.leaderships ?? 0)) return;
     violate(
       'availability',
-      `node ${node.config.id} has nothing to do, and is too busy for a write`,
+      `node ${node.config.id} has nothing to do, but rejects a write as overloaded`,
     );
   }
 
-  #checkRoom(node: number, group: Group): void {
+  #checkDiskSpace(node: number, group: Group): void {
     const { files, isSnapshotRoomless } = group;
     const before = this.#saves.get(group) ?? null;
     if (files.save === before) return;
     this.#saves.set(group, files.save);
     if (before === null || !isSnapshotRoomless) return;
     if (!files.files.some(({ index }) => index === before.meta.index)) return;
-    violate(
-      'availability',
-      `node ${node} has kept a snapshot, and says that there is no room for it`,
-    );
+    violate('availability', `node ${node} saved a snapshot, but reports no space for it`);
   }
 }
 
 /**
- * Something is not committed, or is waited for, or was given up and may still come. Whoever follows now may have led
- * in this very turn.
+ * Whether an entry is uncommitted, awaited, or abandoned but still able to commit. Followers count
+ * too, because they may have led earlier in this turn.
  */
-function isAtWork({ raft, waiting, givenUp }: Group): boolean {
+function hasWork({ raft, waiting, givenUp }: Group): boolean {
   if (waiting.length > 0 || raft.commitIndex < lastIndex(raft.log)) return true;
   return givenUp?.term === raft.currentTerm && givenUp.index > raft.commitIndex;
 }

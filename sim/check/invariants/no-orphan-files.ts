@@ -11,26 +11,23 @@ import { violate } from '../online/violate.ts';
 
 const SNAPSHOT_NAME = /^snapshot-(\d+)/;
 
-/** At the end of a turn, now and then. `listed`: all files on the node's disk. */
-export function checkLitter(node: NodeState, listed: readonly DiskFile[]): void {
+/** Runs periodically, after a turn. `listed` holds all files on the node's disk. */
+export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[]): void {
   const { config, phase, wal, groups } = node;
   if (phase !== 'serving' || wal?.phase !== 'ready') return;
   const isMoving = isMovingFiles(wal);
   const left = listed.find(({ name }) => {
     if (name.startsWith('wal-')) return !isMoving && !isOfLog(wal, name);
     const id = Number(SNAPSHOT_NAME.exec(name)?.[1] ?? -1);
-    // A store that has taken another one's place looks at what that has left when it gets the group.
+    // A replacement store examines the old store's files only when it joins the group.
     const group = groups.find((one) => one.id === id);
     return group !== undefined && !isOfGroup(group.files, name);
   });
   if (left === undefined) return;
-  violate(
-    'memory-bound',
-    `node ${config.id} has left ${left.name} on its disk, and does not know it`,
-  );
+  violate('memory-bound', `node ${config.id} has left ${left.name} on its disk as an orphan`);
 }
 
-/** Files of the log are being removed, or get other names. */
+/** Whether WAL files are being removed or renamed. */
 function isMovingFiles({ making, pending }: WalState): boolean {
   if (making !== null) return true;
   for (const { kind } of pending.values()) if (kind === 'removal') return true;
@@ -42,7 +39,7 @@ const isOfLog = ({ segments, spare }: WalState, name: string): boolean =>
 
 function isOfGroup(state: SnapshotsState, name: string): boolean {
   const { config, phase, files, removals, own, incoming } = state;
-  // It has not been told yet what is there.
+  // The machine has not received the directory listing yet.
   if (phase !== 'open') return true;
   if (removals.includes(name) || files.some((file) => file.name === name)) return true;
   return [own, incoming].some((lane) => {

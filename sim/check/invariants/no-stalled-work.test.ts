@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
-import { PromptCheck } from './no-stalled-work.ts';
+import { StalledWorkCheck } from './no-stalled-work.ts';
 
 const LEADER = { id: 2, store: 's2' };
 
-function bench() {
+function setup() {
   const raft = {
     config: { self: { id: 1, store: 's1' } },
     leader: 2,
@@ -18,46 +18,46 @@ function bench() {
   const parked: object[] = [];
   const group = { raft, held: { count: 1 }, stream, waiting, parked, store: { appliedIndex: 7 } };
   const node = { config: { id: 1 }, groups: [group], records: [], now: 100 };
-  const prompt = new PromptCheck();
+  const stalledWork = new StalledWorkCheck();
   return {
     raft,
     stream,
     waiting,
     parked,
-    turn: () => prompt.afterTurn(node as unknown as NodeState),
+    turn: () => stalledWork.afterTurn(node as unknown as NodeState),
   };
 }
 
-test('what waits for the disk leaves when the disk has answered', () => {
-  const { raft, turn } = bench();
+test('held messages are sent when the sync completes', () => {
+  const { raft, turn } = setup();
   turn();
   raft.durableTicket = 5;
-  expect(turn).toThrow('holds back what its disk has confirmed');
+  expect(turn).toThrow('holds messages after their sync');
 });
 
-test('requests for another node leave with their turn', () => {
-  const { stream, turn } = bench();
+test('requests are forwarded in the same turn', () => {
+  const { stream, turn } = setup();
   stream.gathered.rows.count = 1;
   expect(turn).toThrow('keeps requests that are for node 2');
 });
 
-test('an office that is over is asked for nothing from the next turn on', () => {
-  const { raft, turn } = bench();
+test('forwarding stops one turn after the leadership ends', () => {
+  const { raft, turn } = setup();
   raft.currentTerm = 4;
   turn();
-  expect(turn).toThrow('asks node 2 for what it led in 3');
+  expect(turn).toThrow('still forwards to node 2, leader of term 3');
 });
 
-test('who waits for an entry is told when it is applied', () => {
-  const { waiting, turn } = bench();
+test('a request gets its reply when its entry is applied', () => {
+  const { waiting, turn } = setup();
   waiting.push({ index: 8 });
   turn();
   waiting.push({ index: 7 });
-  expect(turn).toThrow('has applied entry 7, and tells nobody');
+  expect(turn).toThrow('applied entry 7 without replying');
 });
 
-test('who waited for a leader goes on when it is known', () => {
-  const { raft, parked, turn } = bench();
+test('parked requests continue once a leader is known', () => {
+  const { raft, parked, turn } = setup();
   parked.push({});
   raft.leader = 0;
   turn();

@@ -16,29 +16,29 @@ import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
-export class PromptCheck {
-  /** Whose office was over when a turn ended. */
+export class StalledWorkCheck {
+  /** Streams whose leader was already gone at the end of a turn. */
   readonly #over = new WeakSet<ForwardStream>();
-  /** Requests that waited when a turn ended, and knew their leader. */
+  /** Queues that were still parked at the end of a turn although the leader was known. */
   readonly #led = new WeakSet<Group['parked']>();
 
   afterTurn(node: NodeState): void {
     const { config, groups, records, now } = node;
     if (records.length > 0 && nodeDeadline(node) > now) {
-      violate('liveness', `node ${config.id} has something to write, and sleeps`);
+      violate('liveness', `node ${config.id} sleeps with records to write`);
     }
     for (const group of groups) {
       const { held, raft, stream, store } = group;
       const late = group.waiting.find(({ index }) => index <= store.appliedIndex);
       if (late !== undefined) {
-        violate('liveness', `node ${config.id} has applied entry ${late.index}, and tells nobody`);
+        violate('liveness', `node ${config.id} applied entry ${late.index} without replying`);
       }
       if (held.count > 0 && raft.durableTicket === raft.lastTicket) {
-        violate('liveness', `node ${config.id} holds back what its disk has confirmed`);
+        violate('liveness', `node ${config.id} holds messages after their sync`);
       }
-      const isHeldUp = group.rebuild === null && store.appliedIndex < group.applyThrough;
-      if (isHeldUp && nodeDeadline(node) > now) {
-        violate('liveness', `node ${config.id} has something to apply, and sleeps`);
+      const hasUnapplied = group.rebuild === null && store.appliedIndex < group.applyThrough;
+      if (hasUnapplied && nodeDeadline(node) > now) {
+        violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       if (stream !== null) this.#checkStream(group, stream, config.forwardWindowBytes);
       if (group.parked.length > 0) this.#checkParked(group);
@@ -61,11 +61,14 @@ export class PromptCheck {
     }
     const { leader } = stream;
     const { leaderMember } = raft;
-    const isLed = leaderMember?.id === leader.id && leaderMember.store === leader.store;
-    if (isLed && raft.currentTerm === stream.term) return;
+    const isSameLeader = leaderMember?.id === leader.id && leaderMember.store === leader.store;
+    if (isSameLeader && raft.currentTerm === stream.term) return;
     if (outlastsSilence(stream, raft.currentTerm, windowBytes)) return;
     if (this.#over.has(stream)) {
-      violate('liveness', `node ${id} asks node ${leader.id} for what it led in ${stream.term}`);
+      violate(
+        'liveness',
+        `node ${id} still forwards to node ${leader.id}, leader of term ${stream.term}`,
+      );
     }
     this.#over.add(stream);
   }

@@ -9,10 +9,10 @@ interface Client {
   readonly pending?: number;
   readonly unsent?: number;
   readonly stuckSince?: number;
-  /** Answers that wait for earlier ones, and what is counted of them. */
+  /** Replies that wait for earlier ones, and their byte counter. */
   readonly kept?: readonly number[];
   readonly keptBytes?: number;
-  /** Of a request that is not whole: what it holds, and what has come. */
+  /** The allocated and received bytes of a partial request. */
   readonly held?: number;
   readonly used?: number;
 }
@@ -38,32 +38,32 @@ test('connections have a bound', () => {
   expect(withClients([{}, {}, {}])).toThrow('has 3 connections');
 });
 
-test('nobody is read from who has too much under way, or too much to take', () => {
+test('a client with too many open requests or unsent bytes is paused', () => {
   expect(withClients([{ pending: 2, unsent: 299 }])).not.toThrow();
   expect(withClients([{ isPaused: true, pending: 3, unsent: 300 }])).not.toThrow();
-  expect(withClients([{ pending: 3 }])).toThrow('reads on');
-  expect(withClients([{ unsent: 300 }])).toThrow('reads on');
+  expect(withClients([{ pending: 3 }])).toThrow('still reads');
+  expect(withClients([{ unsent: 300 }])).toThrow('still reads');
 });
 
-test('who takes nothing for long is closed', () => {
+test('a client that reads nothing for too long is closed', () => {
   expect(withClients([{ stuckSince: 400 }])).not.toThrow();
-  expect(withClients([{ stuckSince: 399 }])).toThrow('takes nothing for 601 ms');
+  expect(withClients([{ stuckSince: 399 }])).toThrow('read nothing for 601 ms');
 });
 
-test('answers that wait for earlier ones are counted', () => {
+test('replies that wait for earlier ones are counted', () => {
   expect(withClients([{ kept: [20, 30], keptBytes: 50 }])).not.toThrow();
   expect(withClients([{ kept: [20], keptBytes: 50 }])).toThrow('counts 50');
   expect(withClients([{ kept: [20] }])).toThrow('counts 0');
 });
 
-test('a request takes memory for what has come of it', () => {
+test('a partial request uses memory only for the bytes received', () => {
   expect(withClients([{ held: 64 * KIB, used: 10 }])).not.toThrow();
   expect(withClients([{ held: 200 * KIB, used: 100 * KIB }])).not.toThrow();
-  expect(withClients([{ held: 200 * KIB, used: 10 }])).toThrow('of which 10 have come');
+  expect(withClients([{ held: 200 * KIB, used: 10 }])).toThrow('of which 10 have arrived');
 });
 
 interface Waiting {
-  /** Messages for the disk: in memory, and not sent yet. */
+  /** Messages held for a sync: how many are in memory, and how many are unsent. */
   readonly held?: { readonly kept: number; readonly count: number };
   readonly parked?: readonly number[];
   readonly parkedBytes?: number;
@@ -95,14 +95,14 @@ test('requests that wait for a leader have a bound, and are counted', () => {
   expect(withWaiting({ parkedBytes: 8 })).toThrow('which counts 8');
 });
 
-test('so have those that wait for its answers', () => {
+test('forwarded requests have a bound, and are counted', () => {
   expect(withWaiting({ sent: [50, 50], waitingBytes: 100 })).not.toThrow();
   expect(withWaiting({ sent: [1, 1, 1], waitingBytes: 3 })).toThrow('3 messages');
   expect(withWaiting({ sent: [101], waitingBytes: 101 })).toThrow('101 bytes');
   expect(withWaiting({ sent: [8], waitingBytes: 16 })).toThrow('which counts 16');
 });
 
-test('messages that have left are let go of, though others wait', () => {
+test('sent messages are freed while others still wait', () => {
   expect(withWaiting({ held: { kept: 9, count: 4 } })).not.toThrow();
   expect(withWaiting({ held: { kept: 10, count: 4 } })).toThrow('holds 10 messages');
 });

@@ -20,17 +20,17 @@ import { isSlowing } from '../../../src/node/log-room.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** A lane that shows what it holds begins with as much as this. */
-const SHOWN_BYTES = 256 * 1024;
-/** Longer than any value of a run, what was appended to included: a first one is always held. */
+/** The initial size of the read lane's buffer. */
+const READ_LANE_BYTES = 256 * 1024;
+/** A lane always accepts its first value. No value in a run is this long, even after appends. */
 const VALUE_BYTES = 60_000;
 
-/** At the end of a turn. */
+/** Runs periodically, after a turn. */
 export function checkQueueBounds(node: NodeState): void {
   checkClientLimits(node);
   const { connections, config, ports, served, storeOut } = node;
   served.check();
-  // A window of those on their way, and the one before, until its sender says that it has the answers.
+  // One window in flight, plus the previous one until the sender acknowledges its replies.
   if (served.remembered > 2 * config.forwardsMax) {
     violate('queue-bound', `node ${config.id} remembers answers to ${served.remembered} batches`);
   }
@@ -43,21 +43,21 @@ export function checkQueueBounds(node: NodeState): void {
     unsent += ports.net.unsentBytes(id);
     counted += lastSeen;
     if (!isSlowed || isAnySlowed) continue;
-    violate('liveness', `node ${config.id} slows a client down, and has no reason any more`);
+    violate('liveness', `node ${config.id} still throttles a client without a reason`);
   }
   if (unsent > config.limits.unsentTotalBytesMax) {
-    violate('queue-bound', `node ${config.id} owes its clients ${unsent} bytes`);
+    violate('queue-bound', `node ${config.id} has ${unsent} unsent bytes for its clients`);
   }
   if (connections.unsentBytes !== counted) {
-    const message = `node ${config.id} thinks it owes ${connections.unsentBytes} bytes`;
-    violate('queue-bound', `${message}, of which those who are there know ${counted}`);
+    const message = `node ${config.id} counts ${connections.unsentBytes} unsent bytes`;
+    violate('queue-bound', `${message}, but its connections count ${counted}`);
   }
   if (partial !== connections.partialBytes || partial > config.limits.partialTotalBytesMax) {
-    const message = `node ${config.id} holds ${partial} bytes of requests that are not whole`;
+    const message = `node ${config.id} holds ${partial} bytes of partial requests`;
     violate('queue-bound', `${message}, and has counted ${connections.partialBytes}`);
   }
   const { reads, writes } = storeOut;
-  checkLane(reads, Math.max(config.turnValueBytesMax, SHOWN_BYTES));
+  checkLane(reads, Math.max(config.turnValueBytesMax, READ_LANE_BYTES));
   checkLane(writes, Math.max(config.turnValueBytesMax, VALUE_BYTES));
 }
 
@@ -69,10 +69,10 @@ function checkLane({ values }: ResultLane, bytesMax: number): void {
   );
 }
 
-/** From one look at who takes nothing to the next. */
-const LOOK_MS = 100;
+/** The interval at which a node looks for slow readers. */
+const SWEEP_MS = 100;
 
-/** At the end of a turn, now and then. */
+/** Runs periodically, after a turn. */
 export function checkClientLimits(node: NodeState): void {
   const { config, connections, groups } = node;
   if (connections.count > config.limits.connectionsMax) {
@@ -82,7 +82,7 @@ export function checkClientLimits(node: NodeState): void {
   for (const group of groups) {
     const { kept, count } = group.held;
     if (kept > 2 * count + 1) {
-      violate('queue-bound', `node ${config.id} holds ${kept} messages, and waits with ${count}`);
+      violate('queue-bound', `node ${config.id} holds ${kept} messages, but only ${count} wait`);
     }
     if (group.parked.length > 0 || group.parkedBytes > 0) checkParked(node, group);
     if (group.stream !== null) checkForwarded(node, group.stream);
@@ -94,20 +94,20 @@ function checkConnection({ config, now, phase }: NodeState, connection: Connecti
   checkKept(config.id, slots);
   const { pipelineMax, unsentBytesMax, slowReaderMs } = config.limits;
   const stuckMs = stuckSince === 0 || phase !== 'serving' ? 0 : now - stuckSince;
-  if (stuckMs > slowReaderMs + LOOK_MS) {
-    violate('queue-bound', `node ${config.id} bears a client that takes nothing for ${stuckMs} ms`);
+  if (stuckMs > slowReaderMs + SWEEP_MS) {
+    violate('queue-bound', `node ${config.id} keeps a client that read nothing for ${stuckMs} ms`);
   }
   if (!isPaused && (slots.pending >= pipelineMax || unsent >= unsentBytesMax)) {
-    const message = `node ${config.id} reads on from a client that has ${slots.pending} requests`;
-    violate('queue-bound', `${message} under way, and ${unsent} bytes to take`);
+    const message = `node ${config.id} still reads from a client with ${slots.pending} requests`;
+    violate('queue-bound', `${message} open and ${unsent} unsent bytes`);
   }
   const { tail } = protocol;
   if (largeBytes(tail) <= 2 * tail.used) return;
-  const message = `node ${config.id} takes ${tail.bytes.length} bytes for a request`;
-  violate('queue-bound', `${message} of which ${tail.used} have come`);
+  const message = `node ${config.id} allocates ${tail.bytes.length} bytes for a request`;
+  violate('queue-bound', `${message} of which ${tail.used} have arrived`);
 }
 
-/** Answers that wait for earlier ones: whoever is thought to be owed too much is not read from, or closed. */
+/** Checks the counter of out-of-order replies. If it is too high, a client is paused or closed. */
 function checkKept(node: number, { kept, keptBytes }: Connection['slots']): void {
   let bytes = 0;
   for (const answer of kept) if (answer !== null) bytes += answer.length;
@@ -119,24 +119,24 @@ function checkKept(node: number, { kept, keptBytes }: Connection['slots']): void
 function checkParked({ config }: NodeState, { id, parked, parkedBytes }: Group): void {
   let bytes = 0;
   for (const { command } of parked) bytes += command.length;
-  const isMuch = parked.length > config.parkedMax || bytes > config.waitingBytesMax;
-  if (!isMuch && bytes === parkedBytes) return;
-  const message = `of group ${id} ${parked.length} requests of ${bytes} bytes wait for a leader`;
+  const isOverLimit = parked.length > config.parkedMax || bytes > config.waitingBytesMax;
+  if (!isOverLimit && bytes === parkedBytes) return;
+  const message = `group ${id}: ${parked.length} requests of ${bytes} bytes wait for a leader`;
   violate('queue-bound', `${message} at node ${config.id}, which counts ${parkedBytes}`);
 }
 
 function checkForwarded({ config }: NodeState, stream: NonNullable<Group['stream']>): void {
   let bytes = stream.gatheredBytes;
   for (const { requests } of stream.outstanding) bytes += requests.batch.bytes.length;
-  // Requests too large for one message leave in two.
-  const isMuch = windowOf(stream) > config.forwardsMax + 1 || bytes > config.waitingBytesMax;
-  if (!isMuch && bytes === stream.waitingBytes) return;
+  // A batch that is too large for one message is sent in two.
+  const isOverLimit = windowOf(stream) > config.forwardsMax + 1 || bytes > config.waitingBytesMax;
+  if (!isOverLimit && bytes === stream.waitingBytes) return;
   const message = `${windowOf(stream)} messages of ${bytes} bytes wait for the leader's answers`;
   violate('queue-bound', `${message} at node ${config.id}, which counts ${stream.waitingBytes}`);
 }
 
 const WINDOW_US = 100_000;
-/** Many times what a busy leader of seven nodes and four groups says in a window. */
+/** Many times what a busy leader of seven nodes and four groups sends in a window. */
 const MESSAGES_MAX = 20_000;
 
 interface Window {

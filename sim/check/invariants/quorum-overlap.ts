@@ -17,38 +17,39 @@ import {
   configurationInForce,
   mayVoteFor,
   nameOf,
-  type Scene,
+  type Replica,
   type StoreRecord,
 } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 import { checkConfigurationsKept } from './leader-completeness.ts';
 
-/** To be called when the record shows the log as it is. */
-export function checkInForce({ store, stores, raft }: Scene): void {
-  const believed = currentConfiguration(raft);
+/** Call after checkLog has updated the record. */
+export function checkActiveConfiguration({ store, stores, raft }: Replica): void {
+  const used = currentConfiguration(raft);
   const found = configurationInForce(store);
-  const { looked } = store;
-  const before = looked.inForce;
-  if (looked.believed === believed && before === found) return;
-  looked.believed = believed;
-  looked.inForce = found;
+  const { lastChecked } = store;
+  const before = lastChecked.inForce;
+  if (lastChecked.used === used && before === found) return;
+  lastChecked.used = used;
+  lastChecked.inForce = found;
   if (found === null || raft.isQuarantined) return;
   checkConfigurationsKept(store, raft);
-  if (!isAlike(believed, found)) {
+  if (!haveSameVoters(used, found)) {
     const self = `node ${raft.config.self.id}`;
-    violate('election-safety', `${self} decides by other voters than its log names`);
+    violate('election-safety', `${self} uses voters that differ from those in its log`);
   }
-  if (before !== null && !isAlike(before, found)) checkRivals(store, stores);
+  if (before !== null && !haveSameVoters(before, found)) checkRivals(store, stores);
 }
 
-/** More voters than that are not looked at in all their combinations. */
+/** The check tries every subset of voters, so it skips larger configurations. */
 const VOTERS_MAX = 12;
 
-function checkRivals(store: StoreRecord, stores: Scene['stores']): void {
+function checkRivals(store: StoreRecord, stores: Replica['stores']): void {
   const own = configurationInForce(store)!;
   for (const rival of stores.values()) {
     const other = configurationInForce(rival);
-    if (rival === store || other === null || rival.raft === null || isAlike(own, other)) continue;
+    if (rival === store || other === null || rival.raft === null || haveSameVoters(own, other))
+      continue;
     if (rival.raft.isQuarantined || !canBothBeElected(store, rival, stores)) continue;
     violate(
       'election-safety',
@@ -57,7 +58,11 @@ function checkRivals(store: StoreRecord, stores: Scene['stores']): void {
   }
 }
 
-function canBothBeElected(left: StoreRecord, right: StoreRecord, stores: Scene['stores']): boolean {
+function canBothBeElected(
+  left: StoreRecord,
+  right: StoreRecord,
+  stores: Replica['stores'],
+): boolean {
   const ours = [...votersFor(left, stores)];
   const theirs = votersFor(right, stores);
   if (ours.length > VOTERS_MAX) return false;
@@ -70,8 +75,8 @@ function canBothBeElected(left: StoreRecord, right: StoreRecord, stores: Scene['
   return false;
 }
 
-/** Names of those who have a vote in the record's configuration, and no better log. */
-function votersFor(record: StoreRecord, stores: Scene['stores']): Set<string> {
+/** The voters in the record's configuration whose logs are not more up to date (§3.6.1). */
+function votersFor(record: StoreRecord, stores: Replica['stores']): Set<string> {
   const { voters, outgoing } = configurationInForce(record)!;
   const names = new Set([...voters, ...outgoing].map(nameOf));
   for (const name of names)
@@ -79,7 +84,7 @@ function votersFor(record: StoreRecord, stores: Scene['stores']): Set<string> {
   return names;
 }
 
-const isAlike = (left: Configuration, right: Configuration): boolean =>
+const haveSameVoters = (left: Configuration, right: Configuration): boolean =>
   areSame(left.voters, right.voters) && areSame(left.outgoing, right.outgoing);
 
 function areSame(left: readonly Member[], right: readonly Member[]): boolean {
@@ -87,17 +92,17 @@ function areSame(left: readonly Member[], right: readonly Member[]): boolean {
   return left.length === right.length && left.every((member) => names.has(nameOf(member)));
 }
 
-/** election-safety: what is in force at the base of a log is what was committed there. */
+/** The configuration at the base of a log must be the one committed at that index. */
 export function checkBase(
   { configurations, log, isQuarantined }: RaftState,
   committed: Configuration,
 ): void {
   const held = configurations.findLast(({ index }) => index <= log.baseIndex);
-  // Who has lost its state does not know what it was.
+  // A quarantined store does not know that configuration.
   if (held === undefined || isQuarantined) return;
   const isSame = (['voters', 'outgoing', 'learners'] as const).every((half) => {
     const [left, right] = [held.configuration[half], committed[half]];
     return left.length === right.length && left.every((one) => includesMember(right, one));
   });
-  if (!isSame) violate('election-safety', `other members are in force at ${log.baseIndex}`);
+  if (!isSame) violate('election-safety', `wrong configuration at log base ${log.baseIndex}`);
 }

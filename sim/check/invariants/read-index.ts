@@ -14,61 +14,62 @@ import type { AppendReply } from '../../../src/core/raft/message.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Configuration, Member } from '../../../src/core/types.ts';
 import { isQuorum } from '../online/quorum.ts';
-import { configurationInForce, nameOf, type Scene } from '../online/records.ts';
+import { configurationInForce, nameOf, type Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 
-interface Asked {
+interface PendingRead {
   readonly index: number;
-  /** What was committed anywhere before the turn in which it was asked. */
+  /** The highest index committed anywhere before the turn in which the read arrived. */
   readonly floor: number;
-  /** How many answers had been given by anybody. */
+  /** How many append replies all nodes had sent by then. */
   readonly answers: number;
 }
 
-interface Office {
+interface Leadership {
   readonly term: number;
-  readonly asked: ReadonlyMap<number, Asked>;
+  readonly pending: ReadonlyMap<number, PendingRead>;
   readonly configuration: Configuration | null;
 }
 
 export class ReadCheck {
-  readonly #offices = new WeakMap<RaftState, Office>();
+  readonly #leaderships = new WeakMap<RaftState, Leadership>();
   /**
-   * The newest of each member to each, by term: one of a later term may leave, and be heard, before
-   * one of this term has arrived.
+   * The number of the latest reply per sender, receiver and term. The term matters because a reply
+   * of a later term may be sent while one of this term is still in flight.
    */
   readonly #answers = new Map<string, number>();
   #count = 0;
 
-  /** An answer leaves whoever gives it. */
+  /** Records an append reply when it is sent. */
   answered(group: GroupId, { from, to, term }: AppendReply): void {
     this.#answers.set(pathOf(group, from, to, term), ++this.#count);
   }
 
   /** `floor`: the highest index that was committed anywhere before this turn. */
-  afterTurn({ raft, store }: Scene, floor: number): void {
+  afterTurn({ raft, store }: Replica, floor: number): void {
     const { leading, currentTerm } = raft;
-    const before = this.#offices.get(raft);
-    if (leading === null || (leading.reads.length === 0 && (before?.asked.size ?? 0) === 0)) return;
-    const known = before?.term === currentTerm ? before.asked : new Map<number, Asked>();
-    const asked = new Map<number, Asked>();
+    const before = this.#leaderships.get(raft);
+    if (leading === null || (leading.reads.length === 0 && (before?.pending.size ?? 0) === 0))
+      return;
+    const known = before?.term === currentTerm ? before.pending : new Map<number, PendingRead>();
+    const pending = new Map<number, PendingRead>();
     for (const { id, index } of leading.reads) {
-      asked.set(id, known.get(id) ?? { index, floor, answers: this.#count });
+      pending.set(id, known.get(id) ?? { index, floor, answers: this.#count });
     }
     const configuration = configurationInForce(store);
     for (const [id, read] of known) {
-      if (asked.has(id) || read.index > raft.commitIndex) continue;
+      if (pending.has(id) || read.index > raft.commitIndex) continue;
       checkFloor(read);
-      // The members may have changed in this very turn.
+      // Membership may have changed in this turn.
       const isHeard = [configuration, before!.configuration].some(
         (members) => members === null || this.#isHeard(raft, members, read),
       );
-      if (!isHeard) violate('linearizable', 'a read is confirmed by what was said before it');
+      if (!isHeard) violate('linearizable', 'a read is confirmed by replies sent before it');
     }
-    this.#offices.set(raft, { term: currentTerm, asked, configuration });
+    this.#leaderships.set(raft, { term: currentTerm, pending, configuration });
   }
 
-  #isHeard({ config, currentTerm }: RaftState, members: Configuration, read: Asked): boolean {
+  #isHeard({ config, currentTerm }: RaftState, members: Configuration, read: PendingRead): boolean {
     const { self, group } = config;
     return isQuorum(members, (member) => {
       if (nameOf(member) === nameOf(self)) return true;
@@ -80,7 +81,7 @@ export class ReadCheck {
 const pathOf = (group: GroupId, from: Member, to: Member, term: number): string =>
   `${group} ${nameOf(from)} ${nameOf(to)} ${term}`;
 
-function checkFloor({ index, floor }: Asked): void {
+function checkFloor({ index, floor }: PendingRead): void {
   if (index >= floor) return;
   violate('linearizable', `a read of ${index} is confirmed, ${floor} was committed before it`);
 }

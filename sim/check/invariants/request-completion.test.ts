@@ -7,7 +7,7 @@ describe('open requests', () => {
   const ANNE = 3;
 
   /** One connection with two open requests, 0 and 1; one request of another node, -1 - 0. */
-  function bench() {
+  function setup() {
     const none = { rows: new Rows() };
     const asked: { reads: { rows: Rows } }[] = [];
     const parked: { owner: number; slot: number }[] = [];
@@ -30,29 +30,29 @@ describe('open requests', () => {
       served: { unanswered: 1, isOpen: (number: number, slot: number) => number + slot === 0 },
       groups: [{ ...group, asked, parked }],
     } as unknown as NodeState;
-    return { asked, parked, look: () => checkRequestsTracked(node) };
+    return { asked, parked, runCheck: () => checkRequestsTracked(node) };
   }
 
-  test('an open request that waits nowhere is forgotten', () => {
-    const { asked, parked, look } = bench();
+  test('detects an open request that is in no queue', () => {
+    const { asked, parked, runCheck } = setup();
     const rows = new Rows();
-    // The last one is answered already, and may stay where it is.
+    // The last one already has its reply and may stay in the queue.
     for (const slot of [0, 2]) rows.push(ANNE, slot);
     rows.push(-1, 0);
     asked.push({ reads: { rows } });
-    expect(look).toThrow('of 3 open requests, node 1 will answer 2');
+    expect(runCheck).toThrow('of 3 open requests, node 1 will answer 2');
     parked.push({ owner: ANNE, slot: 1 });
-    look();
+    runCheck();
   });
 });
 
 describe('timeouts', () => {
   const TIMEOUT_MS = 1_500;
 
-  function bench() {
+  function setup() {
     const lists = { parked: [], waiting: [], safe: [], asked: [] };
     const group = { ...lists, stream: { outstanding: [] as { since: number }[] } };
-    const look = (now: number): void => {
+    const runCheck = (now: number): void => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };
       checkRequestTimeouts({
         config,
@@ -61,20 +61,23 @@ describe('timeouts', () => {
         phase: 'serving',
       } as unknown as NodeState);
     };
-    return { group, look };
+    return { group, runCheck };
   }
 
-  test('what was passed on ends when its time is over, however often it was sent again', () => {
-    const { group, look } = bench();
+  test('a forwarded request times out however often it is resent', () => {
+    const { group, runCheck } = setup();
     group.stream.outstanding.push({ since: 100 });
-    look(100 + TIMEOUT_MS);
-    expect(() => look(300 + TIMEOUT_MS)).toThrow('lets a request wait for 1700 ms');
+    runCheck(100 + TIMEOUT_MS);
+    expect(() => runCheck(300 + TIMEOUT_MS)).toThrow('lets a request wait for 1700 ms');
   });
 
-  test.each(['parked', 'waiting', 'safe', 'asked'] as const)('so does what is %s', (name) => {
-    const { group, look } = bench();
-    (group[name] as { since: number }[]).push({ since: 100 });
-    look(100 + TIMEOUT_MS);
-    expect(() => look(300 + TIMEOUT_MS)).toThrow('lets a request wait');
-  });
+  test.each(['parked', 'waiting', 'safe', 'asked'] as const)(
+    'a request in the queue "%s" times out',
+    (name) => {
+      const { group, runCheck } = setup();
+      (group[name] as { since: number }[]).push({ since: 100 });
+      runCheck(100 + TIMEOUT_MS);
+      expect(() => runCheck(300 + TIMEOUT_MS)).toThrow('lets a request wait');
+    },
+  );
 });

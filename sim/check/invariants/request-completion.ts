@@ -16,7 +16,7 @@ import { type Group, isLeading } from '../../../src/node/group.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** At the end of a turn, of a node that serves. */
+/** Runs after a turn of a serving node. */
 export function checkRequestsTracked({
   config,
   connections,
@@ -58,21 +58,21 @@ function rowsOf({ writes, reads, staleReads, waiting, asked, safe, stream }: Gro
 
 const WAITS = 3;
 const SLACK_MS = 1_000;
-/** From one look at what waits to the next. */
-const LOOK_MS = 100;
+/** The interval at which a node checks request timeouts. */
+const SWEEP_MS = 100;
 
-/** `stoodStillMs` tells how much of the last so many milliseconds the node's process was paused. */
+/** `pausedMs` returns how long the process was paused during the last `spanMs`. */
 export function checkAnswered(
   { connections, config, now, phase }: NodeState,
-  stoodStillMs: (spanMs: number) => number,
+  pausedMs: (spanMs: number) => number,
 ): void {
   if (phase !== 'serving') return;
-  const patienceMs = WAITS * config.requestTimeoutMs + SLACK_MS;
+  const limitMs = WAITS * config.requestTimeoutMs + SLACK_MS;
   for (const { slots } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
       if (!slots.isOpen(slot)) continue;
       const waitedMs = now - Math.floor(slots.since[slots.at(slot)]! / 1_000);
-      if (waitedMs > patienceMs && waitedMs - stoodStillMs(waitedMs) > patienceMs) {
+      if (waitedMs > limitMs && waitedMs - pausedMs(waitedMs) > limitMs) {
         violate('liveness', `node ${config.id} left a request open for ${waitedMs} ms`);
       }
       break;
@@ -80,16 +80,16 @@ export function checkAnswered(
   }
 }
 
-/** For a leader, an entry, the disk, a quorum, or whoever it was passed on to. */
+/** When the oldest request of each queue started to wait. */
 const oldestOf = ({ parked, waiting, safe, asked, stream }: Group): (number | undefined)[] =>
   [parked, waiting, safe, asked, stream?.outstanding].map((rows) => rows?.[0]?.since);
 
-/** At the end of a turn. */
+/** Runs periodically, after a turn. */
 export function checkRequestTimeouts({ config, groups, now, phase }: NodeState): void {
   if (phase !== 'serving') return;
   for (const group of groups) {
     for (const since of oldestOf(group)) {
-      if (now - (since ?? now) <= config.requestTimeoutMs + LOOK_MS) continue;
+      if (now - (since ?? now) <= config.requestTimeoutMs + SWEEP_MS) continue;
       violate('liveness', `node ${config.id} lets a request wait for ${now - since!} ms`);
     }
   }
@@ -110,7 +110,7 @@ export function checkForwards({ config, groups, self }: NodeState, find: FindNod
     const wanted = `batch ${oldest.sequence} of node ${config.id}`;
     violate(
       'liveness',
-      `node ${leader.config.id} is sent ${wanted}, and knows of ${last} before it`,
+      `node ${leader.config.id} is sent ${wanted}, but remembers only batch ${last}`,
     );
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { GroupId, LogIndex, NodeId, StoreId } from '../../../src/base/units.ts';
 import { newGroupRecord, newStoreRecord, type StoreRecord } from '../online/records.ts';
-import { LeaveCheck, type LeftGroup } from './safe-discard.ts';
+import { type ApprovingGroup, SafeDiscardCheck } from './safe-discard.ts';
 
 const GROUP = 0 as GroupId;
 const TERM = 3;
@@ -9,7 +9,7 @@ const nodes = [1, 2, 3] as NodeId[];
 const memberOf = (id: NodeId) => ({ id, store: `s${id}` as StoreId });
 
 /** Entry 1 is committed by three voters, of whom `holders` have it on their disks. */
-function groupHeldBy(...holders: number[]): LeftGroup {
+function groupHeldBy(...holders: number[]): ApprovingGroup {
   const group = newGroupRecord(1);
   group.committed.push(77);
   const configuration = { voters: nodes.map(memberOf), outgoing: [], learners: [] };
@@ -26,34 +26,37 @@ function groupHeldBy(...holders: number[]): LeftGroup {
   return { id: GROUP, leader, group, stores };
 }
 
-test('leave is given when the others are a quorum that has everything', () => {
-  const check = new LeaveCheck();
-  check.given(groupHeldBy(1, 2, 3), 3 as NodeId);
-  check.given(groupHeldBy(1, 2), 3 as NodeId);
-  expect(() => check.given(groupHeldBy(1, 3), 3 as NodeId)).toThrow('no quorum has entry 1');
-  const left = groupHeldBy(2);
-  expect(() => check.given(left, 3 as NodeId)).toThrow('no quorum has entry 1');
-  check.given({ ...left, leader: { ...left.leader, durableIndex: 1 as LogIndex } }, 3 as NodeId);
+test('a discard is approved only if a quorum of other stores has every committed entry', () => {
+  const check = new SafeDiscardCheck();
+  check.approved(groupHeldBy(1, 2, 3), 3 as NodeId);
+  check.approved(groupHeldBy(1, 2), 3 as NodeId);
+  expect(() => check.approved(groupHeldBy(1, 3), 3 as NodeId)).toThrow('no quorum has entry 1');
+  const approving = groupHeldBy(2);
+  expect(() => check.approved(approving, 3 as NodeId)).toThrow('no quorum has entry 1');
+  check.approved(
+    { ...approving, leader: { ...approving.leader, durableIndex: 1 as LogIndex } },
+    3 as NodeId,
+  );
 });
 
-test('a store is given up by leave of every group, given since it was started', () => {
+test('a discard needs the approval of every group since the last start', () => {
   const node = 3 as NodeId;
-  const check = new LeaveCheck();
-  expect(() => check.discarded(node, 1)).toThrow('by leave of 0 groups');
-  check.given(groupHeldBy(1, 2), node);
+  const check = new SafeDiscardCheck();
+  expect(() => check.discarded(node, 1)).toThrow('approved by 0 groups');
+  check.approved(groupHeldBy(1, 2), node);
   check.discarded(node, 1);
-  check.given(groupHeldBy(1, 2), node);
-  expect(() => check.discarded(node, 2)).toThrow('by leave of 1 groups');
+  check.approved(groupHeldBy(1, 2), node);
+  expect(() => check.discarded(node, 2)).toThrow('approved by 1 groups');
 });
 
-test('whoever gave its store up may be seen only when it is started again', () => {
+test('a discard may become visible only after a restart', () => {
   const node = 3 as NodeId;
-  const check = new LeaveCheck();
-  check.given(groupHeldBy(1, 2), node);
+  const check = new SafeDiscardCheck();
+  check.approved(groupHeldBy(1, 2), node);
   check.restarted(node);
   check.discarded(node, 1);
-  check.given(groupHeldBy(1, 2), node);
+  check.approved(groupHeldBy(1, 2), node);
   check.restarted(node);
   check.kept(node);
-  expect(() => check.discarded(node, 1)).toThrow('by leave of 0 groups');
+  expect(() => check.discarded(node, 1)).toThrow('approved by 0 groups');
 });

@@ -14,51 +14,51 @@ import { isQuorum } from '../online/quorum.ts';
 import { type GroupRecord, holds, nameOf, type StoreRecord } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 
-export interface LeftGroup {
+export interface ApprovingGroup {
   readonly id: GroupId;
-  /** Whoever gives leave, in the middle of its turn: its own record is of the turn before. */
+  /** The approving leader, in the middle of its turn. Its record is one turn old. */
   readonly leader: RaftState;
   readonly group: GroupRecord;
   /** By name. */
   readonly stores: ReadonlyMap<string, StoreRecord>;
 }
 
-export class LeaveCheck {
-  /** Nobody writes down any more what is on the disks. */
+export class SafeDiscardCheck {
+  /** Set when the simulator stops recording what the disks hold. */
   isOff = false;
-  /** The groups that have given leave to a node since it was started. */
-  readonly #given = new Map<NodeId, Set<GroupId>>();
-  /** Started, and not seen since: it may have given its store up in its last moments. */
+  /** The groups that have approved a node's discard since it started. */
+  readonly #approvals = new Map<NodeId, Set<GroupId>>();
+  /** Nodes not yet observed since a restart. They may have discarded their store just before. */
   readonly #restarted = new Set<NodeId>();
 
   restarted(node: NodeId): void {
     this.#restarted.add(node);
   }
 
-  /** It has the store that it had: leave of its last life counts for nothing. */
+  /** The node still has its store, so approvals from its previous process run expire. */
   kept(node: NodeId): void {
-    if (this.#restarted.delete(node)) this.#given.delete(node);
+    if (this.#restarted.delete(node)) this.#approvals.delete(node);
   }
 
-  /** A leader's leave for `node` is on its way. */
-  given(left: LeftGroup, node: NodeId): void {
+  /** A leader has sent a discard approval to `node`. */
+  approved(approving: ApprovingGroup, node: NodeId): void {
     if (this.isOff) return;
-    const given = this.#given.get(node) ?? new Set();
-    this.#given.set(node, given.add(left.id));
-    checkMissable(left, node);
+    const approved = this.#approvals.get(node) ?? new Set();
+    this.#approvals.set(node, approved.add(approving.id));
+    checkQuorumWithout(approving, node);
   }
 
-  /** The store of `node` is gone, by its own doing. */
+  /** `node` has discarded its store. */
   discarded(node: NodeId, groupCount: number): void {
-    const count = this.#given.get(node)?.size ?? 0;
+    const count = this.#approvals.get(node)?.size ?? 0;
     this.#restarted.delete(node);
-    this.#given.delete(node);
+    this.#approvals.delete(node);
     if (count >= groupCount) return;
-    violate('durable-quorum', `node ${node} gives its store up, by leave of ${count} groups`);
+    violate('durable-quorum', `node ${node} discards its store, approved by ${count} groups`);
   }
 }
 
-function checkMissable({ id, leader, group, stores }: LeftGroup, node: NodeId): void {
+function checkQuorumWithout({ id, leader, group, stores }: ApprovingGroup, node: NodeId): void {
   const index = group.committed.length - 1;
   const configuration = group.configurations.at(-1)?.configuration;
   const term = termOf(stores, index as LogIndex);
@@ -70,11 +70,11 @@ function checkMissable({ id, leader, group, stores }: LeftGroup, node: NodeId): 
   });
   if (isHeld) return;
   const entry = `entry ${index} of group ${id}`;
-  violate('durable-quorum', `node ${node} may give its store up, and no quorum has ${entry}`);
+  violate('durable-quorum', `node ${node} may discard its store, but no quorum has ${entry}`);
 }
 
-/** Of a committed entry; null: no memory holds it any more. */
-function termOf(stores: LeftGroup['stores'], index: LogIndex): number | null {
+/** The term of a committed entry, or null if no node still has it in memory. */
+function termOf(stores: ApprovingGroup['stores'], index: LogIndex): number | null {
   for (const { raft } of stores.values()) {
     const term = raft === null || raft.commitIndex < index ? null : termAt(raft.log, index);
     if (term !== null) return term;

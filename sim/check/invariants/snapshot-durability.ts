@@ -8,23 +8,23 @@ import { snapshotFile } from '../../../src/core/snapshots/names.ts';
 import { newScan, nextRead, takeRead } from '../../../src/core/snapshots/scan.ts';
 import type { RecoveredGroup } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
-import { type PlatterFile, perform } from '../online/recovery.ts';
+import { perform, type SyncedFile } from '../online/recovery.ts';
 import { violate } from '../online/violate.ts';
 
 const READ_BYTES_MAX = 1024 * 1024;
 
-export interface Shelf {
-  /** Of the platter, with copies of their contents. */
-  readonly filesCalled: (name: string) => readonly PlatterFile[];
-  /** Names of files that were looked at: what was synced once stays. */
+export interface SnapshotFiles {
+  /** Returns copies of the synced content of the files with this name. */
+  readonly filesCalled: (name: string) => readonly SyncedFile[];
+  /** Files already verified. Synced content does not change. */
   readonly proved: Set<string>;
 }
 
-/** `found`: what a restart would find in the log. `groups`: what is running. */
+/** `found` is what recovery would read from the WAL. `groups` are the running groups. */
 export function checkSnapshots(
   found: readonly RecoveredGroup[],
   groups: readonly Group[],
-  { filesCalled, proved }: Shelf,
+  { filesCalled, proved }: SnapshotFiles,
 ): void {
   for (const { group, snapshotIndex: index } of found) {
     const name = snapshotFile(group, index);
@@ -36,12 +36,12 @@ export function checkSnapshots(
       group,
       index,
     });
-    if (fault !== null) violate('durable-quorum', `the log counts on a snapshot: ${fault}`);
+    if (fault !== null) violate('durable-quorum', `the log depends on a bad snapshot: ${fault}`);
     proved.add(name);
   }
 }
 
-/** It is known to be damaged, and the mark of the one that took its place is on its way to the disk. */
+/** Whether the file is known to be damaged and its replacement's mark is being written. */
 const isBeingReplaced = ({ raft, files }: Group, index: LogIndex): boolean =>
   raft.snapshotIndex > index &&
   files.files.some((file) => file.index === index && file.standing === 'damaged');
@@ -62,7 +62,7 @@ function faultOf(
     if (step.kind === 'failed') return step.failure.detail;
     crc = crc32c(step.content, 0, step.content.length, crc);
     if (!step.isLast) continue;
-    // Whoever reads it must have seen that: it is not taken at its word.
-    return crc === scan.header!.contentCrc ? null : `${name} passes for whole, and is not`;
+    // The scan should have verified the checksum. Do not rely on it.
+    return crc === scan.header!.contentCrc ? null : `${name} is damaged, but passes the scan`;
   }
 }

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
-import { BegunCheck, checkAgreeing } from './snapshot-progress.ts';
+import { checkSnapshotStatesAgree, SnapshotProgressCheck } from './snapshot-progress.ts';
 
 describe('started snapshots', () => {
-  function bench() {
+  function setup() {
     const files = {
       save: null as object | null,
       files: [] as object[],
@@ -12,27 +12,38 @@ describe('started snapshots', () => {
       pending: new Map<number, object>(),
     };
     const raft = { commitIndex: 4 };
-    const node = { config: { id: 1 }, groups: [{ files, raft }] } as unknown as NodeState;
-    const begun = new BegunCheck();
-    return { files, turn: () => begun.afterTurn(node) };
+    const node = { config: { id: 1 }, now: 50, groups: [{ files, raft }] } as unknown as NodeState;
+    const snapshotProgress = new SnapshotProgressCheck();
+    return { files, turn: () => snapshotProgress.afterTurn(node) };
   }
 
   const saveOf = (index: number) => ({ meta: { index } });
   const whole = (index: number) => ({ index, standing: 'whole' });
 
-  test('a snapshot in the making is not given up for the next one', () => {
-    const { files, turn } = bench();
+  test('a save is not abandoned for the next snapshot', () => {
+    const { files, turn } = setup();
     files.save = saveOf(5);
     turn();
     files.files = [whole(5)];
     files.save = saveOf(8);
     turn();
     files.save = saveOf(9);
-    expect(turn).toThrow('node 1 gives up its snapshot 8 for the next one');
+    expect(turn).toThrow('node 1 abandons snapshot 8 for the next one');
   });
 
-  test('one that failed may be followed by another, later', () => {
-    const { files, turn } = bench();
+  test('progress resets the timeout of a transfer', () => {
+    const transfer = { to: { id: 2 }, file: whole(5), round: 1, ackedBytes: 0, progressAt: 0 };
+    const { files, turn } = setup();
+    files.transfers = [transfer];
+    turn();
+    Object.assign(transfer, { ackedBytes: 100, progressAt: 50 });
+    turn();
+    Object.assign(transfer, { ackedBytes: 200, progressAt: 0 });
+    expect(turn).toThrow('its timeout was not reset');
+  });
+
+  test('a failed save may be followed by another', () => {
+    const { files, turn } = setup();
     files.save = saveOf(5);
     turn();
     files.save = null;
@@ -41,8 +52,8 @@ describe('started snapshots', () => {
     turn();
   });
 
-  test('who is being sent a file goes on getting this file while there is nothing wrong with it', () => {
-    const { files, turn } = bench();
+  test('a leader keeps sending the same file while it is intact', () => {
+    const { files, turn } = setup();
     const [old, next, newest] = [whole(5), whole(8), whole(9)];
     const transfer = { to: { id: 2 }, file: old };
     files.transfers = [transfer];
@@ -56,8 +67,8 @@ describe('started snapshots', () => {
     expect(turn).toThrow('node 1 sends node 2 snapshot 9, and not the rest of 8');
   });
 
-  test('a file of which all is here is not given up for another', () => {
-    const { files, turn } = bench();
+  test('a fully received file is not abandoned for another', () => {
+    const { files, turn } = setup();
     const arrived = { index: 5, isComplete: true };
     files.incoming.landing = arrived;
     files.pending.set(1, { kind: 'lane', landing: arrived });
@@ -66,8 +77,8 @@ describe('started snapshots', () => {
     expect(turn).toThrow('node 1 has all of snapshot 5, and begins with another');
   });
 
-  test('one that was found to be wrong, or came too late, makes room for another', () => {
-    const { files, turn } = bench();
+  test('a damaged or outdated file may be replaced', () => {
+    const { files, turn } = setup();
     files.incoming.landing = { index: 5, isComplete: true };
     turn();
     const late = { index: 3, isComplete: true };
@@ -89,24 +100,29 @@ describe('agreement within a node', () => {
     files: { own: IDLE, incoming: IDLE, load: null },
   };
 
-  const look = (group: object): void =>
-    checkAgreeing({ config: { id: 1 }, groups: [{ ...SOUND, ...group }] } as unknown as NodeState);
+  const runCheck = (group: object): void =>
+    checkSnapshotStatesAgree({
+      config: { id: 1 },
+      groups: [{ ...SOUND, ...group }],
+    } as unknown as NodeState);
 
-  test('a group stands back while its state is being rebuilt, and no longer', () => {
-    look({});
-    look({ raft: { isQuarantined: true }, rebuild: {} });
-    expect(() => look({ raft: { isQuarantined: true } })).toThrow('stands back with a sound state');
-    expect(() => look({ rebuild: {} })).toThrow('goes on without its state');
+  test('a group is quarantined exactly while its state is being rebuilt', () => {
+    runCheck({});
+    runCheck({ raft: { isQuarantined: true }, rebuild: {} });
+    expect(() => runCheck({ raft: { isQuarantined: true } })).toThrow(
+      'is quarantined without a rebuild',
+    );
+    expect(() => runCheck({ rebuild: {} })).toThrow('rebuilds without quarantine');
   });
 
   test('a snapshot that is to be installed is being loaded', () => {
-    look({ installing: {}, files: { ...SOUND.files, load: {} } });
-    expect(() => look({ installing: {} })).toThrow('waits for a snapshot that nobody loads');
+    runCheck({ installing: {}, files: { ...SOUND.files, load: {} } });
+    expect(() => runCheck({ installing: {} })).toThrow('is not being loaded');
   });
 
-  test('what is left of a snapshot that was given up is removed at once', () => {
+  test('the file of an abandoned snapshot is removed at once', () => {
     const left = { ...IDLE, isLittered: true };
-    look({ files: { ...SOUND.files, own: { ...left, isBusy: true } } });
-    expect(() => look({ files: { ...SOUND.files, own: left } })).toThrow('keeps what is left');
+    runCheck({ files: { ...SOUND.files, own: { ...left, isBusy: true } } });
+    expect(() => runCheck({ files: { ...SOUND.files, own: left } })).toThrow('keeps the file');
   });
 });

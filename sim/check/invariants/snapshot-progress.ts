@@ -14,12 +14,12 @@ import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
-export class BegunCheck {
-  /** What was under way when each group's last turn ended. */
+export class SnapshotProgressCheck {
+  /** The save in progress at the end of each group's last turn. */
   readonly #saves = new WeakMap<Group, Save | null>();
   readonly #sent = new WeakMap<Transfer, SnapshotFile | null>();
   readonly #acked = new WeakMap<Transfer, Pick<Transfer, 'round' | 'ackedBytes'>>();
-  /** Files that were here whole, and had no name yet. */
+  /** Files that were fully received but not yet renamed. */
   readonly #whole = new WeakMap<Group, Landing>();
 
   afterTurn({ config, groups, now }: NodeState): void {
@@ -34,7 +34,7 @@ export class BegunCheck {
         this.#checkTransfer(config.id, group, transfer);
         this.#checkTimeoutReset(transfer, now);
       }
-      this.#checkProved(config.id, group);
+      this.#checkIncoming(config.id, group);
     }
   }
 
@@ -56,7 +56,7 @@ export class BegunCheck {
     }
   }
 
-  #checkProved(node: number, group: Group): void {
+  #checkIncoming(node: number, group: Group): void {
     const { landing } = group.files.incoming;
     const before = this.#whole.get(group);
     if (before === landing) return;
@@ -79,13 +79,13 @@ export class BegunCheck {
   }
 }
 
-/** One that has its name, or was overtaken by a leader's, makes room for the next. */
+/** A new save may start once the previous one is complete or a leader's snapshot covers it. */
 function checkSaved(node: number, { files }: Group, { meta }: Save): void {
   if (files.files.some(({ index }) => index >= meta.index)) return;
-  violate('liveness', `node ${node} gives up its snapshot ${meta.index} for the next one`);
+  violate('liveness', `node ${node} abandons snapshot ${meta.index} for the next one`);
 }
 
-/** Where something was wrong with it, or it has landed, its disk has nothing left to do for it. */
+/** A file that was rejected or completed has no pending disk operation. */
 function checkEnded(node: number, { files, raft }: Group, before: Landing): void {
   const { index } = before;
   if (index <= raft.commitIndex) return;
@@ -95,21 +95,21 @@ function checkEnded(node: number, { files, raft }: Group, before: Landing): void
   }
 }
 
-/** At the end of a turn, of a node that serves. */
-export function checkAgreeing({ config, groups }: NodeState): void {
+/** Runs after a turn of a serving node. */
+export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
   for (const { id, raft, rebuild, installing, files } of groups) {
     const who = `group ${id} of node ${config.id}`;
     if (raft.isQuarantined !== (rebuild !== null)) {
       const what =
-        rebuild === null ? 'stands back with a sound state' : 'goes on without its state';
+        rebuild === null ? 'is quarantined without a rebuild' : 'rebuilds without quarantine';
       violate('liveness', `${who} ${what}`);
     }
     for (const { landing, isBusy, isLittered } of [files.own, files.incoming]) {
       if (landing !== null || isBusy || !isLittered) continue;
-      violate('memory-bound', `${who} keeps what is left of a snapshot that was given up`);
+      violate('memory-bound', `${who} keeps the file of an abandoned snapshot`);
     }
     if (installing !== null && files.load === null) {
-      violate('liveness', `${who} waits for a snapshot that nobody loads`);
+      violate('liveness', `${who} waits for a snapshot that is not being loaded`);
     }
   }
 }

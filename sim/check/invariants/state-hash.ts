@@ -10,11 +10,11 @@ import { checkWholeStore } from '../../../src/core/store/check.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
 import type { Group } from '../../../src/node/group.ts';
-import type { GroupRecord, Scene } from '../online/records.ts';
+import type { GroupRecord, Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 import { checkScrub } from './divergence-detection.ts';
 import { ageAndCopy } from './large-counters.ts';
-import { checkGivenBack } from './memory-bounds.ts';
+import { checkSlabReuse } from './memory-bounds.ts';
 
 export interface Content {
   readonly low: number;
@@ -30,7 +30,7 @@ export interface Content {
   readonly resultBytes: number;
 }
 
-/** A look at one shard costs as much as some turns. */
+/** Checking one shard costs as much as several turns. */
 const SHARD_CHECK_INDICES = 8;
 
 function contentOf({ table, sessions, revision, logTime }: StoreState): Content {
@@ -50,7 +50,7 @@ function contentOf({ table, sessions, revision, logTime }: StoreState): Content 
   };
 }
 
-/** To be called when `state` has applied something since the last look. */
+/** Call when `state` has applied entries since the last check. */
 function checkContent({ contents }: GroupRecord, state: StoreState): void {
   const { appliedIndex } = state;
   const content = contentOf(state);
@@ -68,27 +68,27 @@ function compare(known: Content, content: Content, index: number): void {
   }
 }
 
-/** At the end of a run: everything is looked at, and then the store is tried. `isOld`: after years. */
+/** Checks a whole store at the end of a run, and destroys it. `isOld` adds large-counters.ts. */
 export function checkWhole(state: StoreState, isOld: boolean): void {
   checkWholeStore(state);
   const copy = isOld ? ageAndCopy(state) : null;
   if (copy !== null) compare(contentOf(state), contentOf(copy), state.appliedIndex);
-  checkGivenBack(state);
+  checkSlabReuse(state);
   checkScrub(state);
 }
 
-export function isNewChain({ store: { looked } }: Scene, store: Group['store']): boolean {
+export function isNewChain({ store: { lastChecked } }: Replica, store: Group['store']): boolean {
   const { appliedIndex, chainHigh, chainLow } = store;
   if (appliedIndex === 0) return false;
-  const isOld = looked.chainHigh === chainHigh && looked.chainLow === chainLow;
-  if (isOld && looked.chainIndex === appliedIndex) return false;
-  looked.chainIndex = appliedIndex;
-  looked.chainHigh = chainHigh;
-  looked.chainLow = chainLow;
+  const isOld = lastChecked.chainHigh === chainHigh && lastChecked.chainLow === chainLow;
+  if (isOld && lastChecked.chainIndex === appliedIndex) return false;
+  lastChecked.chainIndex = appliedIndex;
+  lastChecked.chainHigh = chainHigh;
+  lastChecked.chainLow = chainLow;
   return true;
 }
 
-export function checkState({ group }: Scene, { store, installing, rebuild }: Group): void {
+export function checkState({ group }: Replica, { store, installing, rebuild }: Group): void {
   checkChain(group, store);
   if (installing === null && rebuild === null) checkContent(group, store);
 }

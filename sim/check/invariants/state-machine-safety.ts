@@ -4,15 +4,15 @@
  */
 import type { LogIndex } from '../../../src/base/units.ts';
 import { configurationOf } from '../../../src/core/raft/configurations.ts';
-import { crcOf, type GroupRecord, type Scene, type StoreRecord } from '../online/records.ts';
+import { crcOf, type GroupRecord, type Replica, type StoreRecord } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
 import { checkCounted } from './leader-completeness.ts';
 
-/** Whether something is committed that was not before. */
-export function checkCommitted(scene: Scene): boolean {
-  const { group, store, raft } = scene;
+/** Records committed entries. Returns true if this node is the first to commit an index. */
+export function checkCommitted(replica: Replica): boolean {
+  const { group, store, raft } = replica;
   const { commitIndex, log } = raft;
-  checkCounted(scene);
+  checkCounted(replica);
   const newest = group.committed.length - 1;
   for (let index = Math.max(log.baseIndex, store.commit) + 1; index <= commitIndex; index++) {
     noteCommitted(group, index, log.entries[index - log.baseIndex - 1]!, raft.currentTerm);
@@ -41,7 +41,7 @@ function noteCommitted(group: GroupRecord, index: number, entry: Uint8Array, ter
 
 const WATCHED_ENTRIES = 8;
 
-/** The newest entries: those that are still to be sent, written and applied. */
+/** Checks the newest entries, which may still have to be sent, written or applied. */
 export function checkUnchanged({ seen, seenCrcs, seenBase }: StoreRecord): void {
   for (let at = Math.max(0, seen.length - WATCHED_ENTRIES); at < seen.length; at++) {
     if (crcOf(seen[at]!) === seenCrcs[at]) continue;

@@ -7,7 +7,7 @@ import {
   writeFlushHeader,
 } from '../../../src/core/wal/flush.ts';
 import type { WalState } from '../../../src/core/wal/state.ts';
-import { MarkCheck } from './sync-marker.ts';
+import { SyncMarkerCheck } from './sync-marker.ts';
 
 const STORE = 'ab'.repeat(16) as StoreId;
 const IDLE_MARK_MS = 200;
@@ -26,7 +26,7 @@ function fileOf(counts: readonly number[]): Uint8Array {
   return bytes;
 }
 
-/** A log of which no more is real than the judge looks at. */
+/** A fake WAL with only the fields that the checker reads. */
 const logOf = (counts: readonly number[]): WalState =>
   ({
     phase: 'ready',
@@ -37,27 +37,27 @@ const logOf = (counts: readonly number[]): WalState =>
     segments: [{ sequence: 1, file: NAME, bytes: BLOCK_BYTES * 4 }],
   }) as unknown as WalState;
 
-function look(counts: readonly number[], times: readonly number[]): void {
-  const check = new MarkCheck();
+function runCheck(counts: readonly number[], times: readonly number[]): void {
+  const check = new SyncMarkerCheck();
   const files = () => [{ name: NAME, bytes: fileOf(counts) }];
   for (const now of times) check.afterTurn(logOf(counts), now, files);
 }
 
-test('a log that ends with a mark may stay so', () => {
-  expect(() => look([2, 0], [0, 5_000])).not.toThrow();
+test('accepts an idle WAL that ends with a sync marker', () => {
+  expect(() => runCheck([2, 0], [0, 5_000])).not.toThrow();
 });
 
-test('one that ends with records gets its mark in time, or is found out', () => {
-  expect(() => look([2, 0, 3], [0, 700])).not.toThrow();
-  expect(() => look([2, 0, 3], [0, 701])).toThrow('vouched for by nobody');
+test('detects an idle WAL that gets no sync marker in time', () => {
+  expect(() => runCheck([2, 0, 3], [0, 700])).not.toThrow();
+  expect(() => runCheck([2, 0, 3], [0, 701])).toThrow('no sync marker');
 });
 
-test('what is under way is waited for', () => {
-  const check = new MarkCheck();
+test('waits for a flush in progress', () => {
+  const check = new SyncMarkerCheck();
   const busy = { ...logOf([1]), flushes: [{}] } as unknown as WalState;
   const files = () => [{ name: NAME, bytes: fileOf([1]) }];
   for (const now of [0, 1_000, 2_000]) check.afterTurn(busy, now, files);
   check.afterTurn(logOf([1]), 2_000, files);
   expect(() => check.afterTurn(logOf([1]), 2_600, files)).not.toThrow();
-  expect(() => check.afterTurn(logOf([1]), 2_701, files)).toThrow('vouched for by nobody');
+  expect(() => check.afterTurn(logOf([1]), 2_701, files)).toThrow('no sync marker');
 });

@@ -13,7 +13,7 @@ import {
 import { tailOf, type WalState } from '../../../src/core/wal/state.ts';
 import { violate } from '../online/violate.ts';
 
-/** A mark is due after the configured time, and on its way for a while. */
+/** Time allowed for writing a marker after it is due. */
 const GRACE_MS = 500;
 
 export interface DurableFile {
@@ -21,33 +21,33 @@ export interface DurableFile {
   readonly bytes: Uint8Array;
 }
 
-export class MarkCheck {
+export class SyncMarkerCheck {
   #ended: WalState['end'] | null = null;
   #sinceMs = 0;
-  #isLooked = false;
+  #isChecked = false;
 
-  /** `filesOf`: copies, so it is asked once for each end of the log that stays for long. */
+  /** `filesOf` copies the files, so it is called only once per idle period. */
   afterTurn(log: WalState, now: number, filesOf: () => readonly DurableFile[]): void {
     const { end, config } = log;
     const isIdle = log.phase === 'ready' && log.flushes.length === 0 && !log.isMarkWaiting;
     if (!isIdle || this.#ended === null || comparePositions(end, this.#ended) !== 0) {
       this.#ended = isIdle ? end : null;
       this.#sinceMs = now;
-      this.#isLooked = false;
+      this.#isChecked = false;
       return;
     }
-    if (this.#isLooked || now - this.#sinceMs <= config.idleMarkMs + GRACE_MS) return;
-    this.#isLooked = true;
+    if (this.#isChecked || now - this.#sinceMs <= config.idleMarkMs + GRACE_MS) return;
+    this.#isChecked = true;
     const tail = tailOf(log);
     const file = tail === null ? undefined : filesOf().find(({ name }) => name === tail.file);
     if (tail === null || file === undefined || end.sequence !== tail.sequence) return;
     if (lastCount(file.bytes, config.storeId, { sequence: tail.sequence, end: end.offset }) > 0) {
-      violate('durable-quorum', 'what the log holds last is vouched for by nobody');
+      violate('durable-quorum', 'the last flush of an idle WAL has no sync marker');
     }
   }
 }
 
-/** How many records the last flush holds; 0 for a mark, and where nothing is read. */
+/** The record count of the last flush. 0 for a sync marker, or if no flush is readable. */
 function lastCount(
   bytes: Uint8Array,
   storeId: string,

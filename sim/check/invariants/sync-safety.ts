@@ -23,11 +23,11 @@ import type { DiskPhase, SimulatedDisk } from '../../world/disk.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
 import { violate } from '../online/violate.ts';
 
-export class DiskLife {
+export class SyncSafetyCheck {
   #helper: Supervised = newSupervised(NO_RESTART);
   #incarnation = 0;
-  /** Of the operations that are done and not yet heard of, in their order: a sync that failed. */
-  #unheard: boolean[] = [];
+  /** One flag per completion that the node has not received yet. True for a failed sync. */
+  #undelivered: boolean[] = [];
   #isSyncLost = false;
   readonly #process: SimulatedProcess;
   readonly #disk: SimulatedDisk;
@@ -35,60 +35,60 @@ export class DiskLife {
   constructor(process: SimulatedProcess, disk: SimulatedDisk) {
     this.#process = process;
     this.#disk = disk;
-    disk.onOperation = (phase, operation, code) => this.#operated(phase, operation, code);
+    disk.onOperation = (phase, operation, code) => this.#onOperation(phase, operation, code);
   }
 
   afterTurn(node: Node): void {
     const { failure } = node;
-    this.#follow();
+    this.#resetOnRestart();
     if (failure === null) {
       const isLost = this.#isSyncLost && node.state.phase !== 'stopped';
-      if (isLost) violate('durable-quorum', 'a node goes on after a sync that failed');
+      if (isLost) violate('durable-quorum', 'a node continues after a failed sync');
       return;
     }
     if (failure.code !== 'DISK_FAILED' || this.#helper.life.state === 'down') return;
     const state = helperFailed(this.#helper, millis(0), 0);
-    if (state !== 'down') violate('durable-quorum', 'a disk is to be restarted');
+    if (state !== 'down') violate('durable-quorum', 'the policy restarts a failed disk');
   }
 
-  #operated(phase: DiskPhase, operation: DiskOperation, code: DiskCode | null): void {
-    this.#follow();
-    if (phase === 'submitted' && operation.kind === 'rename') this.#checkNamed(operation.source);
-    if (phase === 'completed') this.#unheard.push(code !== 'OK' && isLost(operation, code));
+  #onOperation(phase: DiskPhase, operation: DiskOperation, code: DiskCode | null): void {
+    this.#resetOnRestart();
+    if (phase === 'submitted' && operation.kind === 'rename') this.#checkRename(operation.source);
+    if (phase === 'completed') this.#undelivered.push(code !== 'OK' && isLost(operation, code));
     if (phase !== 'submitted' || this.#helper.life.state !== 'down') return;
     if (operation.kind === 'write' || isSync(operation)) {
       violate('durable-quorum', `a ${operation.kind} for a disk that is down`);
     }
   }
 
-  #checkNamed(file: string): void {
+  #checkRename(file: string): void {
     const isSettled = this.#disk.find(file)?.isSettled() ?? true;
-    if (!isSettled) violate('effect-order', `${file} gets a name before its content is synced`);
+    if (!isSettled) violate('effect-order', `${file} is renamed before its content is synced`);
   }
 
-  /** To be told all that enters the node, in order. */
+  /** Call with every input of the node, in order. */
   heard({ kind }: NodeEvent): void {
-    this.#follow();
-    if (kind === 'disk' && this.#unheard.shift() === true) this.#isSyncLost = true;
+    this.#resetOnRestart();
+    if (kind === 'disk' && this.#undelivered.shift() === true) this.#isSyncLost = true;
   }
 
-  /** Another process has another disk to lose. */
-  #follow(): void {
+  /** Resets the state when the process has restarted. */
+  #resetOnRestart(): void {
     const incarnation = this.#process.incarnation();
     if (incarnation === this.#incarnation) return;
     this.#incarnation = incarnation;
     this.#helper = newSupervised(NO_RESTART);
     helperOpened(this.#helper);
-    this.#unheard = [];
+    this.#undelivered = [];
     this.#isSyncLost = false;
   }
 }
 
-/** A sync that failed, of something that may count. */
+/** Whether a failed operation was a sync that the node may depend on. */
 function isLost(operation: DiskOperation, code: DiskCode | null): boolean {
-  const isGivenUp =
+  const isAbandoned =
     code === 'ENOSPC' && operation.kind === 'write' && operation.file.endsWith('.tmp');
-  return isSync(operation) && !isGivenUp;
+  return isSync(operation) && !isAbandoned;
 }
 
 function isSync(operation: DiskOperation): boolean {

@@ -12,36 +12,33 @@ import { lastIndex, lastTerm, termAt } from '../../../src/core/raft/log.ts';
 import type { PreVote, PreVoteReply, TimeoutNow, Vote } from '../../../src/core/raft/message.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { AppendHead } from '../online/frames.ts';
-import { type LogEnd, nameOf, type Scene } from '../online/records.ts';
+import { type LogEnd, nameOf, type Replica } from '../online/records.ts';
 import { violate } from '../online/violate.ts';
-import { checkToldVote } from './one-vote.ts';
+import { checkSentVote } from './one-vote.ts';
 
 export type Request = PreVote | PreVoteReply | Vote | TimeoutNow | AppendHead;
 
-const isBehind = (asked: LogEnd, own: LogEnd): boolean =>
-  asked.term < own.term || (asked.term === own.term && asked.index < own.index);
-
 const endOf = ({ log }: RaftState): LogEnd => ({ index: lastIndex(log), term: lastTerm(log) });
 
-/** A frame leaves at the end of its turn: a later term may have come in the same turn. */
-export function checkRequest(scene: Scene, message: Request): void {
-  const { group, raft, store } = scene;
+/** A frame is sent at the end of its turn, so the sender may already be in a later term. */
+export function checkRequest(replica: Replica, message: Request): void {
+  const { group, raft, store } = replica;
   if (message.type === 'timeout-now') {
-    group.handovers.add(`${message.term} ${nameOf(message.to)}`);
+    group.transfers.add(`${message.term} ${nameOf(message.to)}`);
     return;
   }
-  if (message.type === 'vote') checkToldVote(scene, message.term, store.name);
-  if (message.type === 'pre-vote-reply' && message.granted) notePreVote(scene, message);
+  if (message.type === 'vote') checkSentVote(replica, message.term, store.name);
+  if (message.type === 'pre-vote-reply' && message.granted) notePreVote(replica, message);
   if (message.term !== raft.currentTerm) return;
   switch (message.type) {
     case 'vote':
       if (raft.role === 'candidate') checkLogEnd(raft, message);
       break;
     case 'pre-vote':
-      checkPreVote(scene, message);
+      checkPreVote(replica, message);
       break;
     case 'append':
-      checkAppend(scene, message);
+      checkAppend(replica, message);
       break;
   }
 }
@@ -49,39 +46,36 @@ export function checkRequest(scene: Scene, message: Request): void {
 function checkLogEnd(raft: RaftState, { lastIndex: index, lastTerm: term }: Vote): void {
   const own = endOf(raft);
   if (index === own.index && term === own.term) return;
-  violate('leader-completeness', `asks with a log to ${index}, and has one to ${own.index}`);
+  violate('leader-completeness', `campaigns with last index ${index}, not ${own.index}`);
 }
 
-function checkPreVote({ store, raft }: Scene, asked: PreVote): void {
+function checkPreVote({ raft }: Replica, asked: PreVote): void {
   if (raft.role !== 'pre-candidate') return;
   if (asked.askedTerm !== raft.currentTerm + 1) {
     violate('monotonic', `asks for term ${asked.askedTerm} in term ${raft.currentTerm}`);
   }
-  const before = store.askedWith.get(asked.askedTerm);
-  const end = { index: asked.lastIndex, term: asked.lastTerm };
-  if (before === undefined || isBehind(before, end)) store.askedWith.set(asked.askedTerm, end);
 }
 
-/** It counts, whatever term its giver has come to in the same turn. */
-function notePreVote({ group, store }: Scene, { askedTerm, to }: PreVoteReply): void {
+/** A pre-vote counts even if its sender changed terms in the same turn. */
+function notePreVote({ group, store }: Replica, { askedTerm, to }: PreVoteReply): void {
   const key = `${askedTerm} ${nameOf(to)}`;
   const granted = group.preVotes.get(key) ?? new Set<string>();
   granted.add(store.name);
   group.preVotes.set(key, granted);
 }
 
-function checkAppend({ group, store, raft }: Scene, append: AppendHead): void {
+function checkAppend({ group, store, raft }: Replica, append: AppendHead): void {
   const { term, previousIndex, previousTerm, commitIndex } = append;
   const leader = group.leaders.get(term);
   if (leader !== undefined && leader !== store.name) {
-    violate('election-safety', `appends in a term that another one leads: ${term}`);
+    violate('election-safety', `appends in term ${term}, which another node leads`);
   }
   if (raft.leading === null) return;
   if (raft.hardStateTicket > raft.durableTicket) {
     violate('effect-order', `appends in term ${term}, which is not durable`);
   }
   if (commitIndex > raft.commitIndex) {
-    violate('state-machine-safety', `tells that ${commitIndex} is committed, and does not know it`);
+    violate('state-machine-safety', `sends commit index ${commitIndex}, which is above its own`);
   }
   const held = termAt(raft.log, previousIndex as LogIndex);
   if (previousIndex === 0 || held === null || held === previousTerm) return;

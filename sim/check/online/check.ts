@@ -21,45 +21,44 @@ import { checkElectable } from '../invariants/leader-completeness.ts';
 import { checkLog, checkUnclaimed } from '../invariants/log-matching.ts';
 import { checkMonotonic } from '../invariants/monotonic.ts';
 import { checkSavedVote, voteIn } from '../invariants/one-vote.ts';
-import { checkInForce } from '../invariants/quorum-overlap.ts';
+import { checkActiveConfiguration } from '../invariants/quorum-overlap.ts';
 import { ReadCheck } from '../invariants/read-index.ts';
-import { LeaveCheck } from '../invariants/safe-discard.ts';
+import { SafeDiscardCheck } from '../invariants/safe-discard.ts';
 import { checkState, isNewChain } from '../invariants/state-hash.ts';
 import { checkCommitted, checkUnchanged } from '../invariants/state-machine-safety.ts';
 import { checkRequest } from '../invariants/valid-raft-requests.ts';
-import { saidIn } from './frames.ts';
+import { messagesIn } from './frames.ts';
 import {
   type GroupRecord,
-  heldIn,
+  logInMemory,
   nameOf,
   newGroupRecord,
-  newLooked,
+  newLastChecked,
   newStoreRecord,
-  type Scene,
+  type Replica,
   type StoreRecord,
 } from './records.ts';
-import { heldBy } from './recovery.ts';
+import { logOnDisk } from './recovery.ts';
 import { violate } from './violate.ts';
 
-interface Book {
+interface GroupRecords {
   readonly group: GroupRecord;
   readonly stores: Map<string, StoreRecord>;
 }
 
-/** What is to be looked at. */
-export interface Look {
+export interface TurnFlags {
   readonly hasStepped: boolean;
   readonly isStateChecked: boolean;
 }
 
 export class OnlineCheck {
-  readonly #books = new Map<GroupId, Book>();
+  readonly #recordsByGroup = new Map<GroupId, GroupRecords>();
   readonly #reads = new ReadCheck();
   readonly #timers = new TimerCheck();
-  readonly discards = new LeaveCheck();
+  readonly discards = new SafeDiscardCheck();
   readonly #view = newPeerFrameView();
   readonly #transfers = new WeakMap<RaftState, TransferAt>();
-  readonly #scenes = new WeakMap<RaftState, Scene>();
+  readonly #replicas = new WeakMap<RaftState, Replica>();
   readonly #expiredPerEntryMax: number;
 
   constructor(expiredPerEntryMax: number) {
@@ -67,36 +66,35 @@ export class OnlineCheck {
   }
 
   /**
-   * `hasStepped` false: the Raft machine has taken no step in this turn, and is what it was. `isJudged`
-   * false: the state of this node is known to be wrong, its log is not.
+   * `hasStepped` is false if the Raft machine took no step in this turn. `isStateChecked` is false
+   * if a scenario corrupted the node's state. Its log is still checked.
    */
-  afterTurn(group: Group, now: number, { hasStepped, isStateChecked }: Look): void {
+  afterTurn(group: Group, now: number, { hasStepped, isStateChecked }: TurnFlags): void {
     const { id, raft, store } = group;
-    const scene = this.#scene(id, raft);
+    const replica = this.#replica(id, raft);
     this.#checkTransfer(group);
-    if (hasStepped) this.#afterStep(scene, now);
-    else checkUnchanged(scene.store);
-    if (isStateChecked && isNewChain(scene, store)) checkState(scene, group);
+    if (hasStepped) this.#afterStep(replica, now);
+    else checkUnchanged(replica.store);
+    if (isStateChecked && isNewChain(replica, store)) checkState(replica, group);
   }
 
-  #afterStep(scene: Scene, now: number): void {
-    const { raft } = scene;
-    if (scene.store.raft !== raft) began(scene);
+  #afterStep(replica: Replica, now: number): void {
+    const { raft } = replica;
+    if (replica.store.raft !== raft) checkStart(replica);
     this.#timers.afterTurn(raft, now);
-    noteClaims(scene);
-    const floor = scene.group.committed.length - 1;
-    const isNews = checkCommitted(scene);
-    checkLog(scene);
-    checkInForce(scene);
-    checkRole(scene);
-    checkElections(scene);
-    // A cause is named before what comes of it: whom the leader believes, whose votes would do, and
-    // whose disks hold it.
-    checkMatches(scene);
-    if (isNews) checkElectable(scene);
-    if (isNews) checkDurable(scene);
-    this.#reads.afterTurn(scene, floor);
-    checkMonotonic(scene);
+    noteClaims(replica);
+    const floor = replica.group.committed.length - 1;
+    const isNewCommit = checkCommitted(replica);
+    checkLog(replica);
+    checkActiveConfiguration(replica);
+    checkRole(replica);
+    checkElections(replica);
+    // Report causes before effects: match indices, then electability, then durability.
+    checkMatches(replica);
+    if (isNewCommit) checkElectable(replica);
+    if (isNewCommit) checkDurable(replica);
+    this.#reads.afterTurn(replica, floor);
+    checkMonotonic(replica);
   }
 
   #checkTransfer(group: Group): void {
@@ -108,77 +106,77 @@ export class OnlineCheck {
     this.#transfers.set(group.raft, now);
   }
 
-  /** A frame leaves `self`, whose groups are as given. Answers whether it promises anything. */
+  /** Checks a frame that `self` sends. Returns true if it holds a vote or an acknowledgement. */
   sent(frame: Uint8Array, self: Member, groups: readonly Group[]): boolean {
     let hasPromise = false;
-    for (const { group, message } of saidIn(this.#view, frame)) {
+    for (const { group, message } of messagesIn(this.#view, frame)) {
       const sender = groups.find(({ id }) => id === group);
       if (sender === undefined || peerFrameFromStore(this.#view) !== self.store) continue;
-      const scene = this.#scene(group, sender.raft);
+      const replica = this.#replica(group, sender.raft);
       if (message.type === 'empty') {
         checkEmpty(sender.raft);
         continue;
       }
-      if (message.type === 'leave') {
-        const left = { id: group, leader: sender.raft, ...this.#book(group) };
-        this.discards.given(left, message.to.id);
+      if (message.type === 'discard-approval') {
+        const approving = { id: group, leader: sender.raft, ...this.#records(group) };
+        this.discards.approved(approving, message.to.id);
         continue;
       }
       if (message.type === 'append-reply') this.#reads.answered(group, message);
       const isReply = message.type === 'vote-reply' || message.type === 'append-reply';
-      if (!isReply) checkRequest(scene, message);
-      else if (checkPromise(scene, message)) hasPromise = true;
+      if (!isReply) checkRequest(replica, message);
+      else if (checkPromise(replica, message)) hasPromise = true;
     }
-    // Whatever the frame holds, Raft's or not: as another store it is refused, or believed.
+    // On any channel, a frame with an old store id would be rejected or wrongly trusted.
     if (peerFrameFromStore(this.#view) !== self.store) {
-      violate('liveness', `node ${self.id} speaks for a store that it has given up`);
+      violate('liveness', `node ${self.id} sends with the id of a discarded store`);
     }
     return hasPromise;
   }
 
-  /** The whole state of a replica that has applied all that is committed. */
+  /** Checks the full state of a replica that has applied all committed entries. */
   checkFullState({ id, store }: Group): void {
-    this.#books.get(id)?.group.follower.look(store);
+    this.#recordsByGroup.get(id)?.group.follower.look(store);
   }
 
-  /** What `self` would find on its disk if the power went now. */
+  /** Checks `groups`, which `self` would recover after a power loss now. */
   onDisk(self: Member, groups: readonly RecoveredGroup[]): void {
-    for (const [id, { group, stores }] of this.#books) {
+    for (const [id, { group, stores }] of this.#recordsByGroup) {
       const store = stores.get(nameOf(self));
       if (store === undefined) continue;
       const found = groups.find((other) => other.group === id);
       if (found === undefined) {
-        if (store.durableTerm > 0) violate('durable-quorum', 'nothing of a group is on the disk');
+        if (store.durableTerm > 0) violate('durable-quorum', 'a group is missing from the disk');
         continue;
       }
       checkSavedVote(store, found.hardState);
-      const held = heldBy(found);
+      const held = logOnDisk(found);
       checkClaims(store, held);
       checkUnclaimed(group, store, held);
     }
   }
 
-  #scene(id: GroupId, raft: RaftState): Scene {
-    let scene = this.#scenes.get(raft);
-    if (scene === undefined) {
-      const book = this.#book(id);
-      scene = { ...book, store: storeOf(book, nameOf(raft.config.self)), raft };
-      this.#scenes.set(raft, scene);
+  #replica(id: GroupId, raft: RaftState): Replica {
+    let replica = this.#replicas.get(raft);
+    if (replica === undefined) {
+      const records = this.#records(id);
+      replica = { ...records, store: storeOf(records, nameOf(raft.config.self)), raft };
+      this.#replicas.set(raft, replica);
     }
-    return scene;
+    return replica;
   }
 
-  #book(id: GroupId): Book {
-    let book = this.#books.get(id);
-    if (book === undefined) {
-      book = { group: newGroupRecord(this.#expiredPerEntryMax), stores: new Map() };
-      this.#books.set(id, book);
+  #records(id: GroupId): GroupRecords {
+    let records = this.#recordsByGroup.get(id);
+    if (records === undefined) {
+      records = { group: newGroupRecord(this.#expiredPerEntryMax), stores: new Map() };
+      this.#recordsByGroup.set(id, records);
     }
-    return book;
+    return records;
   }
 }
 
-function storeOf({ stores }: Book, name: string): StoreRecord {
+function storeOf({ stores }: GroupRecords, name: string): StoreRecord {
   let record = stores.get(name);
   if (record === undefined) {
     record = newStoreRecord(name);
@@ -187,13 +185,13 @@ function storeOf({ stores }: Book, name: string): StoreRecord {
   return record;
 }
 
-/** A store is seen for the first time since it was started: what it held must be there. */
-function began({ store, raft }: Scene): void {
+/** Runs at the first check after a store starts. Its durable state must have survived. */
+function checkStart({ store, raft }: Replica): void {
   const isFirst = store.raft === null;
   store.raft = raft;
   store.role = null;
-  store.looked = newLooked();
-  store.judgedVote = voteIn(raft);
+  store.lastChecked = newLastChecked();
+  store.checkedVote = voteIn(raft);
   store.commit = raft.commitIndex;
   store.applied = raft.appliedIndex;
   store.durable = raft.durableIndex;
@@ -202,8 +200,8 @@ function began({ store, raft }: Scene): void {
   store.seenBase = -1;
   if (isFirst) return;
   checkSavedVote(store, { term: raft.currentTerm, votedFor: raft.votedFor });
-  checkClaims(store, heldIn(raft));
-  // Recovery may bring entries back from below the base that there was.
+  checkClaims(store, logInMemory(raft));
+  // Recovery may restore entries below the previous base.
   store.claimBase = raft.log.baseIndex;
   store.claims.length = 0;
 }

@@ -16,31 +16,35 @@ import { MESSAGE_TYPE, readMessage } from '../../../src/core/raft/codec.ts';
 import type { Append, Message } from '../../../src/core/raft/message.ts';
 import type { Member } from '../../../src/core/types.ts';
 
-/** A leader's leave to give a store up. */
-interface Leave {
-  readonly type: 'leave';
+/** A leader's approval to discard a store. */
+interface DiscardApproval {
+  readonly type: 'discard-approval';
   readonly to: Member;
 }
 
-/** The word of a founder, or of whoever seeks a seat. */
-interface Empty {
+/** A bootstrapping or joining node reports that its store is empty. */
+interface EmptyStoreReport {
   readonly type: 'empty';
 }
 
-export type Said = Exclude<Message, Append> | AppendHead | Leave | Empty;
+export type SentMessage =
+  | Exclude<Message, Append>
+  | AppendHead
+  | DiscardApproval
+  | EmptyStoreReport;
 
-/** What Raft says in `frame`, who gets leave, and who is empty, seen through `view`: of appends the heads. */
-export function* saidIn(
+/** Yields the Raft messages, discard approvals and empty-store reports in `frame`. */
+export function* messagesIn(
   view: PeerFrameView,
   frame: Uint8Array,
-): Generator<{ group: GroupId; message: Said }> {
+): Generator<{ group: GroupId; message: SentMessage }> {
   if (readPeerFrame(view, frame) !== null) return;
   while (nextMessage(view)) {
     if (view.channel === CHANNEL.FORMATION && isEmptyIn(view)) {
       yield { group: view.group as GroupId, message: { type: 'empty' } };
     }
-    const isLeave = view.channel === CHANNEL.REPAIR && view.type === REPAIR_TYPE.LEAVE;
-    if (view.channel !== CHANNEL.RAFT && !isLeave) continue;
+    const isApproval = view.channel === CHANNEL.REPAIR && view.type === REPAIR_TYPE.LEAVE;
+    if (view.channel !== CHANNEL.RAFT && !isApproval) continue;
     if (view.channel === CHANNEL.RAFT && view.type === MESSAGE_TYPE.append) {
       yield { group: view.group as GroupId, message: appendHeadOf(view) };
       continue;
@@ -48,8 +52,8 @@ export function* saidIn(
     const from = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };
     const to = { id: view.to as NodeId, store: peerFrameToStore(view) as StoreId };
     const group = view.group as GroupId;
-    if (isLeave) {
-      yield { group, message: { type: 'leave', to } };
+    if (isApproval) {
+      yield { group, message: { type: 'discard-approval', to } };
       continue;
     }
     const range = { at: view.bodyAt, end: view.bodyAt + view.bodyBytes };
@@ -62,7 +66,7 @@ function isEmptyIn({ bytes, bodyAt, bodyBytes }: PeerFrameView): boolean {
   return decodeStatus(bytes.subarray(bodyAt, bodyAt + bodyBytes))?.isEmpty === true;
 }
 
-/** What of an append can be told without its entries, whose checksums cost. */
+/** An append without its entries, whose checksums are expensive to verify. */
 export interface AppendHead {
   readonly type: 'append';
   readonly term: number;

@@ -11,143 +11,149 @@ import type { Node } from '../../../src/node/node.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { SimulatedDisk } from '../../world/disk.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
-import { HeededCheck } from '../invariants/backpressure-release.ts';
-import { FreshCheck } from '../invariants/bounded-staleness.ts';
-import { OfficeCheck } from '../invariants/check-quorum.ts';
+import { BackpressureCheck } from '../invariants/backpressure-release.ts';
+import { StalenessCheck } from '../invariants/bounded-staleness.ts';
+import { QuorumContactCheck } from '../invariants/check-quorum.ts';
 import { VerdictCheck } from '../invariants/divergence-detection.ts';
-import { checkPromised } from '../invariants/durability-level.ts';
-import { HandedCheck } from '../invariants/leadership-transfer.ts';
-import { checkLetGo, ShortCheck } from '../invariants/log-compaction.ts';
-import { checkPiles, checkRecovered, checkViews } from '../invariants/memory-bounds.ts';
-import { HeardCheck } from '../invariants/message-delivery.ts';
+import { checkDurabilityLevel } from '../invariants/durability-level.ts';
+import { LeadershipTransferCheck } from '../invariants/leadership-transfer.ts';
+import { checkWalReleased, LogRetentionCheck } from '../invariants/log-compaction.ts';
+import {
+  checkCollectionSizes,
+  checkRecoveryBuffersFreed,
+  checkRetainedBuffers,
+} from '../invariants/memory-bounds.ts';
+import { DeliveryCheck } from '../invariants/message-delivery.ts';
 import { BusyLoopCheck } from '../invariants/no-busy-loop.ts';
-import { PretextCheck } from '../invariants/no-false-rejections.ts';
-import { checkLitter } from '../invariants/no-orphan-files.ts';
-import { PromptCheck } from '../invariants/no-stalled-work.ts';
-import { BegunCheck, checkAgreeing } from '../invariants/snapshot-progress.ts';
-import { MarkCheck } from '../invariants/sync-marker.ts';
-import { DiskLife } from '../invariants/sync-safety.ts';
+import { RejectionCheck } from '../invariants/no-false-rejections.ts';
+import { checkNoOrphanFiles } from '../invariants/no-orphan-files.ts';
+import { StalledWorkCheck } from '../invariants/no-stalled-work.ts';
+import {
+  checkSnapshotStatesAgree,
+  SnapshotProgressCheck,
+} from '../invariants/snapshot-progress.ts';
+import { SyncMarkerCheck } from '../invariants/sync-marker.ts';
+import { SyncSafetyCheck } from '../invariants/sync-safety.ts';
 import { violate } from './violate.ts';
 
-const PILES_CHECK_TURNS = 512;
-const HOLDINGS_CHECK_TURNS = 16;
-const LITTER_CHECK_TURNS = 64;
+const COLLECTION_CHECK_TURNS = 512;
+const RELEASE_CHECK_TURNS = 16;
+const ORPHAN_CHECK_TURNS = 64;
 
 export class NodeChecks {
   readonly #process: SimulatedProcess;
-  readonly #disk: DiskLife;
+  readonly #disk: SyncSafetyCheck;
   readonly #files: SimulatedDisk;
-  readonly #office = new OfficeCheck();
-  readonly #heard = new HeardCheck();
-  readonly #heeded = new HeededCheck();
-  readonly #short = new ShortCheck();
+  readonly #quorumContact = new QuorumContactCheck();
+  readonly #delivery = new DeliveryCheck();
+  readonly #backpressure = new BackpressureCheck();
+  readonly #retention = new LogRetentionCheck();
   readonly #verdicts = new VerdictCheck();
   readonly #busyLoop = new BusyLoopCheck();
-  marks = new MarkCheck();
+  marks = new SyncMarkerCheck();
   #turns = 0;
   #hasServed = false;
   #isAskedToStop = false;
 
   constructor(process: SimulatedProcess, disk: SimulatedDisk) {
-    this.#disk = new DiskLife(process, disk);
+    this.#disk = new SyncSafetyCheck(process, disk);
     this.#files = disk;
     this.#process = process;
   }
 
   restarted(): void {
-    this.#office.restarted();
-    this.#heard.restarted();
-    this.#heeded.restarted();
+    this.#quorumContact.restarted();
+    this.#delivery.restarted();
+    this.#backpressure.restarted();
     this.#busyLoop.restarted();
-    this.marks = new MarkCheck();
+    this.marks = new SyncMarkerCheck();
     this.#hasServed = false;
     this.#isAskedToStop = false;
   }
 
-  /** The node's next turn begins with that. */
+  /** The node's next turn starts with a stop request. */
   askedToStop(): void {
     this.#isAskedToStop = true;
   }
 
-  /** To be told all that enters the node, in order. */
+  /** Call with every input of the node, in order. */
   heard(event: NodeEvent): void {
     this.#disk.heard(event);
-    this.#heeded.heard(event);
+    this.#backpressure.heard(event);
     if (event.kind !== 'peer-frame') return;
-    this.#office.heard(event.bytes);
-    this.#heard.heard(event.bytes);
+    this.#quorumContact.heard(event.bytes);
+    this.#delivery.heard(event.bytes);
   }
 
-  /** First of all: a node whose disk failed is to be judged by nothing else. */
+  /** Runs before all other checks, so that a disk failure is reported first. */
   afterTurn(node: Node): void {
     this.#disk.afterTurn(node);
     const { config, stopping, failure, phase } = node.state;
     const isHeard = stopping !== null || failure !== null;
     if (this.#isAskedToStop && !isHeard) {
-      violate('liveness', `node ${config.id} is asked to stop while ${phase}, and does not`);
+      violate('liveness', `node ${config.id} ignores a stop request while ${phase}`);
     }
     this.#isAskedToStop = false;
   }
 
-  /** What it has heard, and what came of it. */
+  /** Checks how the node handled the turn's inputs, and its resource bounds. */
   check(state: NodeState): void {
-    this.#office.afterTurn(state);
-    this.#heard.afterTurn(state);
-    this.#heeded.afterTurn(state);
-    this.#short.afterTurn(state);
+    this.#quorumContact.afterTurn(state);
+    this.#delivery.afterTurn(state);
+    this.#backpressure.afterTurn(state);
+    this.#retention.afterTurn(state);
     this.#verdicts.afterTurn(state);
     this.#busyLoop.afterTurn(state, this.#process.dueAt);
-    if (++this.#turns % PILES_CHECK_TURNS === 0) checkPiles(state);
-    if (this.#turns % LITTER_CHECK_TURNS === 0) checkLitter(state, this.#files.files());
-    if (this.#turns % HOLDINGS_CHECK_TURNS === 0) checkLetGo(state);
+    if (++this.#turns % COLLECTION_CHECK_TURNS === 0) checkCollectionSizes(state);
+    if (this.#turns % ORPHAN_CHECK_TURNS === 0) checkNoOrphanFiles(state, this.#files.files());
+    if (this.#turns % RELEASE_CHECK_TURNS === 0) checkWalReleased(state);
     if (this.#hasServed || state.phase !== 'serving') return;
     this.#hasServed = true;
-    checkRecovered(state);
+    checkRecoveryBuffersFreed(state);
   }
 }
 
 export class ServingChecks {
-  readonly #prompt = new PromptCheck();
-  readonly #begun = new BegunCheck();
-  readonly #fresh = new FreshCheck();
-  readonly #pretexts = new PretextCheck();
-  readonly #handed = new HandedCheck();
+  readonly #stalledWork = new StalledWorkCheck();
+  readonly #snapshotProgress = new SnapshotProgressCheck();
+  readonly #staleness = new StalenessCheck();
+  readonly #rejections = new RejectionCheck();
+  readonly #transfers = new LeadershipTransferCheck();
 
-  /** An operator asks the node for something. */
   onAdminRequest(node: NodeId, { kind }: AdminRequest): void {
-    if (kind === 'transfer') this.#handed.told(node);
+    if (kind === 'transfer') this.#transfers.onTransferRequest(node);
   }
 
-  /** `isGarbled`: frames come damaged. */
+  /** `isGarbled`: the run has damaged frames. */
   afterTurn(node: NodeState, isGarbled: boolean): void {
-    this.#prompt.afterTurn(node);
-    this.#begun.afterTurn(node);
-    this.#fresh.afterTurn(node);
-    this.#pretexts.afterTurn(node, isGarbled);
-    this.#handed.afterTurn(node);
-    checkAgreeing(node);
-    checkPromised(node);
+    this.#stalledWork.afterTurn(node);
+    this.#snapshotProgress.afterTurn(node);
+    this.#staleness.afterTurn(node);
+    this.#rejections.afterTurn(node, isGarbled);
+    this.#transfers.afterTurn(node);
+    checkSnapshotStatesAgree(node);
+    checkDurabilityLevel(node);
   }
 }
 
-/** The log's own check counts everything that lives: now and then will do. */
+/** The WAL's self-check counts all live records, so it runs rarely. */
 const WAL_CHECK_TURNS = 100;
 const FILES_CHECK_TURNS = 8;
-/** Looks at every entry in memory; what is kept in vain stays. */
-const VIEWS_CHECK_TURNS = 64;
-/** SWIM has worlds of its own, in which every step is checked. */
+/** This check visits every entry in memory. A leak persists, so rare checks find it. */
+const BUFFER_CHECK_TURNS = 64;
+/** SWIM has its own simulations, which check every step. */
 const SWIM_CHECK_TURNS = 16;
 
-/** Those that a node has one of. */
+/** Runs the self-checks of the per-node machines. `turns` counts the turns of all nodes. */
 export function checkMachines(node: NodeState, turns: number): void {
   if (node.wal !== null && turns % WAL_CHECK_TURNS === 0) wal.check(node.wal);
   if (node.formation !== null) formation.check(node.formation);
   if (node.swim !== null && turns % SWIM_CHECK_TURNS === 0) swim.check(node.swim);
 }
 
-/** Those of its groups. */
+/** Runs the self-checks of the per-group machines. The cluster checks Raft whenever it steps. */
 export function checkGroups(node: NodeState, turns: number): void {
-  if (turns % VIEWS_CHECK_TURNS === 0) checkViews(node);
+  if (turns % BUFFER_CHECK_TURNS === 0) checkRetainedBuffers(node);
   if (turns % FILES_CHECK_TURNS !== 0) return;
   for (const { files, hashes: verdicts } of node.groups) {
     snapshots.check(files);

@@ -1,4 +1,4 @@
-/** What a quorum is, by the thesis and not by the machine that is judged (§4.3). */
+/** Quorums as the thesis defines them (§4.3), independent of the code under test. */
 import { sameMember } from '../../../src/core/members.ts';
 import type { Configuration, Member } from '../../../src/core/types.ts';
 
@@ -14,7 +14,7 @@ export const hasVote = ({ voters, outgoing }: Configuration, member: Member): bo
   voters.some((voter) => sameMember(voter, member)) ||
   outgoing.some((voter) => sameMember(voter, member));
 
-/** Everybody who gets the log; who votes in both halves is named twice. */
+/** All members that receive the log. A voter in both halves appears twice. */
 export const membersOf = ({ voters, outgoing, learners }: Configuration): readonly Member[] => [
   ...voters,
   ...outgoing,

@@ -19,7 +19,7 @@ import { Follower } from '../reference/follower.ts';
 
 export const nameOf = (member: Member): string => `${member.id}/${member.store}`;
 
-/** The end of a log, as a vote request tells it. */
+/** The last index and term of a log, as in a vote request. */
 export interface LogEnd {
   readonly index: number;
   readonly term: number;
@@ -31,8 +31,8 @@ export interface Walked {
   readonly count: number;
 }
 
-/** What the last look saw of a running state. */
-export interface Looked {
+/** The values of a running replica at the last check. */
+export interface LastChecked {
   vote: Member | null;
   voteTerm: number;
   isVoteSaved: boolean;
@@ -41,18 +41,18 @@ export interface Looked {
   isSettled: boolean;
   configurations: number;
   newest: number;
-  /** The configurations whose steps were held against the chart. */
+  /** The configurations already checked against the chart. */
   walked: Walked;
   leading: LeaderState | null;
-  /** By which voters it decided, and which its log named. */
-  believed: Configuration | null;
+  /** The configuration that the node used, and the one in its log. */
+  used: Configuration | null;
   inForce: Configuration | null;
   chainIndex: number;
   chainHigh: number;
   chainLow: number;
 }
 
-export const newLooked = (): Looked => ({
+export const newLastChecked = (): LastChecked => ({
   vote: null,
   voteTerm: 0,
   isVoteSaved: false,
@@ -63,7 +63,7 @@ export const newLooked = (): Looked => ({
   newest: 0,
   walked: { first: null, last: null, count: 0 },
   leading: null,
-  believed: null,
+  used: null,
   inForce: null,
   chainIndex: 0,
   chainHigh: 0,
@@ -73,27 +73,25 @@ export const newLooked = (): Looked => ({
 /** One store's record in one group, kept across its restarts. */
 export interface StoreRecord {
   readonly name: string;
-  /** The running state that was seen last; another object is another incarnation. */
+  /** The Raft state at the last check. A different object means a restart. */
   raft: RaftState | null;
   role: RoleAt | null;
-  /** What was judged at the last look, to judge changes only. */
-  looked: Looked;
+  /** Lets the checkers skip what has not changed. */
+  lastChecked: LastChecked;
   /** The highest term that was durable. */
   durableTerm: number;
-  /** The term at the last look, durable or not. */
+  /** The term at the last check, durable or not. */
   term: number;
-  /** By term: whom it voted for, durably or by a reply that has left. */
+  /** By term: the candidate of its durable or sent vote. */
   readonly votes: Map<number, string>;
-  /** By term: the end of its log when it stood as a candidate. */
+  /** By term: the end of its log as a candidate. */
   readonly candidacies: Map<number, LogEnd>;
-  /** By term: the longest log with which it asked whether it could win it. */
-  readonly askedWith: Map<number, LogEnd>;
-  /** The vote that was judged last: `term candidate`. */
-  judgedVote: string;
-  /** Entries (seenBase, …] as they stood at the last look, and the configurations among them. */
+  /** The last vote checked, as `term candidate`. */
+  checkedVote: string;
+  /** The entries after `seenBase` at the last check, and the configurations among them. */
   seenBase: number;
   seen: Uint8Array[];
-  /** Their header CRCs, as they were when they came in. */
+  /** Their header CRCs when they were first seen. */
   seenCrcs: number[];
   configurations: ConfigurationAt[];
   /** Terms of the entries claimed durable, from claimBase + 1 on. */
@@ -101,30 +99,30 @@ export interface StoreRecord {
   claims: number[];
   commit: number;
   applied: number;
-  /** What it took to be durable at the last look. */
+  /** Its durable index at the last check. */
   durable: number;
-  /** Its log was `unsafe` at the last look. */
+  /** Its log was `unsafe` at the last check. */
   isUnsafe: boolean;
-  /** It counted unsafe acknowledgements once: they may count for nothing later. */
+  /** It has counted unsafe acknowledgements, so its match indices may be reset. */
   wasUnsafe: boolean;
 }
 
 export interface GroupRecord {
   /** By term. */
   readonly leaders: Map<number, string>;
-  /** By `term asker`: who said that it would vote for it. */
+  /** By `term candidate`: the stores that granted a pre-vote. */
   readonly preVotes: Map<string, Set<string>>;
   /** By `term leader member`: the highest index that the member acknowledged in it. */
   readonly acknowledged: Map<string, number>;
-  /** `term target` of each word to take over from the leader of that term. */
-  readonly handovers: Set<string>;
-  /** By index and term: what an entry is, and the term of the one before it. */
+  /** `term target` of each TimeoutNow message. */
+  readonly transfers: Set<string>;
+  /** By index and term: an entry's CRC and the term of the entry before it. */
   readonly entries: Map<number, { readonly crc: number; readonly previousTerm: number }>;
   /** Header CRC of each committed entry, by index; 0: not known. */
   readonly committed: number[];
   /**
-   * In which term it was committed, at most: leaders of later terms have it. An entry may be older
-   * than the term that commits it, and a leader whose votes were late need not have such a one.
+   * By index: an upper bound of the term that committed the entry. Leaders of later terms must have
+   * it. The entry's own term may be older, and a leader elected by delayed votes may lack it.
    */
   readonly committedTerms: number[];
   /** Committed configurations, oldest first. */
@@ -132,13 +130,13 @@ export interface GroupRecord {
   readonly chains: Map<number, string>;
   /** By applied index. */
   readonly contents: Map<number, Content>;
-  /** What the committed entries make of a store. */
+  /** The reference store, which applies the committed entries. */
   readonly follower: Follower;
-  /** Of each office: what its leader was seen to know of each member. */
+  /** Per leadership: the last match index seen for each member. */
   readonly matches: WeakMap<LeaderState, Map<string, number>>;
-  /** Rows of leaders, all together, as they were seen: others come with other members. */
-  readonly rowsSeen: WeakSet<readonly Progress[]>;
-  /** The same, by what the leader itself keeps of a member: to look at changes only. */
+  /** The progress lists already seen. A membership change creates a new list. */
+  readonly progressSeen: WeakSet<readonly Progress[]>;
+  /** The last match index per progress object, to skip unchanged ones quickly. */
   readonly matchesSeen: WeakMap<Progress, number>;
 }
 
@@ -147,13 +145,12 @@ export function newStoreRecord(name: string): StoreRecord {
     name,
     raft: null,
     role: null,
-    looked: newLooked(),
+    lastChecked: newLastChecked(),
     durableTerm: 0,
     term: 0,
     votes: new Map(),
     candidacies: new Map(),
-    askedWith: new Map(),
-    judgedVote: '',
+    checkedVote: '',
     seenBase: 0,
     seen: [],
     seenCrcs: [],
@@ -173,7 +170,7 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
     leaders: new Map(),
     preVotes: new Map(),
     acknowledged: new Map(),
-    handovers: new Set(),
+    transfers: new Set(),
     entries: new Map(),
     committed: [0],
     committedTerms: [0],
@@ -182,7 +179,7 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
     contents: new Map(),
     follower: new Follower(expiredPerEntryMax),
     matches: new WeakMap(),
-    rowsSeen: new WeakSet(),
+    progressSeen: new WeakSet(),
     matchesSeen: new WeakMap(),
   };
 }
@@ -190,26 +187,26 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
 /** Whether the store is known to hold the entry of `term` at `index` durably. */
 export function holds(record: StoreRecord | undefined, index: number, term: number): boolean {
   if (record === undefined) return false;
-  // What lies below a durable base was committed, and there is one such entry.
+  // Entries up to a durable base are committed, so their terms need no comparison.
   if (index <= record.claimBase || isBeingReplaced(record, index)) return true;
   return record.claims[index - record.claimBase - 1] === term;
 }
 
 /**
- * A leader's snapshot stands in the way: its mark is not durable yet, and which of the entries
- * below it are, memory does not tell any more.
+ * Whether an installed snapshot covers `index` and its mark is not durable yet. Memory then no
+ * longer shows which of the covered entries are durable.
  */
 function isBeingReplaced({ raft }: StoreRecord, index: number): boolean {
   if (raft === null || index > raft.log.baseIndex) return false;
   return raft.log.baseTicket > raft.durableTicket;
 }
 
-/** The configuration that the store's own log puts in force, whatever the store believes. */
+/** The latest configuration in the store's log, whichever one the store uses. */
 export function configurationInForce(record: StoreRecord): Configuration | null {
   return record.configurations.at(-1)?.configuration ?? null;
 }
 
-export interface Scene {
+export interface Replica {
   readonly group: GroupRecord;
   readonly store: StoreRecord;
   /** All stores of the group, by name. */
@@ -221,14 +218,14 @@ const HEADER_CRC_AT = 44;
 
 export const crcOf = (entry: Uint8Array): number => getU32(entry, HEADER_CRC_AT);
 
-/** A log as it was found: entries (baseIndex, lastIndex], of which those at the end may be gone. */
-export interface Held {
+/** A recovered log with the entries (baseIndex, lastIndex]. Its tail may be missing. */
+export interface RecoveredLog {
   readonly baseIndex: number;
   readonly lastIndex: number;
   readonly termAt: (index: number) => number | null;
 }
 
-export const heldIn = ({ log }: RaftState): Held => ({
+export const logInMemory = ({ log }: RaftState): RecoveredLog => ({
   baseIndex: log.baseIndex,
   lastIndex: lastIndex(log),
   termAt: (index) => termAt(log, index as LogIndex),

@@ -13,29 +13,29 @@ import type { RecoveredGroup } from '../../../src/core/types.ts';
 import { newWalOut, type WalConfig, type WalRecovery } from '../../../src/core/wal/state.ts';
 import { wal } from '../../../src/core/wal/step.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import type { Held } from './records.ts';
+import type { RecoveredLog } from './records.ts';
 
 const STEPS_MAX = 100_000;
 const NOTHING = new Uint8Array(0);
 
-export interface PlatterFile {
+export interface SyncedFile {
   readonly name: string;
   readonly bytes: Uint8Array;
 }
 
-/** What a log of `config` would find in `files`, of which it gets copies. */
-export function recoverFrom(files: readonly PlatterFile[], config: WalConfig): WalRecovery {
+/** Recovers a WAL from `files`. Pass copies, because recovery may write to them. */
+export function recoverFrom(files: readonly SyncedFile[], config: WalConfig): WalRecovery {
   const copies = new Map(files.map(({ name, bytes }) => [name, bytes]));
   const state = wal.init(config);
   const out = newWalOut();
   wal.step(state, { kind: 'open' }, millis(0), out);
   for (let step = 0; out.recovered === null; step++) {
     const submission = out.submissions.shift();
-    assert(submission !== undefined && step < STEPS_MAX, 'availability', 'recovery stands still');
+    assert(submission !== undefined && step < STEPS_MAX, 'availability', 'recovery is stalled');
     const { ticket, operation } = submission;
     const completion = { ...perform(copies, operation), ticket };
     wal.step(state, { kind: 'disk', completion }, millis(0), out);
-    assert(out.failed === null, 'availability', 'recovery failed on a sound disk');
+    assert(out.failed === null, 'availability', 'recovery failed on an undamaged disk');
   }
   return out.recovered;
 }
@@ -97,7 +97,7 @@ function resized(bytes: Uint8Array, length: number): Uint8Array {
 }
 
 /** The log that a recovered group would start with. */
-export function heldBy({ entries, snapshotIndex }: RecoveredGroup): Held {
+export function logOnDisk({ entries, snapshotIndex }: RecoveredGroup): RecoveredLog {
   const first = entries[0] === undefined ? snapshotIndex + 1 : entryIndex(entries[0]);
   return {
     baseIndex: first - 1,
@@ -109,7 +109,7 @@ export function heldBy({ entries, snapshotIndex }: RecoveredGroup): Held {
   };
 }
 
-const LOOKS = 3;
+const EXTRA_RECOVERIES = 3;
 
 interface Seen {
   readonly ends: Map<GroupId, { index: number; term: number }>;
@@ -130,10 +130,14 @@ export class RecoverySchedule {
     if (wal === null) return false;
     let seen = this.#seen.get(state);
     if (seen === undefined) {
-      seen = { ends: new Map(), confirmed: 0, due: recovery?.verdict === 'torn' ? LOOKS : 0 };
+      seen = {
+        ends: new Map(),
+        confirmed: 0,
+        due: recovery?.verdict === 'torn' ? EXTRA_RECOVERIES : 0,
+      };
       this.#seen.set(state, seen);
     }
-    for (const { id, raft } of groups) if (isReplaced(seen, id, raft)) seen.due = LOOKS;
+    for (const { id, raft } of groups) if (isReplaced(seen, id, raft)) seen.due = EXTRA_RECOVERIES;
     if (wal.durableTicket === seen.confirmed) return false;
     seen.confirmed = wal.durableTicket;
     if (seen.due === 0) return false;
@@ -142,7 +146,7 @@ export class RecoverySchedule {
   }
 }
 
-/** Whether the entry that was the last one is there no more; the end is noted. */
+/** Whether the previous last entry has been replaced. Records the new end of the log. */
 function isReplaced({ ends }: Seen, id: GroupId, { log }: RaftState): boolean {
   let end = ends.get(id);
   if (end === undefined) {

@@ -1,12 +1,12 @@
 /**
- * How a step must end that an append begins (thesis figure 3.1), by the log that was there before.
+ * How a node must handle an append (thesis figure 3.1), given its log before the step.
  *
- * 1. Of an older term: refused, and nothing else.
- * 2. Else its sender leads, and was heard now. What fits is taken over: entries that are there stay,
- *    what conflicts goes with all behind it, and as much is committed as the sender says, within
- *    what it has shown.
- * 3. The answer names what was asked: the round, the end of what was sent, or where it does not fit.
- *    A heartbeat's names what the disk holds of it, and waits for no entry.
+ * 1. It rejects an append of an older term and changes nothing.
+ * 2. Otherwise it follows the sender and records the contact. If the logs match, it keeps the
+ *    entries it has, truncates from the first conflict and appends the rest. It adopts the leader's
+ *    commit index up to the end of the append.
+ * 3. The reply names the round, and the end of the append or the point of mismatch. A heartbeat
+ *    reply names the durable prefix and does not wait for entries to be synced.
  */
 import { entryIndex, entryTerm } from '../../../src/core/entry.ts';
 import { sameMember } from '../../../src/core/members.ts';
@@ -14,18 +14,18 @@ import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { Append, AppendReply } from '../../../src/core/raft/message.ts';
 import { violate } from '../online/violate.ts';
 import { agreedIn, termOf } from './mirror.ts';
-import { type Step, saidTo } from './step.ts';
+import { type Step, sentTo } from './step.ts';
 
-/** What was there before the records of the step. */
+/** How an append relates to the log before the step. */
 export interface Fit {
   readonly matches: boolean;
-  /** Where the log ends if all that is sent is taken over. */
+  /** The last index after the append is applied. */
   readonly lastIndex: number;
-  /** The first entry that is another one than that sent; 0: none. */
+  /** The first conflicting index, or 0. */
   readonly conflict: number;
 }
 
-/** `termAt`: of the log before the step; null where it has no entry. */
+/** `termAt` reads the log before the step and returns null for a missing entry. */
 export function fitOf(
   append: Append,
   log: { readonly last: number; readonly commit: number },
@@ -46,29 +46,29 @@ export function fitOf(
 export function checkAppended(step: Step, append: Append, fit: Fit): void {
   const { raft, before } = step;
   const { id } = raft.config.self;
-  const reply = saidTo(step, 'append-reply', append.from);
+  const reply = sentTo(step, 'append-reply', append.from);
   if (reply === null) violate('liveness', `node ${id} does not answer an append`);
   if (append.term < before.term) {
-    checkRefused(step, reply, append);
+    checkRejected(step, reply, append);
     if (raft.role !== before.role || raft.currentTerm !== before.term) {
       violate('election-safety', `node ${id} follows a leader of an older term`);
     }
     return;
   }
   checkFollows(step, append);
-  if (!fit.matches) checkRefused(step, reply, append);
-  else checkTaken(step, reply, append);
-  const told = append.previousIndex + append.entries.length;
-  const mayCommit = fit.matches ? Math.min(append.commitIndex, told) : 0;
+  if (!fit.matches) checkRejected(step, reply, append);
+  else checkAccepted(step, reply, append);
+  const end = append.previousIndex + append.entries.length;
+  const mayCommit = fit.matches ? Math.min(append.commitIndex, end) : 0;
   const commitIndex = Math.max(before.commitIndex, mayCommit);
   if (lastIndex(raft.log) !== fit.lastIndex) {
     violate('log-matching', `a log ends at ${lastIndex(raft.log)}, not at ${fit.lastIndex}`);
   }
   if (raft.commitIndex > commitIndex) {
-    violate('state-machine-safety', `node ${id} commits ${raft.commitIndex} of ${commitIndex}`);
+    violate('state-machine-safety', `node ${id} commits ${raft.commitIndex}, past ${commitIndex}`);
   }
   if (raft.commitIndex < commitIndex) {
-    violate('liveness', `node ${id} is told that ${commitIndex} is committed, and forgets it`);
+    violate('liveness', `node ${id} ignores commit index ${commitIndex}`);
   }
 }
 
@@ -76,46 +76,45 @@ function checkFollows({ raft, now }: Step, { from, term }: Append): void {
   const { role, leader, leaderMember, lastLeaderContact, currentTerm, config } = raft;
   const isKnown = leader === from.id && leaderMember !== null && sameMember(leaderMember, from);
   const isFollowing = role === 'follower' && currentTerm === term && isKnown;
-  const isPatient = raft.electionDeadline >= now + config.electionTimeoutMs;
-  if (isFollowing && isPatient && lastLeaderContact === now) return;
-  violate('liveness', `node ${config.self.id} hears the leader of ${term}, and does not follow it`);
+  const isTimerReset = raft.electionDeadline >= now + config.electionTimeoutMs;
+  if (isFollowing && isTimerReset && lastLeaderContact === now) return;
+  violate('liveness', `node ${config.self.id} does not follow the leader of term ${term}`);
 }
 
-function checkRefused({ raft, before }: Step, reply: AppendReply, append: Append): void {
+function checkRejected({ raft, before }: Step, reply: AppendReply, append: Append): void {
   const { previousIndex, previousTerm } = append;
-  // Whoever lacks entries knows its leader all the same; rounds of another term are other ones.
+  // A rejection also confirms the leader's round, but only within the same term.
   if (reply.round !== (append.term === raft.currentTerm ? append.round : 0)) {
-    violate('linearizable', `a refusal names round ${reply.round}, not ${append.round}`);
+    violate('linearizable', `a rejection names round ${reply.round}, not ${append.round}`);
   }
-  if (reply.accepted) violate('durable-quorum', 'an append that does not fit is acknowledged');
+  if (reply.accepted) violate('durable-quorum', 'a mismatched append is acknowledged');
   if (reply.rejectedIndex !== previousIndex) {
-    violate('liveness', `an append behind ${previousIndex} is refused as ${reply.rejectedIndex}`);
+    violate('liveness', `an append after ${previousIndex} is rejected as ${reply.rejectedIndex}`);
   }
   const agreed = agreedIn(before.log, previousIndex, previousTerm);
   if (reply.hintIndex !== agreed) {
-    violate('liveness', `logs may agree up to ${agreed}, and ${reply.hintIndex} is named`);
+    violate('liveness', `logs may agree up to ${agreed}, but the hint is ${reply.hintIndex}`);
   }
-  // By another term the leader asks for one entry after the other.
+  // With a wrong hint term the leader would probe one entry at a time.
   const term = termOf(before.log, agreed) ?? 0;
   if (reply.hintTerm === term) return;
-  violate('liveness', `entry ${agreed} is of term ${term}, and ${reply.hintTerm} is named`);
+  violate('liveness', `entry ${agreed} has term ${term}, but the hint is ${reply.hintTerm}`);
 }
 
-function checkTaken({ raft, out }: Step, reply: AppendReply, append: Append): void {
+function checkAccepted({ raft, out }: Step, reply: AppendReply, append: Append): void {
   const { previousIndex, entries, round } = append;
   const isHeartbeat = entries.length === 0;
-  const told = isHeartbeat
+  const end = isHeartbeat
     ? Math.min(previousIndex, raft.durableIndex)
     : previousIndex + entries.length;
-  if (!reply.accepted)
-    violate('liveness', `an append behind ${previousIndex} fits, and is refused`);
-  if (reply.matchIndex !== told) {
-    violate('durable-quorum', `an append up to ${told} is acknowledged up to ${reply.matchIndex}`);
+  if (!reply.accepted) violate('liveness', `a matching append after ${previousIndex} is rejected`);
+  if (reply.matchIndex !== end) {
+    violate('durable-quorum', `an append up to ${end} is acknowledged up to ${reply.matchIndex}`);
   }
-  if (reply.round !== round) violate('linearizable', 'an answer names another round');
-  // A snapshot that took the log's place counts once its mark is durable.
-  const isKnown = raft.hardStateTicket <= raft.durableTicket && told > raft.log.baseIndex;
+  if (reply.round !== round) violate('linearizable', 'a reply names the wrong round');
+  // An installed snapshot counts only once its mark is durable.
+  const isKnown = raft.hardStateTicket <= raft.durableTicket && end > raft.log.baseIndex;
   if (isHeartbeat && isKnown && !out.sendNow.includes(reply)) {
-    violate('liveness', 'the answer to a heartbeat waits for the disk');
+    violate('liveness', 'a heartbeat reply waits for the disk');
   }
 }

@@ -1,9 +1,8 @@
 /**
- * What a machine says is what the other one will hear: its bytes make the same message again.
+ * Encoding and decoding an outgoing message yields the same message.
  *
- * Whatever gets lost on the way is missed by nobody. The one says it, and each step is right; the other acts
- * by what it has heard, and that is right, too. Appends and their answers are most of all that is said: of
- * these some are looked at.
+ * No other step check notices a field that the codec loses, because sender and receiver each act
+ * correctly on what they see. Appends and their replies are frequent, so they are sampled.
  */
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { encodeMessage, MESSAGE_TYPE, readMessage } from '../../../src/core/raft/codec.ts';
@@ -11,29 +10,29 @@ import type { Message } from '../../../src/core/raft/message.ts';
 import { violate } from '../online/violate.ts';
 import type { Step } from './step.ts';
 
-const LOOK_MESSAGES = 64;
+const SAMPLE_INTERVAL = 64;
 
-export class WireCheck {
+export class CodecCheck {
   #messages = 0;
 
-  said({ raft, said }: Step): void {
-    for (const message of said) {
+  check({ raft, messages }: Step): void {
+    for (const message of messages) {
       const isCommon = message.type === 'append' || message.type === 'append-reply';
-      if (isCommon && ++this.#messages % LOOK_MESSAGES > 0) continue;
-      checkHeard(message, raft.config.group);
+      if (isCommon && ++this.#messages % SAMPLE_INTERVAL > 0) continue;
+      checkRoundTrip(message, raft.config.group);
     }
   }
 }
 
-function checkHeard(message: Message, group: Step['raft']['config']['group']): void {
+function checkRoundTrip(message: Message, group: Step['raft']['config']['group']): void {
   const { type, from, to } = message;
   const bytes = concatBytes(encodeMessage(message));
   const range = { at: 0, end: bytes.length };
-  const heard = readMessage(MESSAGE_TYPE[type], { from, to, group }, bytes, range);
-  if (heard === null) violate('liveness', `${type} cannot be read by whom it is for`);
+  const decoded = readMessage(MESSAGE_TYPE[type], { from, to, group }, bytes, range);
+  if (decoded === null) violate('liveness', `${type} cannot be decoded`);
   for (const [name, value] of Object.entries(message)) {
-    const other = heard[name as keyof Message];
+    const other = decoded[name as keyof Message];
     if (typeof value === 'object' || other === value) continue;
-    violate('liveness', `${type} says ${name} ${value}, and ${other} is heard`);
+    violate('liveness', `${type} has ${name} ${value}, but decodes to ${other}`);
   }
 }

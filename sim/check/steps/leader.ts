@@ -1,13 +1,13 @@
 /**
- * What a leader must make of what it hears, and what it must do by itself (thesis §3.5, §3.6, §3.10,
- * §4.3, §6.4, §10.2.1).
+ * How a leader replicates, commits and confirms reads (thesis §3.5, §3.6, §3.10, §4.3, §6.4,
+ * §10.2.1).
  *
- * 1. An answer of this term tells contact, round and match, one of another term nothing.
- * 2. What a quorum is known to hold is committed, if it is of this term; nothing else is.
- * 3. Whoever may be sent more is sent more; who is sent everything as it comes is sent nothing
- *    twice; who refuses is asked again, further down.
- * 4. A read is asked of everybody, and is confirmed, refused or waits on.
- * 5. A joint configuration that is committed is left, and so is an office that has no vote.
+ * 1. A reply of the current term updates contact, round and match index. Other replies do not.
+ * 2. The leader commits exactly the entries of its term that a quorum is known to hold.
+ * 3. It sends entries whenever a follower's window allows, and never twice in `replicate` mode.
+ *    After a rejection it probes a lower index.
+ * 4. A read starts a round to all members. It is then confirmed, rejected or still pending.
+ * 5. The leader leaves a committed joint configuration, and steps down once its removal commits.
  */
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -17,56 +17,60 @@ import type { Progress, RaftConfig, RaftState } from '../../../src/core/raft/sta
 import type { Configuration, Member } from '../../../src/core/types.ts';
 import { hasVote, isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
-import { agreedIn, bytesIn, type Mirror, type Row, termOf } from './mirror.ts';
-import { type Step, saidTo } from './step.ts';
+import { agreedIn, bytesIn, type Mirror, type ProgressCopy, termOf } from './mirror.ts';
+import { type Step, sentTo } from './step.ts';
 
-const rowOf = ({ rows }: Mirror, who: Member): Row | null =>
+const rowOf = ({ rows }: Mirror, who: Member): ProgressCopy | null =>
   rows.find(({ member }) => sameMember(member, who)) ?? null;
 
 const progressOf = ({ leading }: RaftState, who: Member): Progress | null =>
   leading?.progress.find(({ member }) => sameMember(member, who)) ?? null;
 
-export function checkAnswered(step: Step, reply: AppendReply, before: Mirror): void {
+export function checkAppendReply(step: Step, reply: AppendReply, before: Mirror): void {
   const { raft, now } = step;
-  const row = recalled(raft, rowOf(before, reply.from), reply);
+  const row = afterRevocation(raft, rowOf(before, reply.from), reply);
   const progress = progressOf(raft, reply.from);
   if (before.role === 'leader') checkCredited(step, reply.from, before);
   if (before.role !== 'leader' || row === null || progress === null) return;
   if (reply.term < before.term) {
-    checkUntold(row, progress);
+    checkStaleReply(row, progress);
     return;
   }
   if (reply.term > before.term) return;
-  if (progress.lastContact !== now) violate('liveness', 'an answer is no contact');
+  if (progress.lastContact !== now) violate('liveness', 'a reply does not count as contact');
   if (progress.ackedRound !== Math.max(row.round, reply.round)) {
-    violate('linearizable', `round ${reply.round} is answered, and ${progress.ackedRound} counts`);
+    violate('linearizable', `round ${reply.round} is recorded as ${progress.ackedRound}`);
   }
   const counts = reply.accepted && (reply.durability !== 'unsafe' || raft.durability === 'unsafe');
   const matchIndex = counts ? Math.max(row.matchIndex, reply.matchIndex) : row.matchIndex;
   if (progress.matchIndex > matchIndex) {
-    violate('durable-quorum', `${matchIndex} is acknowledged, and ${progress.matchIndex} counts`);
+    violate('durable-quorum', `match index ${matchIndex} is recorded as ${progress.matchIndex}`);
   }
   if (progress.matchIndex < matchIndex) violate('liveness', 'an acknowledgement is not counted');
   const isWaiting = row.mode === 'snapshot' && matchIndex < row.snapshotIndex;
-  // Who says nothing new may have had no room for what was sent.
-  const isNews = matchIndex > row.matchIndex || row.mode === 'replicate';
-  const isKnown = counts && isNews && !isWaiting && matchIndex >= raft.log.baseIndex;
+  // A follower that reports no progress may have had no space for the entries.
+  const isFresh = matchIndex > row.matchIndex || row.mode === 'replicate';
+  const isKnown = counts && isFresh && !isWaiting && matchIndex >= raft.log.baseIndex;
   if (isKnown && progress.mode !== 'replicate') {
-    violate('liveness', `node ${reply.from.id} has said what it holds, and is not sent more`);
+    violate('liveness', `node ${reply.from.id} matches, but replication does not resume`);
   }
-  if (!reply.accepted) checkAskedFurther(step, row, reply);
-  checkSupplied(step, progress);
+  if (!reply.accepted) checkBacktracking(step, row, reply);
+  checkWindowUsed(step, progress);
 }
 
-/** Unsafe acknowledgements are taken back by whoever refuses what it had acknowledged. */
-function recalled({ durability }: RaftState, row: Row | null, reply: AppendReply): Row | null {
+/** In `unsafe` mode, a follower revokes its acknowledgements by rejecting an acknowledged index. */
+function afterRevocation(
+  { durability }: RaftState,
+  row: ProgressCopy | null,
+  reply: AppendReply,
+): ProgressCopy | null {
   if (row === null || reply.accepted || durability !== 'unsafe') return row;
   const isProbed = row.mode === 'replicate' || reply.rejectedIndex === row.nextIndex - 1;
   const isTakenBack = row.mode !== 'snapshot' && isProbed && reply.rejectedIndex <= row.matchIndex;
   return isTakenBack ? { ...row, matchIndex: 0 } : row;
 }
 
-/** What a store answers is said of its own disk, and of nobody else's. */
+/** A reply updates only the progress of the store that sent it. */
 function checkCredited({ raft }: Step, from: Member, before: Mirror): void {
   for (const row of before.rows) {
     const progress = progressOf(raft, row.member);
@@ -74,63 +78,63 @@ function checkCredited({ raft }: Step, from: Member, before: Mirror): void {
     if (sameMember(row.member, raft.config.self)) continue;
     const isSame = progress.matchIndex === row.matchIndex && progress.ackedRound === row.round;
     if (isSame && progress.lastContact === row.contact) continue;
-    violate('durable-quorum', `an answer of node ${from.id} counts for another store`);
+    violate('durable-quorum', `a reply of node ${from.id} counts for another store`);
   }
 }
 
-function checkUntold(row: Row, progress: Progress): void {
+function checkStaleReply(row: ProgressCopy, progress: Progress): void {
   const isSame = progress.matchIndex === row.matchIndex && progress.ackedRound === row.round;
-  if (!isSame) violate('durable-quorum', 'an answer of an older term counts');
-  if (progress.lastContact !== row.contact) violate('liveness', 'an answer of another term counts');
+  if (!isSame) violate('durable-quorum', 'a reply of an older term counts');
+  if (progress.lastContact !== row.contact) violate('liveness', 'a stale reply counts as contact');
 }
 
-/** A refusal that is news moves the search down, and on. */
-function checkAskedFurther(step: Step, row: Row, reply: AppendReply): void {
+/** A current rejection makes the leader probe a lower index. A stale one changes nothing. */
+function checkBacktracking(step: Step, row: ProgressCopy, reply: AppendReply): void {
   const { raft, before } = step;
-  const isNews =
+  const isFresh =
     row.mode === 'probe'
       ? reply.rejectedIndex === row.nextIndex - 1
       : row.mode === 'replicate' && reply.rejectedIndex > row.matchIndex;
   const progress = progressOf(raft, reply.from)!;
   const isMoved = row.mode === 'probe' && progress.nextIndex !== row.nextIndex;
-  if (!isNews && (isMoved || (row.mode === 'snapshot' && progress.mode !== row.mode))) {
-    violate('liveness', `node ${reply.from.id} refuses what is past, and is asked elsewhere`);
+  if (!isFresh && (isMoved || (row.mode === 'snapshot' && progress.mode !== row.mode))) {
+    violate('liveness', `a stale rejection of node ${reply.from.id} moves the probe`);
   }
-  if (!isNews || reply.rejectedIndex <= row.matchIndex) return;
-  const append = saidTo(step, 'append', reply.from);
+  if (!isFresh || reply.rejectedIndex <= row.matchIndex) return;
+  const append = sentTo(step, 'append', reply.from);
   const isSnapshotAsked = step.out.snapshotsWanted.some((to) => sameMember(to, reply.from));
   if (append === null && !isSnapshotAsked && progress.nextIndex <= lastIndex(raft.log)) {
-    violate('liveness', `node ${reply.from.id} lacks entries, and is not asked which`);
+    violate('liveness', `node ${reply.from.id} lacks entries, but is not probed`);
   }
   if (progress.mode === 'snapshot') return;
   if (progress.nextIndex > reply.rejectedIndex) {
     violate(
       'liveness',
-      `node ${reply.from.id} refuses ${reply.rejectedIndex}, and is sent the same`,
+      `node ${reply.from.id} rejects ${reply.rejectedIndex}, but is sent it again`,
     );
   }
-  // One exchange for each term in which they differ, not for each entry (§3.5).
+  // Backtracking takes one round trip per conflicting term, not per entry (§3.5).
   const agreed = agreedIn(before.log, reply.hintIndex, reply.hintTerm);
   const next = Math.max(Math.min(reply.rejectedIndex, agreed + 1), row.matchIndex + 1);
   if (progress.nextIndex === next) return;
-  violate('liveness', `node ${reply.from.id} may agree up to ${next - 1}, and is asked elsewhere`);
+  violate('liveness', `node ${reply.from.id} may agree up to ${next - 1}, but is probed elsewhere`);
 }
 
-/** By the bounds themselves: a machine that sends one append at a time would say that it may not. */
+/** Computed from the limits, so that a machine that does not pipeline is caught. */
 function isFull(progress: Progress, { inflightBytesMax, inflightEntriesMax }: RaftConfig): boolean {
   const { mode, isProbeOut, inflightBytes, nextIndex, matchIndex } = progress;
   if (mode !== 'replicate') return mode === 'snapshot' || isProbeOut;
   return inflightBytes >= inflightBytesMax || nextIndex - 1 - matchIndex >= inflightEntriesMax;
 }
 
-/** Nothing that may be sent waits for anything. */
-function checkSupplied({ raft }: Step, progress: Progress): void {
+/** The leader sends missing entries whenever the window allows. */
+function checkWindowUsed({ raft }: Step, progress: Progress): void {
   if (progress.nextIndex > lastIndex(raft.log) || isFull(progress, raft.config)) return;
-  violate('liveness', `node ${progress.member.id} lacks entries, and nothing is on its way`);
+  violate('liveness', `node ${progress.member.id} lacks entries, but is not sent them`);
 }
 
-/** Of a leader, before and after the step. */
-export function checkOfficeKept(step: Step, before: Mirror): void {
+/** Checks a leader's flow control after a step. */
+export function checkFlowControl(step: Step, before: Mirror): void {
   const { raft } = step;
   const { self } = raft.config;
   for (const progress of raft.leading!.progress) {
@@ -140,19 +144,19 @@ export function checkOfficeKept(step: Step, before: Mirror): void {
   checkUncommitted(raft, before);
 }
 
-function checkFlow(step: Step, progress: Progress, row: Row | null): void {
+function checkFlow(step: Step, progress: Progress, row: ProgressCopy | null): void {
   const { before } = step;
   const { mode, matchIndex, nextIndex, inflightBytes, member } = progress;
   if (mode === 'snapshot' && row?.mode !== mode) checkNewest(step, progress);
   if (mode !== 'replicate') return;
   const bytes = bytesIn(before.log, matchIndex, nextIndex - 1);
   if (inflightBytes !== bytes && matchIndex >= before.log.baseIndex) {
-    violate('queue-bound', `node ${member.id}: ${bytes} bytes are under way, not ${inflightBytes}`);
+    violate('queue-bound', `node ${member.id}: ${bytes} bytes are in flight, not ${inflightBytes}`);
   }
-  checkSupplied(step, progress);
+  checkWindowUsed(step, progress);
   if (row?.mode !== 'replicate') return;
   let next = row.nextIndex;
-  for (const message of step.said) {
+  for (const message of step.messages) {
     if (message.type !== 'append' || message.entries.length === 0) continue;
     if (!sameMember(message.to, member)) continue;
     if (message.previousIndex + 1 < next) {
@@ -163,7 +167,7 @@ function checkFlow(step: Step, progress: Progress, row: Row | null): void {
   }
 }
 
-/** Our log begins behind no older one, and it is known which. */
+/** A transfer starts with the newest snapshot. The log may not reach back to an older one. */
 function checkNewest({ raft }: Step, { member, snapshotIndex }: Progress): void {
   if (snapshotIndex === raft.snapshotIndex) return;
   violate(
@@ -172,23 +176,23 @@ function checkNewest({ raft }: Step, { member, snapshotIndex }: Progress): void 
   );
 }
 
-/** Another append leaves behind `previousIndex` only if there was room for it (§10.2.1). */
+/** An append after `previousIndex` is sent only if the window has capacity (§10.2.1). */
 function checkWindow({ raft, before }: Step, matchIndex: number, previousIndex: number): void {
   const { inflightBytesMax, inflightEntriesMax } = raft.config;
   const entries = previousIndex - matchIndex;
   const bytes =
     matchIndex < before.log.baseIndex ? 0 : bytesIn(before.log, matchIndex, previousIndex);
   if (entries < inflightEntriesMax && bytes < inflightBytesMax) return;
-  violate('queue-bound', `${entries} entries of ${bytes} bytes are under way, and more is sent`);
+  violate('queue-bound', `a full window of ${entries} entries and ${bytes} bytes is exceeded`);
 }
 
 function checkUncommitted({ leading, commitIndex, log }: RaftState, before: Mirror): void {
   const bytes = bytesIn(before.log, commitIndex, lastIndex(log));
   const counted = leading!.uncommittedBytes;
-  if (counted !== bytes) violate('liveness', `${bytes} bytes are not committed, not ${counted}`);
+  if (counted !== bytes) violate('liveness', `${bytes} bytes are uncommitted, not ${counted}`);
 }
 
-export function checkCounting(step: Step, before: Mirror, hasInstalled: boolean): void {
+export function checkCommitIndex(step: Step, before: Mirror, hasInstalled: boolean): void {
   const { raft } = step;
   if (hasInstalled) return;
   const held = heldByQuorum(raft);
@@ -208,41 +212,41 @@ function heldByQuorum(raft: RaftState): number {
 }
 
 function heldByMajority(raft: RaftState, voters: Configuration['voters']): number {
-  // What our log holds unsynced counts where no more is promised.
+  // The leader's unsynced entries count only if the group's durability is `unsafe`.
   const own = raft.kept === 'unsafe' && raft.durability !== 'unsafe' ? 0 : raft.durableIndex;
   const held = voters.map((voter) =>
     sameMember(voter, raft.config.self) ? own : (progressOf(raft, voter)?.matchIndex ?? 0),
   );
-  // Of five, three hold what is third from above; of four, three again.
+  // A majority of five, or of four, holds the third highest index.
   held.sort((left, right) => right - left);
   return held[Math.floor(held.length / 2)] ?? 0;
 }
 
-/** To be called where a leader has a look at what it may do next. */
-export function checkDuties({ raft }: Step): void {
+/** Call after a step in which the leader may act on a committed configuration. */
+export function checkCommittedConfiguration({ raft }: Step): void {
   const { index, configuration } = raft.configurations.at(-1)!;
   if (raft.commitIndex < index) return;
   if (isJoint(configuration)) violate('liveness', 'a joint configuration is not left');
   if (!hasVote(configuration, raft.config.self)) {
-    violate('liveness', `node ${raft.config.self.id} leads, and has no vote`);
+    violate('liveness', `node ${raft.config.self.id} still leads after its removal`);
   }
 }
 
-/** A new leader writes an entry of its own, and tells everybody (§3.4). */
-export function checkBegun(step: Step, before: Mirror): void {
+/** A new leader appends an entry of its term and contacts every member (§3.4). */
+export function checkNewLeader(step: Step, before: Mirror): void {
   const { raft, out } = step;
   const { self } = raft.config;
   const isWritten = out.records.some(
     (record) => record.kind === 'entry' && record.term === raft.currentTerm,
   );
-  if (!isWritten) violate('liveness', `node ${self.id} leads, and writes no entry of its term`);
+  if (!isWritten) violate('liveness', `new leader ${self.id} writes no entry of its term`);
   for (const { member, matchIndex } of raft.leading!.progress) {
     if (matchIndex > 0 && !sameMember(member, self)) {
-      violate('durable-quorum', `a new leader takes node ${member.id} to hold ${matchIndex}`);
+      violate('durable-quorum', `a new leader assumes that node ${member.id} holds ${matchIndex}`);
     }
-    if (sameMember(member, self) || saidTo(step, 'append', member) !== null) continue;
+    if (sameMember(member, self) || sentTo(step, 'append', member) !== null) continue;
     const isSnapshotAsked = out.snapshotsWanted.some((to) => sameMember(to, member));
-    if (!isSnapshotAsked) violate('liveness', `node ${member.id} is not told who leads`);
+    if (!isSnapshotAsked) violate('liveness', `the new leader does not contact node ${member.id}`);
   }
   if (before.role === 'candidate' || raft.currentTerm > before.term) return;
   violate('election-safety', `a ${before.role} leads`);
@@ -252,7 +256,7 @@ export function checkRead(step: Step, id: number, minIndex: number): void {
   const { raft, out, before } = step;
   const { leading } = raft;
   if (leading === null) {
-    if (!out.readsRefused.includes(id)) violate('liveness', 'a read of a follower is not refused');
+    if (!out.readsRefused.includes(id)) violate('liveness', 'a follower does not reject a read');
     return;
   }
   const safe = out.readsSafe.find((read) => read.id === id);
@@ -263,22 +267,22 @@ export function checkRead(step: Step, id: number, minIndex: number): void {
   const least = Math.max(before.commitIndex, leading.noopIndex, seen);
   if (read === undefined) {
     if (before.reads.length >= readsMax) return;
-    violate('liveness', `node ${self.id} leads, and refuses a read`);
+    violate('liveness', `leader ${self.id} rejects a read below its limit`);
   }
   if (read.index < least) violate('linearizable', `a read of ${read.index} must see ${least}`);
-  // What is not committed yet may take long, and nobody was shown it.
+  // Uncommitted entries may take long, and no client has seen them.
   if (read.index > least) violate('liveness', `a read waits for ${read.index}, and not ${least}`);
   for (const { member } of leading.progress) {
     if (sameMember(member, self)) continue;
-    const asked = saidTo(step, 'append', member);
+    const asked = sentTo(step, 'append', member);
     if (asked !== null && asked.round > before.round) continue;
-    violate('linearizable', `node ${member.id} is not asked about a read`);
+    violate('linearizable', `node ${member.id} is not asked to confirm a read`);
   }
 }
 
 /**
- * Every read that was asked is answered, refused, or waits; it is answered when a quorum has answered
- * its round, by the configuration of that very step.
+ * Every read is confirmed, rejected or pending. It is confirmed only when a quorum of the current
+ * configuration has acknowledged its round.
  */
 export function checkReads({ raft, out }: Step, before: Mirror, asked: number | null): void {
   const waiting = raft.leading?.reads ?? [];
@@ -290,8 +294,8 @@ export function checkReads({ raft, out }: Step, before: Mirror, asked: number | 
   }
   if (asked !== null && isWaiting(asked) === isOver(asked)) violate('liveness', 'a read is lost');
   const known = before.reads.length + (asked === null ? 0 : 1);
-  const told = out.readsRefused.length + out.readsSafe.length + waiting.length;
-  if (told !== known) violate('liveness', 'a read is answered that nobody has asked');
+  const accounted = out.readsRefused.length + out.readsSafe.length + waiting.length;
+  if (accounted !== known) violate('liveness', 'a read is answered that was never requested');
   for (const { id, index } of out.readsSafe) {
     const round = before.reads.find((read) => read.id === id)?.round ?? raft.leading?.round ?? 0;
     checkConfirmed(raft, index, round);
@@ -305,10 +309,10 @@ const isAnswered = (raft: RaftState, round: number): boolean =>
       sameMember(voter, raft.config.self) || (progressOf(raft, voter)?.ackedRound ?? 0) >= round,
   );
 
-/** Of a leader that was answered, or whose disk was: no read waits for what has come. */
+/** After a reply or a sync, no read that could be confirmed is still pending. */
 export function checkReadsDue({ raft }: Step, event: RaftEvent, before: Mirror): void {
   const { reads } = raft.leading!;
-  // Another configuration may ask for fewer answers: that shows with the next one.
+  // A new configuration may need fewer replies. The leader notices that at the next reply.
   if (reads.length === 0 || raft.configurations.at(-1)!.index !== before.configurationIndex) return;
   if (event.kind === 'message') {
     const { type, term, from } = event.message;
@@ -316,7 +320,7 @@ export function checkReadsDue({ raft }: Step, event: RaftEvent, before: Mirror):
   }
   for (const { index, round } of reads) {
     if (index > raft.commitIndex || !isAnswered(raft, round)) continue;
-    violate('liveness', `a read of ${index} may be answered, and waits`);
+    violate('liveness', `a read of ${index} could be confirmed, but still waits`);
   }
 }
 
@@ -324,6 +328,6 @@ function checkConfirmed(raft: RaftState, index: number, round: number): void {
   const { leading, commitIndex } = raft;
   if (leading === null) return;
   if (!isAnswered(raft, round))
-    violate('linearizable', `a read is confirmed, and no quorum answers ${round}`);
+    violate('linearizable', `a read is confirmed without a quorum for round ${round}`);
   if (index > commitIndex) violate('linearizable', `a read of ${index} is confirmed too early`);
 }

@@ -1,9 +1,8 @@
 /**
- * What a step's judge knows of one Raft machine before the step: a copy, small enough to be made
- * after every step.
+ * The checker's copy of a Raft machine before a step. It is small enough to update on every step.
  *
- * The log is not copied but made again, from the records that the machine gave its disk and from
- * nothing else: terms, writes and sizes of the entries behind the base.
+ * The log is rebuilt only from the machine's WAL records. It holds the term, write ticket and size
+ * of each entry after the base.
  */
 import type { NodeId } from '../../../src/base/units.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
@@ -21,17 +20,17 @@ import { violate } from '../online/violate.ts';
 export interface LogMirror {
   baseIndex: number;
   baseTerm: number;
-  /** Of the entry at the base, if it was ever held. */
+  /** The size of the entry at the base, if the log ever held it. */
   baseEntryBytes: number;
-  /** Bytes of all entries up to the base, and up to each entry behind it. */
+  /** Cumulative bytes up to the base. `bytes` continues the sum for each later entry. */
   baseBytes: number;
   readonly terms: number[];
   readonly tickets: number[];
   readonly bytes: number[];
 }
 
-/** What a leader knew of a member. */
-export interface Row {
+/** A copy of the leader's progress for one member. */
+export interface ProgressCopy {
   member: Member;
   matchIndex: number;
   nextIndex: number;
@@ -42,12 +41,12 @@ export interface Row {
 }
 
 export interface Mirror {
-  /** What its records have made of its log and its hard state, those of this step included. */
+  /** The log and hard state according to the WAL records, including those of this step. */
   readonly log: LogMirror;
   writtenTerm: number;
   writtenVote: Member | null;
   hardStateTicket: number;
-  // what it was before the step
+  // The state before the step.
   term: number;
   votedFor: Member | null;
   lastIndex: number;
@@ -62,33 +61,33 @@ export interface Mirror {
   durableIndex: number;
   durableTicket: number;
   snapshotIndex: number;
-  /** Where the log began. */
+  /** The base index of the log. */
   startIndex: number;
   isQuarantined: boolean;
   isClockSkewed: boolean;
-  /** Whether a vote of its own may be needed: see mayCampaign. */
+  /** Whether the node's vote may be needed: see mayCampaign. */
   isNeeded: boolean;
   configuration: Configuration;
   configurationIndex: number;
   granted: readonly Member[];
   denied: readonly Member[];
   nextRetry: number;
-  /** Whether its leader has told it to stand for its term. */
-  isHeir: boolean;
+  /** Whether a TimeoutNow message started its current term. */
+  isTransferTarget: boolean;
   leading: LeaderState | null;
   round: number;
   reads: readonly PendingRead[];
   transferDeadline: number;
   nextQuorumCheck: number;
-  rows: Row[];
+  rows: ProgressCopy[];
 }
 
-const NOBODY_ANSWERED: readonly Member[] = [];
+const NO_REPLIES: readonly Member[] = [];
 const NO_READS: readonly PendingRead[] = [];
 
 export const lastOf = (log: LogMirror): number => log.baseIndex + log.terms.length;
 
-/** Null: behind the end, or given up. */
+/** Null if the index is past the end or compacted. */
 export function termOf(log: LogMirror, index: number): number | null {
   if (index === log.baseIndex) return log.baseTerm;
   return log.terms[index - log.baseIndex - 1] ?? null;
@@ -111,7 +110,7 @@ export function bytesIn(log: LogMirror, after: number, through: number): number 
   return through <= after ? 0 : upTo(through) - upTo(after);
 }
 
-/** A machine that has just been made: what its disk gave back. */
+/** Mirrors a machine that has just been recovered. */
 export function newMirror(raft: RaftState): Mirror {
   const { log } = raft;
   const mirror: Mirror = {
@@ -147,10 +146,10 @@ export function newMirror(raft: RaftState): Mirror {
     isNeeded: false,
     configuration: raft.configurations.at(-1)!.configuration,
     configurationIndex: 0,
-    granted: NOBODY_ANSWERED,
-    denied: NOBODY_ANSWERED,
+    granted: NO_REPLIES,
+    denied: NO_REPLIES,
     nextRetry: 0,
-    isHeir: false,
+    isTransferTarget: false,
     leading: null,
     round: 0,
     reads: NO_READS,
@@ -169,10 +168,14 @@ function push(log: LogMirror, term: number, ticket: number, bytes: number): void
   log.tickets.push(ticket);
 }
 
-/** What went to the disk, in its order; the index that a truncation began at, or 0. */
-export function follow(mirror: Mirror, records: readonly WalRecord[], ticket: number): number {
+/** Applies WAL records in order. Returns the first truncated index, or 0. */
+export function applyRecords(
+  mirror: Mirror,
+  records: readonly WalRecord[],
+  ticket: number,
+): number {
   const { log } = mirror;
-  let cutFrom = 0;
+  let truncatedFrom = 0;
   for (const record of records) {
     switch (record.kind) {
       case 'hard-state':
@@ -181,11 +184,11 @@ export function follow(mirror: Mirror, records: readonly WalRecord[], ticket: nu
         mirror.hardStateTicket = ticket;
         break;
       case 'entry':
-        if (record.index !== lastOf(log) + 1) violate('log-matching', 'an entry behind a gap');
+        if (record.index !== lastOf(log) + 1) violate('log-matching', 'an entry follows a gap');
         push(log, record.term, ticket, record.bytes.length);
         break;
       case 'truncate':
-        cutFrom = record.from;
+        truncatedFrom = record.from;
         cut(log, record.from - log.baseIndex - 1);
         mirror.durableIndex = Math.min(mirror.durableIndex, record.from - 1);
         break;
@@ -193,7 +196,7 @@ export function follow(mirror: Mirror, records: readonly WalRecord[], ticket: nu
         break;
     }
   }
-  return cutFrom;
+  return truncatedFrom;
 }
 
 function cut(log: LogMirror, count: number): void {
@@ -203,7 +206,7 @@ function cut(log: LogMirror, count: number): void {
   log.bytes.length = Math.min(log.bytes.length, keep);
 }
 
-/** The base moves up: what agrees with it stays behind it, everything else goes (§5.1). */
+/** Advances the base. Later entries stay only if the log matches the new base (§5.1). */
 export function rebase(mirror: Mirror, baseIndex: number, baseTerm: number): void {
   const { log } = mirror;
   if (baseIndex === log.baseIndex) return;
@@ -221,7 +224,7 @@ export function rebase(mirror: Mirror, baseIndex: number, baseTerm: number): voi
   mirror.durableIndex = Math.max(mirror.durableIndex, baseIndex);
 }
 
-/** After a step: what the next one begins with. */
+/** Saves the state after a step, for checking the next one. */
 export function copy(mirror: Mirror, raft: RaftState): void {
   const { candidate, leading } = raft;
   const newest = raft.configurations[raft.configurations.length - 1]!;
@@ -244,15 +247,15 @@ export function copy(mirror: Mirror, raft: RaftState): void {
   mirror.isNeeded = isNeeded(raft);
   mirror.configuration = newest.configuration;
   mirror.configurationIndex = newest.index;
-  mirror.granted = candidate === null ? NOBODY_ANSWERED : [...candidate.granted];
-  mirror.denied = candidate === null ? NOBODY_ANSWERED : [...candidate.denied];
+  mirror.granted = candidate === null ? NO_REPLIES : [...candidate.granted];
+  mirror.denied = candidate === null ? NO_REPLIES : [...candidate.denied];
   mirror.nextRetry = candidate?.nextRetry ?? 0;
   mirror.leading = leading;
-  if (leading !== null) copyOffice(mirror, leading);
+  if (leading !== null) copyLeaderState(mirror, leading);
   else mirror.reads = NO_READS;
 }
 
-function copyOffice(mirror: Mirror, leading: LeaderState): void {
+function copyLeaderState(mirror: Mirror, leading: LeaderState): void {
   const { rows } = mirror;
   mirror.round = leading.round;
   mirror.reads = leading.reads.length === 0 ? NO_READS : [...leading.reads];

@@ -1,11 +1,11 @@
 /**
- * What leaves a machine, whatever it answers (thesis §3.5, §10.2.1).
+ * Rules for every outgoing message (thesis §3.5, §10.2.1).
  *
- * 1. Nothing waits for the disk but for what it reveals: a leader's disk and those of the others write side by
- *    side, and a slow one keeps nobody from being heard.
- * 2. An append is no larger than it may be, and tells what was committed and asked when it was made.
- * 3. Heartbeats leave at their time, and for a read. Who answers each answer with another one never ends.
- * 4. Whoever answers says what its clock says.
+ * 1. A message waits only for the writes that it reveals. So leader and followers write in
+ *    parallel, and a slow disk does not silence a node.
+ * 2. An append respects the size limits and carries the current commit index and read round.
+ * 3. Heartbeats are sent only when due or for a read. A heartbeat per reply would loop forever.
+ * 4. A reply carries the sender's wall clock.
  */
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
 import type { Append, HeldMessage } from '../../../src/core/raft/message.ts';
@@ -15,7 +15,7 @@ import type { Step } from './step.ts';
 
 export function checkSent(step: Step, event: RaftEvent): void {
   for (const held of step.out.sendAfter) checkHeld(step, held);
-  for (const message of step.said) {
+  for (const message of step.messages) {
     if ('wall' in message) checkClock(step, event, message.wall);
     if (message.type !== 'append') continue;
     checkAppend(step, message);
@@ -33,7 +33,7 @@ function checkHeld({ raft, before }: Step, { ticket, message }: HeldMessage): vo
   }
   if (ticket <= revealed) return;
   const { id } = raft.config.self;
-  violate('liveness', `node ${id}: ${message.type} waits for the disk, and tells nothing of it`);
+  violate('liveness', `node ${id}: ${message.type} waits for an unrelated write`);
 }
 
 function checkAppend({ raft, before }: Step, { entries, commitIndex, round }: Append): void {
@@ -43,21 +43,21 @@ function checkAppend({ raft, before }: Step, { entries, commitIndex, round }: Ap
   for (const entry of entries) bytes += entry.length;
   if (entries.length > 1 && bytes > appendBytesMax) violate('queue-bound', 'an append too large');
   if (commitIndex > raft.commitIndex) {
-    violate('state-machine-safety', `${commitIndex} is told, and ${raft.commitIndex} committed`);
+    violate('state-machine-safety', `sends commit index ${commitIndex}, above ${raft.commitIndex}`);
   }
   if (commitIndex < before.commitIndex) {
-    violate('liveness', `${before.commitIndex} is committed, and ${commitIndex} is told`);
+    violate('liveness', `${before.commitIndex} is committed, but ${commitIndex} is sent`);
   }
-  // The answer to whatever was sent for a read may be lost.
+  // Every append carries the current round, because earlier replies may be lost.
   if (before.role === 'leader' && round < before.round) {
-    violate('liveness', `round ${before.round} is under way, and ${round} is asked for`);
+    violate('liveness', `the round is ${before.round}, but ${round} is sent`);
   }
 }
 
-/** By it the leader tells the time (ADR 0010). */
+/** The leader derives log time from these readings (ADR 0010). */
 function checkClock({ raft }: Step, event: RaftEvent, wall: number): void {
   if (!('wall' in event) || wall === event.wall) return;
-  violate('liveness', `node ${raft.config.self.id} says ${wall}, and its clock ${event.wall}`);
+  violate('liveness', `node ${raft.config.self.id} reports time ${wall}, not ${event.wall}`);
 }
 
 function checkHeartbeat({ raft, before, now }: Step, event: RaftEvent): void {
@@ -65,6 +65,6 @@ function checkHeartbeat({ raft, before, now }: Step, event: RaftEvent): void {
   if (isDue || event.kind === 'read') return;
   violate(
     'queue-bound',
-    `node ${raft.config.self.id} sends a heartbeat for nothing: ${event.kind}`,
+    `node ${raft.config.self.id} sends a heartbeat that is not due: ${event.kind}`,
   );
 }

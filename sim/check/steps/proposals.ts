@@ -1,12 +1,12 @@
 /**
- * What a leader is asked to do, and whether it does it (thesis §3.5, §3.10, §4.1, §4.3).
+ * How a leader handles proposals, transfers and membership changes (thesis §3.5, §3.10, §4.1,
+ * §4.3).
  *
- * 1. A proposal is taken by whoever leads, unless the office is being handed over or too much is
- *    under way; the entry is the next one.
- * 2. The office is handed to a voter that holds the whole log, as soon as it does.
- * 3. One change of the members at a time; voters change through both configurations.
- * 4. A store takes the seat of another when that one has long been silent, and a vote when it holds
- *    what is committed (docs/architecture.md, Identity).
+ * 1. It appends a proposal at the next index, unless it is transferring leadership or overloaded.
+ * 2. It transfers leadership to a voter as soon as that voter has the whole log.
+ * 3. Membership changes run one at a time. Voters change through a joint configuration.
+ * 4. A store is replaced only after a long silence. The replacement becomes a voter once it has the
+ *    committed entries (docs/architecture.md, Identity).
  */
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -15,10 +15,10 @@ import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Configuration, Member } from '../../../src/core/types.ts';
 import { hasVote } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
-import { bytesIn, type Mirror, type Row, termOf } from './mirror.ts';
+import { bytesIn, type Mirror, type ProgressCopy, termOf } from './mirror.ts';
 import type { Step } from './step.ts';
 
-/** So long nothing was heard from a store that is lost. */
+/** A store counts as lost after this many election timeouts of silence. */
 const SILENT_TIMEOUTS = 10;
 
 type Change = Extract<RaftEvent, { readonly kind: 'reconfigure' }>;
@@ -30,13 +30,14 @@ export function checkProposal({ raft, out }: Step, proposed: Proposed, before: M
   const bytes = bytesIn(before.log, before.commitIndex, before.lastIndex);
   const isOver = bytes > 0 && bytes + proposed.bytes.length > raft.config.uncommittedBytesMax;
   if (proposal.kind === 'accepted') {
-    if (isOver && proposed.count > 0) violate('queue-bound', 'too much is under way for another');
-    if (before.role !== 'leader') violate('election-safety', `node ${id} proposes, and leads not`);
+    if (isOver && proposed.count > 0)
+      violate('queue-bound', 'an overloaded leader takes a proposal');
+    if (before.role !== 'leader') violate('election-safety', `non-leader ${id} accepts a proposal`);
     if (Number.isFinite(before.transferDeadline)) {
-      violate('liveness', `node ${id} hands its office over, and takes proposals`);
+      violate('liveness', `node ${id} accepts a proposal during a leadership transfer`);
     }
     if (proposed.count > 0 && !isFormed(raft, before)) {
-      violate('durable-quorum', `node ${id} takes commands, and not every founder is there`);
+      violate('durable-quorum', `node ${id} accepts commands before bootstrap is complete`);
     }
     const isNext = proposal.index === before.lastIndex + 1 && proposal.term === before.term;
     if (!isNext) violate('log-matching', `entry ${proposal.index} follows ${before.lastIndex}`);
@@ -53,49 +54,49 @@ export function checkProposal({ raft, out }: Step, proposed: Proposed, before: M
     'change-pending': false,
     'not-empty': false,
   }[proposal.reason];
-  if (!isDue) violate('liveness', `a proposal is refused as ${proposal.reason}, and is not`);
+  if (!isDue) violate('liveness', `a proposal is wrongly rejected as ${proposal.reason}`);
 }
 
-/** Entry 1 is followed by another configuration when all have it. */
+/** Bootstrap is complete when a second configuration confirms that all members have entry 1. */
 const isFormed = ({ configurations }: RaftState, { log, commitIndex }: Mirror): boolean =>
   log.baseIndex > 1 || configurations.some(({ index }) => index > 1 && index <= commitIndex);
 
 export function checkTransfer({ raft, out }: Step, target: Member, before: Mirror): void {
   if (before.role !== 'leader') return;
-  // Whoever hands over knows its members: for as long as that may take, nobody writes.
+  // The caller must pick a voter, because a transfer blocks writes until it times out.
   if (!hasVote(before.configuration, target)) {
-    violate('liveness', `the office is offered to node ${target.id}, which has no vote`);
+    violate('liveness', `transfer target ${target.id} is not a voter`);
   }
   const isPossible = !sameMember(target, raft.config.self);
   const isTaken = out.proposal.kind === 'accepted';
-  if (isPossible !== isTaken) violate('liveness', 'handing over is possible, or taken, not both');
+  if (isPossible !== isTaken) violate('liveness', 'a transfer is wrongly accepted or rejected');
   const aim = raft.leading?.transfer?.target ?? null;
   if (!isTaken || (aim !== null && sameMember(aim, target))) return;
-  violate('liveness', 'handing over is taken, and forgotten');
+  violate('liveness', 'an accepted transfer does not start');
 }
 
 const matchOf = ({ leading }: RaftState, who: Member): number =>
   leading?.progress.find(({ member }) => sameMember(member, who))?.matchIndex ?? 0;
 
-/** Of a leader after any step: to whom the office goes. */
-export function checkHandedOver({ raft, said }: Step): void {
+/** A leader sends TimeoutNow exactly when the target is a voter with the whole log. */
+export function checkTransferProgress({ raft, messages }: Step): void {
   const leading = raft.leading!;
   const { transfer } = leading;
-  for (const { type, to } of said) {
+  for (const { type, to } of messages) {
     if (type !== 'timeout-now') continue;
     const isVoting = hasVote(raft.configurations.at(-1)!.configuration, to);
-    const isWhole = matchOf(raft, to) >= lastIndex(raft.log);
-    if (!isVoting || !isWhole) violate('liveness', `node ${to.id} cannot take the office over`);
+    const isCaughtUp = matchOf(raft, to) >= lastIndex(raft.log);
+    if (!isVoting || !isCaughtUp) violate('liveness', `node ${to.id} is not ready for TimeoutNow`);
   }
   if (transfer === null || transfer.isTimeoutNowSent) return;
   if (!hasVote(raft.configurations.at(-1)!.configuration, transfer.target)) {
     violate(
       'liveness',
-      `the office waits for node ${transfer.target.id}, which has no vote any more`,
+      `a transfer waits for node ${transfer.target.id}, which is no longer a voter`,
     );
   }
   if (matchOf(raft, transfer.target) < lastIndex(raft.log)) return;
-  violate('liveness', `node ${transfer.target.id} could take the office over, and is not told`);
+  violate('liveness', `node ${transfer.target.id} has caught up, but gets no TimeoutNow`);
 }
 
 export function checkChange(step: Step, change: Change, before: Mirror): void {
@@ -108,76 +109,76 @@ export function checkChange(step: Step, change: Change, before: Mirror): void {
     termOf(before.log, before.commitIndex) !== before.term;
   if (proposal.kind === 'refused') {
     if (proposal.reason !== 'change-pending' || isPending) return;
-    violate('liveness', 'a change of the members is refused, and none is pending');
+    violate('liveness', 'a membership change is rejected although none is pending');
   }
-  if (isPending) violate('leader-completeness', 'two changes of the members at a time');
+  if (isPending) violate('leader-completeness', 'two membership changes at a time');
 
   const next = raft.configurations.find(({ index }) => index === before.lastIndex + 1);
-  if (next === undefined) violate('liveness', 'a change of the members is forgotten');
+  if (next === undefined) violate('liveness', 'a membership change is lost');
   const { voters, learners } = next.configuration;
   if (!sameAll(voters, change.voters) || !sameAll(learners, change.learners)) {
-    violate('leader-completeness', 'others become members than those who were asked for');
+    violate('leader-completeness', 'the new members differ from those requested');
   }
   checkJoint(before.configuration, next.configuration);
-  for (const member of change.voters) checkSuccessor(step, member, true);
-  for (const member of change.learners) checkSuccessor(step, member, false);
-  for (const learner of before.configuration.learners) checkDismissed(step, change, learner);
+  for (const member of change.voters) checkReplacement(step, member, true);
+  for (const member of change.learners) checkReplacement(step, member, false);
+  for (const learner of before.configuration.learners) checkLearnerRemoval(step, change, learner);
 }
 
-/** Whoever is being brought up in the place of a store keeps its seat while it can be heard. */
-function checkDismissed({ raft, before, now }: Step, change: Change, learner: Member): void {
+/** A replacement that is catching up stays a learner as long as it responds. */
+function checkLearnerRemoval({ raft, before, now }: Step, change: Change, learner: Member): void {
   const next = [...change.voters, ...change.learners];
-  const hasSeat = next.some(({ id, store }) => id === learner.id && store !== learner.store);
+  const hasOtherStore = next.some(({ id, store }) => id === learner.id && store !== learner.store);
   const isReplaced = change.learners.some(({ id }) => id === learner.id);
-  if (!hasSeat || isReplaced || next.some((member) => sameMember(member, learner))) return;
+  if (!hasOtherStore || isReplaced || next.some((member) => sameMember(member, learner))) return;
   const row = before.rows.find(({ member }) => sameMember(member, learner));
   const silenceMs = now - (row?.contact ?? 0);
   if (silenceMs >= SILENT_TIMEOUTS * raft.config.electionTimeoutMs) return;
-  violate('liveness', `the new store of node ${learner.id} is sent away, and was heard from`);
+  violate('liveness', `the new store of node ${learner.id} is removed although it responds`);
 }
 
-/** What is committed between two looks at who has caught up. */
+/** Allows for entries committed between two checks of which learners have caught up. */
 const LAG_MAX = 100;
 
-function checkSuccessor({ raft, before, now }: Step, member: Member, votes: boolean): void {
+function checkReplacement({ raft, before, now }: Step, member: Member, votes: boolean): void {
   const { voters, learners } = before.configuration;
   const lost = voters.find(({ id, store }) => id === member.id && store !== member.store);
   const isKnown = [...voters, ...(votes ? [] : learners)].some((one) => sameMember(one, member));
   if (lost === undefined || isKnown) return;
-  const rowOf = (who: Member): Row | undefined =>
+  const rowOf = (who: Member): ProgressCopy | undefined =>
     before.rows.find((row) => sameMember(row.member, who));
   const silenceMs = now - (rowOf(lost)?.contact ?? now);
   if (silenceMs < SILENT_TIMEOUTS * raft.config.electionTimeoutMs) {
-    violate('durable-quorum', `a store of node ${lost.id} is replaced, and was heard from`);
+    violate('durable-quorum', `a store of node ${lost.id} is replaced although it responds`);
   }
   const lag = before.commitIndex - (rowOf(member)?.matchIndex ?? 0);
   if (!votes || lag <= Math.min(LAG_MAX, before.commitIndex - 1)) return;
-  violate('liveness', `the new store of node ${member.id} votes, and lacks what is committed`);
+  violate('liveness', `the new store of node ${member.id} is promoted before it caught up`);
 }
 
 function checkJoint(before: Configuration, next: Configuration): void {
   const outgoing = sameAll(before.voters, next.voters) ? [] : before.voters;
   if (!sameAll(outgoing, next.outgoing))
-    violate('election-safety', 'the voters change, and those before are not asked');
+    violate('election-safety', 'the joint configuration has the wrong outgoing voters');
 }
 
 const sameAll = (left: readonly Member[], right: readonly Member[]): boolean =>
   left.length === right.length &&
   left.every((member) => right.some((other) => sameMember(member, other)));
 
-/** What a leader proposes of itself changes nothing but that the outgoing half is gone. */
+/** A configuration that the leader proposes by itself may only drop the outgoing voters. */
 export function checkOwnChange({ raft }: Step, before: Mirror): void {
   const { index, configuration } = raft.configurations.at(-1)!;
   if (index <= before.configurationIndex) return;
   const { voters, learners } = before.configuration;
   const isSame = sameAll(voters, configuration.voters) && sameAll(learners, configuration.learners);
   if (!isSame || isJoint(configuration)) {
-    violate('leader-completeness', 'a leader changes the members, and nobody asked');
+    violate('leader-completeness', 'a leader changes membership without a request');
   }
   if (isJoint(before.configuration)) return;
-  // The mark that the cluster is formed: whoever loses its disk from now on is replaced.
+  // This entry completes bootstrap. From now on, a node that loses its disk is replaced.
   for (const voter of voters) {
     if (sameMember(voter, raft.config.self) || matchOf(raft, voter) >= 1) continue;
-    violate('durable-quorum', `node ${voter.id} lacks the first entry, and counts as a founder`);
+    violate('durable-quorum', `bootstrap completes although node ${voter.id} lacks entry 1`);
   }
 }

@@ -1,18 +1,18 @@
-/** What a step makes of snapshots and links: taken, installed, sent, lost (thesis §5). */
+/** How Raft handles taken, installed and sent snapshots, and reconnects (thesis §5). */
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { Member } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
-import { bytesIn, type Mirror, type Row, termOf } from './mirror.ts';
-import { type Step, saidTo } from './step.ts';
+import { bytesIn, type Mirror, type ProgressCopy, termOf } from './mirror.ts';
+import { type Step, sentTo } from './step.ts';
 
 type Installed = Extract<RaftEvent, { readonly kind: 'snapshot-installed' }>;
 type Taken = Extract<RaftEvent, { readonly kind: 'snapshot-taken' }>;
 type Sent = Extract<RaftEvent, { readonly kind: 'snapshot-sent' }>;
 
-/** Its mark names the entry that it ends with. The log may have been cut behind it by now. */
+/** A snapshot's mark names its last entry. The log may already be compacted up to it. */
 export function checkTaken(step: Step, taken: Taken, before: Mirror): void {
   const { raft, out } = step;
   const { index } = taken;
@@ -33,19 +33,20 @@ export function checkTaken(step: Step, taken: Taken, before: Mirror): void {
 const SILENT_TIMEOUTS = 10;
 
 /**
- * More than that stays only for who was given a snapshot, and asks for what follows it. That is what follows the
- * snapshot before; or more, within its bounds, for who is heard.
+ * The log keeps more than the trailing entries only for a member that continues from a snapshot. It
+ * may keep everything since the previous snapshot, and a bounded amount more if the member
+ * responds.
  */
 function checkHeld({ raft, now }: Step, { index, keptMax }: Taken, before: Mirror): void {
   const { log, config } = raft;
   const entries = index - log.baseIndex;
   if (entries <= config.trailingEntries) return;
-  const isLittle =
+  const isWithinBounds =
     entries <= keptMax.entries && bytesIn(before.log, log.baseIndex, index) <= keptMax.bytes;
   const isAsked = before.rows.some(({ snapshotIndex, matchIndex, contact }) => {
     if (snapshotIndex === 0 || Math.max(snapshotIndex, matchIndex) !== log.baseIndex) return false;
     const isHeard = now - contact <= SILENT_TIMEOUTS * config.electionTimeoutMs;
-    return log.baseIndex >= before.snapshotIndex || (isHeard && isLittle);
+    return log.baseIndex >= before.snapshotIndex || (isHeard && isWithinBounds);
   });
   if (isAsked) return;
   violate(
@@ -55,31 +56,34 @@ function checkHeld({ raft, now }: Step, { index, keptMax }: Taken, before: Mirro
 }
 
 /**
- * Who is being sent the snapshot before this one asks next for what follows it. If that went with this one, and so on
- * each time, it would never get on while there are writes.
+ * A member that receives the previous snapshot needs the entries after it. If each new snapshot
+ * compacted them, the member would never catch up under load.
  */
-function checkNeeded({ raft, before }: Step, { member, snapshotIndex, matchIndex }: Row): void {
+function checkNeeded(
+  { raft, before }: Step,
+  { member, snapshotIndex, matchIndex }: ProgressCopy,
+): void {
   const held = Math.max(snapshotIndex, matchIndex);
   if (held < before.snapshotIndex || held >= raft.log.baseIndex) return;
   violate(
     'liveness',
-    `node ${member.id} is being sent snapshot ${held}, and what follows is let go`,
+    `node ${member.id} receives snapshot ${held}, but the entries after it are compacted`,
   );
 }
 
-/** A slow follower is sent entries, as long as the bounds of the log allow it to have them. */
+/** Compaction keeps trailing entries for slow followers, within the configured bounds. */
 function checkKept({ log, config }: RaftState, index: number, before: Mirror): void {
   if (log.baseIndex === before.startIndex) return;
   const { trailingEntries, trailingBytesMax } = config;
   const bytes = bytesIn(before.log, log.baseIndex, index) + before.log.baseEntryBytes;
   if (index - log.baseIndex >= trailingEntries || bytes > trailingBytesMax) return;
-  violate('liveness', `${index - log.baseIndex} entries are kept behind a snapshot at ${index}`);
+  violate('liveness', `only ${index - log.baseIndex} entries are kept below snapshot ${index}`);
 }
 
 export function checkInstalled(step: Step, installed: Installed, before: Mirror): void {
   const { raft } = step;
   const { meta, from, stamp } = installed;
-  if (meta.index <= before.commitIndex) violate('monotonic', 'a snapshot of the past is installed');
+  if (meta.index <= before.commitIndex) violate('monotonic', 'an outdated snapshot is installed');
   if (raft.currentTerm !== Math.max(before.term, meta.term)) {
     violate('monotonic', `a snapshot of ${meta.term} leads to term ${raft.currentTerm}`);
   }
@@ -91,26 +95,26 @@ export function checkInstalled(step: Step, installed: Installed, before: Mirror)
     violate('leader-completeness', 'the configuration of a snapshot is not in force');
   }
   if (raft.baseStamp !== stamp) {
-    violate('monotonic', `log time is ${stamp} in a snapshot, and ${raft.baseStamp} behind it`);
+    violate('monotonic', `log time is ${stamp} in a snapshot, but ${raft.baseStamp} after it`);
   }
   checkNewest(raft, meta.index, before);
-  const reply = saidTo(step, 'append-reply', from);
-  if (reply === null || !reply.accepted) violate('liveness', 'an installed snapshot is not told');
+  const reply = sentTo(step, 'append-reply', from);
+  if (reply === null || !reply.accepted) violate('liveness', 'an install is not acknowledged');
   if (reply.matchIndex !== meta.index) {
-    violate('durable-quorum', `a snapshot to ${meta.index} is told as ${reply.matchIndex}`);
+    violate('durable-quorum', `snapshot ${meta.index} is acknowledged as ${reply.matchIndex}`);
   }
 }
 
-/** Where the log goes on behind the snapshot, its members do (§4.1): they may be those that vote. */
+/** A configuration that stays in the log after the snapshot remains in force (§4.1). */
 function checkNewest({ configurations, log }: RaftState, base: number, before: Mirror): void {
   const { configurationIndex } = before;
   const isLeft = configurationIndex > base && configurationIndex <= lastIndex(log);
   const inForce = configurations.at(-1)!.index;
   if (inForce === (isLeft ? configurationIndex : base)) return;
-  violate('leader-completeness', `the members of ${inForce} are in force behind a snapshot`);
+  violate('leader-completeness', `the wrong configuration ${inForce} is in force after a snapshot`);
 }
 
-/** Whatever came of a transfer, its member waits for it no longer. */
+/** When a transfer ends, with any outcome, the leader stops waiting for it. */
 export function checkSnapshotSent({ raft, out }: Step, sent: Sent, before: Mirror): void {
   const { member, index } = sent;
   const row = before.rows.find((known) => sameMember(known.member, member));
@@ -122,21 +126,18 @@ export function checkSnapshotSent({ raft, out }: Step, sent: Sent, before: Mirro
   }
   const isWantedAgain = out.snapshotsWanted.some((to) => sameMember(to, member));
   if (progress?.mode !== 'snapshot' || isWantedAgain) return;
-  violate('liveness', `node ${member.id} waits for a snapshot that is not on its way`);
+  violate('liveness', `node ${member.id} waits for a snapshot that is not being sent`);
 }
 
-/** What was under way on a link that is new may be lost. */
+/** A reconnect may lose messages in flight, so the leader probes the member again. */
 export function checkConnected({ raft }: Step, member: Member, before: Mirror): void {
   const row = before.rows.find((known) => sameMember(known.member, member));
   if (before.role !== 'leader' || row === undefined || row.mode === 'snapshot') return;
   const progress = raft.leading?.progress.find((known) => sameMember(known.member, member));
   if (progress?.mode !== 'probe') {
-    violate('liveness', `node ${member.id} connects anew, and nobody looks what it holds`);
+    violate('liveness', `node ${member.id} reconnects, but is not probed`);
   }
   const nextIndex = row.mode === 'probe' ? row.nextIndex : row.matchIndex + 1;
   if (progress.nextIndex === nextIndex) return;
-  violate(
-    'liveness',
-    `node ${member.id} connects anew, and is asked from ${progress.nextIndex} on`,
-  );
+  violate('liveness', `node ${member.id} reconnects, but is probed at ${progress.nextIndex}`);
 }

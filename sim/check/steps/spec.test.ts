@@ -13,8 +13,8 @@ import { TimeoutDraws } from './timers.ts';
 const VOTERS = [1, 2, 3].map((id) => memberOf(id));
 const [SELF, OTHER] = [VOTERS[0]!, VOTERS[1]!];
 
-/** Node 1 of three in term 2, with entries 2 and 3 behind its base, and its judge. */
-function bench(spoil: (raft: RaftState, out: RaftOut) => void = () => {}) {
+/** Node 1 of three in term 2, with entries 2 and 3 after its base, and its checker. */
+function setup(mutate: (raft: RaftState, out: RaftOut) => void = () => {}) {
   const raft = machine.init({
     ...DEFAULTS,
     self: SELF,
@@ -34,7 +34,7 @@ function bench(spoil: (raft: RaftState, out: RaftOut) => void = () => {}) {
     now += spanMs;
     out.clear();
     machine.step(raft, event, now as Millis, out);
-    spoil(raft, out);
+    mutate(raft, out);
     spec.stepped(raft, event, out);
     return out;
   };
@@ -62,8 +62,8 @@ const vote = (lastIndex: number): RaftEvent =>
     lastIndex: lastIndex as LogIndex,
   } as Partial<Message>);
 
-test('what a machine does by the thesis is let pass', () => {
-  const { raft, step } = bench();
+test('accepts steps that follow the thesis', () => {
+  const { raft, step } = setup();
   step(append(3, [madeEntry(4, 3)], 3));
   step(append(3, [madeEntry(4, 3)], 4));
   step({ kind: 'synced', ticket: raft.lastTicket, index: 4 as LogIndex, term: 3 as Term });
@@ -72,44 +72,44 @@ test('what a machine does by the thesis is let pass', () => {
   expect(raft.role).toBe('pre-candidate');
 });
 
-test('a vote that is kept, and is denied, is a wrong step', () => {
-  const { step } = bench((_, out) => {
+test('detects a vote that is recorded but denied', () => {
+  const { step } = setup((_, out) => {
     const reply = out.sendAfter[0]?.message;
     if (reply?.type === 'vote-reply') Object.assign(reply, { granted: false });
   });
-  expect(() => step(vote(3))).toThrow('votes in term 3, and nobody asked');
+  expect(() => step(vote(3))).toThrow('votes in term 3 without granting a request');
 });
 
-test('so is a vote for a log that is behind', () => {
-  const { step } = bench((_, out) => {
+test('detects a vote for a log that is behind', () => {
+  const { step } = setup((_, out) => {
     const reply = out.sendAfter[0]?.message;
     if (reply?.type === 'vote-reply') Object.assign(reply, { granted: true });
   });
-  expect(() => step(vote(2))).toThrow('not due is given');
+  expect(() => step(vote(2))).toThrow('wrongly granted');
 });
 
-test('whoever gives its vote waits for what comes of it', () => {
+test('granting a vote resets the election timer', () => {
   let deadline = 0;
-  const { raft, step } = bench((state) => {
+  const { raft, step } = setup((state) => {
     if (state.votedFor === null) deadline = state.electionDeadline;
     else state.electionDeadline = deadline as Millis;
   });
-  expect(() => step(vote(3), 1_000)).toThrow('has voted, and does not wait');
+  expect(() => step(vote(3), 1_000)).toThrow('votes without resetting');
   expect(raft.votedFor).toEqual(OTHER);
 });
 
-test('a term that no record tells of is in memory alone', () => {
-  const { step } = bench((raft) => {
+test('detects a term without a WAL record', () => {
+  const { step } = setup((raft) => {
     if (raft.currentTerm === 3) raft.currentTerm = 4 as Term;
   });
-  expect(() => step(append(3, []))).toThrow('term 4 is in memory alone');
+  expect(() => step(append(3, []))).toThrow('term 4 is only in memory');
 });
 
-test('entries may be cut off where they conflict, and nowhere else', () => {
-  const honest = bench();
+test('only conflicting entries may be truncated', () => {
+  const honest = setup();
   honest.step(append(2, [madeEntry(3, 3)]));
   expect(honest.raft.log.entries).toHaveLength(2);
-  const { step } = bench((raft, out) => {
+  const { step } = setup((raft, out) => {
     if (raft.currentTerm < 3) return;
     const { group } = raft.config;
     out.records.push({ kind: 'truncate', group, from: 3 as LogIndex, term: 3 as Term });
@@ -119,33 +119,33 @@ test('entries may be cut off where they conflict, and nowhere else', () => {
   expect(() => step(append(2, []))).toThrow('a log ends at 2, not at 3');
 });
 
-test('a commit that is told and forgotten is a wrong step, and so is one that nobody told', () => {
-  const late = bench((raft) => {
+test('detects a commit index that is too low or too high', () => {
+  const late = setup((raft) => {
     raft.commitIndex = 1 as LogIndex;
     raft.appliedIndex = 1 as LogIndex;
   });
-  expect(() => late.step(append(3, [], 3))).toThrow('told that 3 is committed');
-  const early = bench((raft) => {
+  expect(() => late.step(append(3, [], 3))).toThrow('ignores commit index 3');
+  const early = setup((raft) => {
     if (raft.currentTerm === 3) raft.commitIndex = 3 as LogIndex;
   });
-  expect(() => early.step(append(3, [], 2))).toThrow('commits 3 of 2');
+  expect(() => early.step(append(3, [], 2))).toThrow('commits 3, past 2');
 });
 
-test('a pre-vote changes nothing, whatever is answered', () => {
+test('a pre-vote request changes no state', () => {
   const asked = { type: 'pre-vote', term: 2, askedTerm: 3, lastIndex: 3, lastTerm: 2 };
-  const { step } = bench((raft, out) => {
+  const { step } = setup((raft, out) => {
     if (out.sendNow[0]?.type === 'pre-vote-reply') raft.leader = OTHER.id;
   });
-  expect(() => step(heard(asked as unknown as Partial<Message>))).toThrow('is not what it was');
+  expect(() => step(heard(asked as unknown as Partial<Message>))).toThrow('changes state');
 });
 
-test('a timeout outside its bounds, or that is always the same, is found out', () => {
-  const short = bench((raft) => {
+test('detects a timeout that is out of range or constant', () => {
+  const short = setup((raft) => {
     if (raft.currentTerm === 3) raft.electionDeadline = 1_050 as Millis;
   });
   expect(() => short.step(append(3, []))).toThrow('waits 50 ms');
   let at = 1_000;
-  const alike = bench((raft) => {
+  const alike = setup((raft) => {
     if (raft.currentTerm === 3) raft.electionDeadline = (at + 150) as Millis;
   });
   expect(() => {
@@ -156,11 +156,11 @@ test('a timeout outside its bounds, or that is always the same, is found out', (
   }).toThrow('always waits 150 ms');
 });
 
-test('timeouts that hardly differ are found out, and those of a sound node do', () => {
-  const { step } = bench();
+test('detects timeouts with too little spread, and accepts those of a correct node', () => {
+  const { step } = setup();
   for (let n = 0; n < 200; n++) step(append(3, []), 1);
   let at = 1_000;
-  const narrow = bench((raft) => {
+  const narrow = setup((raft) => {
     if (raft.currentTerm === 3) raft.electionDeadline = (at + 100 + (at % 40)) as Millis;
   });
   expect(() => {
@@ -168,23 +168,23 @@ test('timeouts that hardly differ are found out, and those of a sound node do', 
       at++;
       narrow.step(append(3, []), 1);
     }
-  }).toThrow('waits 100 to 139 ms for its leader, whatever it draws');
+  }).toThrow('draws timeouts only from 100 to 139 ms');
 });
 
-test('a refusal names the term of the entry up to which logs may agree', () => {
-  bench().step(append(9, []));
-  const { step } = bench((_, out) => {
+test('a rejection names the term of the entry up to which logs may agree', () => {
+  setup().step(append(9, []));
+  const { step } = setup((_, out) => {
     const reply = [...out.sendNow, ...out.sendAfter.map(({ message }) => message)][0];
     if (reply?.type === 'append-reply') Object.assign(reply, { hintTerm: 3 });
   });
-  expect(() => step(append(9, []))).toThrow('entry 3 is of term 2, and 3 is named');
+  expect(() => step(append(9, []))).toThrow('entry 3 has term 2, but the hint is 3');
 });
 
 /** The same node, elected in term 3 with the vote of another one. */
-function office(spoil: (raft: RaftState, out: RaftOut, event: RaftEvent) => void) {
+function setupLeader(mutate: (raft: RaftState, out: RaftOut, event: RaftEvent) => void) {
   let heeded: RaftEvent | null = null;
-  const machine = bench((raft, out) => {
-    if (heeded !== null) spoil(raft, out, heeded);
+  const machine = setup((raft, out) => {
+    if (heeded !== null) mutate(raft, out, heeded);
   });
   const { raft, step } = machine;
   const synced = (): RaftEvent => ({
@@ -207,100 +207,100 @@ function office(spoil: (raft: RaftState, out: RaftOut, event: RaftEvent) => void
 const TERM_4 = heard({ type: 'vote-reply', term: 4 as Term, granted: false, wall: 0 });
 const READ: RaftEvent = { kind: 'read', id: 1, minIndex: 0 as LogIndex };
 
-test('a refusal that answers an older question moves nothing', () => {
+test('a stale rejection does not move the probe', () => {
   const stale = heard({
     ...{ type: 'append-reply', term: 3 as Term, accepted: false, round: 0, durability: 'durable' },
     ...{ matchIndex: 0, rejectedIndex: 2, hintIndex: 1, hintTerm: 1, wall: 0 },
   } as Partial<Message>);
-  office(() => {}).act(stale);
-  const { act } = office((raft) => {
+  setupLeader(() => {}).act(stale);
+  const { act } = setupLeader((raft) => {
     raft.leading!.progress[1]!.nextIndex = 2 as LogIndex;
   });
-  expect(() => act(stale)).toThrow('refuses what is past, and is asked elsewhere');
+  expect(() => act(stale)).toThrow('moves the probe');
 });
 
-test('an office ends for its reasons only', () => {
-  const { raft, act } = office(() => {});
+test('a leader steps down only for a valid reason', () => {
+  const { raft, act } = setupLeader(() => {});
   act(READ);
   act(TERM_4);
   expect(raft.role).toBe('follower');
-  const tired = office((state) => {
+  const tired = setupLeader((state) => {
     state.role = 'follower';
     state.leading = null;
   });
   expect(() => tired.act({ kind: 'durability', durability: 'strict', kept: 'strict' })).toThrow(
-    'leaves office, and nothing asks for it',
+    'steps down without a reason',
   );
 });
 
-test('whoever has led waits before it campaigns', () => {
+test('a former leader waits before it campaigns', () => {
   let kept = 0 as Millis;
-  const { raft, act } = office((state) => {
+  const { raft, act } = setupLeader((state) => {
     state.electionDeadline = kept;
   });
   kept = raft.electionDeadline;
   expect(() => act(TERM_4, 200)).toThrow('campaigns again at once');
 });
 
-test('heartbeats are put off by nothing, and who is silent is not heard', () => {
-  const busy = office((raft) => {
+test('a read neither postpones heartbeats nor counts as follower contact', () => {
+  const busy = setupLeader((raft) => {
     raft.heartbeatDeadline = (raft.heartbeatDeadline + 1) as Millis;
   });
-  expect(() => busy.act(READ)).toThrow('puts its heartbeat off');
-  const deaf = office((raft) => {
+  expect(() => busy.act(READ)).toThrow('postpones its heartbeat');
+  const deaf = setupLeader((raft) => {
     for (const progress of raft.leading!.progress) progress.lastContact = 9_000 as Millis;
   });
-  expect(() => deaf.act(READ)).toThrow('has said nothing, and counts as heard');
+  expect(() => deaf.act(READ)).toThrow('counts as heard without a message');
 });
 
-test('a snapshot leaves of the log what a slow follower may need', () => {
+test('compaction keeps exactly the trailing entries', () => {
   const keptMax = { entries: 0, bytes: 0 };
   const taken: RaftEvent = { kind: 'snapshot-taken', index: 3 as LogIndex, keptMax };
-  const honest = bench();
+  const honest = setup();
   honest.step(append(3, [], 3));
   honest.step(taken);
-  const greedy = bench((raft) => {
+  const greedy = setup((raft) => {
     Object.assign(raft.config, { trailingEntries: 10, trailingBytesMax: 1_000_000 });
     if (raft.snapshotIndex === 3) compactLog(raft.log, 3 as LogIndex, 0);
   });
   greedy.step(append(3, [], 3));
-  expect(() => greedy.step(taken)).toThrow('0 entries are kept behind a snapshot at 3');
-  const hoarder = bench((raft) => {
+  expect(() => greedy.step(taken)).toThrow('only 0 entries are kept below snapshot 3');
+  const hoarder = setup((raft) => {
     Object.assign(raft.config, { trailingEntries: raft.snapshotIndex === 3 ? 0 : 10 });
   });
   hoarder.step(append(3, [], 3));
   expect(() => hoarder.step(taken)).toThrow('the log is kept from 1 on');
 });
 
-test('what a leader says leaves at once, at its time, and tells all that is committed', () => {
-  office(() => {}).act(READ);
-  const slow = office((raft, out) => {
+test('a leader sends without delay, only when due, and with its current commit index', () => {
+  setupLeader(() => {}).act(READ);
+  const slow = setupLeader((raft, out) => {
     out.sendAfter.push({ ticket: raft.lastTicket + 1, message: out.sendNow.pop()! });
   });
-  expect(() => slow.act(READ)).toThrow('append waits for the disk, and tells nothing of it');
-  const silent = office((_, out) => {
+  expect(() => slow.act(READ)).toThrow('append waits for an unrelated write');
+  const silent = setupLeader((_, out) => {
     for (const message of out.sendNow) Object.assign(message, { commitIndex: 0 });
   });
-  expect(() => silent.act(READ)).toThrow('1 is committed, and 0 is told');
-  let said: Message | null = null;
-  const busy = office((_, out, { kind }) => {
-    if (kind === 'read') said = out.sendNow[0]!;
-    else out.sendNow.push(said!);
+  expect(() => silent.act(READ)).toThrow('1 is committed, but 0 is sent');
+  let messages: Message | null = null;
+  const busy = setupLeader((_, out, { kind }) => {
+    if (kind === 'read') messages = out.sendNow[0]!;
+    else out.sendNow.push(messages!);
   });
   busy.act(READ);
-  expect(() => busy.act({ kind: 'end-reads' })).toThrow('sends a heartbeat for nothing');
+  expect(() => busy.act({ kind: 'end-reads' })).toThrow('sends a heartbeat that is not due');
 });
 
-test('a read waits for what was committed or written by whoever asks, and for no more', () => {
-  const { act } = office((raft) => {
+test('a read waits only for committed entries and the writes of its requester', () => {
+  const { act } = setupLeader((raft) => {
     for (const read of raft.leading!.reads) Object.assign(read, { index: 5 });
   });
   expect(() => act(READ)).toThrow('a read waits for 5, and not 4');
 });
 
-test('a message that says on the wire what nobody has said is found out', () => {
-  const { act } = office((_, out) => {
+test('detects a message that changes in the codec', () => {
+  const { act } = setupLeader((_, out) => {
     for (const message of out.sendNow) Object.assign(message, { type: 'timeout-now', round: 7 });
   });
-  expect(() => act(READ)).toThrow('timeout-now says previousIndex 3, and undefined is heard');
+  expect(() => act(READ)).toThrow('timeout-now has previousIndex 3, but decodes to undefined');
 });

@@ -1,19 +1,12 @@
 /**
- * Each step of each Raft machine, held against what the thesis says that it must do.
+ * Checks every step of every Raft machine against the thesis.
  *
- * The checks next door (../online) say what all nodes together may never contradict: they see a bug
- * when it has done its harm. This judge looks at one step at a time. It knows what the machine was,
- * what came, and so what must have come of it; a step that does less, or more, or something else is
- * wrong whether or not anybody is harmed in this run.
+ * The invariants (../invariants) see a bug once it has done harm. This checker derives the required
+ * result of a step from the previous state and the event. Any other result is a violation, even if
+ * it is harmless in this run. The other files in this folder hold the rules, by topic.
  *
- *   votes   questions and answers of an election    timers  what time alone brings about
- *   appends what a leader says                      office  what a leader makes of answers
- *   disk    what is written, durable and applied    ends    why an office ends, and what runs in it
- *   clocks  what time it is in the log               sent    what leaves, whatever it answers
- *   wire    what is heard of what is said             mirror  what the machine was before the step
- *
- * Where the thesis leaves a choice, docs/architecture.md has made it, and the judge follows. It takes
- * the machine's word for nothing that its records can tell.
+ * Where the thesis leaves a choice, the checker follows docs/architecture.md. It prefers the
+ * machine's WAL records to the machine's own state.
  */
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -23,50 +16,50 @@ import type { RaftState } from '../../../src/core/raft/state.ts';
 import type { StepObserver } from '../../../src/node/step-observer.ts';
 import { violate } from '../online/violate.ts';
 import { checkAppended, type Fit, fitOf } from './appends.ts';
-import { WireCheck } from './codec-round-trip.ts';
+import { CodecCheck } from './codec-round-trip.ts';
 import {
-  checkAnswered,
-  checkBegun,
-  checkCounting,
-  checkDuties,
-  checkOfficeKept,
+  checkAppendReply,
+  checkCommitIndex,
+  checkCommittedConfiguration,
+  checkFlowControl,
+  checkNewLeader,
   checkRead,
   checkReads,
   checkReadsDue,
 } from './leader.ts';
-import { copy, follow, type Mirror, newMirror, rebase, termOf } from './mirror.ts';
+import { applyRecords, copy, type Mirror, newMirror, rebase, termOf } from './mirror.ts';
 import { checkSent } from './outgoing-messages.ts';
-import { answer, checkApplied, checkDurable, checkRecorded } from './persistence.ts';
+import { applySync, checkApplied, checkDurable, checkRecorded } from './persistence.ts';
 import {
   checkChange,
-  checkHandedOver,
   checkOwnChange,
   checkProposal,
   checkTransfer,
+  checkTransferProgress,
 } from './proposals.ts';
 import { checkConnected, checkInstalled, checkSnapshotSent, checkTaken } from './snapshots.ts';
 import type { Step } from './step.ts';
-import { checkLeft, checkOfficeRuns, checkRows } from './step-down.ts';
+import { checkLeaderTimers, checkMembersTracked, checkStepDown } from './step-down.ts';
 import { checkTick, checkWakes, type TimeoutDraws } from './timers.ts';
-import { ShownClocks } from './timestamps.ts';
+import { TimestampCheck } from './timestamps.ts';
 import {
-  checkAsking,
-  checkHandover,
+  checkEligible,
+  checkOutgoingVoteRequests,
   checkOwnVote,
-  checkPreVoteAsked,
-  checkPreVoteTold,
-  checkStanding,
-  checkVoteAsked,
-  checkVoteTold,
+  checkPreVoteReply,
+  checkPreVoteRequest,
+  checkTimeoutNow,
+  checkVoteReply,
+  checkVoteRequest,
 } from './votes.ts';
 
 export class StepSpec implements StepObserver {
-  /** Machines that began or took a step; whoever has looked at them empties it. */
+  /** Machines that started or stepped. The caller clears the set after checking them. */
   readonly steppedMachines = new Set<RaftState>();
   isOff = false;
   readonly #mirrors = new WeakMap<RaftState, Mirror>();
-  readonly #clocks = new ShownClocks();
-  readonly #wire = new WireCheck();
+  readonly #clocks = new TimestampCheck();
+  readonly #codec = new CodecCheck();
   readonly #draws: TimeoutDraws;
   readonly #now: () => number;
 
@@ -84,32 +77,32 @@ export class StepSpec implements StepObserver {
     this.steppedMachines.add(raft);
     if (this.isOff) return;
     const before = this.#mirrors.get(raft)!;
-    const said = out.sendAfter.length === 0 ? out.sendNow : allOf(out);
-    const step: Step = { raft, before, out, now: this.#now(), said };
+    const messages = out.sendAfter.length === 0 ? out.sendNow : allOf(out);
+    const step: Step = { raft, before, out, now: this.#now(), messages };
     const fit = fitIn(event, before);
-    const termThere =
+    const termAtSnapshot =
       event.kind === 'snapshot-installed' ? termOf(before.log, event.meta.index) : 0;
-    const cutFrom = follow(before, out.records, out.ticket);
+    const truncatedFrom = applyRecords(before, out.records, out.ticket);
     rebase(before, raft.log.baseIndex, raft.log.baseTerm);
-    if (event.kind === 'synced') answer(before, event.ticket);
+    if (event.kind === 'synced') applySync(before, event.ticket);
     checkRecorded(raft, before);
     checkDurable(raft, before);
     checkVote(step);
     this.#draws.checkDeadline(step, event, before);
-    noteHeir(step, event);
-    checkAsking(step, before);
+    noteTransferTarget(step, event);
+    checkOutgoingVoteRequests(step, before);
     checkSent(step, event);
-    this.#wire.said(step);
-    checkEvent(step, event, { fit, termThere });
+    this.#codec.check(step);
+    checkEvent(step, event, { fit, termAtSnapshot });
     this.#checkClocks(step, event);
-    checkCut(event, { cutFrom, fit, termThere });
+    checkTruncation(event, { truncatedFrom, fit, termAtSnapshot });
     checkApplied(raft, before);
     checkWakes(step);
     checkReads(step, before, event.kind === 'read' ? event.id : null);
     if (raft.leading !== null) checkLeading(step, event, before);
-    else if (before.role === 'leader') checkLeft(step, event, before);
+    else if (before.role === 'leader') checkStepDown(step, event, before);
     copy(before, raft);
-    checkStanding(before, raft.config.self);
+    checkEligible(before, raft.config.self);
   }
 
   #checkClocks(step: Step, event: RaftEvent): void {
@@ -119,11 +112,11 @@ export class StepSpec implements StepObserver {
   }
 }
 
-/** What must be known of the log as it was, before the records of the step are followed. */
-interface Was {
+/** Facts about the log before the step's records are applied to the mirror. */
+interface PriorLog {
   readonly fit: Fit | null;
   /** The term that the log had where a snapshot ends. */
-  readonly termThere: number | null;
+  readonly termAtSnapshot: number | null;
 }
 
 const allOf = (out: RaftOut): Message[] => [
@@ -138,27 +131,30 @@ function fitIn(event: RaftEvent, before: Mirror): Fit | null {
   return fitOf(event.message, { last, commit }, (index) => termOf(log, index));
 }
 
-/** A vote appears where it is given, and nowhere else. */
-function checkVote({ raft, before, said }: Step): void {
+/** The vote changes only when the node campaigns or grants a request. */
+function checkVote({ raft, before, messages }: Step): void {
   const { currentTerm, votedFor, role, config } = raft;
   if (currentTerm === before.term && votedFor === before.votedFor) return;
-  if (currentTerm < before.term) violate('monotonic', 'the term fell');
+  if (currentTerm < before.term) violate('monotonic', 'the term decreased');
   if (votedFor === null) {
     if (currentTerm === before.term) violate('one-vote', 'a vote is taken back');
     return;
   }
   if (sameMember(votedFor, config.self)) {
     if (role !== 'follower' && currentTerm > before.term) return;
-  } else if (said.some((to) => to.type === 'vote-reply' && to.granted)) return;
-  violate('one-vote', `node ${config.self.id} votes in term ${currentTerm}, and nobody asked`);
+  } else if (messages.some((to) => to.type === 'vote-reply' && to.granted)) return;
+  violate(
+    'one-vote',
+    `node ${config.self.id} votes in term ${currentTerm} without granting a request`,
+  );
 }
 
-function noteHeir({ raft, before }: Step, event: RaftEvent): void {
+function noteTransferTarget({ raft, before }: Step, event: RaftEvent): void {
   if (raft.currentTerm === before.term) return;
-  before.isHeir = event.kind === 'message' && event.message.type === 'timeout-now';
+  before.isTransferTarget = event.kind === 'message' && event.message.type === 'timeout-now';
 }
 
-function checkEvent(step: Step, event: RaftEvent, was: Was): void {
+function checkEvent(step: Step, event: RaftEvent, was: PriorLog): void {
   const { before } = step;
   switch (event.kind) {
     case 'tick':
@@ -202,69 +198,70 @@ function checkEvent(step: Step, event: RaftEvent, was: Was): void {
 function checkMessage(step: Step, message: Message, fit: Fit | null): void {
   const { raft, before } = step;
   if (!sameMember(message.to, raft.config.self)) {
-    if (step.said.length > 0) violate('election-safety', 'what is said to another store counts');
+    if (step.messages.length > 0)
+      violate('election-safety', 'a message for another store is handled');
     return;
   }
   checkTerm(step, message);
   switch (message.type) {
     case 'pre-vote':
-      checkPreVoteAsked(step, message, before);
+      checkPreVoteRequest(step, message, before);
       break;
     case 'pre-vote-reply':
-      checkPreVoteTold(step, message, before);
+      checkPreVoteReply(step, message, before);
       break;
     case 'vote':
-      checkVoteAsked(step, message, before);
+      checkVoteRequest(step, message, before);
       break;
     case 'vote-reply':
-      checkVoteTold(step, message, before);
+      checkVoteReply(step, message, before);
       break;
     case 'append':
       checkAppended(step, message, fit!);
       break;
     case 'append-reply':
-      checkAnswered(step, message, before);
+      checkAppendReply(step, message, before);
       break;
     case 'timeout-now':
-      checkHandover(step, message, before);
+      checkTimeoutNow(step, message, before);
       break;
   }
 }
 
-/** Whoever is told of a later term enters it as a follower (§3.3); who asks for a vote is judged. */
+/** A higher term makes the node a follower of that term (§3.3). votes.ts covers vote requests. */
 function checkTerm({ raft, before }: Step, { type, term }: Message): void {
   if (type === 'vote' || type === 'pre-vote' || term <= before.term) return;
   const { id } = raft.config.self;
-  if (raft.currentTerm < term) violate('liveness', `node ${id} is told of term ${term} in vain`);
+  if (raft.currentTerm < term) violate('liveness', `node ${id} ignores term ${term}`);
   const isFollowing = raft.role === 'follower' && raft.currentTerm === term;
   if (isFollowing || type === 'timeout-now') return;
-  violate('election-safety', `node ${id} hears of term ${term}, and is ${raft.role}`);
+  violate('election-safety', `node ${id} receives term ${term}, but is ${raft.role}`);
 }
 
-function checkCut(
+function checkTruncation(
   event: RaftEvent,
-  { cutFrom, fit, termThere }: Was & { readonly cutFrom: number },
+  { truncatedFrom, fit, termAtSnapshot }: PriorLog & { readonly truncatedFrom: number },
 ): void {
-  if (cutFrom === 0) return;
-  const isInstalled = event.kind === 'snapshot-installed' && termThere !== event.meta.term;
-  if (isInstalled || (fit !== null && fit.conflict === cutFrom)) return;
-  violate('log-matching', `entries from ${cutFrom} on are cut off, and conflict with nothing`);
+  if (truncatedFrom === 0) return;
+  const isInstalled = event.kind === 'snapshot-installed' && termAtSnapshot !== event.meta.term;
+  if (isInstalled || (fit !== null && fit.conflict === truncatedFrom)) return;
+  violate('log-matching', `entries from ${truncatedFrom} on are truncated without a conflict`);
 }
 
 function checkLeading(step: Step, event: RaftEvent, before: Mirror): void {
   const isNew = step.raft.leading !== before.leading;
-  if (isNew) checkBegun(step, before);
+  if (isNew) checkNewLeader(step, before);
   const { index } = step.raft.configurations.at(-1)!;
-  if (isNew || index !== before.configurationIndex) checkRows(step, before);
+  if (isNew || index !== before.configurationIndex) checkMembersTracked(step, before);
   const hasInstalled = event.kind === 'snapshot-installed';
-  checkCounting(step, before, hasInstalled);
-  checkOfficeKept(step, before);
-  if (!isNew) checkOfficeRuns(step, event, before);
-  const isLooking =
+  checkCommitIndex(step, before, hasInstalled);
+  checkFlowControl(step, before);
+  if (!isNew) checkLeaderTimers(step, event, before);
+  const mayAdvanceTransfer =
     event.kind === 'message' || event.kind === 'synced' || event.kind === 'transfer';
-  if (isLooking) checkHandedOver(step);
+  if (mayAdvanceTransfer) checkTransferProgress(step);
   if (isNew || (event.kind !== 'message' && event.kind !== 'synced')) return;
   checkReadsDue(step, event, before);
-  checkDuties(step);
+  checkCommittedConfiguration(step);
   checkOwnChange(step, before);
 }

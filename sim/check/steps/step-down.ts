@@ -1,11 +1,9 @@
 /**
- * How an office ends, and what stays as it is while it lasts (thesis §3.4, §4.2.2, §6.2).
+ * When a leader steps down, and what stays fixed until then (thesis §3.4, §4.2.2, §6.2).
  *
- * 1. It ends with a later term, with the silence of a quorum, with the vote that a committed
- *    configuration takes away, with the loss of the leader's own state; and with nothing else.
- * 2. Who has led waits as long as everybody else before it campaigns.
- * 3. Its deadlines run: only what they are for moves them. What is known of a member's whereabouts
- *    is changed by that member's own word.
+ * 1. It steps down only for a higher term, a lost quorum, its committed removal or a quarantine.
+ * 2. It then waits a full election timeout before it campaigns.
+ * 3. Unrelated events do not move its deadlines. Only a member's own message counts as contact.
  */
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -14,51 +12,51 @@ import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
 import type { Step } from './step.ts';
 
-/** Of whoever led before the step, and does no more. */
-export function checkLeft({ raft, now }: Step, event: RaftEvent, before: Mirror): void {
+/** Call when a leader stepped down in this step. */
+export function checkStepDown({ raft, now }: Step, event: RaftEvent, before: Mirror): void {
   const { self, electionTimeoutMs } = raft.config;
   const { index, configuration } = raft.configurations.at(-1)!;
   const isRemoved = index <= raft.commitIndex && !hasVote(configuration, self);
-  // Ticks are judged by whom the leader has heard: see timers.ts.
+  // timers.ts checks a step-down on a tick.
   const isDue = raft.currentTerm > before.term || isRemoved || event.kind === 'tick';
   if (!isDue && event.kind !== 'quarantine') {
-    violate('liveness', `node ${self.id} leaves office, and nothing asks for it: ${event.kind}`);
+    violate('liveness', `node ${self.id} steps down without a reason: ${event.kind}`);
   }
   if (raft.electionDeadline >= now + electionTimeoutMs) return;
-  violate('liveness', `node ${self.id} has led, and campaigns again at once`);
+  violate('liveness', `node ${self.id} steps down and campaigns again at once`);
 }
 
 /**
- * Of a leader that is new, or whose members are: each of them has a row, and counts as heard when it
- * joins, or it would be given up before it could say anything.
+ * Call after an election or a membership change. The leader tracks every member. A new member
+ * counts as heard, or it would time out before it could reply.
  */
-export function checkRows({ raft, now }: Step, before: Mirror): void {
+export function checkMembersTracked({ raft, now }: Step, before: Mirror): void {
   const { leading, configurations } = raft;
   const known = before.leading === leading ? before.rows : [];
   for (const member of membersOf(configurations.at(-1)!.configuration)) {
     const row = leading!.progress.find((progress) => sameMember(progress.member, member));
-    if (row === undefined) violate('liveness', `node ${member.id} is a member, and has no row`);
+    if (row === undefined) violate('liveness', `the leader does not track member ${member.id}`);
     if (row.lastContact === now || known.some((one) => sameMember(one.member, member))) continue;
-    violate('liveness', `node ${member.id} has just joined, and counts as silent`);
+    violate('liveness', `node ${member.id} has just joined, but counts as silent`);
   }
 }
 
-/** Of whoever led before the step, and leads on. */
-export function checkOfficeRuns({ raft, now }: Step, event: RaftEvent, before: Mirror): void {
+/** Call when the node is leader before and after the step. */
+export function checkLeaderTimers({ raft, now }: Step, event: RaftEvent, before: Mirror): void {
   const { transfer, nextQuorumCheck, progress } = raft.leading!;
   const { self } = raft.config;
   const isTick = event.kind === 'tick';
-  const isBeaten = raft.heartbeatDeadline !== before.heartbeatDeadline;
-  if (isBeaten && !(isTick && now >= before.heartbeatDeadline)) {
-    violate('liveness', `node ${self.id} puts its heartbeat off: ${event.kind}`);
+  const isHeartbeatMoved = raft.heartbeatDeadline !== before.heartbeatDeadline;
+  if (isHeartbeatMoved && !(isTick && now >= before.heartbeatDeadline)) {
+    violate('liveness', `node ${self.id} postpones its heartbeat: ${event.kind}`);
   }
   const isChecked = nextQuorumCheck !== before.nextQuorumCheck;
   if (isChecked && !(isTick && now >= before.nextQuorumCheck)) {
-    violate('liveness', `node ${self.id} puts off to ask whether it is heard: ${event.kind}`);
+    violate('liveness', `node ${self.id} postpones its quorum check: ${event.kind}`);
   }
   const isUnderWay = transfer !== null && Number.isFinite(before.transferDeadline);
   if (isUnderWay && event.kind !== 'transfer' && transfer.deadline !== before.transferDeadline) {
-    violate('liveness', `node ${self.id} hands its office over, and takes longer than it may`);
+    violate('liveness', `node ${self.id} moves the deadline of its leadership transfer`);
   }
   if (event.kind === 'message') return;
   for (let at = 0; at < progress.length; at++) {
@@ -66,6 +64,6 @@ export function checkOfficeRuns({ raft, now }: Step, event: RaftEvent, before: M
     const row = before.rows[at];
     if (row?.member !== member || sameMember(member, self)) continue;
     if (row.contact === lastContact && row.round === ackedRound) continue;
-    violate('liveness', `node ${member.id} has said nothing, and counts as heard: ${event.kind}`);
+    violate('liveness', `node ${member.id} counts as heard without a message: ${event.kind}`);
   }
 }

@@ -1,4 +1,4 @@
-/** One step as its judges see it: what was before, what is now, and what was put out. */
+/** One Raft step as the checkers see it: the state before, the state after and the output. */
 
 import { sameMember } from '../../../src/core/members.ts';
 import type { Message } from '../../../src/core/raft/message.ts';
@@ -13,17 +13,17 @@ export interface Step {
   readonly before: Mirror;
   readonly out: RaftOut;
   readonly now: number;
-  /** What leaves, at once or when the disk has answered. */
-  readonly said: readonly Message[];
+  /** All outgoing messages, whether sent now or after a sync. */
+  readonly messages: readonly Message[];
 }
 
-/** The only message of its type to `to`; null: there is none. */
-export function saidTo<Type extends Message['type']>(
-  { said }: Step,
+/** The step's message of this type to `to`, or null. */
+export function sentTo<Type extends Message['type']>(
+  { messages }: Step,
   type: Type,
   to: Member,
 ): Extract<Message, { readonly type: Type }> | null {
-  for (const message of said) {
+  for (const message of messages) {
     if (message.type === type && sameMember(message.to, to)) {
       return message as Extract<Message, { readonly type: Type }>;
     }
@@ -31,12 +31,12 @@ export function saidTo<Type extends Message['type']>(
   return null;
 }
 
-/** Everybody whose vote counts, but oneself. */
+/** All voters except `self`. */
 export const otherVoters = (configuration: Configuration, self: Member): Member[] =>
   membersOf({ ...configuration, learners: [] }).filter((member) => !sameMember(member, self));
 
-/** Whether a leader was heard, or leads here, within the shortest election timeout (§4.2.3). */
-export function isLed({ raft, before, now }: Step): boolean {
+/** Whether the node leads, or heard a leader within the minimum election timeout (§4.2.3). */
+export function hasActiveLeader({ raft, before, now }: Step): boolean {
   if (before.role === 'leader') return true;
   return before.leader !== 0 && now - before.contact < raft.config.electionTimeoutMs;
 }

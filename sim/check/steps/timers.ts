@@ -1,11 +1,11 @@
 /**
- * The clocks of a machine (thesis §3.4, §6.2, §9.6).
+ * Raft's timers (thesis §3.4, §6.2, §9.6).
  *
- * 1. An election timeout begins anew with a word of the leader, a vote that is given, a campaign or
- *    an office that ends, and with nothing else. It is drawn from [T, 2T), and not always alike.
- * 2. Who hears nobody until then campaigns, if it may; nobody campaigns before.
- * 3. A leader says in every interval, to all members, that it leads; it leaves when it hears no
- *    quorum within T; a transfer that takes longer than its bound is given up.
+ * 1. Only leader contact, a granted vote, a campaign or a step-down resets the election timer. The
+ *    timeout is random in [T, 2T).
+ * 2. An eligible node campaigns when the timer expires, and not before.
+ * 3. A leader sends heartbeats to all members in every interval. It steps down if it hears no
+ *    quorum within T. It aborts a transfer at its deadline.
  */
 import { sameMember } from '../../../src/core/members.ts';
 import type { RaftEvent } from '../../../src/core/raft/event.ts';
@@ -14,16 +14,16 @@ import { raft as machine } from '../../../src/core/raft/step.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 import type { Mirror } from './mirror.ts';
-import { otherVoters, type Step, saidTo } from './step.ts';
+import { otherVoters, type Step, sentTo } from './step.ts';
 
-/** A verdict about one's clock counts for so many timeouts of silence. */
+/** A node with a skewed clock may campaign after this many timeouts of silence. */
 const SKEW_TIMEOUTS = 10;
-/** So many draws are hardly ever alike. */
+/** This many random draws are practically never equal. */
 const DRAWS = 8;
-/** So many are never all within half of their range. */
+/** This many random draws practically never fit in half of the range. */
 const SPREAD_DRAWS = 64;
 
-/** What a node drew last, and how often in a row; and of its last draws the number and the range. */
+/** A node's last timeout, how often it repeated, and the count and range of recent draws. */
 interface Drawn {
   span: number;
   times: number;
@@ -40,7 +40,7 @@ export class TimeoutDraws {
     const { electionDeadline: deadline, config } = raft;
     if (deadline === before.electionDeadline) return;
     if (!isRenewalDue(step, event, before)) {
-      violate('liveness', `node ${config.self.id} waits longer, for no reason: ${event.kind}`);
+      violate('liveness', `node ${config.self.id} resets its timer for no reason: ${event.kind}`);
     }
     const span = deadline - now;
     const { electionTimeoutMs } = config;
@@ -66,7 +66,7 @@ export class TimeoutDraws {
   }
 }
 
-/** Nodes whose timeouts are nearly alike campaign against each other again and again. */
+/** Nearly equal timeouts cause repeated split votes. */
 function checkSpread({ self, electionTimeoutMs }: RaftState['config'], drawn: Drawn): void {
   drawn.draws++;
   drawn.least = Math.min(drawn.least, drawn.span);
@@ -74,17 +74,14 @@ function checkSpread({ self, electionTimeoutMs }: RaftState['config'], drawn: Dr
   if (drawn.draws < SPREAD_DRAWS) return;
   const { least, most } = drawn;
   if (2 * (most - least) < electionTimeoutMs) {
-    violate(
-      'liveness',
-      `node ${self.id} waits ${least} to ${most} ms for its leader, whatever it draws`,
-    );
+    violate('liveness', `node ${self.id} draws timeouts only from ${least} to ${most} ms`);
   }
   drawn.draws = 1;
   drawn.least = drawn.span;
   drawn.most = drawn.span;
 }
 
-function isRenewalDue({ raft, now, said }: Step, event: RaftEvent, before: Mirror): boolean {
+function isRenewalDue({ raft, now, messages }: Step, event: RaftEvent, before: Mirror): boolean {
   if (before.role !== raft.role || before.role !== 'follower') return true;
   if (event.kind === 'tick') return now >= before.electionDeadline;
   if (event.kind !== 'message') return false;
@@ -92,10 +89,10 @@ function isRenewalDue({ raft, now, said }: Step, event: RaftEvent, before: Mirro
   if (message.type === 'append') return message.term >= before.term;
   // A campaign may have begun and ended in one step.
   if (message.type === 'timeout-now') return raft.currentTerm > before.term;
-  return said.some((reply) => reply.type === 'vote-reply' && reply.granted);
+  return messages.some((reply) => reply.type === 'vote-reply' && reply.granted);
 }
 
-/** Whoever has something to do at a certain time must be woken then, and that is soon enough. */
+/** The machine's deadline covers all its timers, and no timer is set too far ahead. */
 export function checkWakes({ raft, now }: Step): void {
   const at = machine.deadline(raft);
   const { role, leading, candidate } = raft;
@@ -107,48 +104,48 @@ export function checkWakes({ raft, now }: Step): void {
           leading!.transfer?.deadline ?? at,
         )
       : Math.min(raft.electionDeadline, candidate?.nextRetry ?? at);
-  if (at > due) violate('liveness', `node ${raft.config.self.id} sleeps over what it has to do`);
+  if (at > due) violate('liveness', `node ${raft.config.self.id} sleeps past a timer`);
   checkSpans(raft, now);
 }
 
 function checkSpans({ leading, candidate, heartbeatDeadline, config }: RaftState, now: number) {
   const { self, electionTimeoutMs, heartbeatMs } = config;
   if (candidate !== null && candidate.nextRetry > now + 2 * heartbeatMs) {
-    violate('liveness', `node ${self.id} campaigns, and takes its time to ask again`);
+    violate('liveness', `node ${self.id} schedules its vote retry too late`);
   }
   if (leading === null) return;
   if (heartbeatDeadline > now + heartbeatMs) {
-    violate('liveness', `node ${self.id} leads, and says so in ${heartbeatDeadline - now} ms only`);
+    violate('liveness', `leader ${self.id} delays its heartbeat by ${heartbeatDeadline - now} ms`);
   }
   const latest = now + electionTimeoutMs;
   if (leading.nextQuorumCheck > latest) {
-    violate('liveness', `node ${self.id} leads, and takes its time to ask whether it is heard`);
+    violate('liveness', `leader ${self.id} schedules its quorum check too late`);
   }
   if ((leading.transfer?.deadline ?? latest) > latest) {
-    violate('liveness', `node ${self.id} may hand over for longer than an election takes`);
+    violate('liveness', `node ${self.id} allows a transfer to outlast an election timeout`);
   }
 }
 
 export function checkTick(step: Step, before: Mirror): void {
-  if (before.role === 'leader') checkOffice(step, before);
-  else checkPatience(step, before);
+  if (before.role === 'leader') checkLeaderTick(step, before);
+  else checkElectionTick(step, before);
 }
 
-function checkPatience(step: Step, before: Mirror): void {
+function checkElectionTick(step: Step, before: Mirror): void {
   const { raft, now } = step;
   const { id } = raft.config.self;
   const isSame = raft.role === before.role && raft.currentTerm === before.term;
   if (before.electionDeadline === 0 || now < before.electionDeadline) {
-    if (!isSame) violate('liveness', `node ${id} campaigns before its time`);
-    checkAskedAgain(step, before);
+    if (!isSame) violate('liveness', `node ${id} campaigns before its timeout`);
+    checkVoteRetry(step, before);
     return;
   }
   const isCampaigning = raft.role !== 'follower';
   const isDue = before.isNeeded && !before.isQuarantined && isClockTrusted(step, before);
-  // A campaign that may not be begun anew goes on as it was.
+  // A node that may not start a new campaign continues its current one.
   if (isDue === isCampaigning || (isSame && !isDue)) return;
-  if (isDue) violate('liveness', `node ${id} hears nobody, and does not campaign`);
-  violate('election-safety', `node ${id} campaigns, and may not`);
+  if (isDue) violate('liveness', `node ${id} times out, but does not campaign`);
+  violate('election-safety', `node ${id} campaigns although it is not eligible`);
 }
 
 function isClockTrusted({ raft, now }: Step, before: Mirror): boolean {
@@ -156,21 +153,21 @@ function isClockTrusted({ raft, now }: Step, before: Mirror): boolean {
   return !before.isClockSkewed || silence > SKEW_TIMEOUTS * raft.config.electionTimeoutMs;
 }
 
-/** Questions and answers may be lost. */
-function checkAskedAgain(step: Step, before: Mirror): void {
+/** A candidate repeats unanswered requests, because messages may be lost. */
+function checkVoteRetry(step: Step, before: Mirror): void {
   const { raft, now } = step;
   if (before.role === 'follower' || now < before.nextRetry) return;
   const type = raft.role === 'candidate' ? 'vote' : 'pre-vote';
   const hasAnswered = [...before.granted, ...before.denied];
   for (const voter of otherVoters(before.configuration, raft.config.self)) {
     if (hasAnswered.some((member) => sameMember(member, voter))) continue;
-    if (saidTo(step, type, voter) === null) {
+    if (sentTo(step, type, voter) === null) {
       violate('liveness', `node ${voter.id} has not answered, and is not asked again`);
     }
   }
 }
 
-function checkOffice(step: Step, before: Mirror): void {
+function checkLeaderTick(step: Step, before: Mirror): void {
   const { raft, now } = step;
   const { self, electionTimeoutMs } = raft.config;
   const isInTouch = isQuorum(before.configuration, (voter) => {
@@ -178,14 +175,14 @@ function checkOffice(step: Step, before: Mirror): void {
     const row = before.rows.find(({ member }) => sameMember(member, voter));
     return row !== undefined && now - row.contact <= electionTimeoutMs;
   });
-  const isLookDue = now >= before.nextQuorumCheck;
+  const isQuorumCheckDue = now >= before.nextQuorumCheck;
   const leads = raft.role === 'leader';
-  if (leads === !(isLookDue && !isInTouch)) {
+  if (leads === !(isQuorumCheckDue && !isInTouch)) {
     if (leads) checkHeartbeats(step, before);
     return;
   }
-  if (leads) violate('liveness', `node ${self.id} leads, and hears no quorum`);
-  violate('liveness', `node ${self.id} leaves office, and hears a quorum`);
+  if (leads) violate('liveness', `node ${self.id} stays leader without a quorum`);
+  violate('liveness', `node ${self.id} steps down without a failed quorum check`);
 }
 
 function checkHeartbeats(step: Step, before: Mirror): void {
@@ -193,12 +190,12 @@ function checkHeartbeats(step: Step, before: Mirror): void {
   const leading = raft.leading!;
   const { self, heartbeatMs } = raft.config;
   if (now >= before.transferDeadline && leading.transfer !== null) {
-    violate('liveness', `node ${self.id} hands over for ever`);
+    violate('liveness', `node ${self.id} does not abort an overdue transfer`);
   }
   if (now < before.heartbeatDeadline) return;
   if (raft.heartbeatDeadline > now + heartbeatMs) violate('liveness', 'heartbeats stop');
   for (const { member } of leading.progress) {
-    if (sameMember(member, self) || saidTo(step, 'append', member) !== null) continue;
-    violate('liveness', `node ${member.id} is not told who leads`);
+    if (sameMember(member, self) || sentTo(step, 'append', member) !== null) continue;
+    violate('liveness', `node ${member.id} gets no heartbeat`);
   }
 }

@@ -3,12 +3,12 @@ import { ENTRY_KIND, encodeEntry } from '../../../src/core/entry.ts';
 import type { AppendReply } from '../../../src/core/raft/message.ts';
 import { memberOf } from '../../../src/core/raft/testing/fixture.ts';
 import type { Step } from './step.ts';
-import { ShownClocks } from './timestamps.ts';
+import { TimestampCheck } from './timestamps.ts';
 
 const [FIRST, SELF, THIRD] = [1, 2, 3].map((id) => memberOf(id)) as [never, never, never];
 const NOW = 1_000;
 
-/** A leader that proposes an entry stamped `stamp`, while the third voter is being taken out. */
+/** A leader proposes an entry stamped `stamp` while the third voter is being removed. */
 function step(stamp: number): Step {
   const head = { kind: ENTRY_KIND.COMMANDS, group: 0, term: 3, index: 9, stamp, count: 0 };
   const entries = [encodeEntry(head as never, new Uint8Array(0))];
@@ -19,8 +19,8 @@ function step(stamp: number): Step {
   return { raft, before, out: { proposal: { kind: 'accepted' } }, now: NOW } as never;
 }
 
-test('whoever votes in both halves of a change has one clock', () => {
-  const clocks = new ShownClocks();
+test('a voter in both halves of a joint configuration counts once', () => {
+  const clocks = new TimestampCheck();
   const propose = { kind: 'propose', wall: 5_000 } as never;
   const shown = step(5_000);
   clocks.answered(shown, { from: FIRST, term: 3, wall: 4_990 } as unknown as AppendReply);

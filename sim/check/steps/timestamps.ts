@@ -1,10 +1,9 @@
 /**
- * Log time goes on as the voters' clocks do (docs/architecture.md, "Time").
+ * Log time advances with the voters' clocks (docs/architecture.md, "Time").
  *
- * The checks next door see to it that no stamp is ahead (`online/log-time.ts`). Here it is one that stands
- * still, or falls behind: then no key ends, and good clocks are taken for wrong ones. Where every other voter
- * has answered in this term of office, the stamp of a new entry is the lower median of what they have shown,
- * or that of the entry before.
+ * ../invariants/log-time.ts catches timestamps that run ahead. This file catches those that lag:
+ * keys would not expire, and correct clocks would look skewed. Once all other voters have replied
+ * in this term, a new entry gets the lower median of the clocks, but at least the previous stamp.
  */
 import { entryStamp } from '../../../src/core/entry.ts';
 import { sameMember } from '../../../src/core/members.ts';
@@ -18,8 +17,8 @@ import { otherVoters, type Step } from './step.ts';
 
 type Proposed = Extract<RaftEvent, { readonly kind: 'propose' }>;
 
-export class ShownClocks {
-  /** By a leader's row: the clock that its member has shown last, less our monotonic one. */
+export class TimestampCheck {
+  /** Per member: its last reported wall clock minus the leader's monotonic clock. */
   readonly #offsets = new WeakMap<Progress, number>();
 
   answered({ raft, before, now }: Step, reply: AppendReply): void {
@@ -35,7 +34,7 @@ export class ShownClocks {
     const { progress } = raft.leading!;
     const rowOf = (voter: Member): Progress | undefined =>
       progress.find(({ member }) => sameMember(member, voter));
-    // Whoever votes in both halves of a change has one clock.
+    // A voter in both halves of a joint configuration counts once.
     for (const row of new Set(otherVoters(before.configuration, self).map(rowOf))) {
       const offset = row === undefined ? undefined : this.#offsets.get(row);
       if (offset === undefined) return;

@@ -177,7 +177,7 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
       unsentBytesMax: stream.pick([300, 65_536]),
       // Drawn with the sizes.
       unsentTotalBytesMax: 0,
-      // Of requests that are called large there is room for two (crowding.ts).
+      // Of requests that are called large there is room for two (partial-requests.ts).
       partialTotalBytesMax: 450_000,
       slowReaderMs: stream.pick([1_000, 10_000]),
     },

@@ -23,7 +23,7 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Atlas } from './atlas.ts';
 import type { Cluster } from './cluster.ts';
-import { loseLog } from './lost-end.ts';
+import { loseLog } from './log-damage.ts';
 
 const DECAY_EVENT = eventKind('decay');
 const POLL_US = 20_000;

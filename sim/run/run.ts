@@ -12,23 +12,21 @@ import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { allMembers } from '../../src/core/members.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
-import { buildRing, type Ring } from '../../src/core/router/ring.ts';
 import { checkLinearizable, type Limits } from '../check/linearizable/check.ts';
 import { storeModel } from '../check/linearizable/store.ts';
-import type { Failure } from '../world/faults.ts';
+import { runFinalScenarios } from '../scenarios/final/all.ts';
+import { Scenario } from '../scenarios/scenario.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
 import { withWalls } from '../world/walls.ts';
 import { Bursts } from './bursts.ts';
 import type { Chronicle } from './chronicle.ts';
-import { SimulatedClient } from './client.ts';
-import { Cluster, type RaftTraceSink } from './cluster.ts';
-import { drawRunConfig, nodeIds, type RunConfig, type RunOverrides } from './config.ts';
+import type { SimulatedClient } from './client.ts';
+import type { Cluster, RaftTraceSink } from './cluster.ts';
+import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
 import { Decay } from './decay.ts';
-import { Drill } from './drill.ts';
 import { ExpiringKeys } from './expiring.ts';
-import { History } from './history.ts';
 import { hasConverged } from './liveness.ts';
 import { snapshotMidChange, stopMidChange } from './mid-change.ts';
 import { Nemesis } from './nemesis.ts';
@@ -94,9 +92,6 @@ const WIPE_VOTERS = 3;
 /** Until then elections, replacements and repairs may be under way. */
 const PROOF_AFTER_MS = 15_000;
 
-/** It takes many seconds in which clients do nothing. */
-const DRILL_PERMILLE = 400;
-
 /** Keys that are read and written at the end, whatever clients have done before. */
 const PROBES_MIN = 10;
 /** Fewer requests show nothing. */
@@ -112,15 +107,13 @@ class Run {
   readonly #seed: string;
   readonly #config: RunConfig;
   readonly #cluster: Cluster;
-  readonly #history = new History();
-  readonly #clients: SimulatedClient[] = [];
+  readonly #scenario: Scenario;
   readonly #nemesis: Nemesis;
   readonly #expiring: ExpiringKeys;
   readonly #removals: Removals;
   readonly #rough: RoughCommands;
   readonly #bursts: Bursts;
   readonly #rude: RudeClients;
-  readonly #ring: Ring;
   #verdict: Verdict | null = null;
   #isUndecided = false;
   #safetyMs: number | null = null;
@@ -128,9 +121,6 @@ class Run {
   readonly #isChosen: boolean;
   /** Whether this is what is left of a run: there may be little. */
   readonly #isPart: boolean;
-  #orders = 0;
-  /** Whom clients may call. */
-  readonly #reachable: NodeId[];
   /** Whoever has to go on when chaos is over. */
   #core: readonly NodeId[];
   #stall: Stall | null = null;
@@ -138,22 +128,22 @@ class Run {
   constructor(seed: string, config: RunConfig, options: RunOptions) {
     this.#seed = seed;
     this.#config = config;
-    this.#reachable = nodeIds(config.nodes);
-    this.#core = this.#reachable;
-    this.#ring = buildRing(config.node.settings.groupCount);
     const { faults, schedule } = options.overrides;
     this.#isChosen = faults !== null;
     this.#isPart = !isWholeSchedule(schedule);
-    this.#cluster = new Cluster(seed, config, (failure) => this.#failed(failure));
+    this.#scenario = new Scenario(seed, config);
+    this.#cluster = this.#scenario.cluster;
+    this.#core = this.#cluster.world.nodes;
     this.#cluster.isAtlasComplete = true;
     const { world } = this.#cluster;
-    this.#expiring = new ExpiringKeys(this.#cluster, this.#history);
+    this.#expiring = new ExpiringKeys(this.#cluster, this.#scenario.history);
     this.#removals = new Removals(this.#cluster);
-    const mayOwn = (session: number) => this.#clients.some((client) => client.mayOwn(session));
+    const mayOwn = (session: number) =>
+      this.#scenario.workload.some((client) => client.mayOwn(session));
     this.#rough = new RoughCommands(this.#cluster, { mayOwn });
-    this.#bursts = new Bursts({ world, nodes: this.#reachable });
+    this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     const { connectionsMax } = config.node.limits;
-    this.#rude = new RudeClients({ world, nodes: this.#reachable, connectionsMax });
+    this.#rude = new RudeClients({ world, nodes: this.#scenario.reachable, connectionsMax });
     world.scheduler.recorder = options.recorder;
     const decay = new Decay(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis = new Nemesis({
@@ -166,35 +156,13 @@ class Run {
       schedule: options.overrides.schedule,
       decay: (stream) => decay.strike(stream),
       watch: (node, spanMs, stream) => this.#watch(node, spanMs, stream),
-      leaderOf: (group) => newestLeader(this.#cluster, group)?.config.self.id ?? null,
+      leaderOf: (group) => this.#scenario.leader(group),
     });
     if (options.chronicle !== null) this.#cluster.tell(options.chronicle);
     if (options.raftTrace !== null) this.#cluster.traceRaft(options.raftTrace);
     this.#cluster.onPromise = (node) => this.#nemesis.promised(node);
-    for (let n = 0; n < config.workload.clients; n++) this.#clients.push(this.#newClient(`c${n}`));
-  }
-
-  #newClient(name: string): SimulatedClient {
-    const { world } = this.#cluster;
-    return new SimulatedClient({
-      name,
-      net: world.net,
-      scheduler: world.scheduler,
-      stream: world.streams.stream(`client:${name}`),
-      dawdling: world.streams.stream(`dawdling:${name}`),
-      workload: this.#config.workload,
-      isOld: this.#config.isOld,
-      nodes: this.#reachable,
-      history: this.#history,
-      probes: this.#cluster.probes.clients,
-      isOfSession: (key) => this.#isOfSession(key),
-      nextOrder: () => ++this.#orders,
-    });
-  }
-
-  /** A session is opened by a command without a key, in the group that owns the empty one. */
-  #isOfSession(key: Uint8Array): boolean {
-    return this.#ring.ownerOf(key, 0, key.length) === this.#ring.ownerOf(key, 0, 0);
+    for (let n = 0; n < config.workload.clients; n++)
+      this.#scenario.workload.push(this.#scenario.randomClient(`c${n}`));
   }
 
   #wipe(node: NodeId): boolean {
@@ -223,16 +191,11 @@ class Run {
 
   #watch(node: NodeId, spanMs: number, stream: Stream): void {
     const { keys } = this.#config.workload;
-    const order = ++this.#orders;
+    const order = this.#scenario.nextOrder();
     const name = `w${order}`;
-    const history = this.#history;
+    const history = this.#scenario.history;
     const { world } = this.#cluster;
     new Watcher({ world, history, stream, name, keys, order }).watch(node, spanMs);
-  }
-
-  #failed({ checker, message, stack }: Failure): void {
-    this.#verdict ??= { checker, message, stack };
-    this.#cluster.world.scheduler.stop();
   }
 
   run(): RunResult {
@@ -255,7 +218,7 @@ class Run {
   #phases(): void {
     const { world } = this.#cluster;
     world.startAll();
-    for (const client of this.#clients) client.start();
+    for (const client of this.#scenario.workload) client.start();
     this.#expiring.start(this.#config.workload.expiringMs);
     this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#rough.start(this.#config.workload.roughMs);
@@ -263,12 +226,10 @@ class Run {
     this.#rude.start(this.#config.workload.rudeMs);
     this.#nemesis.start();
     this.#runSafety();
-    if (this.#verdict !== null) return;
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
-    if (this.#verdict === null) this.#drill();
-    if (this.#verdict !== null) return;
+    if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
     this.#cluster.lookAtStates();
     this.#judge();
   }
@@ -277,9 +238,9 @@ class Run {
     const { scheduler } = this.#cluster.world;
     const { safetyEventsMax } = this.#config;
     const endUs = this.#config.safetyMs * 1_000;
-    while (this.#verdict === null && scheduler.nowUs() < endUs) {
+    while (scheduler.nowUs() < endUs) {
       if (safetyEventsMax !== null && scheduler.events() >= safetyEventsMax) return;
-      scheduler.runUntil(Math.min(endUs, scheduler.nowUs() + SLICE_US));
+      this.#scenario.pass(Math.min(endUs - scheduler.nowUs(), SLICE_US) / 1_000);
     }
   }
 
@@ -288,7 +249,7 @@ class Run {
     const stream = world.streams.stream('core');
     const isDrawn = stream.permille(this.#config.nemesis.abandonPermille);
     // Where little has happened so far, all are needed for the run to show anything.
-    const isCoreOnly = isDrawn && this.#history.completed >= COMPLETED_MIN;
+    const isCoreOnly = isDrawn && this.#scenario.history.completed >= COMPLETED_MIN;
     const core = isCoreOnly ? drawCore(this.#cluster, stream) : world.nodes;
     // Each of them is a strike: a failure that needs none is shrunk to a run without.
     const lost = world.nodes.filter(
@@ -306,19 +267,19 @@ class Run {
     for (const node of lost) abandon(world, node, world.streams.stream(`abandon:${node}`));
     this.#core = world.nodes.filter((node) => !lost.includes(node));
     for (const node of this.#core) healNode(world, node);
-    this.#reachable.splice(0, this.#reachable.length, ...this.#core);
-    for (const client of this.#clients) client.isStopped = true;
+    this.#scenario.reachable.splice(0, this.#scenario.reachable.length, ...this.#core);
+    for (const client of this.#scenario.workload) client.isStopped = true;
   }
 
   /** The core agrees, clients are done, and every key can be read; or it cannot be. */
   #awaitLiveness(): void {
     const { world } = this.#cluster;
     const start = world.elapsedMs();
-    const probe = this.#newClient('probe');
+    const probe = this.#scenario.randomClient('probe');
     let isProbing = false;
-    while (this.#verdict === null) {
-      world.scheduler.runUntil(world.scheduler.nowUs() + 100_000);
-      const isIdle = this.#clients.every((client) => client.isIdle);
+    for (;;) {
+      this.#scenario.pass(SLICE_US / 1_000);
+      const isIdle = this.#scenario.workload.every((client) => client.isIdle);
       if (!isProbing && isIdle && hasConverged(this.#cluster, this.#core)) {
         isProbing = true;
         this.#probeAll(probe);
@@ -327,9 +288,8 @@ class Run {
       const spanMs = world.elapsedMs() - start;
       if (spanMs >= PROOF_AFTER_MS) this.#stall = this.#proof();
       if (this.#stall !== null) return;
-      if (spanMs < this.#config.livenessMsMax) continue;
       const message = isProbing ? 'reads and writes are not served' : 'the nodes do not converge';
-      this.#verdict = { checker: 'liveness', message, stack: '' };
+      this.#scenario.check(spanMs < this.#config.livenessMsMax, message);
     }
     this.#cluster.probes.sometimes('core-served', this.#cluster.lost.size > 0);
   }
@@ -340,26 +300,14 @@ class Run {
   }
 
   #probeAll(probe: SimulatedClient): void {
-    const keys = new Set(this.#history.operations.map(({ key }) => key));
+    const keys = new Set(this.#scenario.history.operations.map(({ key }) => key));
     for (let n = 0; n < PROBES_MIN; n++) keys.add(`probe${n}`);
     probe.startProbing([...keys].sort());
   }
 
-  #drill(): void {
-    const { streams, nodes } = this.#cluster.world;
-    const stream = streams.stream('drill');
-    if (!stream.permille(DRILL_PERMILLE) || this.#core.length < nodes.length) return;
-    const drill = new Drill({
-      ...{ cluster: this.#cluster, stream, isOver: () => this.#verdict !== null },
-      newClient: (name) => this.#newClient(name),
-    });
-    const message = drill.run();
-    if (message !== null) this.#verdict ??= { checker: 'liveness', message, stack: '' };
-  }
-
   #judge(): void {
     this.#cluster.checkWhole();
-    const judged = checkLinearizable(this.#history.toJudge(), storeModel, LIMITS);
+    const judged = checkLinearizable(this.#scenario.history.toJudge(), storeModel, LIMITS);
     this.#isUndecided = judged.verdict === 'unknown';
     if (judged.verdict !== 'not-linearizable') return;
     const message = `key ${judged.key}: ${judged.detail}`;
@@ -367,7 +315,11 @@ class Run {
   }
 
   #told(): Pick<RunResult, 'verdict' | 'checker' | 'message' | 'stack'> {
-    if (this.#verdict !== null) return { verdict: 'violation', ...this.#verdict };
+    const failure = this.#scenario.failures[0] ?? this.#verdict;
+    if (failure !== null) {
+      const { checker, message, stack } = failure;
+      return { verdict: 'violation', checker, message, stack };
+    }
     const told = { checker: null, stack: '' };
     if (this.#isSane()) return { verdict: 'pass', message: '', ...told };
     return { verdict: 'undecided', message: 'too little has happened', ...told };
@@ -376,7 +328,9 @@ class Run {
   #isSane(): boolean {
     if (this.#isPart) return true;
     const faults = Object.keys(this.#cluster.world.faults.summary());
-    return this.#history.completed >= COMPLETED_MIN && (this.#isChosen || faults.length > 0);
+    return (
+      this.#scenario.history.completed >= COMPLETED_MIN && (this.#isChosen || faults.length > 0)
+    );
   }
 
   #result(): RunResult {
@@ -388,7 +342,8 @@ class Run {
       simulatedMs: world.elapsedMs(),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,
       events: world.scheduler.events(),
-      operations: this.#history.completed + this.#history.staleReads + this.#bursts.served,
+      operations:
+        this.#scenario.history.completed + this.#scenario.history.staleReads + this.#bursts.served,
       isUndecided: this.#isUndecided,
       faults: world.faults.summary(),
       probes: this.#cluster.probes.summary(world.faults.summary()),

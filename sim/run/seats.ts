@@ -1,11 +1,8 @@
 /** Who has a seat, as the newest leaders know it: what the nemesis may do without destroying data. */
 
-import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { allMembers, isJoint } from '../../src/core/members.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
 import { currentConfiguration, type RaftState } from '../../src/core/raft/state.ts';
-import type { Member } from '../../src/core/types.ts';
-import { isQuorum } from '../check/online/quorum.ts';
 import type { Cluster } from './cluster.ts';
 
 /** The leader of the newest term in a group, or null. */
@@ -17,16 +14,6 @@ export function newestLeader(cluster: Cluster, group: number): RaftState | null 
     if (newest === null || raft.currentTerm > newest.currentTerm) newest = raft;
   }
   return newest;
-}
-
-/** The group in which a key lives. */
-export const groupOf = (cluster: Cluster, key: Uint8Array): GroupId =>
-  cluster.running()[0]!.state.ring!.ownerOf(key, 0, key.length);
-
-/** Whether the others in `raft`'s group can decide without `node`; a store that was lost may still be a voter. */
-export function canMiss({ stores }: Cluster, raft: RaftState, node: NodeId): boolean {
-  const isThere = ({ id, store }: Member): boolean => id !== node && stores.get(id) === store;
-  return isQuorum(currentConfiguration(raft), isThere);
 }
 
 /**

@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { nodeId } from '../../src/base/units.ts';
+import { startScenario } from '../scenarios/directed.ts';
+import type { Scenario } from '../scenarios/scenario.ts';
+import { Streams } from '../world/streams.ts';
+import { loseLastFlush, loseLog } from './log-damage.ts';
+
+const stream = new Streams('1').stream('test');
+
+/** Three nodes, of which one follows and has a log that ends with an entry. */
+function written(): { scenario: Scenario; id: number } {
+  const scenario = startScenario(3, { idleMarkMs: 3_600_000 }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'v'));
+  scenario.converge();
+  scenario.pass(100);
+  scenario.cluster.losePromises();
+  return { scenario, id: scenario.follower() };
+}
+
+test('a log that has lost what it synced last is damaged at every start, and is mended', () => {
+  const { scenario, id } = written();
+  const { wal } = scenario.state(id);
+  scenario.powerOff(id);
+  expect(loseLastFlush(scenario.world.disk(nodeId(id)), wal!, stream)).toBe(true);
+  scenario.isolate(id);
+  for (let starts = 0; starts < 2; starts++) {
+    scenario.start(id);
+    scenario.until(() => scenario.state(id).phase === 'mending', { ms: 5_000 });
+    scenario.powerOff(id);
+  }
+  scenario.start(id);
+  scenario.heal();
+  scenario.converge({ ms: 60_000 });
+  expect(scenario.read('k')).toBe('v');
+});
+
+test('a node whose log is gone has another store when it is back', () => {
+  const { scenario, id } = written();
+  const store = scenario.store(id);
+  scenario.powerOff(id);
+  expect(loseLog(scenario.world.disk(nodeId(id)))).toBe(true);
+  expect(scenario.files(id, 'wal-')).toEqual([]);
+  scenario.start(id);
+  scenario.converge({ ms: 60_000 });
+  expect(scenario.store(id)).not.toBe(store);
+});

@@ -1,0 +1,62 @@
+/** The start of a directed test: a small cluster in a world without random faults. */
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
+import {
+  drawRunConfig,
+  type NodeKnobs,
+  type RunConfig,
+  type WorkloadConfig,
+} from '../run/config.ts';
+import { NO_OVERRIDES } from '../run/run.ts';
+import { calmWorldConfig } from '../world/config.ts';
+import { Streams } from '../world/streams.ts';
+import { Scenario } from './scenario.ts';
+
+const CODE_OF_A = 97;
+
+/** Starts the nodes and two random clients. Another `seed` gives another cluster. */
+export function startScenario(
+  nodes: number,
+  knobs: Partial<NodeKnobs> = {},
+  workload: Partial<WorkloadConfig> = {},
+  seed = '1',
+): Scenario {
+  const config = configOf(nodes, knobs, workload);
+  const scenario = new Scenario(seed, config);
+  scenario.world.startAll();
+  for (let n = 0; n < config.workload.clients; n++) {
+    const client = scenario.randomClient(String.fromCharCode(CODE_OF_A + n));
+    scenario.workload.push(client);
+    client.start();
+  }
+  return scenario;
+}
+
+function configOf(
+  nodes: number,
+  knobs: Partial<NodeKnobs>,
+  changes: Partial<WorkloadConfig>,
+): RunConfig {
+  const drawn = drawRunConfig(new Streams('1'), NO_OVERRIDES);
+  const node: NodeKnobs = {
+    ...NODE_DEFAULTS,
+    settings: DEFAULT_SETTINGS,
+    electionTimeoutMs: 150,
+    heartbeatMs: 25,
+    announceMs: 50,
+    idleMarkMs: 50,
+    segmentBytes: 262_144,
+    regionBytes: 65_536,
+    ...knobs,
+  };
+  const quick = { clients: 2, keys: 10, thinkMs: 15, pipeline: 4, patienceMs: 1_000 };
+  const workload = {
+    ...drawn.workload,
+    ...quick,
+    weights: [3, 1, 3, 1, 1, 1, 1],
+    sessionPermille: 0,
+    dawdlePermille: 0,
+    ...changes,
+  };
+  return { ...drawn, nodes, node, workload, isOld: true, world: calmWorldConfig() };
+}

@@ -1,0 +1,201 @@
+/** Disks that lose what they had kept: a log in its middle, a snapshot, on one node and on all. */
+import { expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
+import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { lastIndex } from '../../src/core/raft/log.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import type { NodeState } from '../../src/node/state.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+const BLOCK = 4_096;
+
+/** A cluster with a log of some length, all of it vouched for by later flushes. */
+function lived(nodes: number, knobs: Parameters<typeof startScenario>[1] = {}): Scenario {
+  const scenario = startScenario(nodes, knobs);
+  const isLong = ({ groups }: NodeState): boolean =>
+    groups.length > 0 && lastIndex(groups[0]!.raft.log) > 60;
+  const hasLived = (): boolean =>
+    scenario.leader() !== null && scenario.cluster.running().every(({ state }) => isLong(state));
+  scenario.until(hasLived);
+  return scenario;
+}
+
+function entry(scenario: Scenario, id: number, index: number): Uint8Array {
+  const { log } = scenario.state(id).groups[0]!.raft;
+  return log.entries[index - log.baseIndex - 1]!;
+}
+
+/** The body of an entry rots; its header tells what is missing. */
+function rotBody(scenario: Scenario, id: number, index: number): void {
+  const { file, at } = scenario.locate(id, entry(scenario, id, index));
+  file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
+}
+
+/** A whole flush is gone, header and all: nobody can say what it held. */
+function loseFlush(scenario: Scenario, id: number, index: number): void {
+  const { file, at } = scenario.locate(id, entry(scenario, id, index));
+  file.damage(at - (at % BLOCK), BLOCK, (bytes) => bytes.fill(0));
+}
+
+function goDown(scenario: Scenario, ids: readonly number[]): void {
+  for (const id of ids) scenario.powerOff(id);
+}
+
+test('a follower whose log is damaged in the middle gets the entries from its peers', () => {
+  const scenario = lived(3);
+  const id = scenario.follower();
+  const store = scenario.store(id);
+  rotBody(scenario, id, 20);
+  rotBody(scenario, id, 33);
+  goDown(scenario, [id]);
+  scenario.start(id);
+  scenario.until(() => scenario.state(id).phase === 'mending');
+  const { damage } = scenario.state(id).wal!;
+  expect(damage!.missing.map(({ index }) => index)).toEqual([20, 33]);
+  scenario.until(() => scenario.state(id).phase === 'serving', { ms: 2_000 });
+  expect(scenario.store(id)).toBe(store);
+  scenario.settle();
+  scenario.powerOff(id);
+  scenario.start(id);
+  scenario.converge();
+  expect(scenario.state(id).recovery!.verdict).not.toBe('damaged');
+  scenario.checkHistory();
+});
+
+test('stores with different damage make each other whole, without any leader', () => {
+  const scenario = lived(3);
+  const stores = [1, 2, 3].map((id) => scenario.store(id));
+  for (const id of [1, 2, 3]) rotBody(scenario, id, 20 + id);
+  goDown(scenario, [1, 2, 3]);
+  for (const id of [1, 2, 3]) scenario.start(id);
+  scenario.settle();
+  expect([1, 2, 3].map((id) => scenario.store(id))).toEqual(stores);
+  scenario.checkHistory();
+});
+
+test('a store that lost what no header names is given up, and comes back as its successor', () => {
+  const scenario = lived(3);
+  const id = scenario.follower();
+  const store = scenario.store(id);
+  loseFlush(scenario, id, 20);
+  goDown(scenario, [id]);
+  scenario.start(id);
+  scenario.until(() => scenario.state(id).phase === 'mending');
+  expect(scenario.state(id).wal!.damage!.isRepairable).toBe(false);
+  scenario.until(() => scenario.state(id).phase === 'serving');
+  expect(scenario.store(id)).not.toBe(store);
+  scenario.settle();
+  const hasSeat = (): boolean => {
+    const { voters } = scenario.state(scenario.leader()!).groups[0]!.store.configuration!;
+    return voters.some((voter) => voter.store === scenario.store(id));
+  };
+  scenario.until(hasSeat);
+  scenario.checkHistory();
+});
+
+test('no store is given up while no quorum does without it', () => {
+  const scenario = lived(3);
+  const stores = [1, 2, 3].map((id) => scenario.store(id));
+  for (const id of [1, 2]) loseFlush(scenario, id, 20);
+  goDown(scenario, [1, 2, 3]);
+  for (const id of [1, 2, 3]) scenario.start(id);
+  scenario.pass(30_000);
+  expect([1, 2, 3].map((id) => scenario.store(id))).toEqual(stores);
+  expect(scenario.state(1).phase).toBe('mending');
+  scenario.expectsFailures = true;
+  scenario.until(() => scenario.failures.length > 0, { ms: 60_000 });
+  expect(scenario.failures[0]!.message).toMatch(/WAL_DAMAGED .*no peer could supply or replace it/);
+});
+
+test('a node alone refuses a damaged log and says what to do', () => {
+  const scenario = lived(1);
+  rotBody(scenario, 1, 20);
+  goDown(scenario, [1]);
+  scenario.start(1);
+  scenario.expectsFailures = true;
+  scenario.until(() => scenario.failures.length > 0);
+  expect(scenario.failures[0]!.message).toMatch(/WAL_DAMAGED lost: 1 entries; there is no peer; /);
+});
+
+/** A cluster in which everyone has a snapshot and, before it, nothing. */
+function livedWithSnapshot(nodes: number): Scenario {
+  const scenario = lived(nodes, { snapshotLogBytes: 4_000, trailingEntries: 0 });
+  const hasFile = (id: number): boolean =>
+    scenario.files(id, '.snapshot').length > 0 &&
+    scenario.state(id).groups[0]!.raft.snapshotIndex > 0;
+  const ids = scenario.world.nodes;
+  scenario.until(() => ids.every(hasFile));
+  scenario.pass(200);
+  return scenario;
+}
+
+function rotSnapshots(scenario: Scenario, id: number, part = '.snapshot'): void {
+  for (const { file } of scenario.files(id, part)) {
+    file.damage(file.size() - 9, 1, (bytes) => bytes.fill(bytes[0]! ^ 1));
+  }
+}
+
+test('a snapshot that cannot be read back comes from the leader, and the store votes on', () => {
+  const scenario = livedWithSnapshot(3);
+  const id = scenario.follower();
+  const store = scenario.store(id);
+  scenario.powerOff(id);
+  rotSnapshots(scenario, id);
+  scenario.start(id);
+  scenario.until(() => scenario.state(id).phase === 'serving');
+  expect(scenario.state(id).groups[0]!.rebuild).toMatchObject({ code: 'SNAPSHOT_DAMAGED' });
+  scenario.until(() => scenario.state(id).groups[0]!.rebuild === null);
+  expect(scenario.store(id)).toBe(store);
+  scenario.settle();
+  scenario.powerOff(id);
+  scenario.start(id);
+  scenario.converge();
+  scenario.checkHistory();
+});
+
+test('who has lost the state of a group shows nobody what is left of it, stale reads included', () => {
+  const settings = { ...DEFAULT_SETTINGS, groupCount: 2 };
+  const scenario = startScenario(3, { settings, snapshotLogBytes: 4_000, trailingEntries: 0 });
+  const hasFile = (id: number): boolean => scenario.files(id, 'snapshot-1-').length > 0;
+  scenario.until(() => [1, 2, 3].every(hasFile), { ms: 60_000 });
+  const id = scenario.follower();
+  const { ring } = scenario.state(id);
+  const ownerOf = (key: string): number => ring!.ownerOf(asciiBytes(key), 0, key.length);
+  const key = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'].find((name) => ownerOf(name) === 1)!;
+  scenario.request((client) => client.put(key, 'here'));
+  scenario.pass(500);
+  scenario.powerOff(id);
+  rotSnapshots(scenario, id, 'snapshot-1-');
+  scenario.start(id);
+  scenario.until(() => scenario.state(id).phase === 'serving');
+  const client = scenario.client(id);
+  client.getStale(key);
+  expect(client.answer()).toMatchObject({ status: NO_STATUS });
+  expect(scenario.state(id).groups[1]!.rebuild).toMatchObject({ code: 'SNAPSHOT_DAMAGED' });
+  scenario.until(() => scenario.state(id).groups[1]!.rebuild === null);
+  client.getStale(key);
+  expect(client.answer()).toMatchObject({ value: 'here' });
+});
+
+test('two of three without their snapshots elect the third, and get its state', () => {
+  const scenario = livedWithSnapshot(3);
+  goDown(scenario, [1, 2, 3]);
+  for (const id of [1, 2]) rotSnapshots(scenario, id);
+  for (const id of [1, 2, 3]) scenario.start(id);
+  scenario.until(() => scenario.leader() !== null);
+  expect(scenario.leader()).toBe(3);
+  scenario.settle();
+  scenario.checkHistory();
+});
+
+test('a node alone refuses a damaged snapshot', () => {
+  const scenario = livedWithSnapshot(1);
+  scenario.powerOff(1);
+  rotSnapshots(scenario, 1);
+  scenario.start(1);
+  scenario.expectsFailures = true;
+  scenario.until(() => scenario.failures.length > 0);
+  expect(scenario.failures[0]!.message).toMatch(/SNAPSHOT_DAMAGED/);
+});

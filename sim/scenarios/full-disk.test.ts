@@ -1,0 +1,143 @@
+/** Disks without room: refused early, borne, and healed when room returns. */
+import { expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import { nodeId } from '../../src/base/units.ts';
+import { encodeCommand } from '../../src/core/command.ts';
+import { heldBytes } from '../../src/core/raft/testing/look.ts';
+import { OPERATION } from '../../src/core/types.ts';
+import { NOT_FOUND, OK } from '../check/linearizable/store.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+const RESERVE_BYTES = 1_048_576;
+
+function working(nodes: number): Scenario {
+  const scenario = startScenario(nodes, {
+    diskReserveBytes: RESERVE_BYTES,
+    snapshotLogBytes: 50_000,
+  });
+  const hasWorked = (): boolean =>
+    scenario.leader() !== null &&
+    scenario.cluster
+      .running()
+      .every(({ state }) => (state.groups[0]?.store.appliedIndex ?? 0) > 30);
+  scenario.until(hasWorked);
+  return scenario;
+}
+
+function fill(scenario: Scenario, id: number, leftBytes: number): void {
+  const disk = scenario.world.disk(nodeId(id));
+  disk.occupy(disk.freeBytes() - leftBytes);
+}
+
+const empty = (scenario: Scenario, id: number): void => scenario.world.disk(nodeId(id)).occupy(0);
+
+const level = (scenario: Scenario, id: number): string => scenario.state(id).room.level;
+
+/** What clients were told in `forMs`, by what they asked. */
+function toldIn(scenario: Scenario, forMs: number) {
+  const { history } = scenario;
+  const from = history.operations.length;
+  const refused = history.refused;
+  scenario.pass(forMs);
+  const news = history.operations.slice(from).filter(({ isDone, isVoid }) => isDone && !isVoid);
+  const count = (name: string, results: readonly (string | null)[]): number =>
+    news.filter(({ call, result }) => call.name === name && results.includes(result)).length;
+  return {
+    puts: count('put', [OK]),
+    deletes: count('delete', [OK, NOT_FOUND]),
+    gets: news.filter(({ call }) => call.name === 'get').length,
+    refused: history.refused - refused,
+  };
+}
+
+test('with the disks nearly full puts are refused, deletes and reads pass, and room heals it', () => {
+  const scenario = working(3);
+  for (const id of [1, 2, 3]) fill(scenario, id, RESERVE_BYTES - 10_000);
+  scenario.until(() => [1, 2, 3].every((id) => level(scenario, id) === 'short'));
+  scenario.pass(100);
+  const told = toldIn(scenario, 1_000);
+  expect(told.puts).toBe(0);
+  expect(told.refused).toBeGreaterThan(10);
+  expect(told.deletes).toBeGreaterThan(3);
+  expect(told.gets).toBeGreaterThan(10);
+  for (const id of [1, 2, 3]) empty(scenario, id);
+  scenario.until(() => [1, 2, 3].every((id) => level(scenario, id) === 'ample'));
+  scenario.pass(2_500);
+  expect(toldIn(scenario, 1_000).puts).toBeGreaterThan(10);
+  scenario.settle();
+  scenario.checkHistory();
+});
+
+test('a node that runs short of room takes the snapshot that frees its log while it can', () => {
+  const scenario = startScenario(3, { diskReserveBytes: RESERVE_BYTES, trailingEntries: 0 });
+  const hasLogged = (): boolean => {
+    const group = scenario.state(1).groups[0];
+    return group !== undefined && heldBytes(group.raft.log) > 100_000;
+  };
+  scenario.until(hasLogged, { ms: 60_000 });
+  expect(scenario.snapshotIndex(1)).toBe(0);
+  fill(scenario, 1, RESERVE_BYTES - 10_000);
+  scenario.until(() => scenario.snapshotIndex(1) > 0, { ms: 3_000 });
+  scenario.finish();
+});
+
+test('one follower without room is borne; with two the leader refuses for them', () => {
+  const scenario = working(3);
+  const followers = [1, 2, 3].filter((id) => id !== scenario.leader());
+  fill(scenario, followers[0]!, 500_000);
+  scenario.pass(1_500);
+  expect(toldIn(scenario, 500).puts).toBeGreaterThan(5);
+  fill(scenario, followers[1]!, 500_000);
+  scenario.pass(1_500);
+  expect(level(scenario, scenario.leader()!)).toBe('ample');
+  expect(toldIn(scenario, 500).puts).toBe(0);
+  for (const id of followers) empty(scenario, id);
+  scenario.pass(3_500);
+  expect(toldIn(scenario, 500).puts).toBeGreaterThan(5);
+  scenario.settle();
+});
+
+test('on disks without a byte of room nobody stops, and all goes on when there is some', () => {
+  const scenario = working(3);
+  for (const id of [1, 2, 3]) fill(scenario, id, 0);
+  scenario.pass(5_000);
+  expect(scenario.cluster.running().length).toBe(3);
+  for (const id of [1, 2, 3]) empty(scenario, id);
+  scenario.pass(3_500);
+  expect(toldIn(scenario, 1_000).puts).toBeGreaterThan(10);
+  scenario.settle();
+  scenario.checkHistory();
+});
+
+test('a write that finds no room all the same stops the node, and loses nothing', () => {
+  const scenario = working(3);
+  const id = scenario.leader()!;
+  const { knobs } = scenario.world.disk(nodeId(id)).options;
+  const { faults } = scenario.world;
+  knobs.noSpacePpm = 1_000_000;
+  scenario.until(() => faults.of('stopped-DISK_FAILED') > 0);
+  knobs.noSpacePpm = 0;
+  scenario.settle();
+  scenario.checkHistory();
+});
+
+test('a leader whose last entry finds no room on its disk hands over, and reads go on', () => {
+  const scenario = startScenario(3, { diskReserveBytes: RESERVE_BYTES }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const { store } = scenario.state(leader).groups[0]!;
+  // Each key whose time is over costs the log an entry, whatever clients are refused.
+  for (let n = 0; n < 300; n++) {
+    const deadline = store.logTime + 3_000 + n * 50;
+    const key = asciiBytes(`k${n}`);
+    const command = { operation: OPERATION.PUT, key, value: asciiBytes('v'), deadline };
+    scenario.propose(leader, encodeCommand(command));
+  }
+  scenario.pass(1_000);
+  const disk = scenario.world.disk(nodeId(leader));
+  disk.occupy(disk.freeBytes());
+  scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 40_000 });
+  expect(scenario.request((client) => client.get('k')).value).toBe('old');
+});

@@ -1,0 +1,206 @@
+/**
+ * Bugs that others published: the track record of etcd's robustness tests, and issues beside it.
+ * Each scenario does what made the bug show, to our own cluster. What cannot exist here, and why,
+ * stands in docs/scenarios.md.
+ */
+import { describe, expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import type { NodeId } from '../../src/base/units.ts';
+import { encodeCommand } from '../../src/core/command.ts';
+import type { DiskOperation } from '../../src/core/disk.ts';
+import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { OPERATION, STATUS } from '../../src/core/types.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+const SMALL = {
+  segmentBytes: 65_536,
+  snapshotLogBytes: 20_000,
+  trailingEntries: 8,
+  trailingBytesMax: 4_000,
+};
+
+const NOBODY = { clients: 0 };
+
+test('etcd#13766: nodes killed under load agree on every revision and on all the data', () => {
+  const scenario = startScenario(3, SMALL, { clients: 4, thinkMs: 4, pipeline: 8 });
+  scenario.until(() => scenario.hasApplied(40));
+  for (let round = 0; round < 9; round++) {
+    const id = (round % 3) + 1;
+    scenario.kill(id);
+    scenario.pass(60);
+    scenario.start(id);
+    scenario.pass(140);
+  }
+  scenario.finish();
+  const states = [1, 2, 3].map((id) => {
+    const { revision, chainHigh, chainLow } = scenario.state(id).groups[0]!.store;
+    return `${revision}: ${chainHigh} ${chainLow}`;
+  });
+  expect(new Set(states).size).toBe(1);
+});
+
+test('etcd#14370: a lone node that loses its power has every write that it acknowledged', () => {
+  const scenario = startScenario(1, SMALL, NOBODY);
+  for (let n = 0; n < 12; n++) {
+    const client = scenario.client(scenario.awaitLeader());
+    client.put(`k${n}`, `v${n}`);
+    expect(client.answer()?.status).toBe(STATUS.OK);
+    // Not a turn later: whatever was still to be written is lost.
+    scenario.powerOff(1);
+    scenario.start(1);
+    expect(scenario.read(`k${n}`)).toBe(`v${n}`);
+  }
+  scenario.finish();
+});
+
+/** What a node does to its disk while it takes a snapshot and lets go of the log below it. */
+const isRewriting = (operation: DiskOperation): boolean =>
+  operation.kind === 'rename' || operation.kind === 'remove' || operation.kind === 'sync-directory';
+
+/** Loses its power at the `nth` of these operations; false: there are not so many. */
+function strikeAt(scenario: Scenario, nth: number, isOne: (operation: DiskOperation) => boolean) {
+  const disk = scenario.world.disk(1 as NodeId);
+  let left = nth;
+  let hasStruck = false;
+  disk.onOperation = (phase, operation) => {
+    if (phase !== 'completed' || !isOne(operation) || --left > 0) return;
+    disk.onOperation = null;
+    hasStruck = true;
+    scenario.powerOff(1);
+  };
+  scenario.snapshot(1);
+  scenario.pass(300);
+  disk.onOperation = null;
+  return hasStruck;
+}
+
+describe('a lone node that rewrites what it holds', () => {
+  const isSnapshot = (operation: DiskOperation): boolean =>
+    operation.kind !== 'list' && operation.kind !== 'create' && operation.kind !== 'read';
+
+  test('etcd#14685: has all of it whenever its power goes', () => {
+    const scenario = startScenario(1, SMALL, NOBODY);
+    let value = 0;
+    for (let nth = 1; nth <= 12; nth++) {
+      const told = scenario.request((client) => client.put('k', `${++value}`));
+      strikeAt(scenario, nth, isSnapshot);
+      scenario.start(1);
+      expect(scenario.read('k')).toBe(`${value}`);
+      const next = scenario.request((client) => client.put('other', 'x'));
+      expect(next.revision).toBe(told.revision + 1);
+    }
+    scenario.finish();
+  });
+
+  test('etcd#17780: never goes back in its revisions, though the last one was a removal', () => {
+    const scenario = startScenario(1, SMALL, NOBODY);
+    let highest = 0;
+    for (let nth = 1; nth <= 6; nth++) {
+      for (let n = 0; n < 40; n++) {
+        scenario.request((client) => client.put(`k${n % 5}`, 'x'.repeat(500)));
+      }
+      scenario.request((client) => client.put('last', 'x'));
+      const gone = scenario.request((client) => client.remove('last'));
+      expect(gone.revision).toBeGreaterThan(highest);
+      strikeAt(scenario, nth, isRewriting);
+      if (scenario.cluster.running().length > 0) scenario.powerOff(1);
+      scenario.start(1);
+      expect(scenario.read('last')).toBe(null);
+      const next = scenario.request((client) => client.put('next', 'x'));
+      expect(next.revision).toBe(gone.revision + 1);
+      highest = next.revision;
+    }
+    scenario.finish();
+  });
+});
+
+test('etcd#18055: a follower that is sent two snapshots, one upon the other, installs one', () => {
+  const scenario = startScenario(3, SMALL, { thinkMs: 4 });
+  scenario.until(() => scenario.hasApplied(30));
+  const id = scenario.follower();
+  const { lastIndex } = scenario.log(id);
+  scenario.isolate(id);
+  const isPast = (): boolean => scenario.log(scenario.awaitLeader()).baseIndex > lastIndex;
+  scenario.until(isPast);
+  scenario.heal();
+  const files = () => scenario.state(id).groups[0]!.files;
+  // The first is here, and a disk that hangs keeps it from the store. Its leader goes meanwhile,
+  // and the next one has a newer snapshot to send.
+  scenario.until(() => files().receipt?.phase === 'landed');
+  const first = files().receipt!.identity.index;
+  scenario.stallDisk(id, 4_000);
+  const leader = scenario.awaitLeader();
+  scenario.powerOff(leader);
+  scenario.pass(100);
+  scenario.start(leader);
+  const others = scenario.others(id);
+  const hasNewer = (): boolean => others.some((it) => scenario.snapshotIndex(it) > first);
+  scenario.until(hasNewer, { ms: 3_000 });
+  scenario.pass(500);
+  scenario.finish();
+});
+
+test('etcd#20418: a leader that was paused answers no read from what it knew before', () => {
+  const scenario = startScenario(3, {}, NOBODY);
+  scenario.request((client) => client.put('k', 'old'));
+  const paused = scenario.awaitLeader();
+  const asker = scenario.client(paused);
+  // Its heartbeats are answered, and the answers are late.
+  const late = scenario.others(paused).map((id) => ({ id, rule: scenario.hold(id, paused) }));
+  scenario.pass(60);
+  scenario.pause(paused);
+  scenario.isolate(paused);
+  const isReplaced = (): boolean => scenario.leaders().some((id) => id !== paused);
+  scenario.until(isReplaced);
+  const next = scenario.leaders().find((id) => id !== paused)!;
+  const writer = scenario.client(next);
+  writer.put('k', 'new');
+  expect(writer.answer()?.status).toBe(STATUS.OK);
+  // The write is acknowledged: from here on no read may find what was there before.
+  asker.get('k');
+  for (const { id, rule } of late) if (id !== next) scenario.release(rule);
+  scenario.pass(1);
+  // It wakes up, hears that it was the leader a while ago, and is asked.
+  scenario.resume(paused);
+  scenario.pass(2);
+  expect(scenario.leaders()).toContain(paused);
+  for (const { id, rule } of late) if (id === next) scenario.release(rule);
+  scenario.pass(2);
+  scenario.heal();
+  const told = asker.answer();
+  expect(told === null || told.status === NO_STATUS || told.value === 'new').toBe(true);
+  expect(scenario.read('k')).toBe('new');
+  scenario.finish();
+});
+
+test('etcd#15247: a leader whose disk hangs lets nothing expire that others keep alive', () => {
+  const scenario = startScenario(3, {}, NOBODY);
+  const LIFE_MS = 1_500;
+  const propose = (id: number, operation: number, value: string): void => {
+    const deadline = scenario.state(id).wall + LIFE_MS;
+    const key = asciiBytes('alive');
+    const command = encodeCommand({ operation, key, value: asciiBytes(value), deadline });
+    scenario.propose(id, command);
+  };
+  // Log time needs everybody's clock, which comes with the first heartbeats.
+  scenario.request((client) => client.put('other', 'x'));
+  scenario.pass(100);
+  const stuck = scenario.awaitLeader();
+  propose(stuck, OPERATION.PUT, 'x');
+  scenario.pass(100);
+  expect(scenario.read('alive')).toBe('x');
+  scenario.stallDisk(stuck, 4_000);
+  for (let passedMs = 0; passedMs < 6_000; passedMs += 200) {
+    // Whoever else leads, or the one that hangs as long as it is the only one.
+    const leaders = scenario.leaders();
+    const id = leaders.find((leader) => leader !== stuck) ?? leaders[0];
+    if (id !== undefined) propose(id, OPERATION.EXPIRE, '');
+    scenario.pass(200);
+  }
+  expect(scenario.read('alive')).toBe('x');
+  // It does end when nobody keeps it any more.
+  scenario.pass(LIFE_MS + 500);
+  expect(scenario.read('alive')).toBe(null);
+  scenario.finish();
+});

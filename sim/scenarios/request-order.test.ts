@@ -1,0 +1,175 @@
+/** What one connection may count on: its requests are executed in the order in which they were sent. */
+import { expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import { type NodeId, nodeId } from '../../src/base/units.ts';
+import { encodeCommand } from '../../src/core/command.ts';
+import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { OPERATION } from '../../src/core/types.ts';
+import { GROUP_ZERO } from '../run/config.ts';
+import { startScenario } from './directed.ts';
+
+test('a read shows no less than the read before it, though that one waits for somebody’s write', () => {
+  const scenario = startScenario(1, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const writer = scenario.client(1);
+  const reader = scenario.client(1);
+  // They come in one turn: the read is executed with the entry, when that is on the disk.
+  writer.put('k', 'new');
+  reader.get('k');
+  const { scheduler } = scenario.world;
+  scheduler.runUntil(scheduler.nowUs() + 120);
+  // This one comes while the disk is at work.
+  reader.get('k');
+  expect(reader.answer()).not.toBe(null);
+  expect(reader.replies.map(({ value }) => value)).toEqual(['new', 'new']);
+  scenario.finish();
+});
+
+test('a read shows no less than the read before it, though that one waited with somebody who had written', () => {
+  const scenario = startScenario(1, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const writer = scenario.client(1);
+  const reader = scenario.client(1);
+  scenario.world.disk(nodeId(1)).slow(50_000);
+  writer.put('k', 'new');
+  scenario.pass(1);
+  // They come in one turn, while the disk is at work: one of them has to see the write, and so do both.
+  scenario.pause(1);
+  writer.get('k');
+  reader.get('k');
+  scenario.pass(1);
+  scenario.resume(1);
+  scenario.pass(1);
+  reader.get('k');
+  expect(reader.answer()).not.toBe(null);
+  expect(reader.replies.map(({ value }) => value)).toEqual(['new', 'new']);
+  scenario.finish();
+});
+
+test('a read does not show what its connection wrote after it, though voters change meanwhile', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const [near, gone] = scenario.others(leader);
+  const client = scenario.client(leader);
+  scenario.isolate(gone!);
+  const answers = scenario.hold(near!, leader);
+  scenario.reconfigure(leader, [scenario.state(leader).self!], []);
+  scenario.pass(10);
+  scenario.hold(leader, near!);
+  client.get('k');
+  scenario.pass(3);
+  client.put('k', 'new');
+  scenario.pass(10);
+  expect(client.replies).toEqual([]);
+  // The old voters agree to the change, and from then on the leader alone decides.
+  scenario.release(answers);
+  expect(client.answer()).not.toBe(null);
+  expect(client.replies[0]!.value).toBe('old');
+});
+
+test('what was asked behind a request of unknown outcome ends with it', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const leader = scenario.awaitLeader();
+  const client = scenario.client(leader);
+  scenario.isolate(leader);
+  client.put('k', 'first');
+  scenario.pass(1_000);
+  client.put('k', 'second');
+  scenario.until(() => client.replies.length > 0);
+  expect(client.replies).toHaveLength(2);
+  expect(client.replies.every(({ status }) => status === NO_STATUS)).toBe(true);
+  scenario.finish();
+});
+
+test('of a write that another leader has cut off nobody says that it was not applied', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const leader = scenario.awaitLeader();
+  const client = scenario.client(leader);
+  scenario.isolate(leader);
+  client.put('k', 'new');
+  const { scheduler } = scenario.world;
+  const heirs = (): number[] => scenario.leaders().filter((id) => id !== leader);
+  while (heirs().length === 0) scheduler.runUntil(scheduler.nowUs() + 20);
+  // What it writes takes the place of our entry, and is committed by nobody yet: ours may still win.
+  scenario.kill(scenario.others(leader).find((id) => id !== heirs()[0])!);
+  scenario.stallDisk(leader, 8_000);
+  scenario.heal();
+  expect(client.answer()?.outcome).toBe('unknown');
+  scenario.finish();
+});
+
+test('who leads again answers what it is asked now, before what it was asked then is settled', () => {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  const leader = scenario.awaitLeader();
+  scenario.isolate(leader);
+  for (let n = 0; n < 8; n++) {
+    scenario.client(leader).put('k', `lost ${n}`);
+    scenario.pass(5);
+  }
+  scenario.until(() => scenario.leaders().some((id) => id !== leader));
+  scenario.heal();
+  scenario.converge();
+  const request = { kind: 'transfer', group: GROUP_ZERO, target: leader as NodeId } as const;
+  scenario.cluster.admin(scenario.leader() as NodeId, request);
+  scenario.until(() => scenario.leader() === leader);
+  const client = scenario.client(leader);
+  client.put('k', 'new');
+  scenario.until(() => client.replies.length > 0, { ms: 500 });
+  expect(client.replies[0]?.status).not.toBe(NO_STATUS);
+  scenario.finish();
+});
+
+test('a read does not show what its connection wrote after it, though a snapshot comes meanwhile', () => {
+  const scenario = startScenario(
+    3,
+    { diskReserveBytes: 1_048_576, trailingEntries: 0 },
+    { clients: 0 },
+  );
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const group = scenario.state(leader).groups[0]!;
+  // Their ends make entries, without anybody who asks.
+  for (let n = 0; n < 300; n++) {
+    const deadline = group.store.logTime + 3_000 + n * 50;
+    const command = {
+      operation: OPERATION.PUT,
+      key: asciiBytes(`x${n}`),
+      value: asciiBytes('v'),
+      deadline,
+    };
+    scenario.propose(leader, encodeCommand(command));
+  }
+  scenario.pass(1_000);
+  const disk = scenario.world.disk(nodeId(leader));
+  disk.occupy(disk.freeBytes() - 100_000);
+  // The others have room, but less than the reserve: else the leader would hand over before it is stuck.
+  for (const id of scenario.others(leader)) {
+    const other = scenario.world.disk(nodeId(id));
+    other.occupy(other.freeBytes() - 1_000_000);
+  }
+  // An entry waits for a segment there: the others commit it, and it is not applied here.
+  const isStuck = (): boolean => {
+    const { queue, flushes } = scenario.state(leader).wal!;
+    const isBehind = group.raft.commitIndex > group.store.appliedIndex;
+    return isBehind && queue.length > 0 && flushes.length === 0;
+  };
+  scenario.until(isStuck, { ms: 60_000 });
+  const client = scenario.client(leader);
+  client.get('k');
+  const heir = scenario.awaitNewLeader(leader);
+  scenario.until(() => group.raft.leader === heir);
+  expect(group.safe).toHaveLength(1);
+  client.put('k', 'new');
+  scenario.pass(100);
+  expect(client.replies).toEqual([]);
+  scenario.snapshot(heir);
+  client.answer();
+  expect(group.installedIndex).toBeGreaterThan(0);
+  expect(client.replies[0]!.outcome).toBe('not-applied');
+});

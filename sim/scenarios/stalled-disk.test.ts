@@ -1,0 +1,63 @@
+/** A leader whose disk stands still: it can be heard, and is of no use. */
+import { expect, test } from 'vitest';
+import type { NodeId } from '../../src/base/units.ts';
+import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+const STALL_MS = 30_000;
+
+/** Three nodes; from now on the disk of the leader, which is named, completes nothing. */
+function stalled(): { readonly scenario: Scenario; readonly leader: number } {
+  const scenario = startScenario(3, {}, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const { world } = scenario.cluster;
+  world.disk(leader as NodeId).stall(world.scheduler.nowUs() + STALL_MS * 1_000);
+  return { scenario, leader };
+}
+
+test('a leader whose disk stands still hands over to somebody whose disk does not', () => {
+  const { scenario, leader } = stalled();
+  scenario.client(leader).put('k', 'new');
+  const { electionTimeoutMs } = scenario.cluster.config.node;
+  const isHandedOver = (): boolean => scenario.leaders().some((id) => id !== leader);
+  scenario.until(isHandedOver, { ms: 3 * electionTimeoutMs });
+  scenario.request((client) => client.put('k', 'newer'));
+  scenario.pass(STALL_MS);
+  scenario.finish();
+});
+
+test('a confirmed read that must see what our disk does not hold is refused in time', () => {
+  const { scenario, leader } = stalled();
+  scenario.client(leader).put('k', 'new');
+  const { commitIndex } = scenario.state(leader).groups[0]!.raft;
+  scenario.until(() => scenario.state(leader).groups[0]!.raft.commitIndex > commitIndex);
+  const reader = scenario.client(leader);
+  reader.get('k');
+  expect(reader.answer()).toMatchObject({ status: NO_STATUS });
+  scenario.pass(STALL_MS);
+  scenario.finish();
+});
+
+test('a stalled leader asks somebody else when the first one cannot take the office', () => {
+  const scenario = startScenario(3, { snapshotLogBytes: 4_000, trailingEntries: 0 });
+  const hasSnapshot = (id: number): boolean => scenario.snapshotIndex(id) > 0;
+  scenario.until(() => scenario.leader() !== null && [1, 2, 3].every(hasSnapshot));
+  scenario.pass(200);
+  const leader = scenario.leader()!;
+  // Its state is gone, and the snapshot that would replace it lies on the disk that stands still.
+  const ill = scenario.others(leader)[0]!;
+  scenario.powerOff(ill);
+  for (const { file } of scenario.files(ill, '.snapshot')) {
+    file.damage(file.size() - 9, 1, (bytes) => bytes.fill(bytes[0]! ^ 1));
+  }
+  scenario.start(ill);
+  const isIll = (): boolean =>
+    scenario.cluster.running().length === 3 &&
+    (scenario.state(ill).groups[0]?.rebuild ?? null) !== null;
+  scenario.until(isIll);
+  scenario.stallDisk(leader, 30_000);
+  scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 25_000 });
+});

@@ -1,0 +1,161 @@
+/** A state that differs from the others', though every log is right. */
+import { expect, test } from 'vitest';
+import { nodeId } from '../../src/base/units.ts';
+import { isNaming } from '../../src/core/snapshots/state.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+function working(nodes: number): Scenario {
+  const scenario = startScenario(nodes, { hashMs: 50 });
+  const hasWorked = (): boolean =>
+    scenario.leader() !== null &&
+    scenario.cluster
+      .running()
+      .every(({ state }) => (state.groups[0]?.store.appliedIndex ?? 0) > 30);
+  scenario.until(hasWorked);
+  return scenario;
+}
+
+/** As if a bit of memory had flipped: from here on the chain of this node is another. */
+function corrupt(scenario: Scenario, id: number): void {
+  scenario.cluster.corrupted.add(nodeId(id));
+  const { store } = scenario.state(id).groups[0]!;
+  store.chainLow = (store.chainLow ^ 1) >>> 0;
+}
+
+const mismatches = (scenario: Scenario, id: number): number =>
+  scenario.state(id).counters.stateHashMismatches;
+
+test('a follower in the minority stands back, and goes on with the state of the majority', () => {
+  const scenario = working(3);
+  const id = scenario.follower();
+  corrupt(scenario, id);
+  const group = scenario.state(id).groups[0]!;
+  scenario.until(() => group.rebuild !== null);
+  expect(group.rebuild).toMatchObject({ code: 'STATE_DIVERGED' });
+  expect(group.rebuild!.detail).toMatch(/^at index \d+ most voters have another state$/);
+  expect(mismatches(scenario, id)).toBe(1);
+  scenario.until(() => group.rebuild === null);
+  scenario.cluster.corrupted.clear();
+  scenario.settle();
+  scenario.checkHistory();
+});
+
+test('a leader in the minority leaves office, and another one heals it', () => {
+  const scenario = working(3);
+  const id = scenario.leader()!;
+  corrupt(scenario, id);
+  const group = scenario.state(id).groups[0]!;
+  scenario.until(() => group.rebuild !== null);
+  scenario.until(() => group.rebuild === null);
+  expect(group.raft.role).toBe('follower');
+  scenario.cluster.corrupted.clear();
+  scenario.settle();
+});
+
+test('in a tie nobody is believed: the leader refuses, and nothing is rebuilt', () => {
+  const scenario = working(2);
+  corrupt(scenario, scenario.follower());
+  const group = scenario.state(scenario.leader()!).groups[0]!;
+  scenario.until(() => group.hashes.tiedIndex > 0);
+  scenario.pass(100);
+  const { refused, completed } = scenario.history;
+  scenario.pass(500);
+  expect(scenario.history.completed).toBe(completed);
+  expect(scenario.history.refused).toBeGreaterThan(refused);
+  expect(scenario.cluster.running().every(({ state }) => state.groups[0]!.rebuild === null)).toBe(
+    true,
+  );
+});
+
+test('replicas that agree are asked now and then, and nothing comes of it', () => {
+  const scenario = working(3);
+  scenario.pass(1_000);
+  for (const id of [1, 2, 3]) expect(mismatches(scenario, id)).toBe(0);
+  const { inquest } = scenario.state(scenario.leader()!).groups[0]!.hashes;
+  expect(inquest!.testimonies.length).toBe(3);
+});
+
+test('a wrong snapshot that is just being named moves the log on, and the leader takes one that joins', () => {
+  const scenario = working(3);
+  const leader = scenario.leader()!;
+  const id = scenario.follower();
+  for (const node of [leader, id]) scenario.snapshot(node);
+  const isTaken = (node: number): boolean => scenario.snapshotIndex(node) > 0;
+  scenario.until(() => isTaken(leader) && isTaken(id));
+  scenario.pass(200);
+  const group = scenario.state(id).groups[0]!;
+  const before = scenario.snapshotIndex(id);
+  // What is synced is quick, a name takes its time, and neither waits for the other.
+  const { knobs } = scenario.world.disk(nodeId(id)).options;
+  knobs.lanes = 4;
+  knobs.latency = { min: 500_000, spread: 0, max: 500_000 };
+  scenario.snapshot(id);
+  scenario.until(() => isNaming(group.files.own));
+  corrupt(scenario, id);
+  scenario.until(() => group.rebuild !== null, { ms: 400 });
+  expect(scenario.snapshotIndex(id)).toBe(before);
+  scenario.until(() => scenario.snapshotIndex(id) > before);
+  scenario.until(() => group.rebuild === null);
+  scenario.cluster.corrupted.clear();
+  scenario.settle();
+});
+
+/** A leader whose state is wrong takes a snapshot while the third one lags. */
+function misled(): {
+  readonly scenario: Scenario;
+  readonly wrong: number;
+  readonly lagging: number;
+} {
+  const scenario = startScenario(3, { hashMs: 200, trailingEntries: 0 });
+  scenario.until(() => scenario.hasApplied(30));
+  const wrong = scenario.leader()!;
+  const lagging = scenario.follower();
+  scenario.isolate(lagging);
+  scenario.pass(50);
+  corrupt(scenario, wrong);
+  scenario.snapshot(wrong);
+  return { scenario, wrong, lagging };
+}
+
+/** Only who was wrong is given another state, and everybody has the right one in the end. */
+function expectHealed({ scenario, wrong, lagging }: ReturnType<typeof misled>): void {
+  const group = scenario.state(wrong).groups[0]!;
+  scenario.until(() => group.rebuild !== null);
+  scenario.until(() => group.rebuild === null);
+  expect(scenario.state(lagging).groups[0]!.installedIndex).toBe(0);
+  scenario.cluster.corrupted.clear();
+  scenario.settle();
+  scenario.checkHistory();
+}
+
+test('a wrong state is given to nobody who lags: he gets entries, and makes the majority', () => {
+  const misleading = misled();
+  const { scenario } = misleading;
+  scenario.pass(100);
+  scenario.heal();
+  expectHealed(misleading);
+});
+
+test('a snapshot whose state somebody contradicts waits for a majority, however long that takes', () => {
+  const misleading = misled();
+  const { scenario, wrong } = misleading;
+  scenario.pass(5_000);
+  expect(scenario.snapshotIndex(wrong)).toBe(0);
+  scenario.heal();
+  expectHealed(misleading);
+});
+
+test('a snapshot that nobody contradicts goes on without a majority after a while', () => {
+  const scenario = working(3);
+  const leader = scenario.leader()!;
+  scenario.pass(200);
+  // The others follow, and are no witnesses.
+  for (const id of scenario.others(leader))
+    scenario.state(id).groups[0]!.installedIndex = 1e9 as never;
+  scenario.pass(50);
+  scenario.snapshot(leader);
+  scenario.pass(200);
+  expect(scenario.snapshotIndex(leader)).toBe(0);
+  scenario.until(() => scenario.snapshotIndex(leader) > 0, { ms: 200 });
+});

@@ -1,0 +1,62 @@
+/** What waits at a node, for others or for what was asked before, and how much of it there may be. */
+import { expect, test } from 'vitest';
+import type { NodeKnobs } from '../run/config.ts';
+import { startScenario } from './directed.ts';
+import type { Scenario } from './scenario.ts';
+
+const MIB = 1024 * 1024;
+
+/** A leader whose followers' disks do nothing for a while. */
+function stuck(knobs: Partial<NodeKnobs>, value: string): { scenario: Scenario; leader: number } {
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  scenario.request((client) => client.put('k', value));
+  scenario.pass(500);
+  const leader = scenario.leader()!;
+  for (const id of scenario.others(leader)) scenario.stallDisk(id, 3_000);
+  return { scenario, leader };
+}
+
+test('a read is not refused because somebody else’s write is', () => {
+  const { scenario, leader } = stuck({ uncommittedBytesMax: 2_000 }, 'old');
+  const [writer, other, reader] = [1, 2, 3].map(() => scenario.client(leader));
+  writer!.put('a', 'x'.repeat(1_900));
+  scenario.pass(100);
+  other!.put('b', 'y'.repeat(1_000));
+  reader!.get('k');
+  expect(reader!.answer()).toMatchObject({ value: 'old', outcome: null });
+  expect(other!.answer()).toMatchObject({ outcome: 'not-applied' });
+  scenario.finish();
+});
+
+test('answers that wait for an earlier one are owed to their client, which is read no more', () => {
+  const { scenario, leader } = stuck({}, 'x'.repeat(MIB));
+  const client = scenario.client(leader);
+  client.put('l', 'v');
+  for (let n = 0; n < 30; n++) {
+    client.getStale('k');
+    scenario.pass(2);
+  }
+  const { connections, config } = scenario.state(leader);
+  expect([...connections.all()].some(({ isPaused }) => isPaused)).toBe(true);
+  expect(connections.unsentBytes).toBeGreaterThan(config.limits.unsentBytesMax);
+  expect(connections.unsentBytes).toBeLessThan(config.limits.unsentBytesMax + 2 * MIB);
+  expect(client.answer()).toMatchObject({ value: 'x'.repeat(MIB) });
+  scenario.finish();
+});
+
+test('what waits for a leader is bounded in bytes', () => {
+  const scenario = startScenario(3, { waitingBytesMax: 4 * MIB }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.pass(500);
+  const lonely = scenario.follower();
+  scenario.isolate(lonely);
+  const group = scenario.state(lonely).groups[0]!;
+  scenario.until(() => group.raft.leader === 0);
+  const client = scenario.client(lonely);
+  for (let n = 0; n < 5; n++) client.put('k', 'x'.repeat(MIB));
+  scenario.until(() => group.parked.length > 0);
+  scenario.pass(100);
+  expect(group.parked).toHaveLength(3);
+  expect(client.answer()).toMatchObject({ outcome: 'not-applied' });
+  scenario.finish();
+});

@@ -1,4 +1,4 @@
-/** What a client may do next, and what an answer to it means to the model. */
+/** Draws a client's next request, and maps its reply to a result of the model. */
 import { decodeUtf8 } from '../../src/base/text.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
@@ -13,7 +13,7 @@ import {
 } from '../check/linearizable/store.ts';
 import type { Stream } from '../world/streams.ts';
 import type { WorkloadConfig } from './config.ts';
-import { expiringKey } from './expiring.ts';
+import { expiringKey } from './expiring-keys.ts';
 
 export interface Action {
   readonly command: number;
@@ -35,18 +35,18 @@ export const put = (value: string): StoreCall => ({
 
 const get = { command: REQUEST.GET, isWrite: false, call: { name: 'get' } as StoreCall };
 
-/** Calls that make a value, or a longer one. */
+/** Calls that create or grow a value. */
 export const GROWING: ReadonlySet<string> = new Set(['put', 'swap', 'increment', 'append']);
 
-/** Counters, growing texts and what expires are keys of their own. */
+/** Counters, appended texts and expiring values have their own keys. */
 function anyKey(stream: Stream, key: string): string {
   const prefix = stream.pick(['', '', '', 'n', 'a', 't']);
   return prefix === 't' ? expiringKey(stream) : prefix + key;
 }
 
 /**
- * `serial` is unique in the run: every value shows who wrote it. `lastSeen` tells what the client
- * takes a key to hold, for a swap that may succeed.
+ * `serial` is unique in the run, so every value identifies its writer. `lastSeen` holds the values
+ * that the client last read, so that a swap can succeed.
  */
 export function drawAction(
   stream: Stream,
@@ -78,8 +78,9 @@ export function drawAction(
       return { ...action, command: REQUEST.COMPARE_AND_SWAP, value: serial, expected, call };
     }
     case 5: {
-      // Numbers and texts on one key would only test the refusal: counters are keys of their own.
-      // Digits of their own: a sum tells how many of each it counts, which keeps judging it cheap.
+      // Counters have their own keys: mixing numbers and texts would only test the refusal. Each
+      // amount uses other digits, so a sum shows how many of each it holds. That keeps the check
+      // cheap.
       const by = stream.pick(['1', '10000', '100000000']);
       const call: StoreCall = { name: 'increment', by };
       return { ...action, key: `n${key}`, command: REQUEST.INCREMENT, value: by, call };
@@ -97,7 +98,7 @@ function padded(stream: Stream, workload: WorkloadConfig, serial: string): strin
   return serial.padEnd(length, '.');
 }
 
-/** The model's result for an answer; null also where the answer is an error of another kind. */
+/** The model's result for a reply. Null also for errors that the model does not know. */
 export function resultOf(call: StoreCall, status: number, value: Uint8Array): string | null {
   switch (status) {
     case STATUS.OK:
@@ -123,5 +124,5 @@ const valueOr = (value: Uint8Array): string => (value.length === 0 ? OK : decode
 
 const STATUS_BY_NAME = new Map<string, number>(Object.entries(STATUS));
 
-/** NO_STATUS: no result of a command is called so. */
+/** NO_STATUS if no status has this name. */
 export const statusNamed = (code: string): number => STATUS_BY_NAME.get(code) ?? NO_STATUS;

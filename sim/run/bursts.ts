@@ -1,10 +1,10 @@
 /**
- * A client in a hurry: now and then it calls a node, asks for all it wants at once, more than a node
- * has room for at first, and hangs up when everything is answered.
+ * A client that sends a burst of requests, more than a node's initial buffers hold, and disconnects
+ * after the last reply.
  *
- * It does what the other clients do not: it begins with HELLO and any features, pings, reads
- * metrics, wants to be redirected, and takes its replies in the order in which they are ready.
- * No history holds what it asks: it uses each key in one burst only, and judges by itself.
+ * It covers what other clients do not: HELLO with random features, pings, metrics, redirects, and
+ * replies in completion order. Its requests are not in the history. Each burst uses new keys and
+ * checks its own replies.
  */
 import { type ErrorCode, errorRow, isErrorCode } from '../../src/base/errors.ts';
 import { asciiBytes, decodeUtf8 } from '../../src/base/text.ts';
@@ -28,17 +28,17 @@ import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
-import { BurstJudge, type Read, type Write } from './burst-judge.ts';
+import { BurstChecker, type Read, type Write } from './burst-checker.ts';
 import { addressOf } from './config.ts';
-import { checkDeserved } from './deserved.ts';
 import { recur } from './recur.ts';
+import { checkRefusal } from './reply-checks.ts';
 
 const BURST_EVENT = eventKind('burst');
 const BURSTS_MAX = 40;
-const PATIENCE_MS = 6_000;
+const TIMEOUT_MS = 6_000;
 const SIZES = [17, 40, 130];
 const KEYS = 3;
-/** Behind the number of the request; -1: nothing at all. The longest lies in blocks of its own. */
+/** Padding after the request number; -1 is an empty value. The longest needs its own blocks. */
 const VALUE_BYTES = [
   -1, -1, 0, 0, 20, 20, 20, 20, 20, 20, 300, 300, 300, 300, 5_000, 5_000, 20_000,
 ];
@@ -51,7 +51,7 @@ type Asked =
 
 export interface BurstOptions {
   readonly world: World;
-  /** Whom it may call. */
+  /** The nodes it may connect to. */
   readonly nodes: readonly NodeId[];
 }
 
@@ -59,7 +59,7 @@ export class Bursts {
   readonly #options: BurstOptions;
   readonly #stream: Stream;
   #count = 0;
-  /** Of all but the current one. */
+  /** Requests served in earlier bursts. */
   #servedBefore = 0;
   #isOver = false;
   #current: Burst | null = null;
@@ -74,7 +74,7 @@ export class Bursts {
     return this.#servedBefore + (this.#current?.served ?? 0);
   }
 
-  /** About every `meanMs`, one at a time; never if that is 0. */
+  /** Sends a burst about every `meanMs`, one at a time. 0: never. */
   start(meanMs: number): void {
     const { scheduler } = this.#options.world;
     recur({ scheduler, kind: BURST_EVENT, stream: this.#stream, meanMs }, () => {
@@ -84,10 +84,10 @@ export class Bursts {
     });
   }
 
-  /** Ends the one that is under way, too. */
+  /** Also ends the current burst. */
   end(): void {
     this.#isOver = true;
-    this.#current?.hangUp();
+    this.#current?.disconnect();
   }
 
   #next(): void {
@@ -98,21 +98,21 @@ export class Bursts {
     this.#servedBefore = this.served;
     this.#current = burst;
     burst.connection = net.connect(node, 'burst', burst);
-    scheduler.after(PATIENCE_MS * 1_000, BURST_EVENT, 0, () => burst.hangUp());
+    scheduler.after(TIMEOUT_MS * 1_000, BURST_EVENT, 0, () => burst.disconnect());
   }
 }
 
-/** What a healthy node may refuse, too. */
+/** Refusals that a healthy node may send too. */
 const LIMITS: ReadonlySet<string> = new Set<ErrorCode>(['QUOTA_EXCEEDED', 'OVERLOADED']);
 
-/** One call of one node. */
+/** One connection to one node. */
 export class Burst implements ClientSink {
   connection: ClientConnection | null = null;
   readonly #stream: Stream;
   readonly #name: string;
   readonly #node: NodeId;
   readonly #size: number | null;
-  readonly #judge = new BurstJudge();
+  readonly #checker = new BurstChecker();
   readonly #reader = new ReplyReader();
   readonly #writer = new FrameWriter(7);
   readonly #asked = new Map<number, Asked>();
@@ -122,10 +122,10 @@ export class Burst implements ClientSink {
   #isOver = false;
   /** Writes and reads that were answered, and not refused. */
   served = 0;
-  /** The first refusal that is no matter of a limit; null: all was served. */
+  /** The first refusal that is not in LIMITS, or null. */
   refusal: string | null = null;
 
-  /** `size`: how many requests; null: as the stream draws. */
+  /** `size` is the number of requests. Null: random. */
   constructor(stream: Stream, name: string, node: NodeId, size: number | null = null) {
     this.#stream = stream;
     this.#size = size;
@@ -143,11 +143,11 @@ export class Burst implements ClientSink {
     return this.#isOver && this.#asked.size === 0;
   }
 
-  hangUp(): void {
+  disconnect(): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.connection?.close(this.#stream.permille(300));
-    this.#judge.judge();
+    this.#checker.check();
   }
 
   connected(): void {
@@ -166,13 +166,13 @@ export class Burst implements ClientSink {
     reader.clear();
     reader.receive(bytes);
     for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) wrong('what a node sent is no reply');
-    if (this.#asked.size === 0) this.hangUp();
+    if (reader.broken) wrong('a node sent a malformed reply');
+    if (this.#asked.size === 0) this.disconnect();
   }
 
   closed(): void {
     this.connection = null;
-    this.hangUp();
+    this.disconnect();
   }
 
   #ask(seq: number): void {
@@ -187,7 +187,7 @@ export class Burst implements ClientSink {
         const value = bytes < 0 ? '' : `${seq}${'x'.repeat(bytes)}`;
         view.command = REQUEST.PUT;
         view.value = asciiBytes(value);
-        this.#asked.set(seq, { kind: 'write', write: this.#judge.write(key, value) });
+        this.#asked.set(seq, { kind: 'write', write: this.#checker.write(key, value) });
         break;
       }
       case 1:
@@ -195,12 +195,12 @@ export class Burst implements ClientSink {
         const isStale = this.#stream.permille(300);
         view.command = REQUEST.GET;
         if (isStale) view.flags |= FLAG.STALE;
-        this.#asked.set(seq, { kind: 'read', read: this.#judge.read(key, isStale) });
+        this.#asked.set(seq, { kind: 'read', read: this.#checker.read(key, isStale) });
         break;
       }
       case 3:
         view.command = REQUEST.DEL;
-        this.#asked.set(seq, { kind: 'write', write: this.#judge.write(key, null) });
+        this.#asked.set(seq, { kind: 'write', write: this.#checker.write(key, null) });
         break;
       case 4:
         view.command = REQUEST.PING;
@@ -221,29 +221,29 @@ export class Burst implements ClientSink {
       return;
     }
     const asked = this.#asked.get(seq);
-    if (asked === undefined) wrong('a reply to nothing');
+    if (asked === undefined) wrong('a reply without a request');
     const [next] = this.#asked.keys();
-    if (!this.#wishes(FEATURE.COMPLETION_ORDER) && seq !== next) wrong('a reply out of order');
+    if (!this.#hasFeature(FEATURE.COMPLETION_ORDER) && seq !== next) wrong('a reply out of order');
     this.#asked.delete(seq);
     this.#answered(asked, row);
   }
 
-  /** To whoever leads, and that is not who was asked. */
+  /** A redirect must name another node. */
   #redirected(address: string): void {
-    if (!this.#wishes(FEATURE.REDIRECT)) wrong('redirected against its wish');
+    if (!this.#hasFeature(FEATURE.REDIRECT)) wrong('redirected without the REDIRECT feature');
     if (!/^node:[1-7]$/.test(address)) wrong(`redirected to ${address}`);
-    if (address === addressOf(this.#node)) wrong('redirected to where it asked');
+    if (address === addressOf(this.#node)) wrong('redirected to the same node');
   }
 
-  #wishes(feature: number): boolean {
+  #hasFeature(feature: number): boolean {
     return ((this.#features ?? 0) & feature) !== 0;
   }
 
-  /** Wishes that this version knows are granted. */
+  /** The node must answer HELLO with WELCOME. */
   #greeted(row: number): void {
     const isAsked = this.#features !== null;
     if (!isAsked || this.#reader.command[row] !== REPLY.WELCOME) {
-      wrong('it is not welcome');
+      wrong('HELLO and WELCOME do not match');
     }
     this.#isWelcome = true;
   }
@@ -275,7 +275,7 @@ export class Burst implements ClientSink {
     const isRedirect = this.#reader.command[row] === REPLY.REDIRECT;
     const refusal = isRedirect ? null : readRefusal(this.#reader, row);
     const code = refusal?.code ?? null;
-    checkDeserved(code, refusal?.outcome);
+    checkRefusal(code, refusal?.outcome);
     if (isRedirect) this.#redirected(decodeUtf8(this.#reader.value(row)));
     else if (!LIMITS.has(code!)) this.refusal ??= code;
     if (asked.kind === 'write' && isWithoutEffect(code)) asked.write.outcome = 'refused';

@@ -1,6 +1,6 @@
 /**
- * What happened in a run, as a person would tell it: what was done to the nodes, and what became
- * of them. It looks on after every turn and takes no part: the digest is the same with or without.
+ * A readable timeline of a run: the faults, and how the nodes reacted. It only observes, so it does
+ * not change the digest.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
@@ -11,10 +11,10 @@ import type { FaultRecord } from '../world/faults.ts';
 
 export interface Happening {
   readonly timeMs: number;
-  /** 0: nobody in particular. */
+  /** 0: no particular node. */
   readonly node: number;
   readonly what: string;
-  /** Whom a vote goes to; else 0. */
+  /** The candidate that gets a vote, otherwise 0. */
   readonly target: number;
 }
 
@@ -35,17 +35,17 @@ const NOISE: ReadonlySet<string> = new Set([
 
 const FAULT_WORDS: Readonly<Record<string, string>> = {
   'crash-power': 'loses power',
-  'crash-process': 'is killed; its kernel lives on',
-  pause: 'stands still',
-  partition: 'is cut off from some',
-  hunt: 'whoever leads is hunted',
-  clog: 'a way from it is clogged',
+  'crash-process': 'is killed; its kernel keeps running',
+  pause: 'is paused',
+  partition: 'is partitioned',
+  hunt: 'several leaders fail in a row',
+  clog: 'one of its links is clogged',
   'link-reset': 'loses a link',
   'client-reset': 'loses a client',
   'client-cut': 'loses a client in the middle of a request',
   wipe: 'loses its disk',
   'disk-files-lost': 'loses all files of its log',
-  'disk-last-flush': 'loses what it has synced last',
+  'disk-last-flush': 'loses its last synced flush',
   reconfigure: 'is asked to change the voters',
   'disk-sync-error': 'its disk fails to sync',
   'disk-write-error': 'its disk fails to write',
@@ -53,7 +53,7 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
   'disk-slow': 'its disk gets slow',
   'disk-stall': 'its disk stalls',
   'disk-full': 'its disk refuses a write: full',
-  'full-disk': 'others fill its disk',
+  'full-disk': 'another program fills its disk',
   'disk-misdirected-write': 'its disk writes in the wrong place',
   'slow-cpu': 'its processor gets slow',
   'clock-step': 'its clock jumps',
@@ -61,9 +61,9 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
 
 interface Seen {
   raft: RaftState;
-  office: string;
+  roleAndTerm: string;
   vote: string;
-  seats: number;
+  configurationIndex: number;
   snapshot: number;
 }
 
@@ -73,11 +73,11 @@ export class Chronicle {
 
   fault({ timeUs, kind, node }: FaultRecord): void {
     if (NOISE.has(kind)) return;
-    this.#tell(timeUs, node, FAULT_WORDS[kind] ?? kind);
+    this.#record(timeUs, node, FAULT_WORDS[kind] ?? kind);
   }
 
   /** After a turn of `node`. */
-  look(timeUs: number, node: NodeId, groups: readonly Group[]): void {
+  afterTurn(timeUs: number, node: NodeId, groups: readonly Group[]): void {
     for (const { id, raft } of groups) {
       const key = `${node}/${id}`;
       const before = this.#seen.get(key);
@@ -86,27 +86,28 @@ export class Chronicle {
       const where = groups.length > 1 ? ` (group ${id})` : '';
       if (before?.raft !== raft) {
         const log = `log ${raft.log.baseIndex}…${lastIndex(raft.log)}`;
-        this.#tell(timeUs, node, `starts in term ${raft.currentTerm}, ${log}${where}`);
+        this.#record(timeUs, node, `starts in term ${raft.currentTerm}, ${log}${where}`);
       } else this.#compare(timeUs, node, before, now, where);
     }
   }
 
   #compare(timeUs: number, node: number, before: Seen, now: Seen, where: string): void {
     const { raft } = now;
-    if (now.office !== before.office) this.#tell(timeUs, node, `${roleWords(raft)}${where}`);
+    if (now.roleAndTerm !== before.roleAndTerm)
+      this.#record(timeUs, node, `${roleWords(raft)}${where}`);
     if (now.vote !== before.vote && raft.votedFor !== null && raft.votedFor.id !== node) {
       const what = `votes for ${raft.votedFor.id} in term ${raft.currentTerm}${where}`;
-      this.#tell(timeUs, node, what, raft.votedFor.id);
+      this.#record(timeUs, node, what, raft.votedFor.id);
     }
-    if (now.seats !== before.seats) {
-      this.#tell(timeUs, node, `${configurationWords(currentConfiguration(raft))}${where}`);
+    if (now.configurationIndex !== before.configurationIndex) {
+      this.#record(timeUs, node, `${configurationWords(currentConfiguration(raft))}${where}`);
     }
     if (now.snapshot > before.snapshot) {
-      this.#tell(timeUs, node, `has a snapshot of ${now.snapshot}${where}`);
+      this.#record(timeUs, node, `has a snapshot of ${now.snapshot}${where}`);
     }
   }
 
-  #tell(timeUs: number, node: number, what: string, target = 0): void {
+  #record(timeUs: number, node: number, what: string, target = 0): void {
     this.happenings.push({ timeMs: Math.floor(timeUs / 1_000), node, what, target });
   }
 }
@@ -114,9 +115,9 @@ export class Chronicle {
 function seenNow(raft: RaftState): Seen {
   return {
     raft,
-    office: `${raft.role} ${raft.role === 'follower' ? '' : raft.currentTerm}`,
+    roleAndTerm: `${raft.role} ${raft.role === 'follower' ? '' : raft.currentTerm}`,
     vote: `${raft.currentTerm} ${raft.votedFor?.id ?? 0}`,
-    seats: raft.configurations.at(-1)!.index,
+    configurationIndex: raft.configurations.at(-1)!.index,
     snapshot: raft.snapshotIndex,
   };
 }
@@ -127,9 +128,9 @@ function roleWords({ role, currentTerm, log, commitIndex }: RaftState): string {
     case 'leader':
       return `leads term ${currentTerm}; ${end}`;
     case 'candidate':
-      return `stands for term ${currentTerm}; ${end}`;
+      return `campaigns in term ${currentTerm}; ${end}`;
     case 'pre-candidate':
-      return `asks whether it could win; ${end}`;
+      return `starts a pre-vote; ${end}`;
     case 'follower':
       return `follows in term ${currentTerm}`;
   }

@@ -1,8 +1,8 @@
-/** The session of a simulated client: opened, used in order, closed now and then, lost. */
+/** The session of a simulated client. It is opened, used in order, and sometimes closed or lost. */
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 
-/** Where every other session of an old client begins: soon its sequences need more than 32 bits. */
+/** Every second session of an old client starts here, so its sequences soon exceed 32 bits. */
 const LATE_SEQUENCE = 2 ** 32 - 8;
 
 export class ClientSession {
@@ -17,7 +17,7 @@ export class ClientSession {
     this.#isOld = isOld;
   }
 
-  /** Whether it is the client's, or the client may yet be told so. */
+  /** Whether the session is this client's, or may be the one that it is opening. */
   mayBe(id: number): boolean {
     return this.isOpening || this.id === id;
   }
@@ -29,7 +29,9 @@ export class ClientSession {
     return view;
   }
 
-  /** Asked again like any write under it, and then the session has expired. */
+  /**
+   * The client retries this like any write of the session. A retry may find the session expired.
+   */
   close(): RequestView {
     this.isClosing = true;
     const view = newRequestView();
@@ -38,7 +40,7 @@ export class ClientSession {
     return view;
   }
 
-  /** Gives the request its place in the session; answers the sequence. */
+  /** Adds the request to the session. Returns its sequence. */
   use(view: RequestView): number {
     const sequence = this.#nextSequence++;
     view.flags |= FLAG.SESSION;
@@ -47,7 +49,7 @@ export class ClientSession {
     return sequence;
   }
 
-  /** Whether the answer belongs to opening or closing and to nothing else. */
+  /** Handles a reply to opening or closing. False: the caller must handle the reply. */
   answered(command: number, isDone: boolean, revision: number): boolean {
     if (command === REQUEST.OPEN_SESSION) {
       this.isOpening = false;

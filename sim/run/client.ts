@@ -1,11 +1,11 @@
 /**
- * A simulated client: it speaks the real wire protocol over a simulated connection, keeps several
- * requests in flight, and writes down what it asked and what it was told.
+ * A client that sends random requests. It speaks the real wire protocol over a simulated
+ * connection, keeps several requests in flight, and records requests and replies.
  *
- * 1. Every value it writes is unique, so that a read tells which write it saw.
- * 2. A connection that ends leaves the outcome of its unanswered writes unknown; a client with a
- *    session asks again, under the same sequence, until it is told.
- * 3. A session with nothing under way is closed now and then, and another one opened.
+ * 1. Every value it writes is unique, so a read identifies the write it saw.
+ * 2. When a connection ends, unanswered writes have an unknown outcome. A client with a session
+ *    retries them with the same sequence until it gets a reply.
+ * 3. It sometimes closes an idle session and opens another.
  */
 
 import { errorRow, isErrorCode } from '../../src/base/errors.ts';
@@ -26,9 +26,9 @@ import { eventKind } from '../world/trace.ts';
 import { drawAction, GROWING, put, resultOf, statusNamed } from './actions.ts';
 import { ClientSession } from './client-session.ts';
 import type { WorkloadConfig } from './config.ts';
-import { Dawdling } from './dawdling.ts';
-import { checkDeserved, checkFresh, checkPast } from './deserved.ts';
 import type { History, Pending } from './history.ts';
+import { ReadPauses } from './read-pauses.ts';
+import { checkFresh, checkNoLaterWrite, checkRefusal } from './reply-checks.ts';
 import { RequestNumbers } from './request-numbers.ts';
 import { Retries } from './retries.ts';
 
@@ -36,7 +36,7 @@ const CLIENT_EVENT = eventKind('client');
 const CONNECT_MS_MAX = 1_000;
 const CLOSE_PERMILLE = 20;
 const NO_BYTES = new Uint8Array(0);
-/** A client that a node refuses to serve tries another one, sooner or later; in the calm at once. */
+/** The chance that a refused client switches nodes. After faults end, it always does. */
 const MOVE_PERMILLE = 150;
 
 /** A request without an answer. */
@@ -48,7 +48,7 @@ interface Asked {
   /** Null for what is not part of the history: opening or closing a session, stale reads. */
   readonly pending: Pending | null;
   askedAtMs: number;
-  /** Null: asked once. */
+  /** Null: not retried. */
   retry: Retry | null;
   tries: number;
 }
@@ -58,17 +58,17 @@ export interface ClientOptions {
   readonly net: SimulatedNet;
   readonly scheduler: Scheduler;
   readonly stream: Stream;
-  /** Decides when it stops reading, apart from all else. */
-  readonly dawdling: Stream;
+  /** A separate stream that decides when the client stops reading. */
+  readonly readPauses: Stream;
   readonly workload: WorkloadConfig;
-  /** Whether it has asked and written for years. */
+  /** Whether its counters start where they would be after years. */
   readonly isOld: boolean;
   readonly nodes: readonly NodeId[];
   readonly history: History;
   readonly probes: ClientProbes;
   /** Whether the group of this key is the one that sessions are opened in. */
   readonly isOfSession: (key: Uint8Array) => boolean;
-  /** Numbers that are used once in the run. */
+  /** Returns a number that is unique in the run. */
   readonly nextOrder: () => number;
 }
 
@@ -85,10 +85,10 @@ export class SimulatedClient {
   readonly #seqs: RequestNumbers;
   #serial = 0;
   readonly #retries = new Retries<Asked>();
-  readonly #dawdling: Dawdling;
+  readonly #readPauses: ReadPauses;
   readonly #usesSession: boolean;
   readonly #session: ClientSession;
-  /** By key: what the newest answer said that it holds. */
+  /** The value that the last read of each key returned. */
   readonly #lastSeen = new Map<string, string | null>();
   #isRefused = false;
   isStopped = false;
@@ -99,7 +99,7 @@ export class SimulatedClient {
     this.#options = options;
     this.#seqs = new RequestNumbers(options.isOld);
     this.#session = new ClientSession(options.isOld);
-    this.#dawdling = new Dawdling(options.dawdling, options.workload.dawdlePermille);
+    this.#readPauses = new ReadPauses(options.readPauses, options.workload.dawdlePermille);
     this.#usesSession =
       options.name !== 'probe' && options.stream.permille(options.workload.sessionPermille);
   }
@@ -108,7 +108,7 @@ export class SimulatedClient {
     this.#tickAfter(this.#options.stream.below(5_000));
   }
 
-  /** Reads and then writes each of `keys`, once, asking again whatever is refused or lost. */
+  /** Reads and then writes once for each of `keys`. Retries refused and lost requests. */
   startProbing(keys: readonly string[]): void {
     this.#probes = keys.flatMap((key) => [
       { key, isWrite: false },
@@ -117,7 +117,7 @@ export class SimulatedClient {
     this.start();
   }
 
-  /** Whether the session is the client's, or it may yet be told so. */
+  /** Whether the session is this client's, or may be the one that it is opening. */
   mayOwn = (id: number): boolean => this.#session.mayBe(id);
 
   /** Nothing waits for an answer. */
@@ -141,12 +141,12 @@ export class SimulatedClient {
     const { stream, workload } = this.#options;
     if (this.isDone() || (this.isStopped && this.isIdle)) return;
     if (this.#connection === null) this.#connect();
-    else if (this.#isDawdling(this.#connection)) this.#ask();
-    else if (this.#isOutOfPatience()) this.#drop(true);
+    else if (this.#isReadPaused(this.#connection)) this.#ask();
+    else if (this.#hasTimedOut()) this.#drop(true);
     else if (!this.#isConnected) this.#wait();
     else if (this.#probes !== null) this.#askProbe(this.#probes);
     else this.#askOn();
-    // A probe has nothing to wait for.
+    // A probing client has no think time.
     const thinkMs = this.#probes === null ? workload.thinkMs : 0;
     this.#tickAfter(500 + stream.below(Math.max(1, thinkMs * 2_000)));
   }
@@ -156,20 +156,20 @@ export class SimulatedClient {
     if (!this.isStopped) this.#ask();
   }
 
-  #isDawdling(connection: ClientConnection): boolean {
+  #isReadPaused(connection: ClientConnection): boolean {
     if (!this.#isConnected || this.#probes !== null) return false;
-    if (!this.isStopped) return this.#dawdling.isUnder(connection, this.#nowMs());
-    this.#dawdling.end(connection);
+    if (!this.isStopped) return this.#readPauses.isPaused(connection, this.#nowMs());
+    this.#readPauses.end(connection);
     return false;
   }
 
-  /** A node that neither accepts nor refuses is given up too. */
+  /** Abandons a connection that the node neither accepts nor refuses. */
   #wait(): void {
     const patienceMs = Math.min(this.#options.workload.patienceMs, CONNECT_MS_MAX);
     if (this.#nowMs() - this.#connectingSinceMs > patienceMs) this.#drop(true);
   }
 
-  #isOutOfPatience(): boolean {
+  #hasTimedOut(): boolean {
     const oldest = this.#asked[0];
     if (oldest === undefined || !this.#isConnected) return false;
     return this.#nowMs() - oldest.askedAtMs > this.#options.workload.patienceMs;
@@ -195,7 +195,7 @@ export class SimulatedClient {
     });
   }
 
-  /** A new connection: what a session asked is asked again, the same sequences in order. */
+  /** On a new connection, resends the session's requests in order, with the same sequences. */
   #resume(): void {
     this.#isConnected = true;
     for (const asked of this.#asked) {
@@ -206,7 +206,7 @@ export class SimulatedClient {
     this.#flush();
   }
 
-  /** What was refused under this session, under the same sequences. */
+  /** Retries the refused requests of this session with the same sequences. */
   #askAgain(): void {
     if (this.#retries.waiting.length === 0) return;
     for (const asked of this.#retries.take()) {
@@ -224,11 +224,11 @@ export class SimulatedClient {
     writeRequest(this.#writer, asked.view);
   }
 
-  /** The connection is over. Without a session nobody can tell what became of the writes. */
+  /** Ends the connection. Writes without a session now have an unknown outcome. */
   #drop(isOurs: boolean): void {
     const { history, stream } = this.#options;
     this.#epoch++;
-    this.#dawdling.reset();
+    this.#readPauses.reset();
     if (isOurs) this.#connection?.close(stream.permille(500));
     this.#connection = null;
     this.#isConnected = false;
@@ -243,9 +243,9 @@ export class SimulatedClient {
 
   #ask(): void {
     const { stream, workload } = this.#options;
-    const room = workload.pipeline - this.#asked.length - this.#retries.waiting.length;
+    const capacity = workload.pipeline - this.#asked.length - this.#retries.waiting.length;
     const session = this.#session;
-    if (room <= 0 || session.isClosing) return;
+    if (capacity <= 0 || session.isClosing) return;
     if (session.id !== 0 && this.isIdle && stream.permille(CLOSE_PERMILLE)) {
       const view = session.close();
       this.#sendNow({ view, pending: null, sequence: view.sequence });
@@ -256,12 +256,12 @@ export class SimulatedClient {
       if (mayOpen) this.#sendNow({ view: session.open(), pending: null, sequence: 0 });
       return;
     }
-    const count = stream.between(1, room);
+    const count = stream.between(1, capacity);
     for (let n = 0; n < count; n++) this.#askOne();
     this.#flush();
   }
 
-  /** One at a time; it leaves the list when it is answered. */
+  /** Sends one probe at a time. Its reply removes it from the list. */
   #askProbe(probes: { readonly key: string; readonly isWrite: boolean }[]): void {
     const next = probes[0];
     if (next === undefined || this.#asked.length > 0) return;
@@ -297,7 +297,7 @@ export class SimulatedClient {
       view.lowestUnacknowledged = this.#lowestSequence(sequence);
     }
     const isStale = (view.flags & FLAG.STALE) !== 0;
-    // A request under a session may be asked again: it is ordered with no other.
+    // A request in a session may be retried, so it has no order relative to others.
     const order = sequence > 0 ? this.#options.nextOrder() : this.#connectionOrder;
     const pending = isStale ? null : history.call(name, action.key, action.call, order);
     this.#send({ view, pending, sequence });
@@ -333,7 +333,7 @@ export class SimulatedClient {
     reader.receive(bytes);
     this.#isRefused = false;
     for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) violate('program-order', 'a node sent what is no reply');
+    if (reader.broken) violate('program-order', 'a node sent a malformed reply');
     if (this.#isRefused && this.#isToMove()) this.#drop(true);
   }
 
@@ -345,7 +345,7 @@ export class SimulatedClient {
   #take(row: number): void {
     const reader = this.#reader;
     const at = this.#asked.findIndex(({ seq }) => seq === reader.seq[row]);
-    if (at !== 0) violate('program-order', 'a reply out of order, or to nothing that was asked');
+    if (at !== 0) violate('program-order', 'a reply out of order, or without a request');
     const asked = this.#asked.shift()!;
     const isDone = reader.status[row] === STATUS.OK;
     const { command } = asked.view;
@@ -366,8 +366,8 @@ export class SimulatedClient {
     checkFresh(asked.view.flags, reader.staleMs[row]!);
     if (this.#probes !== null) this.#probes.shift();
     if (call.name === 'get') this.#lastSeen.set(decodeUtf8(asked.view.key), result);
-    checkPast(reader.value(row), asked.view, this.#asked);
-    history.revisions.told(asked.view, reader, row);
+    checkNoLaterWrite(reader.value(row), asked.view, this.#asked);
+    history.revisions.check(asked.view, reader, row);
     probes.answered(reader.revision[row]!, asked.retry);
     if (GROWING.has(call.name)) probes.grew(asked.view.key);
     if (asked.pending !== null) history.answered(asked.pending, result);
@@ -378,13 +378,13 @@ export class SimulatedClient {
     const { history, probes } = this.#options;
     const { code, outcome } = readRefusal(this.#reader, row);
     probes.refused(code, asked.view.key);
-    checkDeserved(code, outcome);
+    checkRefusal(code, outcome);
     if (this.#reader.command[row] !== REPLY.ERROR && this.#reader.command[row] !== REPLY.FAILURE) {
       violate('program-order', `an unexpected reply to ${asked.view.command}`);
     }
     this.#isRefused = true;
     if (code === 'SESSION_EXPIRED') this.#session.expired(asked.view.session);
-    // Whoever is refused for lack of room was served.
+    // A quota refusal counts as served.
     if (code === 'QUOTA_EXCEEDED') this.#probes?.shift();
     if (asked.pending === null || this.#retries.keep(asked, this.#session.id, code)) return;
     const { call } = asked.pending;

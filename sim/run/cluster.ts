@@ -1,4 +1,4 @@
-/** A simulated cluster: the world's processes running real nodes, watched after every turn. */
+/** A simulated cluster: real nodes in the world's processes, checked after every turn. */
 
 import { InvariantViolation } from '../../src/base/assert.ts';
 import type { ClusterId, NodeId, StoreId } from '../../src/base/units.ts';
@@ -41,33 +41,33 @@ import { TimeoutDraws } from '../check/steps/timers.ts';
 import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
-import { Atlas } from './atlas.ts';
 import type { Chronicle } from './chronicle.ts';
 import { addressOf, nodeIds, type RunConfig } from './config.ts';
+import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
 
-/** Told every event of group 0's machines, in the order of the run. */
+/** Receives every Raft event of group 0, in order. */
 export type RaftTraceSink = (timeUs: number, event: TraceEvent) => void;
 
 const ANSWERS_CHECK_TURNS = 16;
-/** A look at the whole log on a disk costs what is on it: so many bytes are worth a turn. */
-const PLATTER_BYTES_PER_TURN = 200;
-const PLATTER_CHECK_TURNS = 100;
+/** Checking a log on disk costs time per byte. This many bytes delay the next check by a turn. */
+const DISK_BYTES_PER_TURN = 200;
+const DISK_CHECK_TURNS = 100;
 const LOG_PREFIX = 'wal-';
-const PLATTER_SEGMENT_BYTES_MAX = 1024 * 1024;
+const CHECKED_SEGMENT_BYTES_MAX = 1024 * 1024;
 const RESTART_EVENT = eventKind('restart');
 
 export class Cluster {
   readonly world: World;
   readonly config: RunConfig;
   readonly atlas = new Atlas(this);
-  /** Nodes whose state a scene has falsified: what they make of an entry is not judged. */
+  /** Nodes whose state a scenario has corrupted. Their results are not checked. */
   readonly corrupted = new Set<NodeId>();
-  /** Nobody spoils disks behind the atlas's back, as scenes do. */
+  /** Whether the atlas knows of all disk damage. Directed tests bypass it. */
   isAtlasComplete = false;
-  /** Frames have come damaged. */
-  isGarbled = false;
-  #hasLostPromises = false;
+  /** Whether a scenario has injected damaged frames. */
+  hasDamagedFrames = false;
+  #allowsDataLoss = false;
   readonly probes: ClusterProbes;
   readonly #online: OnlineCheck;
   readonly #storms = new StormCheck();
@@ -78,23 +78,23 @@ export class Cluster {
   readonly #draws = new TimeoutDraws();
   readonly #sessions = new SessionCheck();
   readonly #guards = new Map<NodeId, NodeChecks>();
-  readonly #judges = new Map<NodeId, StepSpec>();
+  readonly #stepCheckers = new Map<NodeId, StepSpec>();
   readonly #nodes = new Map<NodeId, Node>();
-  /** Nodes that nobody starts again. */
+  /** Nodes that are never restarted. */
   readonly lost = new Set<NodeId>();
-  /** The store that each node had last, up or down; not of a node whose disk was lost. */
+  /** Each node's last store, whether it is up or down. A wiped node has no entry. */
   readonly stores = new Map<NodeId, StoreId>();
-  /** Told when a node gives a vote or an acknowledgement, in the middle of its turn. */
+  /** Called when a node sends a vote or an acknowledgement, in the middle of its turn. */
   onPromise: ((node: NodeId) => void) | null = null;
   #chronicle: Chronicle | null = null;
   #raftTrace: RaftTraceSink | null = null;
-  /** What they found on their disks when they were started was looked at. */
+  /** Nodes whose disk has been checked since they started. */
   readonly #recovered = new WeakSet<Node>();
-  readonly #looks = new RecoverySchedule();
+  readonly #recoveries = new RecoverySchedule();
   /** Snapshots that were found on the disk of a running node. */
   readonly #proved = new WeakMap<Node, Set<string>>();
   #turns = 0;
-  #nextPlatterCheck = PLATTER_CHECK_TURNS;
+  #nextDiskCheck = DISK_CHECK_TURNS;
 
   constructor(seed: string, config: RunConfig, onFailure: (failure: Failure) => void) {
     this.config = config;
@@ -158,47 +158,50 @@ export class Cluster {
     return up;
   }
 
-  /** What each node has been like when it was last up. */
+  /** Each node's state when it was last up. */
   known(): NodeState[] {
     return this.world.nodes.flatMap((id) => this.#nodes.get(id)?.state ?? []);
   }
 
-  /** From now on what happens is written down. */
-  tell(chronicle: Chronicle): void {
+  /** Records the timeline from now on. */
+  recordTo(chronicle: Chronicle): void {
     this.#chronicle = chronicle;
     this.world.faults.observe = (record) => chronicle.fault(record);
   }
 
-  /** As an `unsafe` cluster may: from now on nodes are held against nothing but their own checks. */
-  losePromises(): void {
-    this.#hasLostPromises = true;
+  /**
+   * Allows the loss of acknowledged data, as in an `unsafe` cluster. From now on only the nodes'
+   * own checks apply.
+   */
+  allowDataLoss(): void {
+    this.#allowsDataLoss = true;
     this.#online.discards.isOff = true;
-    for (const judge of this.#judges.values()) judge.isOff = true;
+    for (const stepChecker of this.#stepCheckers.values()) stepChecker.isOff = true;
   }
 
-  /** Of nodes that start from now on. */
+  /** Traces the nodes that start from now on. */
   traceRaft(sink: RaftTraceSink): void {
     this.#raftTrace = sink;
   }
 
-  /** The judge of steps, and whoever writes them down. */
+  /** The step checker, plus the tracer if there is one. */
   #newObserver(id: NodeId): StepObserver {
-    const judge = new StepSpec(this.#draws, () => this.#nodes.get(id)!.state.now);
-    judge.isOff = this.#hasLostPromises;
-    this.#judges.set(id, judge);
+    const stepChecker = new StepSpec(this.#draws, () => this.#nodes.get(id)!.state.now);
+    stepChecker.isOff = this.#allowsDataLoss;
+    this.#stepCheckers.set(id, stepChecker);
     const sink = this.#raftTrace;
-    if (sink === null) return judge;
+    if (sink === null) return stepChecker;
     const tracer = new RaftTracer((event) => sink(this.world.scheduler.nowUs(), event));
-    return bothOf(tracer, judge);
+    return bothOf(tracer, stepChecker);
   }
 
-  /** Every replica, when all have come to rest. */
-  lookAtStates(): void {
+  /** Checks the full state of every replica. Call it after the cluster has converged. */
+  checkFullStates(): void {
     for (const { state } of this.running())
       for (const group of state.groups) this.#online.checkFullState(group);
   }
 
-  /** What it answers gives the node its disk back; to be called when the power is off. */
+  /** Returns a function that restores the disk. Call that while the power is off. */
   wipe(id: NodeId): () => void {
     const putBack = this.world.process(id).wipe();
     this.stores.delete(id);
@@ -218,9 +221,9 @@ export class Cluster {
 
   #afterTurn(id: NodeId): void {
     const node = this.#nodes.get(id)!;
-    this.#chronicle?.look(this.world.scheduler.nowUs(), id, node.state.groups);
+    this.#chronicle?.afterTurn(this.world.scheduler.nowUs(), id, node.state.groups);
     try {
-      if (!this.#hasLostPromises) this.#check(node);
+      if (!this.#allowsDataLoss) this.#check(node);
       else for (const group of node.state.groups) raft.check(group.raft);
     } catch (error) {
       this.world.process(id).fail(error);
@@ -242,13 +245,13 @@ export class Cluster {
     if (state.wal !== null && state.phase === 'serving') {
       this.#checkMark(state.config.id, state.wal, state.now);
     }
-    // What contradicts the others is told first: it says more than what contradicts itself.
+    // Check against other nodes first: such a violation says more than an internal one.
     guard.check(state);
     this.#logTime.afterTurn(state, Math.floor(this.world.scheduler.nowUs() / 1_000));
     const isStateChecked = !this.corrupted.has(state.config.id);
     if (isStateChecked) checkNoFalseDivergence(state, this.corrupted.size > 0);
-    // Most turns are of one group, or of none: what has taken no step is what it was.
-    const { steppedMachines } = this.#judges.get(state.config.id)!;
+    // Most turns touch one group or none. A machine that took no step has not changed.
+    const { steppedMachines } = this.#stepCheckers.get(state.config.id)!;
     for (const group of state.groups) {
       const hasStepped = steppedMachines.has(group.raft);
       this.#online.afterTurn(group, state.now, { hasStepped, isStateChecked });
@@ -266,13 +269,13 @@ export class Cluster {
       checkForwards(state, this.#stateOf);
     }
     if (state.phase !== 'serving') return;
-    this.#service.afterTurn(state, this.isGarbled);
-    const isNews = !this.#recovered.has(node) || this.#looks.afterTurn(state);
-    if (isNews || this.#turns >= this.#nextPlatterCheck) this.#checkPlatter(node);
+    this.#service.afterTurn(state, this.hasDamagedFrames);
+    const isNews = !this.#recovered.has(node) || this.#recoveries.afterTurn(state);
+    if (isNews || this.#turns >= this.#nextDiskCheck) this.#checkDisk(node);
     this.#recovered.add(node);
   }
 
-  /** A store that was not wiped was given up. */
+  /** If the store changes without a wipe, the node has discarded it. */
   #noteStore({ id, store }: Member): void {
     const { discards } = this.#online;
     const before = this.stores.get(id);
@@ -281,45 +284,45 @@ export class Cluster {
     this.stores.set(id, store);
   }
 
-  /** Those who form a cluster form one, whoever of them loses its disk later. */
+  /** The nodes form exactly one cluster, even if some lose their disks later. */
   #checkOne({ cluster, config }: NodeState): void {
     this.#formed ??= cluster;
     if (cluster === null || cluster === this.#formed) return;
     throw new InvariantViolation('election-safety', `node ${config.id} forms another cluster`);
   }
 
-  /** Whoever mends its log has lost something: a torn tail is no loss. */
+  /** A node repairs its log only after real damage. A torn tail is not damage. */
   #checkDamaged(id: NodeId): void {
     const { misdirectedReadPpm } = this.world.disk(id).options.knobs;
     const isMisread = misdirectedReadPpm > 0;
     if (!this.isAtlasComplete || isMisread || this.atlas.mayHoldDamage(id)) return;
-    throw new InvariantViolation('availability', `node ${id} takes a sound log for damaged`);
+    throw new InvariantViolation('availability', `node ${id} treats an intact log as damaged`);
   }
 
   #checkMark(id: NodeId, log: WalState, now: number): void {
-    if (this.atlas.isBusy || log.config.segmentBytes > PLATTER_SEGMENT_BYTES_MAX) return;
+    if (this.atlas.isBusy || log.config.segmentBytes > CHECKED_SEGMENT_BYTES_MAX) return;
     const { marks } = this.#guards.get(id)!;
     marks.afterTurn(log, now, () => this.world.disk(id).durableFiles(LOG_PREFIX));
   }
 
-  /** What it says is durable is on its disk, unless somebody spoils disks. */
-  #checkPlatter(node: Node): void {
+  /** Everything that the node reports as durable is on its disk, unless a fault damaged it. */
+  #checkDisk(node: Node): void {
     const { config, self, wal: log, groups } = node.state;
     if (log === null || self === null || this.atlas.isBusy) return;
     if (keptDurability(log) === 'unsafe') return;
-    if (log.config.segmentBytes > PLATTER_SEGMENT_BYTES_MAX) return;
+    if (log.config.segmentBytes > CHECKED_SEGMENT_BYTES_MAX) return;
     const files = this.world.disk(config.id).durableFiles(LOG_PREFIX);
     let bytes = 0;
     for (const file of files) bytes += file.bytes.length;
-    const pause = PLATTER_CHECK_TURNS + Math.floor(bytes / PLATTER_BYTES_PER_TURN);
-    this.#nextPlatterCheck = this.#turns + pause;
+    const pause = DISK_CHECK_TURNS + Math.floor(bytes / DISK_BYTES_PER_TURN);
+    this.#nextDiskCheck = this.#turns + pause;
     checkTruncatedTail(files, log);
     const recovery = recoverFrom(files, log.config);
     if (recovery.verdict === 'damaged') {
       throw new InvariantViolation('durable-quorum', 'the log on the disk is damaged');
     }
     this.#online.onDisk(self, recovery.groups);
-    // A scene may spoil what it likes, and the atlas not know.
+    // A directed test may have damaged snapshots without the atlas.
     if (!this.isAtlasComplete) return;
     const proved = this.#proved.get(node) ?? new Set();
     this.#proved.set(node, proved);
@@ -328,7 +331,7 @@ export class Cluster {
     checkSnapshots(recovery.groups, groups, { filesCalled, proved });
   }
 
-  /** At the end of a run: every record, session and slot of those that are up. */
+  /** At the end of a run, checks every record, session and slot of the running nodes. */
   checkWhole(): void {
     this.#sessions.check();
     for (const { state } of this.running()) {
@@ -340,19 +343,19 @@ export class Cluster {
     }
   }
 
-  /** A frame leaves `id`, in the middle of its turn: what it promises must be true now. */
+  /** Node `id` sends a frame in the middle of its turn. Its promises must already hold. */
   #sent(id: NodeId, frame: Uint8Array): void {
     this.#storms.sent(id, peerFrameCount(frame), this.world.scheduler.nowUs());
     const { self, groups } = this.#nodes.get(id)!.state;
     if (self !== null && this.#online.sent(frame, self, groups)) this.onPromise?.(id);
   }
 
-  /** A node that was asked to stop does so in time; it is started again after a while. */
+  /** A node that was asked to stop must do so in time. It restarts after a while. */
   #stopping(id: NodeId, { phase, now, stopping }: NodeState): void {
     const process = this.world.process(id);
     if (phase !== 'stopped') {
       if (now < (stopping!.closeUntil ?? stopping!.handOverUntil)) return;
-      const message = `node ${id} does not stop, as it was asked to`;
+      const message = `node ${id} does not stop when asked to`;
       process.fail(new InvariantViolation('liveness', message));
       return;
     }
@@ -361,23 +364,25 @@ export class Cluster {
     this.#startLater(id);
   }
 
-  /** A node that cannot go on: its operator starts it again after a while. */
+  /** Handles a node's fatal error. Its operator restarts it after a while. */
   #stopped(id: NodeId, node: Node): void {
     const { code, detail } = node.failure!;
     const { faults } = this.world;
     faults.count(`stopped-${code}`, id, () => detail ?? '');
     const process = this.world.process(id);
     const isDamage = code === 'WAL_DAMAGED' || code === 'SNAPSHOT_DAMAGED';
-    // What was read from a wrong place is there when it is read again.
+    // A misdirected read is transient: the next read finds the data.
     const isMisread = isDamage && this.world.disk(id).options.knobs.misdirectedReadPpm > 0;
-    // Those who could help may be lost for good: it asks again, or there is a proof that nobody can (stall.ts).
-    const isHelpless = code === 'WAL_DAMAGED' && this.lost.size > 0 && this.atlas.mayHoldDamage(id);
-    if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isMisread && !isHelpless) {
+    // The peers that could help may be lost permanently. The node retries, or stall.ts proves that
+    // none can.
+    const isUnrepairable =
+      code === 'WAL_DAMAGED' && this.lost.size > 0 && this.atlas.mayHoldDamage(id);
+    if (code !== 'DISK_FAILED' && code !== 'DISK_FULL' && !isMisread && !isUnrepairable) {
       const checker = isDamage ? 'durable-quorum' : 'availability';
       process.fail(new InvariantViolation(checker, `node ${id}: ${code} ${detail}`));
       return;
     }
-    // Whoever starts it again need not start the machine again, unless its disk is of no more use.
+    // The machine needs a reboot only if its disk is broken.
     const kind = process.drawCrashKind();
     process.crash(this.world.disk(id).isBroken() ? 'power' : kind);
     this.#startLater(id);

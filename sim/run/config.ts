@@ -1,6 +1,6 @@
 /**
- * A run's whole configuration, drawn from its seed and printed in full: the world's knobs, the
- * nodes' knobs shrunk until boundaries are hit, the workload, the nemesis.
+ * A run's configuration, drawn from its seed: the world, the nodes, the workload and the nemesis.
+ * The nodes' limits are small, so that runs reach them.
  */
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
@@ -9,13 +9,13 @@ import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
-import { evenWorld } from './even-world.ts';
 import { isOldSeed } from './old-seeds.ts';
 import { type Schedule, STRIKE_KINDS, type StrikeKind } from './schedule.ts';
+import { uniformWorld } from './uniform-world.ts';
 
 export type NodeKnobs = Omit<NodeConfig, 'id' | 'ids' | 'addresses' | 'server'>;
 
-/** What clients are told, and gossip tells. */
+/** The address that clients and gossip see. */
 export const addressOf = (node: NodeId): string => `node:${node}`;
 
 export interface WorkloadConfig {
@@ -29,23 +29,23 @@ export interface WorkloadConfig {
   readonly weights: readonly number[];
   /** Clients that use a session, in permille. */
   readonly sessionPermille: number;
-  /** A client gives its connection up after so long without an answer. */
+  /** A client closes its connection after this long without a reply. */
   readonly patienceMs: number;
-  /** How likely a client stops reading for a while, each time it asks. */
+  /** The chance, before each request, that a client stops reading for a while. */
   readonly dawdlePermille: number;
-  /** Mean span between writes with a deadline; 0 turns them off. */
+  /** Mean interval between writes with a deadline; 0 turns them off. */
   readonly expiringMs: number;
-  /** Mean span between rough commands; 0 turns them off. */
+  /** Mean interval between edge-case commands (edge-case-commands.ts); 0 turns them off. */
   readonly roughMs: number;
-  /** Between two calls of a client that asks for much at once (bursts.ts); 0: it never calls. */
+  /** Mean interval between bursts of requests (bursts.ts); 0 turns them off. */
   readonly burstMs: number;
-  /** Between two calls of a client that says what no library says (rude.ts); 0: it never calls. */
+  /** Mean interval between clients that send malformed requests (malformed-requests.ts); 0 turns them off. */
   readonly rudeMs: number;
 }
 
-/** Mean spans between events of a kind, in milliseconds; 0 turns the kind off. */
+/** Mean intervals between faults of each kind, in milliseconds; 0 turns the kind off. */
 export interface NemesisConfig {
-  /** Nothing strikes before. */
+  /** No fault happens before this time. */
   readonly graceMs: number;
   readonly crashMs: number;
   readonly downMsMax: number;
@@ -65,25 +65,25 @@ export interface NemesisConfig {
   readonly allCrashMs: number;
   readonly huntMs: number;
   readonly eclipseMs: number;
-  /** Votes and acknowledgements between two crashes right after one; 0 turns it off. */
+  /** A node crashes right after one in this many votes and acknowledgements; 0 turns it off. */
   readonly promisesPerCrash: number;
   readonly decayMs: number;
   readonly fullDiskMs: number;
-  /** Whether whoever is outside a core of the nodes is lost for good when chaos ends; 0: not. */
+  /** The chance that the nodes outside a core are lost permanently when faults end. */
   readonly abandonPermille: number;
-  /** All stand still at once, and go on at once. */
+  /** All nodes pause and resume together. */
   readonly standstillMs: number;
-  /** Crashes within the first moments, whatever the grace. */
+  /** The number of crashes during bootstrap. They ignore `graceMs`. */
   readonly birthCrashes: number;
 }
 
 export interface RunConfig {
   readonly nodes: number;
-  /** Whether it counts on from where it would stand after years. */
+  /** Whether counters start where they would be after years. */
   readonly isOld: boolean;
-  /** Chaos ends after so long. */
+  /** Faults end at this time. */
   readonly safetyMs: number;
-  /** Or soon after so many events of the run, whichever is first; null: by time alone. */
+  /** Faults also end soon after this many events. Null: only time counts. */
   readonly safetyEventsMax: number | null;
   readonly livenessMsMax: number;
   readonly world: WorldConfig;
@@ -98,7 +98,7 @@ export const nodeIds = (count: number) => Array.from({ length: count }, (_, at) 
 export interface RunOverrides {
   readonly nodes: number | null;
   readonly groups: number | null;
-  /** Fault classes that stay; null: as drawn. */
+  /** The fault classes to keep. Null: as drawn. */
   readonly faults: readonly string[] | null;
   readonly schedule: Schedule;
 }
@@ -114,12 +114,12 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const world = drawWorldConfig(stream.fork(), schedule.off);
   const safetyMs = stream.pick([70_000, 140_000, 280_000]);
   const sizes = drawSizes(stream.fork(), node.appendBytesMax);
-  // Whoever asks alone is not closed for what a turn may answer, and a large value.
+  // A single client must not be evicted for one turn's replies plus a large value.
   const unsentTotalBytesMax =
     sizes.turnValueBytesMax + node.limits.unsentBytesMax + LARGE_VALUE_BYTES;
   const size = overrides.nodes ?? nodes;
-  // Of fewer nobody may be lost, and nothing would happen at all.
-  const isEven = stream.fork().permille(EVEN_PERMILLE) && size >= 3;
+  // A smaller cluster cannot lose a node, so it would see no fault at all.
+  const isUniform = stream.fork().permille(UNIFORM_PERMILLE) && size >= 3;
   const safetyEventsMax = stream.fork().pick(SAFETY_EVENTS);
   const config: RunConfig = {
     nodes: size,
@@ -127,19 +127,22 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     safetyMs: schedule.safetyMs ?? safetyMs,
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
     livenessMsMax: 60_000,
-    world: isEven ? evenWorld() : world,
+    world: isUniform ? uniformWorld() : world,
     node: { ...node, ...sizes, limits: { ...node.limits, unsentTotalBytesMax } },
     workload: {
       ...workload,
       clients: schedule.clients ?? workload.clients,
       keys: schedule.keys ?? workload.keys,
     },
-    nemesis: isEven ? lossAlone(nemesis, schedule.off) : nemesis,
+    nemesis: isUniform ? lossAlone(nemesis, schedule.off) : nemesis,
   };
   return overrides.faults === null ? config : restrict(config, overrides.faults);
 }
 
-/** Known bugs show early: four of five within the shorter. What takes compaction and time needs the longer. */
+/**
+ * Four of five known bugs show within the smaller budget. Those that need compaction or time need
+ * the larger.
+ */
 const SAFETY_EVENTS = [30_000, 60_000];
 
 function drawNode(stream: Stream, groupCount: number): NodeKnobs {
@@ -177,21 +180,21 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
       unsentBytesMax: stream.pick([300, 65_536]),
       // Drawn with the sizes.
       unsentTotalBytesMax: 0,
-      // Of requests that are called large there is room for two (partial-requests.ts).
+      // Enough for two of the large requests in partial-requests.ts.
       partialTotalBytesMax: 450_000,
       slowReaderMs: stream.pick([1_000, 10_000]),
     },
     hashMs: stream.pick([100, 1_000, 1_000]),
     diskReserveBytes: 1_048_576,
   };
-  const quotaBytes = stream.pick([...QUOTAS_BYTES, ...ROOMY]);
+  const quotaBytes = stream.pick([...QUOTAS_BYTES, ...DEFAULT_QUOTAS]);
   const limits = drawSessionLimits(stream);
   return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits } };
 }
 
 const LARGE_VALUE_BYTES = 40_000;
 
-/** Little at once: what is written, read and sent comes in many pieces. */
+/** Small sizes split writes, reads and messages into many pieces. */
 function drawSizes(stream: Stream, appendBytesMax: number) {
   const chunkBytesMax = stream.pick([300, 2_000, 262_144]);
   return {
@@ -201,7 +204,7 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
       ...WAL_SIZES,
       zeroedAheadMax: stream.pick([0, 1, 1] as const),
       flushBytesMax: stream.pick([1_000, 20_000, 4_194_304]),
-      // The longest append must find room when nothing else waits.
+      // The longest append must fit into an empty queue.
       queueBytesMax: stream.pick([appendBytesMax + 262_144, 67_108_864]),
       readBytesMax: stream.pick([4_096, 32_768, 1_048_576]),
     },
@@ -226,21 +229,21 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   };
 }
 
-/** As a rule there is room for all; now and then sessions end while their clients live. */
+/** Usually all sessions fit. In some runs, sessions expire while their clients still use them. */
 function drawSessionLimits(stream: Stream) {
   const { sessionsMax, sessionIdleMs, sessionResultBytesMax, featureLevel } = DEFAULT_SETTINGS;
   return {
     sessionsMax: stream.pick([...Array<number>(6).fill(sessionsMax), 2, 6]),
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
-    // Clusters that an earlier version has formed: some rise while they work.
+    // Level 1 is a cluster formed by an earlier version. Some raise their level during the run.
     featureLevel: stream.pick([1, featureLevel, featureLevel, featureLevel]),
   };
 }
 
 /** A few keys fill the smallest of these. */
 const QUOTAS_BYTES = [800, 1_500, 6_000];
-const ROOMY = Array.from({ length: 9 }, () => DEFAULT_SETTINGS.quotaBytes);
+const DEFAULT_QUOTAS = Array.from({ length: 9 }, () => DEFAULT_SETTINGS.quotaBytes);
 
 function drawDurability(stream: Stream): Durability {
   return stream.pick(['durable', 'durable', 'durable', 'strict']);
@@ -250,12 +253,12 @@ function drawWorkload(stream: Stream): WorkloadConfig {
   const weight = (): number => stream.pick([0, 1, 1, 2, 5]);
   const clients = stream.between(3, 8);
   const keys = stream.pick([1, 3, 10, 40]);
-  // The longest brings most of the operations, and hardly more events.
+  // The deepest pipeline yields most of the operations for few extra events.
   const pipeline = stream.pick([1, 2, 8, 26]);
   return {
     clients,
     keys,
-    // Nobody could judge many more requests for one key that overlap.
+    // The checker could not handle many more concurrent requests per key.
     pipeline: Math.min(pipeline, 12 * keys),
     thinkMs: stream.pick([10, 20, 40, 100]),
     valueBytesMax: stream.pick([8, 8, 100, 100, 100, 100, 1_000, 6_000]),
@@ -310,10 +313,10 @@ function drawNemesis(stream: Stream): NemesisConfig {
 }
 
 /**
- * Worlds in which all clocks, disks and links are the same, and nothing happens but that somebody is
- * lost in the end: whoever is left does everything at the same moment, unless it takes care not to.
+ * The share of worlds with identical clocks, disks and links, whose only fault is a permanent node
+ * loss. The remaining nodes act in lockstep unless they randomize their timing.
  */
-const EVEN_PERMILLE = 20;
+const UNIFORM_PERMILLE = 20;
 
 function lossAlone(nemesis: NemesisConfig, off: readonly string[]): NemesisConfig {
   const none = withoutKinds({ ...nemesis, graceMs: 0 }, STRIKE_KINDS);

@@ -1,11 +1,10 @@
 /**
- * The second phase of half of the runs: a random core of the nodes is healed, and every failure
- * outside it is for good.
+ * The second phase of half of the runs: a random core of the nodes is healed, and every fault
+ * outside it is permanent.
  *
- * 1. The core has a majority of the nodes, and, if a few draws find one, a quorum of every group.
- *    Its members are started, their disks work, and every link between them is whole.
- * 2. Whoever is outside is down, or stands still, or is cut off: both ways, or so that it hears and
- *    is not heard, or is heard and hears nothing. Nobody mends that, and nobody starts it again.
+ * 1. The core has a majority of the nodes and, if a few draws find one, a quorum of every group.
+ *    Its nodes run, and their disks and the links between them work.
+ * 2. Every other node stays down, paused, or cut off in one or both directions.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
@@ -17,10 +16,12 @@ import type { World } from '../world/world.ts';
 import type { Cluster } from './cluster.ts';
 import { isBetter } from './stall.ts';
 
-/** To find a core that can decide. */
+/** Attempts to find a core with a quorum. */
 const DRAWS = 10;
 
-/** Sorted. Where no draw can decide, the last one shows whether the run knows why it stalls. */
+/**
+ * Returns sorted ids. If no draw has a quorum, the last one tests that the run explains its stall.
+ */
 export function drawCore(cluster: Cluster, stream: Stream): readonly NodeId[] {
   const { nodes } = cluster.world;
   const least = (nodes.length >> 1) + 1;
@@ -34,7 +35,7 @@ export function drawCore(cluster: Cluster, stream: Stream): readonly NodeId[] {
   return core;
 }
 
-/** By the best log of each group: whether it has formed, and its voters a quorum in the core. */
+/** Whether each group has formed and has a quorum in the core, according to its most recent log. */
 function canDecide(cluster: Cluster, core: readonly NodeId[]): boolean {
   for (let group = 0; group < cluster.config.node.settings.groupCount; group++) {
     const rafts = cluster.known().flatMap(({ groups }) => {
@@ -52,13 +53,13 @@ function canDecide(cluster: Cluster, core: readonly NodeId[]): boolean {
 
 const FATES = ['down', 'down', 'frozen', 'cut', 'deaf', 'mute'] as const;
 
-/** Whoever is outside fails for good, in one way or another. */
+/** Makes a node fail permanently, in a random way. */
 export function abandon(world: World, node: NodeId, stream: Stream): void {
   const process = world.process(node);
   const drawn = stream.pick(FATES);
   const fate = process.current() === null ? 'down' : drawn;
   if (fate === 'frozen') {
-    // It may stand still already, for a while.
+    // It may already be in a temporary pause.
     process.resume();
     process.pause(null);
   } else if (fate === 'down' && process.current() !== null) process.crash(process.drawCrashKind());

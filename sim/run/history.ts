@@ -1,12 +1,12 @@
 /**
- * What clients asked and were told, in the form that the linearizability checker judges.
+ * The clients' requests and replies, as input for the linearizability checker.
  *
- * Positions are counted, not timed: the checker needs only the order of calls and returns.
+ * Positions are counters, because the checker needs only the order of calls and returns.
  */
 import { type Operation, UNKNOWN } from '../check/linearizable/model.ts';
 import type { StoreCall } from '../check/linearizable/store.ts';
+import { type OracleCall, OracleFeed } from './oracle-feed.ts';
 import { Revisions } from './revisions.ts';
-import { type Testimony, Witness } from './witness.ts';
 
 export interface Pending {
   readonly process: string;
@@ -18,21 +18,21 @@ export interface Pending {
   /** Certainly not executed: it is not part of the history. */
   isVoid: boolean;
   isDone: boolean;
-  readonly testimony: Testimony | null;
+  readonly oracleCall: OracleCall | null;
 }
 
 export class History {
   readonly operations: Pending[] = [];
   readonly revisions = new Revisions();
-  readonly #witness = new Witness();
+  readonly #oracleFeed = new OracleFeed();
   completed = 0;
-  /** Answered, and not judged here. */
+  /** Answered, but not checked here. */
   staleReads = 0;
   refused = 0;
   unknown = 0;
   #position = 0;
 
-  /** `connection`: one that executes in the order of requests; its number is used by no other. */
+  /** `connection` is the unique number of a connection whose requests execute in order. */
   call(process: string, key: string, call: StoreCall, connection: number): Pending {
     const callAt = ++this.#position;
     const pending = {
@@ -44,7 +44,7 @@ export class History {
       result: null,
       isVoid: false,
       isDone: false,
-      testimony: this.#witness.called(key, call, connection, callAt),
+      oracleCall: this.#oracleFeed.called(key, call, connection, callAt),
     };
     this.operations.push(pending);
     return pending;
@@ -55,8 +55,8 @@ export class History {
     pending.result = result;
     pending.isDone = true;
     this.completed++;
-    const { testimony, call, returnAt } = pending;
-    if (testimony !== null) this.#witness.answered(testimony, call, result, returnAt);
+    const { oracleCall, call, returnAt } = pending;
+    if (oracleCall !== null) this.#oracleFeed.answered(oracleCall, call, result, returnAt);
   }
 
   /** Certainly not executed. */
@@ -64,28 +64,28 @@ export class History {
     pending.isVoid = true;
     pending.isDone = true;
     this.refused++;
-    if (pending.testimony !== null) this.#witness.refused(pending.testimony);
+    if (pending.oracleCall !== null) this.#oracleFeed.refused(pending.oracleCall);
   }
 
-  /** Refused by a rule of the store: not executed, and still an answer. */
+  /** A rule of the store refused it. It was not executed, but counts as answered. */
   declined(pending: Pending): void {
     this.void(pending);
     this.completed++;
   }
 
-  /** May have been, or may still be, executed. A read of unknown outcome says nothing at all. */
+  /** It may have been executed, or may still be. A read of unknown outcome is dropped. */
   lost(pending: Pending): void {
     pending.isDone = true;
     if (pending.call.name === 'get') pending.isVoid = true;
     this.unknown++;
   }
 
-  toJudge(): Operation<StoreCall>[] {
-    const judged: Operation<StoreCall>[] = [];
+  toCheck(): Operation<StoreCall>[] {
+    const checked: Operation<StoreCall>[] = [];
     for (const { process, key, callAt, returnAt, call, result, isVoid } of this.operations) {
       if (isVoid || (call.name === 'get' && returnAt === UNKNOWN)) continue;
-      judged.push({ process, key, callAt, returnAt, call, result });
+      checked.push({ process, key, callAt, returnAt, call, result });
     }
-    return judged;
+    return checked;
   }
 }

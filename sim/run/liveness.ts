@@ -1,4 +1,4 @@
-/** Whether a healed cluster has come to rest in agreement. */
+/** Whether a healed cluster has converged. */
 
 import type { NodeId } from '../../src/base/units.ts';
 import { isJoint } from '../../src/core/members.ts';
@@ -11,12 +11,15 @@ import { stampOf } from '../../src/node/reads.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { Cluster } from './cluster.ts';
 
-/** What is due so soon is waited for: nothing but its leader may have to remove it. */
+/**
+ * Convergence waits for keys that expire this soon: the leader must remove them without any
+ * traffic.
+ */
 const DUE_SOON_MS = 5_000;
 
 /**
- * Whether a leader keeps a key whose time is over by its own account, or nearly so. After a step of
- * clocks the stamp may stand still for a minute: then only what is due already is waited for.
+ * Whether a leader holds a key that has expired by its own clock, or soon will. After a clock step,
+ * log time may stall for a minute. Then only keys that have already expired count.
  */
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
@@ -25,15 +28,15 @@ function isKeyDue(node: NodeState, group: Group): boolean {
   return earliestDeadline(group.store) < stamp + soonMs;
 }
 
-/** Whether a store of the core still waits for the seat of the one that its node has lost. */
-function isSeatOwed({ voters, learners }: Configuration, core: readonly NodeId[]): boolean {
+/** Whether a replacement store in the core still waits for its vote. */
+function awaitsPromotion({ voters, learners }: Configuration, core: readonly NodeId[]): boolean {
   return learners.some(({ id }) => core.includes(id) && voters.some((voter) => voter.id === id));
 }
 
 /**
- * Every node of the core serves; each group has one leader there, and all have its whole log,
- * applied and sound, and without a key that is due; successors of lost stores have their seats.
- * What those outside believe is of no interest.
+ * Every node of the core serves, and each group has one leader there. All have applied its whole
+ * log, no state is being rebuilt, no key is due to expire, and replacement stores vote. Nodes
+ * outside the core are ignored.
  */
 export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean {
   const nodes = core.flatMap((id) => cluster.node(id) ?? []);
@@ -50,7 +53,7 @@ export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean
     const leader = leaders[0];
     if (rafts.length < nodes.length || leaders.length !== 1 || leader === undefined) return false;
     const configuration = currentConfiguration(leader);
-    if (isJoint(configuration) || isSeatOwed(configuration, core)) return false;
+    if (isJoint(configuration) || awaitsPromotion(configuration, core)) return false;
     const last = lastIndex(leader.log);
     if (!rafts.every((raft) => raft.appliedIndex === last && lastIndex(raft.log) === last)) {
       return false;

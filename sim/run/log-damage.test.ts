@@ -7,17 +7,17 @@ import { loseLastFlush, loseLog } from './log-damage.ts';
 
 const stream = new Streams('1').stream('test');
 
-/** Three nodes, of which one follows and has a log that ends with an entry. */
+/** Three nodes. The returned follower's log ends with an entry. */
 function written(): { scenario: Scenario; id: number } {
   const scenario = startScenario(3, { idleMarkMs: 3_600_000 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.converge();
   scenario.pass(100);
-  scenario.cluster.losePromises();
+  scenario.cluster.allowDataLoss();
   return { scenario, id: scenario.follower() };
 }
 
-test('a log that has lost what it synced last is damaged at every start, and is mended', () => {
+test('a log that lost its last synced flush is damaged at every start, until it is repaired', () => {
   const { scenario, id } = written();
   const { wal } = scenario.state(id);
   scenario.powerOff(id);
@@ -34,7 +34,7 @@ test('a log that has lost what it synced last is damaged at every start, and is 
   expect(scenario.read('k')).toBe('v');
 });
 
-test('a node whose log is gone has another store when it is back', () => {
+test('a node that lost its log returns with a new store', () => {
   const { scenario, id } = written();
   const store = scenario.store(id);
   scenario.powerOff(id);

@@ -48,8 +48,8 @@ export function loseLastFlush(disk: SimulatedDisk, log: WalState, stream: Stream
   const [torn] = encodeFlush(config.storeId, header, []);
   next.damage(position.offset, BLOCK_BYTES, (block) => block.fill(0).set(torn!));
   disk.options.faults.count('disk-last-flush', disk.options.node);
-  const spoiltAt = last.position.offset + FLUSH_HEADER_BYTES + stream.below(last.payloadBytes);
-  file!.damage(spoiltAt, 1, (byte) => byte.set([byte[0]! ^ 0xee]));
+  const damagedAt = last.position.offset + FLUSH_HEADER_BYTES + stream.below(last.payloadBytes);
+  file!.damage(damagedAt, 1, (byte) => byte.set([byte[0]! ^ 0xee]));
   return true;
 }
 

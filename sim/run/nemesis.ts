@@ -1,14 +1,13 @@
 /**
- * Whoever makes trouble: at drawn moments it crashes, cuts, stalls, steps clocks, and asks the
- * nodes for what operators ask. Each kind draws from a stream of its own.
+ * The nemesis injects faults at random times: crashes, partitions, stalls, clock steps and operator
+ * requests. Each kind draws from its own stream.
  *
- * 1. It never destroys what a quorum needs: a store is wiped only while all others are whole and
- *    up, and not again before the cluster has replaced it. It lies in wait for such a moment, and
- *    what the lost store has said still comes, when nobody expects it any more.
- * 2. Every second strike is at a leader: offices that end in the middle of something are where
- *    the bugs are. A hunt strikes whoever leads, several times in a row.
- * 3. A crash waits a little for the disk to be at work, and some come in a row: what a restart has
- *    just begun is cut off as well.
+ * 1. It never destroys what a quorum needs. It waits to wipe a store until all others are intact
+ *    and up, and wipes no other until the cluster has replaced it. Old messages of the wiped store
+ *    still arrive later.
+ * 2. Every second fault hits a leader, because interrupted leaders expose the most bugs. `hunt`
+ *    hits several leaders in a row.
+ * 3. A crash waits briefly for the disk to be busy. Some crashes repeat, to interrupt recovery.
  */
 import { type GroupId, groupId, type NodeId } from '../../src/base/units.ts';
 import type { AdminRequest } from '../../src/node/contract.ts';
@@ -16,8 +15,8 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import type { NemesisConfig } from './config.ts';
-import { eclipse } from './eclipse.ts';
-import { hunt, LOOK_MS, LOOKS_MAX } from './hunt.ts';
+import { eclipse } from './isolated-leader.ts';
+import { hunt, POLL_MS, POLLS_MAX } from './leader-failures.ts';
 import { cutSome } from './partitions.ts';
 import type { Schedule, Strike, StrikeKind } from './schedule.ts';
 
@@ -27,35 +26,35 @@ export interface NemesisOptions {
   readonly world: World;
   readonly config: NemesisConfig;
   readonly groups: number;
-  /** Gives a running node something to do. */
+  /** Sends an operator request to a running node. */
   readonly admin: (node: NodeId, request: AdminRequest) => void;
   /** Crashes `node` and empties its disk, unless the cluster would lose data. */
   readonly wipe: (node: NodeId) => boolean;
-  /** Proposes other voters, unless that is unsafe now; `isRash`: whatever is under way. */
-  readonly reconfigure: (group: GroupId, stream: Stream, isRash: boolean) => boolean;
-  /** Spoils some of what a disk has kept, within what the atlas allows. */
+  /** Proposes other voters if that is safe now. `mayOverlap`: even during another change. */
+  readonly reconfigure: (group: GroupId, stream: Stream, mayOverlap: boolean) => boolean;
+  /** Damages durable data, as far as the atlas allows. */
   readonly decay: (stream: Stream) => void;
-  /** Somebody reads from a node for so long. */
+  /** Starts a client that reads from the node for `spanMs`. */
   readonly watch: (node: NodeId, spanMs: number, stream: Stream) => void;
-  /** Whoever leads a group, or null. */
+  /** The group's leader, or null. */
   readonly leaderOf: (group: GroupId) => NodeId | null;
   readonly schedule: Schedule;
 }
 
-/** How often, and how long in all, a crash waits for a busy disk. */
+/** The interval and the number of polls while a crash waits for a busy disk. */
 const BUSY_POLL_US = 300;
 const BUSY_POLLS_MAX = 60;
 
-/** How often, and how many times, a wipe looks for a moment at which it is safe. */
+/** The interval and the number of polls while a wipe waits until it is safe. */
 const WIPE_POLL_MS = 30;
 const WIPE_POLLS_MAX = 100;
-/** The last words of a store that is lost: so many, each within one of these spans. */
-const LAST_WORDS_MAX = 40;
-const LAST_WORD_MS = [100, 2_000, 10_000, 20_000];
-/** In it a cluster forms, if nobody disturbs it. */
-const BIRTH_MS = 800;
+/** This many messages of a wiped store arrive again, each within one of these delays. */
+const LATE_MESSAGES_MAX = 40;
+const LATE_MESSAGE_MS = [100, 2_000, 10_000, 20_000];
+/** An undisturbed cluster forms within this time. */
+const BOOTSTRAP_MS = 800;
 
-/** Of those who stand still: their whole machine does. */
+/** The share of pauses that suspend the whole machine. */
 const SUSPENDED_PERMILLE = 300;
 
 export class Nemesis {
@@ -63,7 +62,7 @@ export class Nemesis {
   readonly #ordinals = new Map<string, number>();
   readonly #promises: Stream;
   #promisesLeft = 0;
-  /** What has happened, in order. */
+  /** The injected faults, in order. */
   readonly strikes: Strike[] = [];
   isOver = false;
 
@@ -78,7 +77,7 @@ export class Nemesis {
     this.#every('all-crash', config.allCrashMs, (stream) => this.#crashAll(stream));
     this.#every('hunt', config.huntMs, (stream) => this.#hunt(stream));
     this.#every('eclipse', config.eclipseMs, (stream) => this.#eclipse(stream));
-    this.#every('standstill', config.standstillMs, (stream) => this.#standStill(stream));
+    this.#every('standstill', config.standstillMs, (stream) => this.#pauseAll(stream));
     this.#every('pause', config.pauseMs, (stream) => this.#pause(stream));
     this.#every('partition', config.partitionMs, (stream) => this.#partition(stream));
     this.#every('clog', config.clogMs, (stream) => this.#clog(stream));
@@ -96,7 +95,7 @@ export class Nemesis {
     this.#crashEarly();
   }
 
-  #every(kind: StrikeKind, meanMs: number, strike: (stream: Stream) => void): void {
+  #every(kind: StrikeKind, meanMs: number, inject: (stream: Stream) => void): void {
     if (meanMs === 0) return;
     const { world, config } = this.#options;
     const stream = world.streams.stream(`nemesis:${kind}`);
@@ -104,16 +103,16 @@ export class Nemesis {
       const delayUs = graceMs * 1_000 + stream.between(1, meanMs * 2_000);
       world.scheduler.after(delayUs, NEMESIS_EVENT, 0, () => {
         if (this.isOver) return;
-        // Of its own, so that a strike that is left out leaves the next ones as they are.
+        // Each fault has its own stream, so skipping one does not change the next ones.
         const own = stream.fork();
-        if (this.happens(kind)) strike(own);
+        if (this.happens(kind)) inject(own);
         plan(0);
       });
     };
     plan(config.graceMs);
   }
 
-  /** Writes the strike down; false if it is left out of this run. */
+  /** Records the fault. False: the schedule skips it. */
   happens(kind: StrikeKind): boolean {
     const { world, schedule } = this.#options;
     const ordinal = (this.#ordinals.get(kind) ?? 0) + 1;
@@ -139,7 +138,7 @@ export class Nemesis {
     return groupId(stream.below(this.#options.groups));
   }
 
-  /** Every second time a leader, if there is one. Draws alike whatever it finds. */
+  /** Picks a leader half of the time. Makes the same draws whether or not there is one. */
   #victim(stream: Stream): NodeId {
     const anyone = this.#node(stream);
     const leader = this.#options.leaderOf(this.#group(stream));
@@ -156,7 +155,7 @@ export class Nemesis {
     });
   }
 
-  /** As soon as the disk is at work, or after `polls` looks. */
+  /** Crashes as soon as the disk is busy, or after `polls` polls. */
   #crashBusy(node: NodeId, stream: Stream, polls: number, crash: () => void): void {
     const { world } = this.#options;
     if (polls === 0 || world.disk(node).busy() > 0) {
@@ -168,29 +167,29 @@ export class Nemesis {
     });
   }
 
-  /** `left` more times, soon after it was started again, with its disk at work. */
+  /** Crashes the node `left` more times, each soon after its restart and with a busy disk. */
   #crashAgain(node: NodeId, stream: Stream, left: number): void {
     const { world } = this.#options;
-    const mercyMs = stream.pick([1, 20, 200]);
-    let looks = LOOKS_MAX;
-    const look = (): void => {
+    const delayMsMax = stream.pick([1, 20, 200]);
+    let pollsLeft = POLLS_MAX;
+    const poll = (): void => {
       if (world.process(node).current() === null) {
-        if (--looks > 0) this.#after(LOOK_MS, look);
+        if (--pollsLeft > 0) this.#after(POLL_MS, poll);
         return;
       }
-      this.#after(stream.between(1, mercyMs), () =>
+      this.#after(stream.between(1, delayMsMax), () =>
         this.#crashBusy(node, stream, BUSY_POLLS_MAX, () => {
           this.#crashOne(node, stream);
           if (left > 1) this.#crashAgain(node, stream, left - 1);
         }),
       );
     };
-    look();
+    poll();
   }
 
   /**
-   * A vote or an acknowledgement leaves: what it promises must survive a loss of power right now.
-   * The moment of a promise is drawn, not the fate of each.
+   * A node sends a vote or an acknowledgement, which must survive a power loss right now. One draw
+   * picks the number of such messages until the next crash.
    */
   promised(node: NodeId): void {
     const { world, config } = this.#options;
@@ -218,20 +217,20 @@ export class Nemesis {
     for (const node of this.#options.world.nodes) this.#crashOne(node, stream);
   }
 
-  /** Who has not yet become a cluster remembers little of how far it came. */
+  /** Crashes nodes during bootstrap, when little of their progress is durable. */
   #crashEarly(): void {
     const { world, config } = this.#options;
     const stream = world.streams.stream('nemesis:birth-crash');
     for (let n = 0; n < config.birthCrashes; n++) {
       const own = stream.fork();
-      this.#after(own.between(1, BIRTH_MS), () => {
+      this.#after(own.between(1, BOOTSTRAP_MS), () => {
         if (this.happens('birth-crash')) this.#crashOne(this.#node(own), own);
       });
     }
   }
 
-  /** As when a host of them all is suspended: everybody's patience is over at the same moment. */
-  #standStill(stream: Stream): void {
+  /** Pauses all nodes, as if their shared host were suspended. All timeouts then fire together. */
+  #pauseAll(stream: Stream): void {
     const { world } = this.#options;
     const spanMs = stream.pick([400, 900, 1_600, 3_000]);
     for (const node of world.nodes) world.process(node).pause(spanMs * 1_000);
@@ -253,7 +252,7 @@ export class Nemesis {
     world.faults.count('partition', first);
     const spanMs = stream.between(1, config.healMs * 2);
     this.#after(spanMs, () => world.net.heal());
-    // What it has written before is not done when those who went on without it are back.
+    // Sometimes the node's earlier writes are still in flight when the partition heals.
     if (!stream.permille(200)) return;
     const stallMs = spanMs + stream.between(1, 500);
     world.disk(first).stall(world.scheduler.nowUs() + stallMs * 1_000);
@@ -266,7 +265,7 @@ export class Nemesis {
     const isCut = stream.permille(500);
     hunt(stream, {
       leader: () => leaderOf(group),
-      strike: (leader) => {
+      inject: (leader) => {
         if (isCut) world.net.isolate(leader);
         else this.#crashOne(leader, stream);
       },
@@ -331,7 +330,7 @@ export class Nemesis {
     this.#after(stream.between(1, config.healMs * 2), () => disk.slow(1_000));
   }
 
-  /** Something else on the machine takes the room that is left, or nearly all of it. */
+  /** Another program takes all or nearly all free space. */
   #fillDisk(stream: Stream): void {
     const { world, config } = this.#options;
     const node = this.#victim(stream);
@@ -351,16 +350,13 @@ export class Nemesis {
       if (polls > 0) this.#after(WIPE_POLL_MS, () => this.#wipeWhenSafe(node, stream, polls - 1));
       return;
     }
-    world.net.peers.recall(node, LAST_WORDS_MAX, () =>
-      stream.between(1, stream.pick(LAST_WORD_MS)),
+    world.net.peers.recall(node, LATE_MESSAGES_MAX, () =>
+      stream.between(1, stream.pick(LATE_MESSAGE_MS)),
     );
     this.#after(stream.between(1, config.downMsMax), () => world.process(node).start());
   }
 
-  /**
-   * Every second time the change is cut off in the middle; some are followed by another one before
-   * they can be done.
-   */
+  /** A partition interrupts every second change. Some changes overlap with a second one. */
   #reconfigure(stream: Stream): void {
     const { world, config, reconfigure, leaderOf } = this.#options;
     const group = this.#group(stream);

@@ -1,4 +1,4 @@
-/** Two who look on at each step. */
+/** Combines two step observers. */
 import type { StepObserver } from '../../src/node/step-observer.ts';
 
 export const bothOf = (first: StepObserver, second: StepObserver): StepObserver => ({

@@ -1,4 +1,4 @@
-/** How a network falls apart: the shapes that consensus algorithms have stumbled over. */
+/** Shapes of network partitions that have broken consensus algorithms. */
 import type { NodeId } from '../../src/base/units.ts';
 import type { SimulatedNet } from '../world/net.ts';
 import type { Stream } from '../world/streams.ts';
@@ -8,13 +8,13 @@ type Cut = (net: SimulatedNet, first: NodeId, others: readonly NodeId[]) => void
 const half = (others: readonly NodeId[]): number => others.length >> 1;
 
 const SHAPES: readonly Cut[] = [
-  // Nobody reaches it, it reaches nobody.
+  // The node is isolated.
   (net, first) => net.isolate(first),
-  // It is heard by none, and hears all.
+  // It receives but cannot send.
   (net, first, others) => {
     for (const other of others) net.cut(first, other, true);
   },
-  // It hears none, and is heard by all.
+  // It sends but cannot receive.
   (net, first, others) => {
     for (const other of others) net.cut(other, first, true);
   },
@@ -22,12 +22,12 @@ const SHAPES: readonly Cut[] = [
   (net, first, others) => net.cut(first, others[0]!, true),
   // One link.
   (net, first, others) => net.cut(first, others[0]!, false),
-  // It alone is heard by both sides.
+  // It is the only bridge between two sides.
   (net, first, others) => net.bridge(first, others.slice(0, half(others))),
-  // Two sides, it in the smaller one.
+  // Two sides.
   (net, first, others) =>
     net.partition([[first, ...others.slice(0, half(others))], others.slice(half(others))]),
-  // Everybody for itself.
+  // Every node is isolated.
   (net, first, others) => net.partition([first, ...others].map((node) => [node])),
 ];
 

@@ -1,4 +1,4 @@
-/** Raft traces of whole runs, as an outside judge would get them. */
+/** Raft traces of whole runs, as an external checker gets them. */
 import { describe, expect, test } from 'vitest';
 import { type TraceEvent, traceLine } from '../../src/node/raft-trace/event.ts';
 import { traceProblems } from '../../src/node/raft-trace/testing/schema.ts';
@@ -9,23 +9,26 @@ const LINES_MAX = 300;
 function traceOf(seed: string) {
   const events: { readonly ts: number; readonly event: TraceEvent }[] = [];
   const raftTrace = (ts: number, event: TraceEvent): void => void events.push({ ts, event });
-  const nobody = { overrides: NO_OVERRIDES, recorder: null, chronicle: null };
-  const result = runSeed(seed, { ...nobody, raftTrace });
-  return { result, events, bare: () => runSeed(seed, { ...nobody, raftTrace: null }) };
+  const options = { overrides: NO_OVERRIDES, recorder: null, chronicle: null };
+  const result = runSeed(seed, { ...options, raftTrace });
+  return { result, events, bare: () => runSeed(seed, { ...options, raftTrace: null }) };
 }
 
 const textOf = (events: ReturnType<typeof traceOf>['events']): string =>
   events.map(({ ts, event }) => traceLine(ts, event)).join('');
 
 describe('the trace of a run', () => {
-  test.each(['1', '2', '7', '10', '16'])('has the form that a judge reads: seed %s', (seed) => {
-    const { events } = traceOf(seed);
-    expect(events.length).toBeGreaterThan(LINES_MAX);
-    expect(traceProblems(textOf(events.slice(0, LINES_MAX)))).toEqual([]);
-    expect(traceProblems(textOf(events))).toEqual([]);
-  });
+  test.each(['1', '2', '7', '10', '16'])(
+    'has the format that the checker reads: seed %s',
+    (seed) => {
+      const { events } = traceOf(seed);
+      expect(events.length).toBeGreaterThan(LINES_MAX);
+      expect(traceProblems(textOf(events.slice(0, LINES_MAX)))).toEqual([]);
+      expect(traceProblems(textOf(events))).toEqual([]);
+    },
+  );
 
-  test('leaves the run as it is', () => {
+  test('does not change the run', () => {
     const { result, bare } = traceOf('1');
     expect(bare().digest).toBe(result.digest);
   });
@@ -40,7 +43,7 @@ describe('the trace of a run', () => {
     }
   });
 
-  test.each(['1', '2', '8'])('commits nothing that a majority was not seen to hold: %s', (seed) => {
+  test.each(['1', '2', '8'])('commits only what a majority has acknowledged: %s', (seed) => {
     for (const { seen, event } of commitsOf(traceOf(seed).events)) {
       const { conf, state, nid } = event;
       for (const voters of conf.filter((list) => list.length > 0)) {
@@ -51,7 +54,7 @@ describe('the trace of a run', () => {
   });
 });
 
-/** Each commit, with how far every member's log was acknowledged to that leader until then. */
+/** Each commit, with the index that every member had acknowledged to that leader by then. */
 function commitsOf(events: ReturnType<typeof traceOf>['events']) {
   const seen = new Map<string, number>();
   const commits: { readonly seen: Map<string, number>; readonly event: TraceEvent }[] = [];

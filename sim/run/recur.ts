@@ -1,4 +1,4 @@
-/** Whatever a run does again and again, at drawn moments. */
+/** Repeats an action at random intervals. */
 import type { Scheduler } from '../world/scheduler.ts';
 import type { Stream } from '../world/streams.ts';
 import type { EventKind } from '../world/trace.ts';
@@ -11,7 +11,7 @@ export interface Recurrence {
   readonly meanMs: number;
 }
 
-/** Does `act` about every `meanMs`, until it says that this was all. */
+/** Calls `act` about every `meanMs`, until it returns 'over'. */
 export function recur(recurrence: Recurrence, act: () => 'again' | 'over'): void {
   const { scheduler, kind, stream, meanMs } = recurrence;
   if (meanMs === 0) return;

@@ -1,9 +1,8 @@
 /**
- * Members that are taken out of a group altogether, the leader among them, and are let in again later
- * with all that their disk has kept: what was known of them must not count any more, and what they do
- * not know must do no harm.
+ * Removes members from a group, even the leader, and later adds them back with their old disks. The
+ * group must forget their earlier progress, and their outdated state must do no harm.
  *
- * Nobody whom it took out is left out when chaos is over. Whoever was lost otherwise stays so.
+ * When faults end, all removed members are added back, except permanently lost nodes.
  */
 import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { allMembers, isJoint } from '../../src/core/members.ts';
@@ -13,21 +12,21 @@ import type { Member } from '../../src/core/types.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
+import { hasAllStores, newestLeader } from './membership.ts';
 import { recur } from './recur.ts';
-import { isWhole, newestLeader } from './seats.ts';
 
 const REMOVAL_EVENT = eventKind('removal');
-/** For how long somebody is out: from before it has heard of that, to after others have led. */
+/** How long a member stays out: from before it learns of that, to after several leaders. */
 const SPANS_MS = [1, 30, 500, 3_000, 8_000];
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const CHANGES_PER_REMOVAL = 4;
 
 export class Removals {
   readonly #cluster: Cluster;
   readonly #stream: Stream;
-  /** By `group node`: when it is let in again. */
+  /** When each member is added back, by `group node`. */
   readonly #backAtMs = new Map<string, number>();
-  /** Nobody is taken out any more. */
+  /** No more removals. */
   isOver = false;
 
   constructor(cluster: Cluster) {
@@ -35,7 +34,7 @@ export class Removals {
     this.#stream = cluster.world.streams.stream('removals');
   }
 
-  /** Takes somebody out once in so many changes of the members; never if there are none. */
+  /** Removes a member once per CHANGES_PER_REMOVAL membership changes. 0: never. */
   start(changeMs: number): void {
     const { scheduler } = this.#cluster.world;
     if (changeMs === 0) return;
@@ -45,14 +44,14 @@ export class Removals {
       this.#remove(this.#stream.fork());
       return 'again';
     });
-    this.#lookAgain();
+    this.#poll();
   }
 
-  #lookAgain(): void {
-    this.#cluster.world.scheduler.after(LOOK_MS * 1_000, REMOVAL_EVENT, 0, () => {
+  #poll(): void {
+    this.#cluster.world.scheduler.after(POLL_MS * 1_000, REMOVAL_EVENT, 0, () => {
       const { groupCount } = this.#cluster.config.node.settings;
       for (let group = 0; group < groupCount; group++) this.#readmit(group as GroupId);
-      this.#lookAgain();
+      this.#poll();
     });
   }
 
@@ -60,7 +59,7 @@ export class Removals {
     const { atlas, config, world } = this.#cluster;
     const group = stream.below(config.node.settings.groupCount) as GroupId;
     const spanMs = stream.pick(SPANS_MS);
-    if (atlas.isBusy || !isWhole(this.#cluster)) return;
+    if (atlas.isBusy || !hasAllStores(this.#cluster)) return;
     const leader = newestLeader(this.#cluster, group)!;
     const { voters, learners } = currentConfiguration(leader);
     const gone = stream.pick(allMembers(currentConfiguration(leader)));

@@ -1,6 +1,6 @@
-/** By what a client numbers its requests, `seq` of their frames: 32 bits, and then from the beginning. */
+/** The `seq` numbers of a client's frames. They wrap around at 32 bits. */
 const LAST = 2 ** 32 - 1;
-/** The first of an old client: soon it begins again. */
+/** An old client starts here, so it soon wraps around. */
 const LATE = LAST - 100;
 
 export class RequestNumbers {

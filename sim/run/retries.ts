@@ -1,11 +1,11 @@
 /**
- * What a client under a session asks again, under the same sequence, until it is told: a refusal
- * says that the request was not executed this time, and nothing about the time before.
+ * Requests that a client retries in its session, with the same sequence. A refusal means that this
+ * attempt was not executed. It says nothing about earlier attempts.
  */
 import type { ErrorCode } from '../../src/base/errors.ts';
 
-/** Whoever hears one of these asks again. */
-const PASSING: ReadonlySet<string> = new Set<ErrorCode>([
+/** The client retries after these codes. */
+const RETRYABLE: ReadonlySet<string> = new Set<ErrorCode>([
   'UNAVAILABLE',
   'NO_LEADER',
   'UNCERTAIN',
@@ -28,15 +28,15 @@ export class Retries<Asked extends Retried> {
     return this.#waiting;
   }
 
-  /** Whether the request waits to be asked again; else what it was told is its end. */
+  /** Queues the request for a retry. False: the refusal is final. */
   keep(asked: Asked, session: number, code: string): boolean {
     const isSame = asked.sequence > 0 && asked.view.session === session;
-    if (!isSame || !PASSING.has(code) || ++asked.tries > TRIES_MAX) return false;
+    if (!isSame || !RETRYABLE.has(code) || ++asked.tries > TRIES_MAX) return false;
     this.#waiting.push(asked);
     return true;
   }
 
-  /** Those to be asked again now, oldest first. */
+  /** The requests to retry now, oldest first. */
   take(): Asked[] {
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -6,7 +6,7 @@ import { REPLY, REQUEST } from '../../src/core/protocol/wire.ts';
 import { STATUS } from '../../src/core/types.ts';
 import { Revisions } from './revisions.ts';
 
-interface Told {
+interface Reply {
   readonly revision: number;
   readonly key?: string;
   readonly command?: number;
@@ -17,7 +17,7 @@ const request = (command: number, key: string, value: string) => ({
   ...{ command, key: asciiBytes(key), value: asciiBytes(value) },
 });
 
-function answer(status: number, shown: string, { revision, command = REPLY.RESULT }: Told) {
+function answer(status: number, shown: string, { revision, command = REPLY.RESULT }: Reply) {
   const reader = new ReplyReader();
   reader.command[0] = command;
   reader.status[0] = status;
@@ -27,12 +27,12 @@ function answer(status: number, shown: string, { revision, command = REPLY.RESUL
   return reader;
 }
 
-const written = (known: Revisions, told: Told) => () =>
-  known.told(request(REQUEST.PUT, told.key ?? 'k1', 'c1.7'), answer(STATUS.OK, '', told), 0);
-const shown = (known: Revisions, told: Told) => () =>
-  known.told(request(REQUEST.GET, told.key ?? 'k1', ''), answer(STATUS.VALUE, 'c1.7', told), 0);
+const written = (known: Revisions, check: Reply) => () =>
+  known.check(request(REQUEST.PUT, check.key ?? 'k1', 'c1.7'), answer(STATUS.OK, '', check), 0);
+const shown = (known: Revisions, check: Reply) => () =>
+  known.check(request(REQUEST.GET, check.key ?? 'k1', ''), answer(STATUS.VALUE, 'c1.7', check), 0);
 
-test('a value has the revision that its writer was told', () => {
+test('a value has the revision from the reply to its write', () => {
   const known = new Revisions();
   written(known, { revision: 5 })();
   expect(shown(known, { revision: 5 })).not.toThrow();
@@ -40,7 +40,7 @@ test('a value has the revision that its writer was told', () => {
   expect(shown(known, { revision: 0 })).toThrow('has revision 0');
 });
 
-test('a value has a revision, whoever wrote it', () => {
+test('a value has a revision even if its write got no reply', () => {
   const known = new Revisions();
   expect(shown(known, { revision: 0 })).toThrow('and had none');
   shown(known, { revision: 9 })();

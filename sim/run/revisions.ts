@@ -1,6 +1,6 @@
 /**
- * What a key holds has one revision, whoever is told of it (client-oracle): the answer to the write names
- * the same as each that shows its value.
+ * A value has one revision (client-oracle). The reply to its write and every reply that shows it
+ * must agree.
  */
 import type { RequestView } from '../../src/core/protocol/client.ts';
 import type { ReplyReader } from '../../src/core/protocol/replies.ts';
@@ -9,16 +9,16 @@ import { STATUS } from '../../src/core/types.ts';
 import { violate } from '../check/online/violate.ts';
 import { textIn } from '../check/reference/commands.ts';
 
-/** Of keys whose values are written once each (actions.ts), and keep their deadline. */
+/** Selects the keys whose values are unique (actions.ts) and keep their deadline. */
 const FIRST_LETTER = 0x6b;
-/** A value begins with what tells it from others. */
+/** This prefix identifies a value. */
 const NAME_BYTES = 24;
 
 export class Revisions {
   readonly #known = new Map<string, number>();
 
   /** Row `row` of `reader` answers `request`. Plain replies name no revision. */
-  told({ command, key, value }: RequestView, reader: ReplyReader, row: number): void {
+  check({ command, key, value }: RequestView, reader: ReplyReader, row: number): void {
     if (key[0] !== FIRST_LETTER || reader.command[row] !== REPLY.RESULT) return;
     const isWritten = command === REQUEST.PUT || command === REQUEST.COMPARE_AND_SWAP;
     const isDone = isWritten && reader.status[row] === STATUS.OK;

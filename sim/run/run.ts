@@ -1,12 +1,12 @@
 /**
- * One run: a cluster drawn from a seed, under chaos, then healed, then judged.
+ * One run of a cluster drawn from a seed.
  *
- * 1. Safety: the nemesis strikes, clients work, every turn is checked; until its time is up, or its
- *    budget of events is spent, so that no seed costs much more than another.
- * 2. Liveness: faults end, everyone is started, or a core of the nodes (core.ts); within a budget
- *    they must agree and serve reads and writes, or it is proved that they cannot (stall.ts).
- * 3. Drill: single failures, of which a cluster at rest takes no notice, or recovers soon.
- * 4. Judgement: every key is read once more, and the history must be linearizable.
+ * 1. Safety: the nemesis injects faults, clients work, and every turn is checked. The phase has a
+ *    budget of time and of events, so that all seeds cost about the same.
+ * 2. Liveness: faults end for all nodes, or for a core of them (core.ts). They must converge and
+ *    serve a read of every key and some writes in time, unless stall.ts proves that they cannot.
+ * 3. In some runs, the final scenarios (sim/scenarios/final/all.ts) inject one fault at a time.
+ * 4. The history must be linearizable.
  */
 import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import type { GroupId, NodeId } from '../../src/base/units.ts';
@@ -25,18 +25,18 @@ import type { SimulatedClient } from './client.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
 import { drawRunConfig, type RunConfig, type RunOverrides } from './config.ts';
 import { abandon, drawCore, healNode } from './core.ts';
-import { Decay } from './decay.ts';
-import { ExpiringKeys } from './expiring.ts';
+import { DiskDamage } from './damage-faults.ts';
+import { EdgeCaseCommands } from './edge-case-commands.ts';
+import { ExpiringKeys } from './expiring-keys.ts';
+import { IsolatedReader } from './isolated-reader.ts';
+import { snapshotMidChange, stopMidChange } from './joint-consensus.ts';
 import { hasConverged } from './liveness.ts';
-import { snapshotMidChange, stopMidChange } from './mid-change.ts';
+import { MalformedClients } from './malformed-requests.ts';
+import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
 import { Removals } from './removals.ts';
-import { RoughCommands } from './rough.ts';
-import { RudeClients } from './rude.ts';
 import { isWholeSchedule, type Strike, WHOLE_SCHEDULE } from './schedule.ts';
-import { isWhole, mayWipe, newestLeader } from './seats.ts';
 import { type Stall, whyStalled } from './stall.ts';
-import { Watcher } from './watcher.ts';
 
 export interface RunResult {
   readonly seed: string;
@@ -47,17 +47,17 @@ export interface RunResult {
   readonly stack: string;
   readonly digest: string;
   readonly simulatedMs: number;
-  /** When chaos ended, or the run, if that was before. */
+  /** When faults ended, or when the run ended if that was earlier. */
   readonly safetyMs: number;
   readonly events: number;
   /** Requests of clients that the store answered. */
   readonly operations: number;
-  /** Whether the history has a key that was too hard to judge. */
+  /** Whether the history of some key was too expensive to check. */
   readonly isUndecided: boolean;
   readonly faults: Record<string, number>;
   /** Hits of probes, by name. */
   readonly probes: Record<string, number>;
-  /** The proof that the core could not go on; null: it did. */
+  /** The proof that the core could not make progress. Null: it did. */
   readonly stall: Stall | null;
   readonly strikes: readonly Strike[];
   readonly config: RunConfig;
@@ -82,19 +82,19 @@ export function runSeed(seed: string, options: RunOptions): RunResult {
   return new Run(seed, config, options).run();
 }
 
-/** A key that takes longer is left undecided: the online checks and the oracle have judged it too. */
+/** A key that needs more stays undecided. The online checks and the oracle still cover it. */
 const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expired: () => false };
 
 const SLICE_US = 100_000;
-/** One of three may be missed, whoever learns beside them. */
+/** Three voters can lose one, regardless of learners. */
 const WIPE_VOTERS = 3;
 
 /** Until then elections, replacements and repairs may be under way. */
 const PROOF_AFTER_MS = 15_000;
 
-/** Keys that are read and written at the end, whatever clients have done before. */
+/** Extra keys that every run reads and writes at the end. */
 const PROBES_MIN = 10;
-/** Fewer requests show nothing. */
+/** A run with fewer requests proves nothing. */
 const COMPLETED_MIN = 2 * PROBES_MIN;
 
 interface Verdict {
@@ -111,17 +111,17 @@ class Run {
   readonly #nemesis: Nemesis;
   readonly #expiring: ExpiringKeys;
   readonly #removals: Removals;
-  readonly #rough: RoughCommands;
+  readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
-  readonly #rude: RudeClients;
+  readonly #malformed: MalformedClients;
   #verdict: Verdict | null = null;
   #isUndecided = false;
   #safetyMs: number | null = null;
-  /** Whether somebody chose the classes of faults. */
+  /** Whether the user chose the fault classes. */
   readonly #isChosen: boolean;
-  /** Whether this is what is left of a run: there may be little. */
-  readonly #isPart: boolean;
-  /** Whoever has to go on when chaos is over. */
+  /** Whether this is a shrunk run, in which little may happen. */
+  readonly #isShrunk: boolean;
+  /** The nodes that must make progress after faults end. */
   #core: readonly NodeId[];
   #stall: Stall | null = null;
 
@@ -130,7 +130,7 @@ class Run {
     this.#config = config;
     const { faults, schedule } = options.overrides;
     this.#isChosen = faults !== null;
-    this.#isPart = !isWholeSchedule(schedule);
+    this.#isShrunk = !isWholeSchedule(schedule);
     this.#scenario = new Scenario(seed, config);
     this.#cluster = this.#scenario.cluster;
     this.#core = this.#cluster.world.nodes;
@@ -140,25 +140,29 @@ class Run {
     this.#removals = new Removals(this.#cluster);
     const mayOwn = (session: number) =>
       this.#scenario.workload.some((client) => client.mayOwn(session));
-    this.#rough = new RoughCommands(this.#cluster, { mayOwn });
+    this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     const { connectionsMax } = config.node.limits;
-    this.#rude = new RudeClients({ world, nodes: this.#scenario.reachable, connectionsMax });
+    this.#malformed = new MalformedClients({
+      world,
+      nodes: this.#scenario.reachable,
+      connectionsMax,
+    });
     world.scheduler.recorder = options.recorder;
-    const decay = new Decay(this.#cluster, () => this.#nemesis.isOver);
+    const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
     this.#nemesis = new Nemesis({
       world,
       config: config.nemesis,
       groups: config.node.settings.groupCount,
       admin: (node, request) => this.#cluster.admin(node, request),
       wipe: (node) => this.#wipe(node),
-      reconfigure: (group, stream, isRash) => this.#reconfigure(group, stream, isRash),
+      reconfigure: (group, stream, mayOverlap) => this.#reconfigure(group, stream, mayOverlap),
       schedule: options.overrides.schedule,
-      decay: (stream) => decay.strike(stream),
+      decay: (stream) => decay.inject(stream),
       watch: (node, spanMs, stream) => this.#watch(node, spanMs, stream),
       leaderOf: (group) => this.#scenario.leader(group),
     });
-    if (options.chronicle !== null) this.#cluster.tell(options.chronicle);
+    if (options.chronicle !== null) this.#cluster.recordTo(options.chronicle);
     if (options.raftTrace !== null) this.#cluster.traceRaft(options.raftTrace);
     this.#cluster.onPromise = (node) => this.#nemesis.promised(node);
     for (let n = 0; n < config.workload.clients; n++)
@@ -172,11 +176,11 @@ class Run {
   }
 
   /**
-   * Some of the members vote from now on, the others learn. A rash one is asked for in the middle of
-   * another change: nobody who votes may be missed while it might be taken up.
+   * Splits the members into voters and learners at random. `mayOverlap` allows that during another
+   * change. No voter may be lost while the request can still take effect.
    */
-  #reconfigure(group: GroupId, stream: Stream, isRash: boolean): boolean {
-    if (this.#cluster.atlas.isBusy || !isWhole(this.#cluster, isRash)) return false;
+  #reconfigure(group: GroupId, stream: Stream, mayOverlap: boolean): boolean {
+    if (this.#cluster.atlas.isBusy || !hasAllStores(this.#cluster, mayOverlap)) return false;
     const leader = newestLeader(this.#cluster, group)!;
     const members = stream.shuffle(allMembers(currentConfiguration(leader)));
     const count = stream.permille(300) ? members.length : stream.between(1, members.length);
@@ -195,7 +199,7 @@ class Run {
     const name = `w${order}`;
     const history = this.#scenario.history;
     const { world } = this.#cluster;
-    new Watcher({ world, history, stream, name, keys, order }).watch(node, spanMs);
+    new IsolatedReader({ world, history, stream, name, keys, order }).watch(node, spanMs);
   }
 
   run(): RunResult {
@@ -221,17 +225,17 @@ class Run {
     for (const client of this.#scenario.workload) client.start();
     this.#expiring.start(this.#config.workload.expiringMs);
     this.#removals.start(this.#config.nemesis.reconfigureMs);
-    this.#rough.start(this.#config.workload.roughMs);
+    this.#edgeCases.start(this.#config.workload.roughMs);
     this.#bursts.start(this.#config.workload.burstMs);
-    this.#rude.start(this.#config.workload.rudeMs);
+    this.#malformed.start(this.#config.workload.rudeMs);
     this.#nemesis.start();
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
-    this.#cluster.lookAtStates();
-    this.#judge();
+    this.#cluster.checkFullStates();
+    this.#checkHistory();
   }
 
   #runSafety(): void {
@@ -248,19 +252,19 @@ class Run {
     const { world } = this.#cluster;
     const stream = world.streams.stream('core');
     const isDrawn = stream.permille(this.#config.nemesis.abandonPermille);
-    // Where little has happened so far, all are needed for the run to show anything.
+    // A run with few requests so far needs all nodes to prove anything.
     const isCoreOnly = isDrawn && this.#scenario.history.completed >= COMPLETED_MIN;
     const core = isCoreOnly ? drawCore(this.#cluster, stream) : world.nodes;
-    // Each of them is a strike: a failure that needs none is shrunk to a run without.
+    // Each loss counts as a fault, so that shrinking can remove it.
     const lost = world.nodes.filter(
       (node) => !core.includes(node) && this.#nemesis.happens('abandon'),
     );
     this.#nemesis.isOver = true;
     this.#expiring.isOver = true;
     this.#removals.isOver = true;
-    this.#rough.isOver = true;
+    this.#edgeCases.isOver = true;
     this.#bursts.end();
-    this.#rude.end();
+    this.#malformed.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);
@@ -271,7 +275,7 @@ class Run {
     for (const client of this.#scenario.workload) client.isStopped = true;
   }
 
-  /** The core agrees, clients are done, and every key can be read; or it cannot be. */
+  /** Waits until the core converges, clients finish and every key is read, or a stall is proved. */
   #awaitLiveness(): void {
     const { world } = this.#cluster;
     const start = world.elapsedMs();
@@ -294,7 +298,7 @@ class Run {
     this.#cluster.probes.sometimes('core-served', this.#cluster.lost.size > 0);
   }
 
-  /** Only what was lost for good excuses anything. */
+  /** Only a permanent loss justifies a stall. */
   #proof(): Stall | null {
     return this.#cluster.lost.size === 0 ? null : whyStalled(this.#cluster, this.#core);
   }
@@ -305,28 +309,28 @@ class Run {
     probe.startProbing([...keys].sort());
   }
 
-  #judge(): void {
+  #checkHistory(): void {
     this.#cluster.checkWhole();
-    const judged = checkLinearizable(this.#scenario.history.toJudge(), storeModel, LIMITS);
-    this.#isUndecided = judged.verdict === 'unknown';
-    if (judged.verdict !== 'not-linearizable') return;
-    const message = `key ${judged.key}: ${judged.detail}`;
+    const checked = checkLinearizable(this.#scenario.history.toCheck(), storeModel, LIMITS);
+    this.#isUndecided = checked.verdict === 'unknown';
+    if (checked.verdict !== 'not-linearizable') return;
+    const message = `key ${checked.key}: ${checked.detail}`;
     this.#verdict = { checker: 'linearizable', message, stack: '' };
   }
 
-  #told(): Pick<RunResult, 'verdict' | 'checker' | 'message' | 'stack'> {
+  #outcome(): Pick<RunResult, 'verdict' | 'checker' | 'message' | 'stack'> {
     const failure = this.#scenario.failures[0] ?? this.#verdict;
     if (failure !== null) {
       const { checker, message, stack } = failure;
       return { verdict: 'violation', checker, message, stack };
     }
-    const told = { checker: null, stack: '' };
-    if (this.#isSane()) return { verdict: 'pass', message: '', ...told };
-    return { verdict: 'undecided', message: 'too little has happened', ...told };
+    const outcome = { checker: null, stack: '' };
+    if (this.#isSane()) return { verdict: 'pass', message: '', ...outcome };
+    return { verdict: 'undecided', message: 'too little has happened', ...outcome };
   }
 
   #isSane(): boolean {
-    if (this.#isPart) return true;
+    if (this.#isShrunk) return true;
     const faults = Object.keys(this.#cluster.world.faults.summary());
     return (
       this.#scenario.history.completed >= COMPLETED_MIN && (this.#isChosen || faults.length > 0)
@@ -337,7 +341,7 @@ class Run {
     const { world } = this.#cluster;
     return {
       seed: this.#seed,
-      ...this.#told(),
+      ...this.#outcome(),
       digest: world.scheduler.digestHex(),
       simulatedMs: world.elapsedMs(),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,

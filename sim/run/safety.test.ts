@@ -1,4 +1,4 @@
-/** When chaos ends. */
+/** When the fault phase ends. */
 import { expect, test } from 'vitest';
 import { NO_OVERRIDES, type RunResult, runSeed } from './run.ts';
 import { WHOLE_SCHEDULE } from './schedule.ts';
@@ -23,14 +23,14 @@ test('quiet runs end by time, busy ones by their events', () => {
   expect(isBusy).toEqual([false, true]);
 });
 
-test('a busy run told to end when it did is the same run', () => {
+test('a busy run is the same when its end time is given explicitly', () => {
   const whole = run('11', null);
   const told = run('11', whole.safetyMs);
   expect(told.config.safetyEventsMax).toBeNull();
   expect(told.digest).toBe(whole.digest);
 });
 
-test('a run that is told when to end does so, however busy it is', () => {
+test('a run with an explicit end time ignores the event budget', () => {
   const whole = run('11', null);
   const { config } = whole;
   const told = run('11', whole.safetyMs + 5_000);

@@ -1,19 +1,19 @@
 /**
- * What of a seed's run happens: everything, or, for a shrunk failure, what is left of it.
+ * Which parts of a seed's run happen: all of them, or those that remain after shrinking.
  *
- * A strike is named by its kind and by how many of the kind came before it. When the n-th one of a
- * kind comes depends on the seed alone, and each draws from a stream of its own, so leaving one
- * out changes nothing about the others but what the cluster makes of it.
+ * A fault is named by its kind and its number within that kind. Its time depends only on the seed,
+ * and it draws from its own stream. So skipping one fault does not change the others, only the
+ * cluster's reaction.
  */
 export interface Schedule {
-  /** Classes of faults (sim/world/config.ts) and kinds of strikes that do not happen. */
+  /** Disabled fault classes (sim/world/config.ts) and kinds of nemesis faults. */
   readonly off: readonly string[];
-  /** The strikes that happen, of the kinds that do; null: all. */
+  /** The faults that happen, among the enabled kinds. Null: all. */
   readonly strikes: readonly string[] | null;
-  /** Of the workload; null: as the seed draws. */
+  /** Overrides the workload. Null: as drawn. */
   readonly clients: number | null;
   readonly keys: number | null;
-  /** When chaos ends. */
+  /** When faults end. */
   readonly safetyMs: number | null;
 }
 
@@ -38,7 +38,7 @@ export const STRIKE_KINDS = [
   // While the cluster forms.
   'birth-crash',
   'hunt',
-  // A leader that does not know yet that it is none, and is read from.
+  // Reads from a leader that does not know yet that it was deposed.
   'eclipse',
   'pause',
   'standstill',
@@ -56,14 +56,14 @@ export const STRIKE_KINDS = [
   'reconfigure',
   // A node is asked to stop, and is started again after a while.
   'stop',
-  // After chaos: a node is lost for good.
+  // After the fault phase, a node is lost permanently.
   'abandon',
 ] as const;
 export type StrikeKind = (typeof STRIKE_KINDS)[number];
 
-/** A strike that happened. */
+/** A fault that the nemesis injected. */
 export interface Strike {
-  /** `crash 3`: the third crash that the seed has. */
+  /** `crash 3` is the seed's third crash. */
   readonly name: string;
   readonly kind: StrikeKind;
   readonly timeMs: number;

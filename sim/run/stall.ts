@@ -1,17 +1,16 @@
 /**
- * The proof that a core cannot go on, however long one waits: something that it needs is with those
- * who are lost for good. There is no other excuse, and a core for which there is no proof must serve.
+ * Proves that a core can never make progress, because it needs something that only permanently lost
+ * nodes have. Without such a proof, the core must serve.
  *
- * 1. Only what runs, and is past reading its disk, may be excused: a node that does not get that
- *    far has no reason to be where it is.
- * 2. formation: until every member of entry 1 has been seen to hold it nothing is accepted
- *    (docs/architecture.md, "Identity"), and one of them is outside.
- * 3. quorum: in a group no member of the core can be elected, if all of the core vote as the thesis
- *    says (§3.6.1, §4.3): each of them by the configuration of its own log, joint ones by both
- *    halves, lost stores not counted. Where somebody could be, it is the cluster's duty to.
- * 4. state: the only one that could be elected has lost its state, which a leader would have to give.
- * 5. damage: a member of the core asks for entries that nobody in it holds, and its group cannot
- *    elect anybody to give it leave to start over.
+ * 1. Every node of the core must be running and must have read its disk. No loss prevents that.
+ * 2. formation: a group accepts nothing until every initial member holds entry 1
+ *    (docs/architecture.md, "Identity"), and one of them is outside the core.
+ * 3. quorum: no node of the core can win an election in some group (thesis §3.6.1, §4.3). Each
+ *    candidate uses the configuration in its own log, a joint one needs both halves, and lost
+ *    stores do not count. If a node can win, the cluster must elect one.
+ * 4. state: the only electable node has lost its state, and only a leader could replace it.
+ * 5. damage: a node needs entries that the core does not hold, and its group cannot elect a leader
+ *    to approve discarding its store.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { includesMember } from '../../src/core/members.ts';
@@ -29,7 +28,7 @@ export interface Stall {
   readonly detail: string;
 }
 
-/** Null: the core has to go on. */
+/** Null: the core must make progress. */
 export function whyStalled(cluster: Cluster, core: readonly NodeId[]): Stall | null {
   const states = core.flatMap((id) => cluster.node(id)?.state ?? []);
   const serving = states.filter(({ phase }) => phase === 'serving');
@@ -40,8 +39,8 @@ export function whyStalled(cluster: Cluster, core: readonly NodeId[]): Stall | n
     stall ??= stallOf(cluster, core, group, serving);
   }
   if (mending.length === 0 || stall === null || stall.reason === 'formation') return stall;
-  if (!mending.every((state) => isHelpless(state, serving))) return null;
-  return { reason: 'damage', detail: `node ${idsOf(mending)} lacks what is lost; ${stall.detail}` };
+  if (!mending.every((state) => isUnrepairable(state, serving))) return null;
+  return { reason: 'damage', detail: `node ${idsOf(mending)} needs lost entries; ${stall.detail}` };
 }
 
 function stallOf(
@@ -51,7 +50,7 @@ function stallOf(
   serving: readonly NodeState[],
 ): Stall | null {
   const rafts = serving.flatMap(({ groups }) => groups.find(({ id }) => id === group)?.raft ?? []);
-  // After a restart of all it is not known again that they had formed one.
+  // After all nodes restart, they no longer know that the group had formed.
   const unformed = rafts.some(isFormed) ? null : formationStall(cluster, core, group, rafts);
   if (unformed !== null) return unformed;
   const eligible = rafts.filter(isNamed);
@@ -59,9 +58,9 @@ function stallOf(
   if (winner !== undefined && !winner.isQuarantined) return null;
   const able = eligible.some((raft) => !raft.isQuarantined && canWin(raft, rafts));
   if (able) return null;
-  const logs = eligible.map(told).join('; ');
+  const logs = eligible.map(describeLog).join('; ');
   const reason = winner === undefined ? 'quorum' : 'state';
-  return { reason, detail: `group ${group}: nobody in ${core.join(' ')} can be elected: ${logs}` };
+  return { reason, detail: `group ${group}: no node of ${core.join(' ')} can be elected: ${logs}` };
 }
 
 function formationStall(
@@ -70,23 +69,25 @@ function formationStall(
   group: number,
   rafts: readonly RaftState[],
 ): Stall | null {
-  const founders = rafts.flatMap((raft) => currentConfiguration(raft).voters);
+  const initialMembers = rafts.flatMap((raft) => currentConfiguration(raft).voters);
   const isThere = ({ id, store }: Member): boolean => core.includes(id) && stores.get(id) === store;
-  const lost = founders.find((member) => !isThere(member));
-  // Nobody in the core has heard of a cluster: it takes all of them to form one.
-  const isNobodyLost = founders.length > 0 ? lost === undefined : core.length === config.nodes;
-  if (isNobodyLost) return null;
+  const lost = initialMembers.find((member) => !isThere(member));
+  // If no node of the core knows of a cluster, forming one takes all nodes.
+  const isNoneLost = initialMembers.length > 0 ? lost === undefined : core.length === config.nodes;
+  if (isNoneLost) return null;
   const who = lost === undefined ? 'some' : `node ${lost.id}`;
   return { reason: 'formation', detail: `group ${group} is not formed, and ${who} is lost` };
 }
 
-/** Whether any configuration that it knows of gives it a vote: more than Raft lets campaign. */
+/** Whether the node votes in any configuration that it knows. Raft lets fewer nodes campaign. */
 const isNamed = ({ configurations, config }: RaftState): boolean =>
   configurations.some(({ configuration: { voters, outgoing } }) =>
     includesMember([...voters, ...outgoing], config.self),
   );
 
-/** Whether a quorum of its own configuration has no better log than it has. */
+/**
+ * Whether the candidate's log is at least as up to date as those of a quorum in its configuration.
+ */
 function canWin(candidate: RaftState, rafts: readonly RaftState[]): boolean {
   return isQuorum(currentConfiguration(candidate), ({ id, store }) => {
     const voter = rafts.find(({ config: { self } }) => self.id === id && self.store === store);
@@ -94,28 +95,28 @@ function canWin(candidate: RaftState, rafts: readonly RaftState[]): boolean {
   });
 }
 
-/** §3.6.1: whose log is more up to date. */
+/** Whether `left` has the more up-to-date log (thesis §3.6.1). */
 export function isBetter(left: RaftState, right: RaftState): boolean {
   const [ours, theirs] = [lastTerm(left.log), lastTerm(right.log)];
   return ours === theirs ? lastIndex(left.log) > lastIndex(right.log) : ours > theirs;
 }
 
-/** Nobody in the core can give all that is missing. */
-function isHelpless({ mending }: NodeState, serving: readonly NodeState[]): boolean {
+/** Whether the core cannot supply all missing entries. */
+function isUnrepairable({ mending }: NodeState, serving: readonly NodeState[]): boolean {
   if (mending === null || !mending.config.isRepairable) return true;
   const isHeld = (missing: MissingEntry): boolean =>
     serving.some(({ wal }) => wal !== null && heldEntry(wal, missing) !== null);
   return !mending.missing.every(isHeld);
 }
 
-function told(raft: RaftState): string {
+function describeLog(raft: RaftState): string {
   const { voters, outgoing } = currentConfiguration(raft);
   const halves = [voters, ...(outgoing.length === 0 ? [] : [outgoing])].map((half) =>
     half.map(({ id, store }) => `${id}/${store.slice(0, 4)}`).join(' '),
   );
   const end = `${lastIndex(raft.log)} of term ${lastTerm(raft.log)}`;
   const { id, store } = raft.config.self;
-  return `${id}/${store.slice(0, 4)} at ${end} needs of ${halves.join(' and of ')}`;
+  return `${id}/${store.slice(0, 4)} at ${end} needs a majority of ${halves.join(' and of ')}`;
 }
 
 const idsOf = (states: readonly NodeState[]): string =>

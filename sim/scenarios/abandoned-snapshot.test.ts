@@ -1,16 +1,16 @@
-/** A snapshot whose first attempt is given up, in a cluster that then comes to rest. */
+/** The first attempt at a snapshot is abandoned, and then the cluster goes idle. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { encodeCommand } from '../../src/core/command.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import { startScenario } from './directed.ts';
 
-/** So many that the snapshot is still being written when the next entries are applied. */
+/** Enough that the snapshot is still being written when the next entries are applied. */
 const KEYS = 2_000;
-/** So few that the log, with which the slices grow, hardly does. */
+/** Few enough that the log hardly grows, because the slices grow with it. */
 const CHANGED_KEYS = 20;
 
-test('a snapshot that was asked for is taken, though too much changed during the first attempt', () => {
+test('a requested snapshot is taken even if too much changed during the first attempt', () => {
   const scenario = startScenario(
     1,
     { preimageBytesMax: 1_000, snapshotSliceBytes: 300 },

@@ -1,7 +1,7 @@
 /**
- * M61: whatever can be done to a cluster at once. Fifteen clients with sessions on seven nodes, a
- * network that loses messages and is cut in two over and over, and the power of all nodes going at
- * the end of every round; small logs, so that snapshots are taken all the time.
+ * M61: all faults at once. Fifteen clients with sessions use seven nodes. The network loses
+ * messages and is partitioned repeatedly. All nodes lose power at the end of every round. Small
+ * logs cause constant snapshots.
  */
 import { expect, test } from 'vitest';
 import { heldBytes } from '../../src/core/raft/testing/look.ts';
@@ -26,7 +26,7 @@ const CLIENTS = {
   keys: 8,
   thinkMs: 80,
   sessionPermille: 1_000,
-  // Get, stale get, put, delete, swap, increment, append: the last two show what is done twice.
+  // Get, stale get, put, delete, swap, increment, append. The last two reveal duplicates.
   weights: [3, 0, 2, 1, 1, 3, 3],
 };
 
@@ -49,11 +49,11 @@ test('M61: fifteen clients, seven nodes, cuts, losses, crashes and snapshots: li
         if (group !== undefined) largestBytes = Math.max(largestBytes, heldBytes(group.raft.log));
       }
     }
-    // The leader goes with the answers that it has not given; then everybody else.
+    // The leader crashes with unsent replies. Then all other nodes crash.
     scenario.heal();
     const leader = scenario.awaitLeader();
     const point = new ArmedPoint(scenario, leader, 'after the state has changed');
-    scenario.until(() => point.hasStruck);
+    scenario.until(() => point.hasCrashed);
     for (const id of scenario.others(leader)) scenario.powerOff(id);
     for (const id of world.nodes) scenario.start(id);
     scenario.until(() => scenario.leader() !== null);
@@ -61,7 +61,7 @@ test('M61: fifteen clients, seven nodes, cuts, losses, crashes and snapshots: li
   }
   expect(scenario.history.completed).toBeGreaterThan(500);
   scenario.finish();
-  // Snapshots were taken, and what is kept behind them is bounded.
+  // The nodes took snapshots, and the log that they keep is bounded.
   for (const id of world.nodes) expect(scenario.log(id).baseIndex).toBeGreaterThan(0);
   expect(largestBytes).toBeLessThanOrEqual(8 * THRESHOLD_BYTES);
 }, 60_000);

@@ -1,4 +1,4 @@
-/** Followers that take no entries, and answer heartbeats: their leader keeps its office, and commits nothing. */
+/** Followers answer heartbeats but accept no entries. The leader stays, and commits nothing. */
 import { expect, test } from 'vitest';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
 import type { Client } from './client.ts';
@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 const STEP_MS = 5;
 
-/** Asks anew as soon as it is answered. */
+/** Sends the next request as soon as it gets a reply. */
 class Reader {
   readonly client: Client;
   #asked = 0;
@@ -45,7 +45,7 @@ function begin() {
   const takeAll = (): void => {
     isTaken = true;
   };
-  /** Somebody writes and reads all the while. */
+  /** Another client keeps writing and reading. */
   const work = (forMs: number): void => {
     for (let ms = 0; ms < forMs; ms += STEP_MS) {
       if (ms % 20 === 0) {
@@ -59,7 +59,7 @@ function begin() {
   return { scenario, leader, readers, writer, work, takeAll };
 }
 
-test('who only reads waits once for what is not committed, however much is written beside it', () => {
+test('a client that only reads waits once for uncommitted entries, however much others write', () => {
   const { scenario, leader, readers, writer, work, takeAll } = begin();
   work(6_000);
   const before = readers.map(({ values }) => values);
@@ -68,11 +68,11 @@ test('who only reads waits once for what is not committed, however much is writt
   readers.forEach(({ values }, at) => {
     expect(values - before[at]!).toBeGreaterThan(500);
   });
-  // What the writer asked within its patience, and no more.
+  // Only the writes sent within one timeout.
   const { config, groups } = scenario.state(leader);
   const patience = config.requestTimeoutMs / 20;
   expect(groups[0]!.raft.leading!.reads.length).toBeLessThan(patience + 10);
-  // Who wrote sees that, or is told nothing.
+  // The writer sees its write, or gets no value.
   expect(writer.replies.length).toBeGreaterThan(100);
   expect(writer.replies.every(({ status }) => status === NO_STATUS)).toBe(true);
   takeAll();
@@ -81,7 +81,7 @@ test('who only reads waits once for what is not committed, however much is writt
   scenario.finish();
 });
 
-test("nothing is written behind what has waited for half of a request's time: it would end unknown, too", () => {
+test('no write is appended behind one that has waited for half the request timeout', () => {
   const { scenario, leader, work, takeAll } = begin();
   const { config, groups } = scenario.state(leader);
   const [{ raft }] = groups as [(typeof groups)[0]];

@@ -5,8 +5,8 @@ import { startScenario } from './directed.ts';
 
 test('a member whose disk is lost before it holds entry 1 is replaced', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
-  const isFounded = (): boolean => scenario.cluster.node(nodeId(1))?.state.groups.length === 1;
-  scenario.until(isFounded, { stepUs: 20 });
+  const isBootstrapped = (): boolean => scenario.cluster.node(nodeId(1))?.state.groups.length === 1;
+  scenario.until(isBootstrapped, { stepUs: 20 });
   scenario.powerOff(3);
   scenario.cluster.wipe(nodeId(3));
   scenario.start(3);

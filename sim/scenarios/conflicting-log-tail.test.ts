@@ -1,4 +1,4 @@
-/** Logs that are longer than the one that counts, and hold something else. */
+/** A log that is longer than the leader's and conflicts with it. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { encodeCommand } from '../../src/core/command.ts';
@@ -13,7 +13,7 @@ function write(scenario: Scenario, node: number, name: string): void {
   scenario.propose(node, encodeCommand({ operation: OPERATION.PUT, key, value }));
 }
 
-test('a leader that was cut off with a long tail is brought back by a shorter snapshot', () => {
+test('an isolated leader with a long log tail recovers from a shorter snapshot', () => {
   const scenario = startScenario(3, { trailingEntries: 0 }, { clients: 0 });
   const old = scenario.awaitLeader();
   write(scenario, old, 'before');

@@ -1,6 +1,6 @@
 /**
- * A node loses its power at a named point of its work, three times over: nothing that a client was
- * told is lost, and the cluster goes on. The points are those of etcd's fail points, in our terms.
+ * A node loses power at a named crash point, three times. No acknowledged write is lost, and the
+ * cluster continues. The points correspond to etcd's failpoints.
  */
 import { describe, test } from 'vitest';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
@@ -8,7 +8,7 @@ import { ArmedPoint, CRASH_POINTS, type CrashPointName } from './crash-points.ts
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Logs are cut and segments die while one looks on. */
+/** Small sizes, so that logs are compacted and segments freed during the test. */
 const SMALL = {
   segmentBytes: 65_536,
   snapshotLogBytes: 20_000,
@@ -20,7 +20,7 @@ const BUSY = { thinkMs: 8, sessionPermille: 500 };
 
 const leaderOf = (scenario: Scenario): number => scenario.awaitLeader();
 
-/** Whoever is struck, and what brings it to the point. */
+/** Picks the node to crash, and drives it to the point. */
 const WHERE: Readonly<Record<CrashPointName, (scenario: Scenario) => number>> = {
   'before the log is saved': leaderOf,
   'after the log is saved': leaderOf,
@@ -52,7 +52,7 @@ function compacting(scenario: Scenario): number {
   return id;
 }
 
-/** One of the followers is to learn from now on, or to vote again. */
+/** Demotes a follower to a learner, or promotes it again. */
 function reconfiguring(scenario: Scenario): number {
   const id = leaderOf(scenario);
   const { voters, learners } = currentConfiguration(scenario.state(id).groups[0]!.raft);
@@ -62,7 +62,7 @@ function reconfiguring(scenario: Scenario): number {
   return id;
 }
 
-describe('the power goes', () => {
+describe('power loss', () => {
   const names = Object.keys(CRASH_POINTS) as CrashPointName[];
 
   test.each(names)(
@@ -73,7 +73,11 @@ describe('the power goes', () => {
       for (let round = 0; round < 3; round++) {
         const id = WHERE[name](scenario);
         const point = new ArmedPoint(scenario, id, name);
-        scenario.until(() => point.hasStruck, {}, `round ${round}: never got there`);
+        scenario.until(
+          () => point.hasCrashed,
+          {},
+          `round ${round}: the crash point was not reached`,
+        );
         scenario.pass(400);
         scenario.heal();
         scenario.start(id);
@@ -81,7 +85,7 @@ describe('the power goes', () => {
           scenario,
           scenario.log(leaderOf(scenario)).lastIndex + 10,
         );
-        scenario.until(others, {}, `round ${round}: no work after it`);
+        scenario.until(others, {}, `round ${round}: no progress after the crash`);
       }
       scenario.finish();
     },

@@ -1,11 +1,11 @@
 /**
- * Crash points by name: moments of a node's work at which its power goes.
+ * Named crash points: moments in a node's work at which it loses power.
  *
- * 1. A point is looked for in what leaves the machines (an operation of the disk, a frame) or in
- *    the state after a turn. Production code does not know that it is watched.
- * 2. `before` means: nothing of it has happened. A disk that loses its power there keeps nothing of
- *    what is in flight, and a frame that the crash forestalls is never sent.
- * 3. `after` means: it has happened, and nobody was told.
+ * 1. A point matches a disk operation, a frame, or the state after a turn. Production code has no
+ *    hooks for it.
+ * 2. `before`: the action has had no effect. The disk keeps no write in flight, and the frame is
+ *    never sent.
+ * 3. `after`: the action has happened, but its result was not reported.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { DiskOperation } from '../../src/core/disk.ts';
@@ -39,7 +39,7 @@ export type CrashPoint =
     }
   | { readonly kind: 'turn'; readonly isAt: (now: Group, before: Seen) => boolean };
 
-/** What a point of a turn compares with. */
+/** The state after the previous turn. */
 interface Seen {
   readonly applied: number;
   readonly installed: number;
@@ -54,7 +54,7 @@ const isSnapshotWrite = (operation: DiskOperation): boolean =>
 const isSnapshotNamed = (operation: DiskOperation): boolean =>
   operation.kind === 'rename' && operation.target.endsWith('.snapshot');
 
-/** A segment of the log that is dead gets another name, or goes. */
+/** A freed log segment is renamed or removed. */
 const isSegmentGone = (operation: DiskOperation): boolean =>
   (operation.kind === 'rename' && operation.source.endsWith('.segment')) ||
   (operation.kind === 'remove' && operation.file.endsWith('.segment'));
@@ -85,11 +85,11 @@ export const CRASH_POINTS = {
 
 export type CrashPointName = keyof typeof CRASH_POINTS;
 
-/** A point that waits for its moment on one node; the power goes there once. */
+/** Cuts a node's power once, when it reaches the crash point. */
 export class ArmedPoint {
   readonly #scenario: Scenario;
   readonly #id: NodeId;
-  hasStruck = false;
+  hasCrashed = false;
 
   constructor(scenario: Scenario, id: number, name: CrashPointName) {
     this.#scenario = scenario;
@@ -100,20 +100,20 @@ export class ArmedPoint {
     else this.#watchTurns(point.isAt);
   }
 
-  #strike(): void {
-    if (this.hasStruck) return;
-    this.hasStruck = true;
+  #crash(): void {
+    if (this.hasCrashed) return;
+    this.hasCrashed = true;
     this.#scenario.powerOff(this.#id);
   }
 
   #watchDisk(phase: DiskPhase, isAt: (operation: DiskOperation) => boolean): void {
     const disk = this.#scenario.world.disk(this.#id);
-    // What was in flight reached the disk in full, or not at all.
+    // A write reaches the disk completely or not at all.
     disk.options.knobs.inFlightKeptPermille = 0;
     disk.onOperation = (now, operation) => {
       if (now !== phase || !isAt(operation)) return;
       disk.onOperation = null;
-      this.#strike();
+      this.#crash();
     };
   }
 
@@ -122,13 +122,13 @@ export class ArmedPoint {
     const { observe } = peers;
     peers.observe = (now, message) => {
       observe?.(now, message);
-      if (now !== fate || this.hasStruck) return;
+      if (now !== fate || this.hasCrashed) return;
       const end = fate === 'sent' ? message.source : message.target;
       if (end !== this.#id || !holds(message, type)) return;
       peers.observe = observe;
-      // Cut off, the frame does not leave. Whoever starts the node again heals the network.
+      // The cut drops the frame. The test heals the network when it restarts the node.
       if (fate === 'sent') peers.cut(message.source, message.target);
-      this.#strike();
+      this.#crash();
     };
   }
 
@@ -142,7 +142,7 @@ export class ArmedPoint {
       if (group === undefined) return;
       if (isAt(group, before)) {
         process.afterTurn = afterTurn;
-        this.#strike();
+        this.#crash();
       }
       before = { applied: group.store.appliedIndex, installed: group.installedIndex };
     };

@@ -1,4 +1,4 @@
-/** What peers give to a store with damage: entries, or leave to give it up; and what becomes of who got it. */
+/** Peers send a damaged store its missing entries, or approve discarding it. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -8,8 +8,8 @@ import type { Scenario } from './scenario.ts';
 
 const BLOCK_BYTES = 4_096;
 
-/** A follower whose log had a hole, and whose peers were out of reach for `waitMs`. */
-function mended(waitMs: number): { scenario: Scenario; id: number } {
+/** A follower whose log had a hole, and whose peers were unreachable for `waitMs`. */
+function repaired(waitMs: number): { scenario: Scenario; id: number } {
   const scenario = startScenario(3);
   scenario.until(() => scenario.hasApplied(60));
   const id = scenario.follower();
@@ -27,17 +27,20 @@ function mended(waitMs: number): { scenario: Scenario; id: number } {
   return { scenario, id };
 }
 
-test.each([900, 950])('who serves is the store that its directory names, after %i ms', (waitMs) => {
-  const { scenario, id } = mended(waitMs);
-  expect(scenario.state(id).identity.identity!.storeId).toBe(scenario.store(id));
-  // So a lost disk elsewhere and a restart cost no quorum.
-  const third = scenario.others(id).find((other) => other !== scenario.leader())!;
-  scenario.cluster.wipe(nodeId(third));
-  scenario.powerOff(id);
-  for (const one of [id, third]) scenario.start(one);
-  scenario.pass(500);
-  scenario.until(() => scenario.leader() !== null, { ms: 30_000 });
-});
+test.each([900, 950])(
+  'a node serves as the store that its directory names, after %i ms',
+  (waitMs) => {
+    const { scenario, id } = repaired(waitMs);
+    expect(scenario.state(id).identity.identity!.storeId).toBe(scenario.store(id));
+    // So the quorum survives another node's disk loss and a restart.
+    const third = scenario.others(id).find((other) => other !== scenario.leader())!;
+    scenario.cluster.wipe(nodeId(third));
+    scenario.powerOff(id);
+    for (const one of [id, third]) scenario.start(one);
+    scenario.pass(500);
+    scenario.until(() => scenario.leader() !== null, { ms: 30_000 });
+  },
+);
 
 /** Entries of one command each. */
 function writeInTurn(scenario: Scenario, id: number, value: string): void {
@@ -48,26 +51,26 @@ function writeInTurn(scenario: Scenario, id: number, value: string): void {
   }
 }
 
-test('a lost entry is made up by nobody who holds another one at its index', () => {
+test('a peer with a different entry at the index does not supply a lost entry', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   for (let n = 0; n < 10; n++) scenario.request((client) => client.put(`k${n}`, 'v'));
   scenario.converge();
   const old = scenario.awaitLeader();
   scenario.isolate(old);
   writeInTurn(scenario, old, 'never committed');
-  const heir = scenario.awaitNewLeader(old);
-  const damaged = scenario.others(old).find((id) => id !== heir)!;
-  writeInTurn(scenario, heir, 'committed');
+  const newLeader = scenario.awaitNewLeader(old);
+  const damaged = scenario.others(old).find((id) => id !== newLeader)!;
+  writeInTurn(scenario, newLeader, 'committed');
   const { log } = scenario.state(damaged).groups[0]!.raft;
   const shared = scenario.log(old).lastIndex - log.baseIndex - 1;
   const { file, at } = scenario.locate(damaged, log.entries[shared]!);
   scenario.powerOff(damaged);
   file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
-  // It hears nobody but the old leader.
+  // It can reach only the old leader.
   scenario.heal();
   for (const id of [old, damaged]) {
-    scenario.cut(id, heir);
-    scenario.cut(heir, id);
+    scenario.cut(id, newLeader);
+    scenario.cut(newLeader, id);
   }
   scenario.start(damaged);
   scenario.pass(2_000);
@@ -77,8 +80,8 @@ test('a lost entry is made up by nobody who holds another one at its index', () 
   scenario.finish();
 });
 
-/** A whole flush of its log is gone, and nobody can name what was in it. */
-function spoil(scenario: Scenario, id: number, position: number): void {
+/** A whole flush of its log is lost, so the missing entries are unknown. */
+function damageDisk(scenario: Scenario, id: number, position: number): void {
   const { log } = scenario.state(id).groups[0]!.raft;
   const { file, at } = scenario.locate(id, log.entries[position]!);
   file.damage(at - (at % BLOCK_BYTES), BLOCK_BYTES, (bytes) => bytes.fill(0));
@@ -86,7 +89,7 @@ function spoil(scenario: Scenario, id: number, position: number): void {
 
 const SLEEPS = ['pause', 'suspend'] as const;
 
-test.each(SLEEPS)('a leader that was replaced in its sleep gives no leave: %s', (sleep) => {
+test.each(SLEEPS)('a leader that was deposed while paused approves no discard: %s', (sleep) => {
   const scenario = startScenario(3, {}, { clients: 0 });
   for (let n = 0; n < 40; n++) scenario.request((client) => client.put(`k${n}`, 'v'));
   scenario.converge();
@@ -95,22 +98,22 @@ test.each(SLEEPS)('a leader that was replaced in its sleep gives no leave: %s', 
   scenario[sleep](old);
   scenario.pass(5);
   scenario.isolate(old);
-  const heir = scenario.awaitNewLeader(old);
-  const damaged = scenario.others(old).find((id) => id !== heir)!;
-  const client = scenario.client(heir);
+  const newLeader = scenario.awaitNewLeader(old);
+  const damaged = scenario.others(old).find((id) => id !== newLeader)!;
+  const client = scenario.client(newLeader);
   client.put('precious', 'acknowledged');
   expect(client.answer()?.outcome).toBe(null);
   scenario.pass(500);
   const store = scenario.store(damaged);
-  spoil(scenario, damaged, 20);
+  damageDisk(scenario, damaged, 20);
   scenario.powerOff(damaged);
   scenario.start(damaged);
   scenario.until(() => scenario.state(damaged).phase === 'mending');
   scenario.pass(1_000);
-  // The two who could agree that somebody else leads now do not hear each other.
+  // The two nodes that could agree on a new leader cannot reach each other.
   scenario.heal();
-  scenario.cut(old, heir);
-  scenario.cut(heir, old);
+  scenario.cut(old, newLeader);
+  scenario.cut(newLeader, old);
   scenario.pass(200);
   scenario.resume(old);
   scenario.pass(2_000);
@@ -118,7 +121,7 @@ test.each(SLEEPS)('a leader that was replaced in its sleep gives no leave: %s', 
   scenario.finish();
 });
 
-test('a new leader gives leave only when it knows what is committed', () => {
+test('a new leader approves a discard only once it knows the commit index', () => {
   const oneByOne = { trailingEntries: 0, appendEntriesMax: 1, inflightEntriesMax: 1 };
   const scenario = startScenario(3, oneByOne, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
@@ -137,16 +140,16 @@ test('a new leader gives leave only when it knows what is committed', () => {
   scenario.pass(200);
   const committed = scenario.state(leader).groups[0]!.raft.commitIndex;
   const store = scenario.store(damaged);
-  spoil(scenario, damaged, 5);
+  damageDisk(scenario, damaged, 5);
   for (const id of [1, 2, 3]) scenario.powerOff(id);
   scenario.heal();
   for (const id of [1, 2, 3]) scenario.start(id);
-  const isGivenUp = (): boolean => {
+  const isDiscarded = (): boolean => {
     const { draft, identity } = scenario.state(damaged).identity;
     const found = draft ?? identity;
     return found !== null && found.storeId !== store;
   };
-  scenario.until(isGivenUp);
+  scenario.until(isDiscarded);
   expect(scenario.log(lagging).lastIndex).toBeGreaterThanOrEqual(committed);
   scenario.finish();
 });

@@ -1,4 +1,4 @@
-/** Disks that lose what they had kept: a log in its middle, a snapshot, on one node and on all. */
+/** Damage in the middle of a log or in a snapshot, on one node or on all. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
@@ -11,7 +11,7 @@ import type { Scenario } from './scenario.ts';
 
 const BLOCK = 4_096;
 
-/** A cluster with a log of some length, all of it vouched for by later flushes. */
+/** A cluster with a log of some length, all confirmed by later flushes. */
 function lived(nodes: number, knobs: Parameters<typeof startScenario>[1] = {}): Scenario {
   const scenario = startScenario(nodes, knobs);
   const isLong = ({ groups }: NodeState): boolean =>
@@ -27,13 +27,13 @@ function entry(scenario: Scenario, id: number, index: number): Uint8Array {
   return log.entries[index - log.baseIndex - 1]!;
 }
 
-/** The body of an entry rots; its header tells what is missing. */
-function rotBody(scenario: Scenario, id: number, index: number): void {
+/** Damages an entry's body. Its header still identifies it. */
+function damageBody(scenario: Scenario, id: number, index: number): void {
   const { file, at } = scenario.locate(id, entry(scenario, id, index));
   file.damage(at + ENTRY_HEADER_BYTES, 8, (bytes) => bytes.fill(0xee));
 }
 
-/** A whole flush is gone, header and all: nobody can say what it held. */
+/** Destroys a whole flush with its header, so its contents are unknown. */
 function loseFlush(scenario: Scenario, id: number, index: number): void {
   const { file, at } = scenario.locate(id, entry(scenario, id, index));
   file.damage(at - (at % BLOCK), BLOCK, (bytes) => bytes.fill(0));
@@ -47,8 +47,8 @@ test('a follower whose log is damaged in the middle gets the entries from its pe
   const scenario = lived(3);
   const id = scenario.follower();
   const store = scenario.store(id);
-  rotBody(scenario, id, 20);
-  rotBody(scenario, id, 33);
+  damageBody(scenario, id, 20);
+  damageBody(scenario, id, 33);
   goDown(scenario, [id]);
   scenario.start(id);
   scenario.until(() => scenario.state(id).phase === 'mending');
@@ -64,10 +64,10 @@ test('a follower whose log is damaged in the middle gets the entries from its pe
   scenario.checkHistory();
 });
 
-test('stores with different damage make each other whole, without any leader', () => {
+test('stores with different damage repair each other without a leader', () => {
   const scenario = lived(3);
   const stores = [1, 2, 3].map((id) => scenario.store(id));
-  for (const id of [1, 2, 3]) rotBody(scenario, id, 20 + id);
+  for (const id of [1, 2, 3]) damageBody(scenario, id, 20 + id);
   goDown(scenario, [1, 2, 3]);
   for (const id of [1, 2, 3]) scenario.start(id);
   scenario.settle();
@@ -75,7 +75,7 @@ test('stores with different damage make each other whole, without any leader', (
   scenario.checkHistory();
 });
 
-test('a store that lost what no header names is given up, and comes back as its successor', () => {
+test('a store that lost unknown entries is discarded and replaced', () => {
   const scenario = lived(3);
   const id = scenario.follower();
   const store = scenario.store(id);
@@ -87,15 +87,15 @@ test('a store that lost what no header names is given up, and comes back as its 
   scenario.until(() => scenario.state(id).phase === 'serving');
   expect(scenario.store(id)).not.toBe(store);
   scenario.settle();
-  const hasSeat = (): boolean => {
+  const isVoter = (): boolean => {
     const { voters } = scenario.state(scenario.leader()!).groups[0]!.store.configuration!;
     return voters.some((voter) => voter.store === scenario.store(id));
   };
-  scenario.until(hasSeat);
+  scenario.until(isVoter);
   scenario.checkHistory();
 });
 
-test('no store is given up while no quorum does without it', () => {
+test('a store is not discarded while the quorum needs it', () => {
   const scenario = lived(3);
   const stores = [1, 2, 3].map((id) => scenario.store(id));
   for (const id of [1, 2]) loseFlush(scenario, id, 20);
@@ -109,9 +109,9 @@ test('no store is given up while no quorum does without it', () => {
   expect(scenario.failures[0]!.message).toMatch(/WAL_DAMAGED .*no peer could supply or replace it/);
 });
 
-test('a node alone refuses a damaged log and says what to do', () => {
+test('a single node refuses a damaged log and says what to do', () => {
   const scenario = lived(1);
-  rotBody(scenario, 1, 20);
+  damageBody(scenario, 1, 20);
   goDown(scenario, [1]);
   scenario.start(1);
   scenario.expectsFailures = true;
@@ -119,7 +119,7 @@ test('a node alone refuses a damaged log and says what to do', () => {
   expect(scenario.failures[0]!.message).toMatch(/WAL_DAMAGED lost: 1 entries; there is no peer; /);
 });
 
-/** A cluster in which everyone has a snapshot and, before it, nothing. */
+/** A cluster in which every node has a snapshot and no log before it. */
 function livedWithSnapshot(nodes: number): Scenario {
   const scenario = lived(nodes, { snapshotLogBytes: 4_000, trailingEntries: 0 });
   const hasFile = (id: number): boolean =>
@@ -137,7 +137,7 @@ function rotSnapshots(scenario: Scenario, id: number, part = '.snapshot'): void 
   }
 }
 
-test('a snapshot that cannot be read back comes from the leader, and the store votes on', () => {
+test('the leader replaces an unreadable snapshot, and the store keeps its vote', () => {
   const scenario = livedWithSnapshot(3);
   const id = scenario.follower();
   const store = scenario.store(id);
@@ -155,7 +155,7 @@ test('a snapshot that cannot be read back comes from the leader, and the store v
   scenario.checkHistory();
 });
 
-test('who has lost the state of a group shows nobody what is left of it, stale reads included', () => {
+test('a node that lost the state of a group serves no reads from it, even stale ones', () => {
   const settings = { ...DEFAULT_SETTINGS, groupCount: 2 };
   const scenario = startScenario(3, { settings, snapshotLogBytes: 4_000, trailingEntries: 0 });
   const hasFile = (id: number): boolean => scenario.files(id, 'snapshot-1-').length > 0;
@@ -190,7 +190,7 @@ test('two of three without their snapshots elect the third, and get its state', 
   scenario.checkHistory();
 });
 
-test('a node alone refuses a damaged snapshot', () => {
+test('a single node refuses a damaged snapshot', () => {
   const scenario = livedWithSnapshot(1);
   scenario.powerOff(1);
   rotSnapshots(scenario, 1);

@@ -1,4 +1,4 @@
-/** What the settings say of durability outlives every start, whatever nodes are started with. */
+/** The cluster's durability setting survives restarts, whatever the nodes' flags say. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
@@ -42,7 +42,7 @@ test('a cluster that was made durable keeps what it acknowledges, though its nod
   scenario.finish();
 });
 
-test('what is written first after a restart is kept, though the snapshot is older than the setting', () => {
+test('the first write after a restart is durable, though the snapshot is older than the setting', () => {
   const settings = { ...DEFAULT_SETTINGS, durability: 'unsafe' } as const;
   const scenario = startScenario(1, { settings, trailingEntries: 0 }, { clients: 0 });
   const lostTail = { keep: 0, drop: 1, garble: 0, reorder: 0 };
@@ -58,7 +58,7 @@ test('what is written first after a restart is kept, though the snapshot is olde
   scenario.start(1);
   const isServing = (): boolean => scenario.cluster.node(nodeId(1))?.state.phase === 'serving';
   scenario.until(isServing, { stepUs: 20 });
-  // It waits until the node leads, and goes into the log with its first entry.
+  // The write waits until the node leads, and is appended with the leader's first entry.
   const client = scenario.client(1);
   client.put('k', 'new');
   scenario.until(() => client.replies.length > 0, { stepUs: 50 });

@@ -1,4 +1,4 @@
-/** A cluster that works by rules which a node's version does not know: it ends before it follows wrong ones. */
+/** A node stops if the cluster uses a feature level that its version does not know. */
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../src/core/entry.ts';
@@ -14,13 +14,13 @@ const RISE = encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(
 const isTooNew = (scenario: Scenario, id: number): boolean =>
   scenario.failures.some(({ message }) => message.includes(`node ${id}: DATA_DIR_TOO_NEW`));
 
-/** As a leader of a later version has it: its state is of the next level. */
+/** Raises the state to the next level, as on a leader of a later version. */
 function raise(scenario: Scenario, id: number): void {
   const { store } = scenario.state(id).groups[0]!;
   store.settings = { ...store.settings!, featureLevel: FEATURE_LEVEL_MAX + 1 };
 }
 
-test('a change to an unknown level is not applied, at every start anew', () => {
+test('a change to an unknown level is not applied, even after restarts', () => {
   const scenario = startScenario(1, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const node = scenario.state(1);
@@ -50,7 +50,7 @@ test('a leader proposes no level that it does not know', () => {
   scenario.finish();
 });
 
-test('a snapshot of an unknown level is not loaded: from a leader, nor at a start', () => {
+test('a snapshot of an unknown level is loaded neither from a leader nor at startup', () => {
   const scenario = startScenario(3, { trailingEntries: 0 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const leader = scenario.awaitLeader();

@@ -1,11 +1,11 @@
-/** A follower that has no room for what its leader sends. */
+/** A follower has no space for the leader's entries. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { startScenario } from './directed.ts';
 
 const MIB = 1024 * 1024;
 
-test('it is asked again with every heartbeat, with one append, however much is read', () => {
+test('the leader retries with one append per heartbeat, however many reads there are', () => {
   const sizes = { snapshotLogBytes: 50 * MIB, logDiskBytesMax: 500 * MIB };
   const scenario = startScenario(3, { diskReserveBytes: MIB, ...sizes }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
@@ -15,7 +15,7 @@ test('it is asked again with every heartbeat, with one append, however much is r
   const disk = scenario.world.disk(nodeId(full));
   disk.occupy(disk.freeBytes());
   const client = scenario.client(leader);
-  // The state grows with them, so that no snapshot of it has room either.
+  // The state grows too, so that a snapshot does not fit either.
   let keys = 0;
   const write = (): void => {
     client.put(`k${keys++}`, 'x'.repeat(20_000));
@@ -44,7 +44,7 @@ test('it is asked again with every heartbeat, with one append, however much is r
   }
   expect(appends).toBeGreaterThan(0);
   expect(appends).toBeLessThan(15);
-  // There is room again: it takes what it lacks.
+  // With free space again, the follower catches up.
   disk.occupy(0);
   scenario.converge();
 });

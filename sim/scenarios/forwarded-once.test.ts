@@ -1,4 +1,6 @@
-/** What a follower passes on, and the answers, are sent once as long as nothing is lost, however slow it is. */
+/**
+ * Forwarded requests and their replies are sent once unless they are lost, however slow the link.
+ */
 import { expect, test } from 'vitest';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
@@ -6,7 +8,7 @@ import type { Scenario } from './scenario.ts';
 const VALUE = 'x'.repeat(500_000);
 const FAR_US = 400_000;
 
-/** A leader far away from a follower; and how many values went from the one to the other, and back. */
+/** A slow link between leader and follower. Counts the values sent in each direction. */
 function begin() {
   const knobs = { electionTimeoutMs: 2_000, heartbeatMs: 100 };
   const scenario = startScenario(3, knobs, { clients: 0 });
@@ -28,7 +30,7 @@ function begin() {
   return { scenario, leader, near, values, client: scenario.client(near) };
 }
 
-/** The first frame on this way that holds a value never arrives. */
+/** Drops the first frame in this direction that holds a value. */
 function loseFirst(scenario: Scenario, source: number, target: number): void {
   let lost = 0;
   scenario.world.net.hold((it) => {
@@ -37,7 +39,7 @@ function loseFirst(scenario: Scenario, source: number, target: number): void {
   });
 }
 
-test('a request that is on its way is not sent again', () => {
+test('a request in flight is not sent again', () => {
   const { scenario, values, client } = begin();
   client.put('l', VALUE);
   expect(client.answer()?.outcome).toBe(null);
@@ -45,7 +47,7 @@ test('a request that is on its way is not sent again', () => {
   scenario.finish();
 });
 
-test('an answer that is on its way is not sent again', () => {
+test('a reply in flight is not sent again', () => {
   const { scenario, values, client } = begin();
   client.get('k');
   expect(client.answer()).toMatchObject({ value: VALUE });
@@ -53,7 +55,7 @@ test('an answer that is on its way is not sent again', () => {
   scenario.finish();
 });
 
-test('a request that is lost is sent again, once, and so is what came behind it', () => {
+test('a lost request and those after it are sent again once', () => {
   const { scenario, leader, near, values, client } = begin();
   loseFirst(scenario, near, leader);
   client.put('a', VALUE);
@@ -65,7 +67,7 @@ test('a request that is lost is sent again, once, and so is what came behind it'
   scenario.finish();
 });
 
-test('an answer that is lost is sent again, once', () => {
+test('a lost reply is sent again once', () => {
   const { scenario, leader, near, values, client } = begin();
   loseFirst(scenario, leader, near);
   client.get('k');

@@ -1,6 +1,6 @@
 /**
- * A follower that gives up waiting for its leader goes on in another stream of requests: what came of the
- * one before counts all the same, and a silence is no reason to begin anew.
+ * A follower that times out on its leader starts a new stream of requests. The effects of the old
+ * stream still count. Silence alone does not start a new stream.
  */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
@@ -15,7 +15,7 @@ function begin(): { scenario: Scenario; leader: number; near: number } {
   return { scenario, leader, near: scenario.others(leader)[0]! };
 }
 
-/** The follower loses its patience before the leader does: so it is as often as not. */
+/** The follower times out before the leader, as happens about half of the time. */
 function letFollowerSweepFirst({ scenario, leader, near }: ReturnType<typeof begin>): void {
   const untilSweep = (id: number): number => scenario.state(id).nextSweep - scenario.state(id).now;
   scenario.kill(near);
@@ -49,7 +49,7 @@ test('a write of unknown outcome does not undo a later one that was acknowledged
   const rule = net.hold((it) => isStuck && it.source === near && it.target === leader);
   client.put('k', 'first');
   expect(client.answer()?.outcome).toBe('unknown');
-  // The link is dialled anew; what the old one holds is still on its way.
+  // The link reconnects while the old connection's data is still in flight.
   isStuck = false;
   client.put('k', 'second');
   expect(client.answer()?.outcome).toBe(null);
@@ -60,7 +60,7 @@ test('a write of unknown outcome does not undo a later one that was acknowledged
   scenario.finish();
 });
 
-test('what a node is asked after it was suspended for a minute is passed on', () => {
+test('a node forwards requests after it was suspended for a minute', () => {
   const { scenario, leader, near } = begin();
   const before = scenario.client(near);
   before.put('a', '1');

@@ -1,8 +1,8 @@
-/** A read changes nothing: whatever becomes of the leader that it was passed on to, it may be asked again. */
+/** A forwarded read has no effect, so a client may retry it whatever happens to the leader. */
 import { expect, test } from 'vitest';
 import { startScenario } from './directed.ts';
 
-test('a read that its leader does not answer is refused, and a write behind it ends unknown', () => {
+test('a read that the leader does not answer is refused, and a later write has an unknown outcome', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.pass(500);

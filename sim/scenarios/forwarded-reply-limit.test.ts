@@ -1,4 +1,6 @@
-/** The answers to what a follower passes on fill the leader's message: reads behind that are asked again. */
+/**
+ * Replies to forwarded requests fill the leader's message. The follower resends the other reads.
+ */
 import { expect, test } from 'vitest';
 import { STATUS } from '../../src/core/types.ts';
 import type { Client, Reply } from './client.ts';
@@ -6,7 +8,7 @@ import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
 const READS = 64;
-/** Four times as much as a message has room for. */
+/** Four times the capacity of a message. */
 const VALUE = 'v'.repeat(2_048);
 
 function begin(): { scenario: Scenario; client: Client } {
@@ -27,11 +29,11 @@ test('a follower answers as many reads at once as the leader would', () => {
   scenario.finish();
 });
 
-test('what is answered behind such a read is no older than what that one shows', () => {
+test('replies after a resent read are no older than that read', () => {
   const { scenario, client } = begin();
   const other = scenario.client(scenario.leader()!);
   for (let round = 1; round <= 8; round++) {
-    // At no time is the short one older than the long one.
+    // The short value is never older than the long one.
     other.put('short', `${round}`);
     other.put('k', `${round} ${VALUE}`);
     scenario.pass(0.2);

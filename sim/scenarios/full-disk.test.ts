@@ -1,4 +1,4 @@
-/** Disks without room: refused early, borne, and healed when room returns. */
+/** Nodes with full disks refuse writes early, keep running, and recover when space is freed. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -34,8 +34,8 @@ const empty = (scenario: Scenario, id: number): void => scenario.world.disk(node
 
 const level = (scenario: Scenario, id: number): string => scenario.state(id).room.level;
 
-/** What clients were told in `forMs`, by what they asked. */
-function toldIn(scenario: Scenario, forMs: number) {
+/** The clients' results during `forMs`, by operation. */
+function resultsIn(scenario: Scenario, forMs: number) {
   const { history } = scenario;
   const from = history.operations.length;
   const refused = history.refused;
@@ -51,25 +51,25 @@ function toldIn(scenario: Scenario, forMs: number) {
   };
 }
 
-test('with the disks nearly full puts are refused, deletes and reads pass, and room heals it', () => {
+test('nearly full disks refuse puts and serve deletes and reads until space is freed', () => {
   const scenario = working(3);
   for (const id of [1, 2, 3]) fill(scenario, id, RESERVE_BYTES - 10_000);
   scenario.until(() => [1, 2, 3].every((id) => level(scenario, id) === 'short'));
   scenario.pass(100);
-  const told = toldIn(scenario, 1_000);
-  expect(told.puts).toBe(0);
-  expect(told.refused).toBeGreaterThan(10);
-  expect(told.deletes).toBeGreaterThan(3);
-  expect(told.gets).toBeGreaterThan(10);
+  const result = resultsIn(scenario, 1_000);
+  expect(result.puts).toBe(0);
+  expect(result.refused).toBeGreaterThan(10);
+  expect(result.deletes).toBeGreaterThan(3);
+  expect(result.gets).toBeGreaterThan(10);
   for (const id of [1, 2, 3]) empty(scenario, id);
   scenario.until(() => [1, 2, 3].every((id) => level(scenario, id) === 'ample'));
   scenario.pass(2_500);
-  expect(toldIn(scenario, 1_000).puts).toBeGreaterThan(10);
+  expect(resultsIn(scenario, 1_000).puts).toBeGreaterThan(10);
   scenario.settle();
   scenario.checkHistory();
 });
 
-test('a node that runs short of room takes the snapshot that frees its log while it can', () => {
+test('a node low on space takes a snapshot to free its log while it can', () => {
   const scenario = startScenario(3, { diskReserveBytes: RESERVE_BYTES, trailingEntries: 0 });
   const hasLogged = (): boolean => {
     const group = scenario.state(1).groups[0];
@@ -82,35 +82,35 @@ test('a node that runs short of room takes the snapshot that frees its log while
   scenario.finish();
 });
 
-test('one follower without room is borne; with two the leader refuses for them', () => {
+test('the leader tolerates one full follower, and refuses writes with two', () => {
   const scenario = working(3);
   const followers = [1, 2, 3].filter((id) => id !== scenario.leader());
   fill(scenario, followers[0]!, 500_000);
   scenario.pass(1_500);
-  expect(toldIn(scenario, 500).puts).toBeGreaterThan(5);
+  expect(resultsIn(scenario, 500).puts).toBeGreaterThan(5);
   fill(scenario, followers[1]!, 500_000);
   scenario.pass(1_500);
   expect(level(scenario, scenario.leader()!)).toBe('ample');
-  expect(toldIn(scenario, 500).puts).toBe(0);
+  expect(resultsIn(scenario, 500).puts).toBe(0);
   for (const id of followers) empty(scenario, id);
   scenario.pass(3_500);
-  expect(toldIn(scenario, 500).puts).toBeGreaterThan(5);
+  expect(resultsIn(scenario, 500).puts).toBeGreaterThan(5);
   scenario.settle();
 });
 
-test('on disks without a byte of room nobody stops, and all goes on when there is some', () => {
+test('no node stops on a completely full disk, and all continue when space is freed', () => {
   const scenario = working(3);
   for (const id of [1, 2, 3]) fill(scenario, id, 0);
   scenario.pass(5_000);
   expect(scenario.cluster.running().length).toBe(3);
   for (const id of [1, 2, 3]) empty(scenario, id);
   scenario.pass(3_500);
-  expect(toldIn(scenario, 1_000).puts).toBeGreaterThan(10);
+  expect(resultsIn(scenario, 1_000).puts).toBeGreaterThan(10);
   scenario.settle();
   scenario.checkHistory();
 });
 
-test('a write that finds no room all the same stops the node, and loses nothing', () => {
+test('a disk write that still runs out of space stops the node and loses nothing', () => {
   const scenario = working(3);
   const id = scenario.leader()!;
   const { knobs } = scenario.world.disk(nodeId(id)).options;
@@ -122,13 +122,13 @@ test('a write that finds no room all the same stops the node, and loses nothing'
   scenario.checkHistory();
 });
 
-test('a leader whose last entry finds no room on its disk hands over, and reads go on', () => {
+test('a leader without space for its last entry transfers leadership, and reads continue', () => {
   const scenario = startScenario(3, { diskReserveBytes: RESERVE_BYTES }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.converge();
   const leader = scenario.awaitLeader();
   const { store } = scenario.state(leader).groups[0]!;
-  // Each key whose time is over costs the log an entry, whatever clients are refused.
+  // Each expiring key adds a log entry, even while clients are refused.
   for (let n = 0; n < 300; n++) {
     const deadline = store.logTime + 3_000 + n * 50;
     const key = asciiBytes(`k${n}`);

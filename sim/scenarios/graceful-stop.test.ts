@@ -1,48 +1,48 @@
-/** A node that is asked to stop hands over first: to somebody who is there (thesis §3.10). */
+/** A stopping leader first transfers leadership to a reachable node (thesis §3.10). */
 import { expect, test } from 'vitest';
 import { NOBODY, type NodeId } from '../../src/base/units.ts';
 import { startScenario } from './directed.ts';
 
-test('whoever stops hands over to a voter that is heard, not to one that is gone and has the log', () => {
+test('a stopping leader picks a responsive voter over an unreachable one with the whole log', () => {
   const scenario = startScenario(5, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.converge();
   const leader = scenario.awaitLeader();
   const { electionTimeoutMs } = scenario.cluster.config.node;
-  // It holds all that there is, and is the first of all the others.
+  // This node has the whole log, and comes first among the followers.
   scenario.isolate(scenario.others(leader)[0]!);
   scenario.pass(2 * electionTimeoutMs);
   scenario.cluster.admin(leader as NodeId, { kind: 'stop' });
-  const isHandedOver = (): boolean => scenario.leaders().some((id) => id !== leader);
-  scenario.until(isHandedOver, { ms: electionTimeoutMs });
+  const isTransferred = (): boolean => scenario.leaders().some((id) => id !== leader);
+  scenario.until(isTransferred, { ms: electionTimeoutMs });
   scenario.finish();
 });
 
 test.each([3, 5])(
-  'of %i nodes two stop at once, and the office goes to one that stays',
+  'two of %i nodes stop at once, and leadership goes to one that stays',
   (nodes) => {
     const scenario = startScenario(nodes, {}, { clients: 0 });
     scenario.request((client) => client.put('k', 'v'));
     scenario.converge();
     const leader = scenario.awaitLeader();
-    const heir = scenario.others(leader)[0]!;
-    // Neither is gone at once: somebody is connected.
-    for (const id of [leader, heir]) {
+    const target = scenario.others(leader)[0]!;
+    // Connected clients keep both from exiting at once.
+    for (const id of [leader, target]) {
       const client = scenario.client(id);
       client.get('k');
       expect(client.answer()?.value).toBe('v');
     }
     const { currentTerm } = scenario.state(leader).groups[0]!.raft;
-    for (const id of [heir, leader]) scenario.cluster.admin(id as NodeId, { kind: 'stop' });
-    const isHandedOver = (): boolean => scenario.leaders().some((id) => id !== leader);
-    scenario.until(isHandedOver, { ms: 50 });
-    expect([leader, heir]).not.toContain(scenario.leader());
+    for (const id of [target, leader]) scenario.cluster.admin(id as NodeId, { kind: 'stop' });
+    const isTransferred = (): boolean => scenario.leaders().some((id) => id !== leader);
+    scenario.until(isTransferred, { ms: 50 });
+    expect([leader, target]).not.toContain(scenario.leader());
     expect(scenario.state(scenario.leader()!).groups[0]!.raft.currentTerm).toBe(currentTerm + 1);
     scenario.finish();
   },
 );
 
-test('what a node is asked while it closes is refused, not lost, and whoever is quiet is let go', () => {
+test('a stopping node refuses new requests instead of dropping them, and closes idle connections', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.converge();
@@ -63,7 +63,7 @@ test('what a node is asked while it closes is refused, not lost, and whoever is 
   scenario.finish();
 });
 
-test('what waits for a leader when its node stops is refused', () => {
+test('a stopping node refuses the requests that wait for a leader', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const follower = scenario.follower();

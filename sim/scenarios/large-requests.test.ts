@@ -1,4 +1,4 @@
-/** Large values that come all at once: each has room, all of them together have not. */
+/** Large values arrive together. Each fits alone, but not all of them. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
@@ -8,7 +8,7 @@ import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Asks for all of it while the node stands still, so that it meets it in one turn. */
+/** Sends all requests while the node is paused, so that they share one turn. */
 function putAtOnce(scenario: Scenario, id: number, values: readonly (readonly [string, string])[]) {
   const clients = values.map(() => scenario.client(id));
   scenario.pause(id);
@@ -20,7 +20,7 @@ function putAtOnce(scenario: Scenario, id: number, values: readonly (readonly [s
   return clients.map((client) => client.answer());
 }
 
-test('the entries of one turn share the room in the queue of the log', () => {
+test('the entries of one turn share the capacity of the log queue', () => {
   const settings = { ...DEFAULT_SETTINGS, groupCount: 4 };
   const logSizes = { ...WAL_SIZES, queueBytesMax: 300_000 };
   const scenario = startScenario(1, { settings, logSizes, appendBytesMax: 256 }, { clients: 0 });
@@ -30,25 +30,25 @@ test('the entries of one turn share the room in the queue of the log', () => {
   const keyOf = (group: number): string =>
     [...'abcdefghijklmnop'].find((key) => ring!.ownerOf(asciiBytes(key), 0, 1) === group)!;
   const values = [0, 1, 2, 3].map((group) => [keyOf(group), 'x'.repeat(140_000)] as const);
-  const told = putAtOnce(scenario, 1, values);
-  const done = told.filter((answer) => answer?.status === STATUS.OK);
-  const refused = told.filter((answer) => answer?.status === NO_STATUS);
+  const result = putAtOnce(scenario, 1, values);
+  const done = result.filter((answer) => answer?.status === STATUS.OK);
+  const refused = result.filter((answer) => answer?.status === NO_STATUS);
   expect([done.length, refused.length]).toEqual([2, 2]);
 });
 
-test('what a follower passes on in one turn fits frames, however large its requests are', () => {
+test('the requests forwarded in one turn fit into frames, however large they are', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('first', ''));
   const large = 'x'.repeat(7 * 1024 * 1024);
-  const told = putAtOnce(scenario, scenario.follower(), [
+  const result = putAtOnce(scenario, scenario.follower(), [
     ['a', large],
     ['b', large],
     ['c', large],
   ]);
-  expect(told.map((answer) => answer?.status)).toEqual([STATUS.OK, STATUS.OK, STATUS.OK]);
+  expect(result.map((answer) => answer?.status)).toEqual([STATUS.OK, STATUS.OK, STATUS.OK]);
 });
 
-test('what a leader keeps for a follower that is slow to take it has a bound', () => {
+test('a leader keeps a bounded amount of replies for a slow follower', () => {
   const forwardKeptBytesMax = 350_000;
   const scenario = startScenario(
     3,
@@ -60,16 +60,16 @@ test('what a leader keeps for a follower that is slow to take it has a bound', (
   const clients = Array.from({ length: 10 }, () => scenario.client(id));
   const { frames } = scenario.world.config.net.peers;
   frames.delay = { min: 100_000, spread: 0, max: 100_000 };
-  // One message each: the first answer is on its way while the last request is sent.
+  // One message each: the first reply is in flight while the last request is sent.
   for (const client of clients) {
     client.get('large');
     scenario.pass(5);
   }
-  const told = clients.map((client) => client.answer());
-  const values = told.filter((answer) => answer?.value.length === 100_000);
-  const refused = told.filter((answer) => answer?.outcome === 'not-applied');
+  const result = clients.map((client) => client.answer());
+  const values = result.filter((answer) => answer?.value.length === 100_000);
+  const refused = result.filter((answer) => answer?.outcome === 'not-applied');
   expect([values.length, refused.length]).toEqual([3, 7]);
-  // The next request says that all of it has come.
+  // The next request acknowledges all replies.
   const [next] = clients;
   next!.get('large');
   expect(next!.answer()?.status).toBe(STATUS.VALUE);

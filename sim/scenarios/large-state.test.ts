@@ -1,4 +1,6 @@
-/** A state that is larger than what its disk has left: no snapshot can be written until some of it is deleted. */
+/**
+ * The state is larger than the free disk space. No snapshot fits until clients delete some of it.
+ */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { STATUS } from '../../src/core/types.ts';
@@ -41,14 +43,14 @@ for (const { nodes, leftKib } of [
       scenario.pass(20);
     }
     expect(refusal).toBe('DISK_FULL');
-    // What the failed attempt took is free again, and seen to be.
+    // The failed attempt's space is free again, and the node has noticed.
     scenario.pass(2_000);
     for (let n = 0; n < KEYS; n++) {
       client.remove(`k${n}`);
       expect(client.answer()).toMatchObject({ status: STATUS.OK, code: null });
       scenario.pass(100);
     }
-    // What is sure to fail is not tried again and again.
+    // The node does not keep retrying a snapshot that cannot fit.
     expect(failures).toBeLessThan(3 * nodes);
     expect(scenario.request((it) => it.put('after', 'v')).status).toBe(STATUS.OK);
   });

@@ -1,4 +1,4 @@
-/** A leader that alone is short of room: the others have enough for everybody's writes. */
+/** Only the leader is low on disk space. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { STATUS } from '../../src/core/types.ts';
@@ -19,7 +19,7 @@ function shorten(scenario: Scenario, id: number): void {
   disk.occupy(disk.freeBytes() - RESERVE_BYTES + 100_000);
 }
 
-test('a leader that is short of room hands over where a quorum has some, and writes go on', () => {
+test('a leader low on space transfers leadership if a quorum has space, and writes continue', () => {
   const { scenario, leader } = begin();
   shorten(scenario, leader);
   scenario.until(() => scenario.state(leader).room.level === 'short');
@@ -36,7 +36,7 @@ test('a leader that is short of room hands over where a quorum has some, and wri
   scenario.finish();
 });
 
-test.each([1, 2])('with %i followers short of room, too, the office stays where it is', (count) => {
+test.each([1, 2])('the leader stays if %i followers are low on space too', (count) => {
   const { scenario, leader } = begin();
   const { currentTerm } = scenario.state(leader).groups[0]!.raft;
   for (const id of [leader, ...scenario.others(leader).slice(0, count)]) shorten(scenario, id);
@@ -45,7 +45,7 @@ test.each([1, 2])('with %i followers short of room, too, the office stays where 
   scenario.finish();
 });
 
-test('a leader that is short of room keeps its office while it needs one of two others, who is gone', () => {
+test('a leader low on space stays while one of its two followers is gone', () => {
   const { scenario, leader } = begin();
   scenario.kill(scenario.others(leader)[0]!);
   shorten(scenario, leader);

@@ -1,4 +1,4 @@
-/** A follower whose disk is behind: what waits for it has a bound, however much its leader sends. */
+/** The log queue of a follower with a slow disk is bounded, however much the leader sends. */
 import { test } from 'vitest';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { startScenario } from './directed.ts';
@@ -6,7 +6,7 @@ import type { Scenario } from './scenario.ts';
 
 const VALUE_BYTES = 140_000;
 const WRITES = 4;
-/** Room for two of them, and for what passes without asking. */
+/** Capacity for two values, and for the records that bypass the limit. */
 const logSizes = { ...WAL_SIZES, queueBytesMax: 300_000, queueHeadroomBytes: 32_768 };
 
 function newScenario(): Scenario {
@@ -22,19 +22,19 @@ function writeMuch(scenario: Scenario): void {
   }
 }
 
-/** The leader sends again what there was no room for. */
+/** The leader resends the entries that did not fit. */
 function expectCaughtUp(scenario: Scenario): void {
   scenario.converge();
 }
 
-test('what a leader sends while a disk stands still waits in a queue that has a bound', () => {
+test('entries for a stalled disk wait in a bounded queue', () => {
   const scenario = newScenario();
   scenario.stallDisk(scenario.follower(), 500);
   writeMuch(scenario);
   expectCaughtUp(scenario);
 });
 
-test('what comes in one turn shares the room in the queue of the log', () => {
+test('appends that arrive in one turn share the capacity of the log queue', () => {
   const scenario = newScenario();
   const id = scenario.follower();
   scenario.pause(id);

@@ -1,4 +1,4 @@
-/** Somebody removes the files of a log, and leaves the identity and the snapshots. */
+/** The log files are deleted, but the identity and the snapshots remain. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -7,9 +7,9 @@ import type { Identity } from '../../src/core/identity/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Of a node that is down. Nobody's promises are kept on a disk that is robbed. */
+/** The node must be down. Durability checks no longer apply afterwards. */
 function removeLog(scenario: Scenario, id: number): void {
-  scenario.cluster.losePromises();
+  scenario.cluster.allowDataLoss();
   scenario.world.disk(nodeId(id)).lose('wal-');
   expect(scenario.files(id, 'wal-')).toEqual([]);
 }
@@ -20,7 +20,7 @@ function identityOf(scenario: Scenario, id: number): Identity {
   return reading.identity;
 }
 
-/** The identity of a node that is down, as versions wrote it that did not say whether there was a log. */
+/** Rewrites a stopped node's identity in the older format, which does not record a log. */
 function ageIdentity(scenario: Scenario, id: number): void {
   const old = encodeIdentity({ ...identityOf(scenario, id), hasLog: false });
   scenario.files(id, 'identity')[0]!.file.damage(0, old.length, (bytes) => bytes.set(old));
@@ -36,7 +36,7 @@ function lonely(): Scenario {
   return scenario;
 }
 
-test('a node alone whose log is gone stops, and keeps its snapshot', () => {
+test('a single node without its log stops, and keeps its snapshot', () => {
   const scenario = lonely();
   const kept = scenario.files(1, 'snapshot-').map(({ name }) => name);
   expect(kept).toHaveLength(1);
@@ -50,7 +50,7 @@ test('a node alone whose log is gone stops, and keeps its snapshot', () => {
   expect(scenario.files(1, 'snapshot-').map(({ name }) => name)).toEqual(kept);
 });
 
-test('so does one of an earlier version that has been started once since', () => {
+test('a node of an earlier version also stops, if it has started once since the upgrade', () => {
   const scenario = lonely();
   ageIdentity(scenario, 1);
   scenario.start(1);
@@ -60,7 +60,7 @@ test('so does one of an earlier version that has been started once since', () =>
   expect(identityOf(scenario, 1).hasLog).toBe(true);
 });
 
-test('a founder of an earlier version that died before its log had a flush founds', () => {
+test('an initial member of an earlier version that crashed before its first flush bootstraps', () => {
   const scenario = lonely();
   ageIdentity(scenario, 1);
   removeLog(scenario, 1);
@@ -72,7 +72,7 @@ test('a founder of an earlier version that died before its log had a flush found
   expect(identityOf(scenario, 1)).toMatchObject({ clusterId, hasLog: true });
 });
 
-test('a voter whose log is gone does not vote away what it had acknowledged, and is replaced', () => {
+test('a voter without its log casts no vote that loses acknowledged entries, and is replaced', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.converge();

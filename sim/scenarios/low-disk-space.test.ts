@@ -1,4 +1,4 @@
-/** Logs that fill what is left of a disk, and give it back once their snapshots are taken. */
+/** Logs fill the remaining disk space, and snapshots free it. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
@@ -18,30 +18,30 @@ const SMALL = {
   appendBytesMax: 32 * KIB,
 };
 
-/** Leaves the node so much of its disk. */
-function leave(scenario: Scenario, id: number, bytes: number): void {
+/** Leaves the node this much free space. */
+function leaveFree(scenario: Scenario, id: number, bytes: number): void {
   const disk = scenario.world.disk(nodeId(id));
   disk.occupy(disk.freeBytes() - bytes);
 }
 
-/** One follower of three is short of room; the client asks the leader. */
+/** One follower of three is low on space. The client connects to the leader. */
 function begin() {
   const scenario = startScenario(3, SMALL, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.pass(2_000);
   const id = scenario.follower();
-  leave(scenario, id, 1_000 * KIB);
+  leaveFree(scenario, id, 1_000 * KIB);
   scenario.until(() => scenario.state(id).room.level === 'short');
   const client = scenario.client(scenario.leader()!);
   return { scenario, id, client };
 }
 
-test('many groups that have written little each make room together', () => {
+test('many groups with short logs free space together', () => {
   const settings = { ...DEFAULT_SETTINGS, groupCount: 16 };
   const scenario = startScenario(1, { ...SMALL, settings }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   scenario.pass(2_000);
-  leave(scenario, 1, 2_548 * KIB);
+  leaveFree(scenario, 1, 2_548 * KIB);
   const client = scenario.client(scenario.awaitLeader());
   const isTaken = (n: number): boolean => {
     client.put(`k${n % 64}`, 'v'.repeat(3_500));
@@ -54,7 +54,7 @@ test('many groups that have written little each make room together', () => {
   expect(isTaken(0)).toBe(true);
 });
 
-test('a follower that was out of room takes entries again after a restart', () => {
+test('a follower that was out of space accepts entries again after a restart', () => {
   const { scenario, id, client } = begin();
   const isStuck = (): boolean => scenario.state(id).wal!.queue.length > 0;
   for (let n = 0; n < 150; n++) {
@@ -70,7 +70,7 @@ test('a follower that was out of room takes entries again after a restart', () =
   scenario.converge({ ms: 30_000 });
 });
 
-test('a follower whose disk fills up takes no entry that would wait in front of the mark of its snapshot', () => {
+test('a follower whose disk fills up accepts no entry that would block its snapshot mark', () => {
   const { scenario, id, client } = begin();
   for (let n = 0; n < 40; n++) {
     client.put(`k${n % 3}`, 'v'.repeat(100_000));

@@ -1,9 +1,9 @@
-/** A node that stood still for longer than a request may take. */
+/** A node is paused for longer than the request timeout. */
 import { expect, test } from 'vitest';
 import { STATUS } from '../../src/core/types.ts';
 import { startScenario } from './directed.ts';
 
-test('it reads its mail before it gives up whoever waits: what was committed meanwhile is answered', () => {
+test('a resumed node reads its messages before it times out requests, and answers committed ones', () => {
   const patient = { electionTimeoutMs: 3_000, heartbeatMs: 500, requestTimeoutMs: 300 };
   const scenario = startScenario(3, patient, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));

@@ -1,4 +1,4 @@
-/** A part of the nodes is lost for good: when the rest must go on, and when it is proved that it cannot. */
+/** Some nodes are lost permanently. The rest must make progress, or provably cannot. */
 import { describe, expect, test } from 'vitest';
 import { groupId, nodeId } from '../../src/base/units.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
@@ -21,7 +21,7 @@ function busyScenario(nodes: number): Scenario {
 
 describe('a core of two out of three', () => {
   test.each([1, 2, 3])(
-    'goes on without node %i, however that is lost, and nothing would excuse it',
+    'makes progress without node %i, however it is lost, and has no stall proof',
     (lost) => {
       for (const salt of ['a', 'b', 'c']) {
         const scenario = busyScenario(3);
@@ -36,7 +36,7 @@ describe('a core of two out of three', () => {
     },
   );
 
-  test('is not excused by a member that is down itself', () => {
+  test('has no stall proof while one of its own members is down', () => {
     const scenario = busyScenario(3);
     for (const lost of [2, 3]) scenario.powerOff(lost);
     scenario.pass(1_000);
@@ -45,17 +45,19 @@ describe('a core of two out of three', () => {
   });
 });
 
-describe('it is proved that nobody can go on', () => {
+describe('a stall is proved', () => {
   test('one out of three is no quorum, and the proof names the voters', () => {
     const scenario = busyScenario(3);
     for (const lost of [2, 3]) scenario.powerOff(lost);
     scenario.pass(1_000);
     const stall = whyStalled(scenario.cluster, ids(1));
     expect(stall).toMatchObject({ reason: 'quorum' });
-    expect(stall!.detail).toMatch(/nobody in 1 can be elected: 1\/.* needs of 1\/.* 2\/.* 3\//);
+    expect(stall!.detail).toMatch(
+      /no node of 1 can be elected: 1\/.* needs a majority of 1\/.* 2\/.* 3\//,
+    );
   });
 
-  test('a cluster whose founder never came does not form', () => {
+  test('a cluster with a missing initial member does not form', () => {
     const scenario = startScenario(3);
     scenario.powerOff(3);
     scenario.pass(2_000);

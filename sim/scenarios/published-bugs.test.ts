@@ -1,7 +1,7 @@
 /**
- * Bugs that others published: the track record of etcd's robustness tests, and issues beside it.
- * Each scenario does what made the bug show, to our own cluster. What cannot exist here, and why,
- * stands in docs/scenarios.md.
+ * Published bugs of other systems: the track record of etcd's robustness tests, and related issues.
+ * Each scenario applies the bug's trigger to our cluster. docs/scenarios.md lists the bugs that
+ * cannot exist here, and why.
  */
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
@@ -20,7 +20,7 @@ const SMALL = {
   trailingBytesMax: 4_000,
 };
 
-const NOBODY = { clients: 0 };
+const NO_CLIENTS = { clients: 0 };
 
 test('etcd#13766: nodes killed under load agree on every revision and on all the data', () => {
   const scenario = startScenario(3, SMALL, { clients: 4, thinkMs: 4, pipeline: 8 });
@@ -41,12 +41,12 @@ test('etcd#13766: nodes killed under load agree on every revision and on all the
 });
 
 test('etcd#14370: a lone node that loses its power has every write that it acknowledged', () => {
-  const scenario = startScenario(1, SMALL, NOBODY);
+  const scenario = startScenario(1, SMALL, NO_CLIENTS);
   for (let n = 0; n < 12; n++) {
     const client = scenario.client(scenario.awaitLeader());
     client.put(`k${n}`, `v${n}`);
     expect(client.answer()?.status).toBe(STATUS.OK);
-    // Not a turn later: whatever was still to be written is lost.
+    // Crash before the next turn, so that pending writes are lost.
     scenario.powerOff(1);
     scenario.start(1);
     expect(scenario.read(`k${n}`)).toBe(`v${n}`);
@@ -54,47 +54,47 @@ test('etcd#14370: a lone node that loses its power has every write that it ackno
   scenario.finish();
 });
 
-/** What a node does to its disk while it takes a snapshot and lets go of the log below it. */
+/** The disk operations of taking a snapshot and freeing the log below it. */
 const isRewriting = (operation: DiskOperation): boolean =>
   operation.kind === 'rename' || operation.kind === 'remove' || operation.kind === 'sync-directory';
 
-/** Loses its power at the `nth` of these operations; false: there are not so many. */
-function strikeAt(scenario: Scenario, nth: number, isOne: (operation: DiskOperation) => boolean) {
+/** Cuts the power at the `nth` of these operations. False: there are fewer. */
+function crashAt(scenario: Scenario, nth: number, isOne: (operation: DiskOperation) => boolean) {
   const disk = scenario.world.disk(1 as NodeId);
   let left = nth;
-  let hasStruck = false;
+  let hasCrashed = false;
   disk.onOperation = (phase, operation) => {
     if (phase !== 'completed' || !isOne(operation) || --left > 0) return;
     disk.onOperation = null;
-    hasStruck = true;
+    hasCrashed = true;
     scenario.powerOff(1);
   };
   scenario.snapshot(1);
   scenario.pass(300);
   disk.onOperation = null;
-  return hasStruck;
+  return hasCrashed;
 }
 
-describe('a lone node that rewrites what it holds', () => {
+describe('a single node that compacts its log', () => {
   const isSnapshot = (operation: DiskOperation): boolean =>
     operation.kind !== 'list' && operation.kind !== 'create' && operation.kind !== 'read';
 
-  test('etcd#14685: has all of it whenever its power goes', () => {
-    const scenario = startScenario(1, SMALL, NOBODY);
+  test('etcd#14685: keeps all data whenever it loses power', () => {
+    const scenario = startScenario(1, SMALL, NO_CLIENTS);
     let value = 0;
     for (let nth = 1; nth <= 12; nth++) {
-      const told = scenario.request((client) => client.put('k', `${++value}`));
-      strikeAt(scenario, nth, isSnapshot);
+      const result = scenario.request((client) => client.put('k', `${++value}`));
+      crashAt(scenario, nth, isSnapshot);
       scenario.start(1);
       expect(scenario.read('k')).toBe(`${value}`);
       const next = scenario.request((client) => client.put('other', 'x'));
-      expect(next.revision).toBe(told.revision + 1);
+      expect(next.revision).toBe(result.revision + 1);
     }
     scenario.finish();
   });
 
   test('etcd#17780: never goes back in its revisions, though the last one was a removal', () => {
-    const scenario = startScenario(1, SMALL, NOBODY);
+    const scenario = startScenario(1, SMALL, NO_CLIENTS);
     let highest = 0;
     for (let nth = 1; nth <= 6; nth++) {
       for (let n = 0; n < 40; n++) {
@@ -103,7 +103,7 @@ describe('a lone node that rewrites what it holds', () => {
       scenario.request((client) => client.put('last', 'x'));
       const gone = scenario.request((client) => client.remove('last'));
       expect(gone.revision).toBeGreaterThan(highest);
-      strikeAt(scenario, nth, isRewriting);
+      crashAt(scenario, nth, isRewriting);
       if (scenario.cluster.running().length > 0) scenario.powerOff(1);
       scenario.start(1);
       expect(scenario.read('last')).toBe(null);
@@ -115,7 +115,7 @@ describe('a lone node that rewrites what it holds', () => {
   });
 });
 
-test('etcd#18055: a follower that is sent two snapshots, one upon the other, installs one', () => {
+test('etcd#18055: a follower that is sent two snapshots in a row installs one', () => {
   const scenario = startScenario(3, SMALL, { thinkMs: 4 });
   scenario.until(() => scenario.hasApplied(30));
   const id = scenario.follower();
@@ -125,8 +125,8 @@ test('etcd#18055: a follower that is sent two snapshots, one upon the other, ins
   scenario.until(isPast);
   scenario.heal();
   const files = () => scenario.state(id).groups[0]!.files;
-  // The first is here, and a disk that hangs keeps it from the store. Its leader goes meanwhile,
-  // and the next one has a newer snapshot to send.
+  // The first snapshot has arrived, but a stalled disk delays its installation. Meanwhile the
+  // leader fails, and the next one has a newer snapshot.
   scenario.until(() => files().receipt?.phase === 'landed');
   const first = files().receipt!.identity.index;
   scenario.stallDisk(id, 4_000);
@@ -141,12 +141,12 @@ test('etcd#18055: a follower that is sent two snapshots, one upon the other, ins
   scenario.finish();
 });
 
-test('etcd#20418: a leader that was paused answers no read from what it knew before', () => {
-  const scenario = startScenario(3, {}, NOBODY);
+test('etcd#20418: a leader that was paused serves no read from its old state', () => {
+  const scenario = startScenario(3, {}, NO_CLIENTS);
   scenario.request((client) => client.put('k', 'old'));
   const paused = scenario.awaitLeader();
-  const asker = scenario.client(paused);
-  // Its heartbeats are answered, and the answers are late.
+  const requester = scenario.client(paused);
+  // The replies to its heartbeats are delayed.
   const late = scenario.others(paused).map((id) => ({ id, rule: scenario.hold(id, paused) }));
   scenario.pass(60);
   scenario.pause(paused);
@@ -157,33 +157,33 @@ test('etcd#20418: a leader that was paused answers no read from what it knew bef
   const writer = scenario.client(next);
   writer.put('k', 'new');
   expect(writer.answer()?.status).toBe(STATUS.OK);
-  // The write is acknowledged: from here on no read may find what was there before.
-  asker.get('k');
+  // The write is acknowledged, so no later read may see the old value.
+  requester.get('k');
   for (const { id, rule } of late) if (id !== next) scenario.release(rule);
   scenario.pass(1);
-  // It wakes up, hears that it was the leader a while ago, and is asked.
+  // The old leader resumes, and gets the delayed replies and a read.
   scenario.resume(paused);
   scenario.pass(2);
   expect(scenario.leaders()).toContain(paused);
   for (const { id, rule } of late) if (id === next) scenario.release(rule);
   scenario.pass(2);
   scenario.heal();
-  const told = asker.answer();
-  expect(told === null || told.status === NO_STATUS || told.value === 'new').toBe(true);
+  const result = requester.answer();
+  expect(result === null || result.status === NO_STATUS || result.value === 'new').toBe(true);
   expect(scenario.read('k')).toBe('new');
   scenario.finish();
 });
 
-test('etcd#15247: a leader whose disk hangs lets nothing expire that others keep alive', () => {
-  const scenario = startScenario(3, {}, NOBODY);
-  const LIFE_MS = 1_500;
+test('etcd#15247: a leader whose disk hangs expires no key that is being refreshed', () => {
+  const scenario = startScenario(3, {}, NO_CLIENTS);
+  const TTL_MS = 1_500;
   const propose = (id: number, operation: number, value: string): void => {
-    const deadline = scenario.state(id).wall + LIFE_MS;
+    const deadline = scenario.state(id).wall + TTL_MS;
     const key = asciiBytes('alive');
     const command = encodeCommand({ operation, key, value: asciiBytes(value), deadline });
     scenario.propose(id, command);
   };
-  // Log time needs everybody's clock, which comes with the first heartbeats.
+  // Log time needs every node's clock, which arrives with the first heartbeats.
   scenario.request((client) => client.put('other', 'x'));
   scenario.pass(100);
   const stuck = scenario.awaitLeader();
@@ -192,15 +192,15 @@ test('etcd#15247: a leader whose disk hangs lets nothing expire that others keep
   expect(scenario.read('alive')).toBe('x');
   scenario.stallDisk(stuck, 4_000);
   for (let passedMs = 0; passedMs < 6_000; passedMs += 200) {
-    // Whoever else leads, or the one that hangs as long as it is the only one.
+    // The new leader, or the stalled one while there is no other.
     const leaders = scenario.leaders();
     const id = leaders.find((leader) => leader !== stuck) ?? leaders[0];
     if (id !== undefined) propose(id, OPERATION.EXPIRE, '');
     scenario.pass(200);
   }
   expect(scenario.read('alive')).toBe('x');
-  // It does end when nobody keeps it any more.
-  scenario.pass(LIFE_MS + 500);
+  // The key does expire once it is no longer refreshed.
+  scenario.pass(TTL_MS + 500);
   expect(scenario.read('alive')).toBe(null);
   scenario.finish();
 });

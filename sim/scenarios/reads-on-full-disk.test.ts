@@ -1,4 +1,4 @@
-/** Disks without any room: nothing can be written any more, and everything can be read. */
+/** Completely full disks block all writes and no reads. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -16,7 +16,7 @@ function begin(): { readonly scenario: Scenario; readonly leader: number } {
   return { scenario, leader: scenario.leader()! };
 }
 
-/** These have no free byte any more; then somebody deletes until that is refused, and for a while after. */
+/** Fills these disks. Then a client deletes until it is refused, and for a while longer. */
 function exhaust(scenario: Scenario, ids: readonly number[]): Client {
   for (const id of ids) {
     const disk = scenario.world.disk(nodeId(id));
@@ -34,7 +34,7 @@ function exhaust(scenario: Scenario, ids: readonly number[]): Client {
   return deleter;
 }
 
-test('a leader takes no deletes for which its followers have no room, so that no read waits for them', () => {
+test('a leader refuses deletes that its followers cannot store, so that no read waits for them', () => {
   const { scenario, leader } = begin();
   const deleter = exhaust(scenario, scenario.others(leader));
   expect(deleter.answer()).toMatchObject({ code: 'DISK_FULL', outcome: 'not-applied' });
@@ -46,11 +46,11 @@ test('a leader takes no deletes for which its followers have no room, so that no
   scenario.finish();
 });
 
-test('who is elected while nobody has any room can be read from', () => {
+test('a leader elected while all disks are full serves reads', () => {
   const { scenario, leader } = begin();
   exhaust(scenario, [1, 2, 3]);
   const { raft } = scenario.state(leader).groups[0]!;
-  // Operators are not asked whether there is room: at last the followers take nothing more.
+  // Operator commands skip the space check, so the followers end up accepting nothing.
   const remove = encodeCommand({ operation: OPERATION.DELETE, key: asciiBytes('none') });
   for (let n = 0; n < 100 && raft.commitIndex === lastIndex(raft.log); n++) {
     scenario.propose(leader, remove);

@@ -1,11 +1,11 @@
-/** A state that is found wrong while a leader's snapshot is on its way into the store. */
+/** A state is found to have diverged while the store loads a snapshot from the leader. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { isNaming, SNAPSHOT_SIZES } from '../../src/core/snapshots/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Node `late` loads a snapshot of `leader`'s, in small pieces, from a disk that is slow from now on. */
+/** Node `late` loads the leader's snapshot in small pieces, from a disk that is now slow. */
 function loadSlowly(scenario: Scenario, late: number, leader: number): void {
   scenario.isolate(late);
   const client = scenario.client(leader);
@@ -21,7 +21,7 @@ function loadSlowly(scenario: Scenario, late: number, leader: number): void {
   knobs.latency = { min: 30_000, spread: 0, max: 30_000 };
 }
 
-test('what was begun before is given up, and the next snapshot is taken', () => {
+test('the node abandons the current load and accepts the next snapshot', () => {
   const snapshotSizes = { ...SNAPSHOT_SIZES, readBytesMax: 1024 };
   const scenario = startScenario(
     3,
@@ -35,7 +35,7 @@ test('what was begun before is given up, and the next snapshot is taken', () => 
   loadSlowly(scenario, late, leader);
   const group = scenario.state(late).groups[0]!;
   const { index } = group.installing!.meta;
-  // The next leader has the whole log, which is quicker than our disk.
+  // The next leader has the whole log, and sends it faster than this disk loads.
   scenario.powerOff(leader);
   scenario.awaitNewLeader(leader);
   scenario.until(() => group.store.appliedIndex >= index);
@@ -50,7 +50,7 @@ test('what was begun before is given up, and the next snapshot is taken', () => 
   scenario.finish();
 });
 
-/** On this node's disk the name of the next snapshot takes 300 ms, the log 100 ms, a load 200 ms. */
+/** On this disk, renaming the next snapshot takes 300 ms, a log write 100 ms, a load 200 ms. */
 function slowNames(scenario: Scenario, id: number): void {
   const disk = scenario.world.disk(nodeId(id));
   const { knobs } = disk.options;
@@ -68,7 +68,7 @@ function slowNames(scenario: Scenario, id: number): void {
   };
 }
 
-test("our own snapshot's mark is durable while the leader's of the same index is loaded", () => {
+test("a node's own snapshot mark becomes durable while it loads the leader's of the same index", () => {
   const scenario = startScenario(3, { hashMs: 50 }, { clients: 0 });
   for (let n = 0; n < 20; n++) scenario.request((client) => client.put(`k${n}`, 'v'));
   scenario.pass(500);

@@ -1,4 +1,4 @@
-/** Stores whose own log says that they have a seat, and who have none. */
+/** Stores that are members according to their own log, but not according to the cluster. */
 import { expect, test } from 'vitest';
 import { groupId, nodeId } from '../../src/base/units.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
@@ -6,7 +6,7 @@ import type { Configuration } from '../../src/core/types.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** Everybody begins with a snapshot, so that a log tells of seats as soon as its node starts. */
+/** Every node has a snapshot, so it knows a configuration as soon as it starts. */
 function snapshotted(nodes: number): Scenario {
   const scenario = startScenario(nodes, { snapshotLogBytes: 4_000, trailingEntries: 0 });
   const hasSnapshots = (): boolean =>
@@ -15,15 +15,18 @@ function snapshotted(nodes: number): Scenario {
   return scenario;
 }
 
-const seatsAt = (scenario: Scenario, id: number): Configuration =>
+const configurationAt = (scenario: Scenario, id: number): Configuration =>
   currentConfiguration(scenario.state(id).groups[0]!.raft);
 
-function isSeated(scenario: Scenario, store: string): boolean {
+function isPromoted(scenario: Scenario, store: string): boolean {
   const leader = scenario.leader();
-  return leader !== null && seatsAt(scenario, leader).voters.some((voter) => voter.store === store);
+  return (
+    leader !== null &&
+    configurationAt(scenario, leader).voters.some((voter) => voter.store === store)
+  );
 }
 
-test('an empty node whose id is in no configuration hears which ids the cluster has', () => {
+test("an empty node whose id is in no configuration learns the cluster's ids", () => {
   const scenario = startScenario(4);
   scenario.until(() => scenario.hasApplied(20));
   const leader = scenario.leader()!;
@@ -34,8 +37,8 @@ test('an empty node whose id is in no configuration hears which ids the cluster 
     members.map((id) => scenario.state(id).self!),
     [],
   );
-  const isOut = (): boolean => seatsAt(scenario, leader).voters.length === 3;
-  scenario.until(() => isOut() && seatsAt(scenario, leader).outgoing.length === 0);
+  const isOut = (): boolean => configurationAt(scenario, leader).voters.length === 3;
+  scenario.until(() => isOut() && configurationAt(scenario, leader).outgoing.length === 0);
   scenario.cluster.wipe(nodeId(stranger!));
   scenario.start(stranger!);
   scenario.pass(2_000);
@@ -43,13 +46,13 @@ test('an empty node whose id is in no configuration hears which ids the cluster 
   expect(heard.map(({ status }) => status.ids)).toEqual(members.map(() => members));
 });
 
-test('a successor that was taken by an entry which is cut off is taken again', () => {
+test('a replacement is added again if the entry that added it is truncated', () => {
   const scenario = snapshotted(5);
   const leader = scenario.leader()!;
   const lost = scenario.others(leader)[0]!;
   scenario.cluster.wipe(nodeId(lost));
   scenario.start(lost);
-  scenario.until(() => seatsAt(scenario, leader).learners.length > 0);
+  scenario.until(() => configurationAt(scenario, leader).learners.length > 0);
   for (const id of scenario.others(leader)) {
     if (id === lost) continue;
     for (const one of [leader, lost]) {
@@ -59,10 +62,10 @@ test('a successor that was taken by an entry which is cut off is taken again', (
   }
   scenario.pass(2_000);
   scenario.heal();
-  scenario.until(() => isSeated(scenario, scenario.store(lost)), { ms: 30_000 });
+  scenario.until(() => isPromoted(scenario, scenario.store(lost)), { ms: 30_000 });
 });
 
-test('a store whose seat went to an empty one by mistake is taken in again', () => {
+test('a store that an empty one replaced by mistake is added again', () => {
   const scenario = snapshotted(3);
   const id = scenario.others(scenario.leader()!)[0]!;
   const old = scenario.store(id);
@@ -74,19 +77,19 @@ test('a store whose seat went to an empty one by mistake is taken in again', () 
   scenario.start(id);
   const isReplaced = (): boolean =>
     scenario.leader() !== null &&
-    !isSeated(scenario, old) &&
-    isSeated(scenario, scenario.store(id));
+    !isPromoted(scenario, old) &&
+    isPromoted(scenario, scenario.store(id));
   scenario.until(isReplaced);
   scenario.pass(1_000);
   scenario.powerOff(id);
   scenario.cluster.wipe(nodeId(id));
   disk.effects = effects;
   scenario.start(id);
-  scenario.until(() => isSeated(scenario, old), { ms: 30_000 });
+  scenario.until(() => isPromoted(scenario, old), { ms: 30_000 });
 });
 
 test.each([false, true])(
-  'a successor goes when its predecessor is back, and leads: %s',
+  'a replacement is removed when the old store returns, and leads: %s',
   (leads) => {
     const scenario = startScenario(3);
     scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
@@ -96,7 +99,8 @@ test.each([false, true])(
     const { effects } = disk;
     scenario.cluster.wipe(nodeId(id));
     scenario.start(id);
-    const learners = (): number => seatsAt(scenario, scenario.awaitLeader()).learners.length;
+    const learners = (): number =>
+      configurationAt(scenario, scenario.awaitLeader()).learners.length;
     scenario.until(() => learners() > 0);
     scenario.powerOff(id);
     scenario.cluster.wipe(nodeId(id));

@@ -1,4 +1,4 @@
-/** What one connection may count on: its requests are executed in the order in which they were sent. */
+/** The requests of one connection execute in the order in which they were sent. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { type NodeId, nodeId } from '../../src/base/units.ts';
@@ -8,24 +8,24 @@ import { OPERATION } from '../../src/core/types.ts';
 import { GROUP_ZERO } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 
-test('a read shows no less than the read before it, though that one waits for somebody’s write', () => {
+test('a read is no older than the previous one, which waits for another client’s write', () => {
   const scenario = startScenario(1, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   const writer = scenario.client(1);
   const reader = scenario.client(1);
-  // They come in one turn: the read is executed with the entry, when that is on the disk.
+  // Both arrive in one turn, so the read executes with the entry once that is durable.
   writer.put('k', 'new');
   reader.get('k');
   const { scheduler } = scenario.world;
   scheduler.runUntil(scheduler.nowUs() + 120);
-  // This one comes while the disk is at work.
+  // This one arrives while the disk is busy.
   reader.get('k');
   expect(reader.answer()).not.toBe(null);
   expect(reader.replies.map(({ value }) => value)).toEqual(['new', 'new']);
   scenario.finish();
 });
 
-test('a read shows no less than the read before it, though that one waited with somebody who had written', () => {
+test('a read is no older than the previous one, which was batched with a writer’s read', () => {
   const scenario = startScenario(1, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   const writer = scenario.client(1);
@@ -33,7 +33,7 @@ test('a read shows no less than the read before it, though that one waited with 
   scenario.world.disk(nodeId(1)).slow(50_000);
   writer.put('k', 'new');
   scenario.pass(1);
-  // They come in one turn, while the disk is at work: one of them has to see the write, and so do both.
+  // Both arrive in one turn while the disk is busy. One must see the write, so both do.
   scenario.pause(1);
   writer.get('k');
   reader.get('k');
@@ -69,7 +69,7 @@ test('a read does not show what its connection wrote after it, though voters cha
   expect(client.replies[0]!.value).toBe('old');
 });
 
-test('what was asked behind a request of unknown outcome ends with it', () => {
+test('requests behind one of unknown outcome fail with it', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   const leader = scenario.awaitLeader();
@@ -84,7 +84,7 @@ test('what was asked behind a request of unknown outcome ends with it', () => {
   scenario.finish();
 });
 
-test('of a write that another leader has cut off nobody says that it was not applied', () => {
+test('a write that another leader truncated is not reported as not applied', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   const leader = scenario.awaitLeader();
@@ -92,17 +92,17 @@ test('of a write that another leader has cut off nobody says that it was not app
   scenario.isolate(leader);
   client.put('k', 'new');
   const { scheduler } = scenario.world;
-  const heirs = (): number[] => scenario.leaders().filter((id) => id !== leader);
-  while (heirs().length === 0) scheduler.runUntil(scheduler.nowUs() + 20);
-  // What it writes takes the place of our entry, and is committed by nobody yet: ours may still win.
-  scenario.kill(scenario.others(leader).find((id) => id !== heirs()[0])!);
+  const newLeaders = (): number[] => scenario.leaders().filter((id) => id !== leader);
+  while (newLeaders().length === 0) scheduler.runUntil(scheduler.nowUs() + 20);
+  // The new leader's entry replaces the old one but is not committed, so the old one may still win.
+  scenario.kill(scenario.others(leader).find((id) => id !== newLeaders()[0])!);
   scenario.stallDisk(leader, 8_000);
   scenario.heal();
   expect(client.answer()?.outcome).toBe('unknown');
   scenario.finish();
 });
 
-test('who leads again answers what it is asked now, before what it was asked then is settled', () => {
+test('a re-elected leader answers new requests before its old ones are resolved', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   const leader = scenario.awaitLeader();
@@ -134,7 +134,7 @@ test('a read does not show what its connection wrote after it, though a snapshot
   scenario.converge();
   const leader = scenario.awaitLeader();
   const group = scenario.state(leader).groups[0]!;
-  // Their ends make entries, without anybody who asks.
+  // Their expiry creates entries without any request.
   for (let n = 0; n < 300; n++) {
     const deadline = group.store.logTime + 3_000 + n * 50;
     const command = {
@@ -148,12 +148,13 @@ test('a read does not show what its connection wrote after it, though a snapshot
   scenario.pass(1_000);
   const disk = scenario.world.disk(nodeId(leader));
   disk.occupy(disk.freeBytes() - 100_000);
-  // The others have room, but less than the reserve: else the leader would hand over before it is stuck.
+  // The others have less space than the reserve. Otherwise the leader would transfer leadership
+  // before it blocks.
   for (const id of scenario.others(leader)) {
     const other = scenario.world.disk(nodeId(id));
     other.occupy(other.freeBytes() - 1_000_000);
   }
-  // An entry waits for a segment there: the others commit it, and it is not applied here.
+  // An entry waits for a segment on this node. The others commit it, but this node cannot apply it.
   const isStuck = (): boolean => {
     const { queue, flushes } = scenario.state(leader).wal!;
     const isBehind = group.raft.commitIndex > group.store.appliedIndex;
@@ -162,13 +163,13 @@ test('a read does not show what its connection wrote after it, though a snapshot
   scenario.until(isStuck, { ms: 60_000 });
   const client = scenario.client(leader);
   client.get('k');
-  const heir = scenario.awaitNewLeader(leader);
-  scenario.until(() => group.raft.leader === heir);
+  const newLeader = scenario.awaitNewLeader(leader);
+  scenario.until(() => group.raft.leader === newLeader);
   expect(group.safe).toHaveLength(1);
   client.put('k', 'new');
   scenario.pass(100);
   expect(client.replies).toEqual([]);
-  scenario.snapshot(heir);
+  scenario.snapshot(newLeader);
   client.answer();
   expect(group.installedIndex).toBeGreaterThan(0);
   expect(client.replies[0]!.outcome).toBe('not-applied');

@@ -1,4 +1,4 @@
-/** A node finds its log damaged, ends, and is started again before anybody could help. */
+/** A node finds its log damaged, and restarts before a peer can help. */
 import { expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../src/core/entry.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
@@ -8,7 +8,7 @@ import { tailOf } from '../../src/core/wal/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-/** A cluster whose last write is in every log, and no later flush that says so. */
+/** A cluster whose last write is in every log, with no later flush to confirm it. */
 function written(nodes: number): Scenario {
   const scenario = startScenario(nodes, { idleMarkMs: 3_600_000 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
@@ -25,10 +25,10 @@ function written(nodes: number): Scenario {
 }
 
 /**
- * The power goes during the next flush, of which the header alone is on the disk: nothing else says
- * that the last entry was durable. And that entry has a bad sector.
+ * Power fails during the next flush, and only its header reaches the disk. Nothing else shows that
+ * the last entry was durable. That entry also has a bad sector.
  */
-function spoilLastEntry(scenario: Scenario, id: number): void {
+function damageLastEntry(scenario: Scenario, id: number): void {
   const { wal, groups } = scenario.state(id);
   const { file, at } = scenario.locate(id, groups[0]!.raft.log.entries.at(-1)!);
   const [header] = nextFlush(wal!);
@@ -52,9 +52,9 @@ function nextFlush({ config, end, durableEnd, claimedFirstLive, ordinal }: WalSt
   return encodeFlush(config.storeId, header, []);
 }
 
-test('a node alone refuses its damaged log at every start', () => {
+test('a single node refuses its damaged log at every start', () => {
   const scenario = written(1);
-  spoilLastEntry(scenario, 1);
+  damageLastEntry(scenario, 1);
   for (let starts = 1; starts <= 3; starts++) {
     scenario.start(1);
     scenario.expectsFailures = true;
@@ -65,11 +65,11 @@ test('a node alone refuses its damaged log at every start', () => {
   }
 });
 
-test('a follower that is started twice with its damaged log gets back what it had', () => {
+test('a follower that starts twice with a damaged log gets its entries back', () => {
   const scenario = written(3);
   const id = scenario.follower();
   const store = scenario.store(id);
-  spoilLastEntry(scenario, id);
+  damageLastEntry(scenario, id);
   scenario.isolate(id);
   for (let starts = 0; starts < 2; starts++) {
     scenario.start(id);

@@ -27,7 +27,7 @@ import { Cluster } from '../run/cluster.ts';
 import { GROUP_ZERO, type NodeKnobs, type RunConfig } from '../run/config.ts';
 import { History } from '../run/history.ts';
 import { hasConverged } from '../run/liveness.ts';
-import { newestLeader } from '../run/seats.ts';
+import { newestLeader } from '../run/membership.ts';
 import type { SimulatedFile } from '../world/disk-file.ts';
 import type { Failure } from '../world/faults.ts';
 import type { Rule } from '../world/net-peers.ts';
@@ -125,7 +125,7 @@ export class Scenario {
   }
 
   checkHistory(): void {
-    const { verdict } = checkLinearizable(this.history.toJudge(), storeModel, DEFAULT_LIMITS);
+    const { verdict } = checkLinearizable(this.history.toCheck(), storeModel, DEFAULT_LIMITS);
     this.check(verdict === 'linearizable', `the history is ${verdict}`, 'linearizable');
   }
 
@@ -295,7 +295,7 @@ export class Scenario {
       net: world.net,
       scheduler: world.scheduler,
       stream: world.streams.stream(`client:${name}`),
-      dawdling: world.streams.stream(`dawdling:${name}`),
+      readPauses: world.streams.stream(`dawdling:${name}`),
       workload: config.workload,
       isOld: config.isOld,
       nodes: this.reachable,

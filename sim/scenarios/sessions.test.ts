@@ -1,4 +1,4 @@
-/** Sessions of clients that outlive more than they know of. */
+/** Clients keep their sessions across events that they do not notice. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -12,15 +12,15 @@ const LOST_TAIL = { keep: 0, drop: 1, garble: 0, reorder: 0 };
 const open = (scenario: Scenario): number =>
   scenario.request((client) => client.openSession()).revision;
 
-/** Writes once under the session: OK, or why not. */
+/** Writes once in the session. Returns OK or the error. */
 function put(scenario: Scenario, session: number, sequence: number, key: string): string {
   const client = scenario.client(scenario.awaitLeader());
   client.putWithin(session, sequence, key, `${sequence}`);
-  const told = client.answer();
-  return told === null ? 'no answer' : (told.code ?? 'OK');
+  const result = client.answer();
+  return result === null ? 'no answer' : (result.code ?? 'OK');
 }
 
-test('a session of a cluster that is no more is unknown to the next one at the same addresses', () => {
+test("a new cluster at the same addresses does not know the old cluster's session", () => {
   const before = startScenario(3, {}, NO_CLIENTS, '1');
   const old = open(before);
   expect(put(before, old, 1, 'x')).toBe('OK');
@@ -33,7 +33,7 @@ test('a session of a cluster that is no more is unknown to the next one at the s
   expect(put(scenario, other, 3, 'y')).toBe('OK');
 });
 
-test('a session that was lost with the power is not taken for one that was opened since', () => {
+test('a session lost in a power failure is not confused with a newer one', () => {
   const settings = { ...DEFAULT_SETTINGS, durability: 'unsafe' } as const;
   const scenario = startScenario(3, { settings, idleMarkMs: 60_000 }, NO_CLIENTS);
   scenario.request((client) => client.put('k', 'old'));
@@ -41,7 +41,7 @@ test('a session that was lost with the power is not taken for one that was opene
   const old = open(scenario);
   const { revision } = scenario.state(scenario.awaitLeader()).groups[0]!.store;
   expect(put(scenario, old, 1, 'x')).toBe('OK');
-  scenario.cluster.losePromises();
+  scenario.cluster.allowDataLoss();
   for (const id of [1, 2, 3]) {
     scenario.world.disk(nodeId(id)).options.knobs.crash = LOST_TAIL;
     scenario.powerOff(id);
@@ -58,7 +58,7 @@ test('a session that was lost with the power is not taken for one that was opene
   expect(scenario.read('x')).toBe(null);
 });
 
-test('a session that is used all the time does not end when a node comes back', () => {
+test('a session in constant use does not expire when a node returns', () => {
   const settings = { ...DEFAULT_SETTINGS, sessionIdleMs: 2_000 };
   const scenario = startScenario(3, { settings }, NO_CLIENTS);
   scenario.request((client) => client.put('k', 'old'));
@@ -66,7 +66,7 @@ test('a session that is used all the time does not end when a node comes back', 
   const [late, away] = scenario.others(leader) as [NodeId, NodeId];
   scenario.world.clock(nodeId(late)).step(-3_600_000);
   scenario.powerOff(away);
-  // Whoever leads next hears of two clocks, and log time waits for the one that is late.
+  // The next leader knows two clocks, and log time waits for the slower one.
   scenario.kill(leader);
   scenario.pass(50);
   scenario.start(leader);

@@ -1,4 +1,4 @@
-/** What a stale answer says of its own age. */
+/** The age that a stale read reports. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import type { Reply } from './client.ts';
@@ -20,7 +20,7 @@ function seenAt(scenario: Scenario, id: number): Reply {
   return client.answer()!;
 }
 
-test('whoever is up to date says so', () => {
+test('an up-to-date node reports a small age', () => {
   const scenario = written();
   for (const id of scenario.world.nodes) {
     const { value, staleMs } = seenAt(scenario, id);
@@ -30,7 +30,7 @@ test('whoever is up to date says so', () => {
   }
 });
 
-test('a follower whose disk stands still hears its leader, and shows what is old', () => {
+test('a follower with a stalled disk reports its state as old despite heartbeats', () => {
   const scenario = written();
   const follower = scenario.follower();
   scenario.stallDisk(follower, 8_000);
@@ -41,10 +41,10 @@ test('a follower whose disk stands still hears its leader, and shows what is old
   expect(staleMs).toBeGreaterThan(3_900);
 });
 
-test('whoever comes back and hears nobody cannot say', () => {
+test('a restarted, isolated node reports an unknown age', () => {
   const scenario = written();
   const follower = scenario.follower();
-  // What it knows to be committed when it starts is what its snapshot says.
+  // At startup, its commit index comes from its snapshot.
   scenario.snapshot(follower);
   scenario.until(() => scenario.snapshotIndex(follower) > 0);
   scenario.powerOff(follower);
@@ -56,7 +56,7 @@ test('whoever comes back and hears nobody cannot say', () => {
   scenario.finish();
 });
 
-test('whoever was suspended cannot say how old its state is', () => {
+test('a node that was suspended reports an unknown age', () => {
   const scenario = written();
   const follower = scenario.follower();
   scenario.suspend(follower);
@@ -67,10 +67,10 @@ test('whoever was suspended cannot say how old its state is', () => {
   expect(seenAt(scenario, follower)).toMatchObject({ value: 'old', staleMs: CANNOT_SAY });
 });
 
-test('a leader that was replaced in its sleep does not sell what it has for new', () => {
+test('a leader that was deposed while paused does not report its state as fresh', () => {
   const scenario = written();
   const leader = scenario.awaitLeader();
-  // It will find the answers when it wakes.
+  // It gets the replies when it resumes.
   scenario.awaitHeartbeat(leader);
   scenario.pause(leader);
   scenario.pass(10);
@@ -88,7 +88,7 @@ test('a leader that was replaced in its sleep does not sell what it has for new'
   }
 });
 
-test('a state that was just replaced by an older one is not as new as the one before', () => {
+test('a state that was just replaced by an older one reports a greater age', () => {
   const scenario = startScenario(3, { hashMs: 50 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.pass(500);
@@ -105,7 +105,7 @@ test('a state that was just replaced by an older one is not as new as the one be
   scenario.until(() => group.rebuild !== null);
   const client = scenario.client(id);
   for (let turn = 0; turn < 1_000 && group.rebuild !== null; turn++) {
-    // Its turns take a while: what comes meanwhile is taken in together, the end of the rebuild too.
+    // Its turns are slow, so one turn handles many inputs, including the end of the rebuild.
     scenario.pause(id);
     client.getStale('k');
     scenario.pass(1);

@@ -1,4 +1,4 @@
-/** A leader whose disk stands still: it can be heard, and is of no use. */
+/** A leader with a stalled disk sends heartbeats but makes no progress. */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
@@ -7,7 +7,7 @@ import type { Scenario } from './scenario.ts';
 
 const STALL_MS = 30_000;
 
-/** Three nodes; from now on the disk of the leader, which is named, completes nothing. */
+/** Starts three nodes and stalls the leader's disk. */
 function stalled(): { readonly scenario: Scenario; readonly leader: number } {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
@@ -18,18 +18,18 @@ function stalled(): { readonly scenario: Scenario; readonly leader: number } {
   return { scenario, leader };
 }
 
-test('a leader whose disk stands still hands over to somebody whose disk does not', () => {
+test('a leader with a stalled disk transfers leadership to a node with a working one', () => {
   const { scenario, leader } = stalled();
   scenario.client(leader).put('k', 'new');
   const { electionTimeoutMs } = scenario.cluster.config.node;
-  const isHandedOver = (): boolean => scenario.leaders().some((id) => id !== leader);
-  scenario.until(isHandedOver, { ms: 3 * electionTimeoutMs });
+  const isTransferred = (): boolean => scenario.leaders().some((id) => id !== leader);
+  scenario.until(isTransferred, { ms: 3 * electionTimeoutMs });
   scenario.request((client) => client.put('k', 'newer'));
   scenario.pass(STALL_MS);
   scenario.finish();
 });
 
-test('a confirmed read that must see what our disk does not hold is refused in time', () => {
+test('a confirmed read that waits for the stalled disk is refused in time', () => {
   const { scenario, leader } = stalled();
   scenario.client(leader).put('k', 'new');
   const { commitIndex } = scenario.state(leader).groups[0]!.raft;
@@ -41,13 +41,13 @@ test('a confirmed read that must see what our disk does not hold is refused in t
   scenario.finish();
 });
 
-test('a stalled leader asks somebody else when the first one cannot take the office', () => {
+test('a stalled leader tries another transfer target when the first cannot lead', () => {
   const scenario = startScenario(3, { snapshotLogBytes: 4_000, trailingEntries: 0 });
   const hasSnapshot = (id: number): boolean => scenario.snapshotIndex(id) > 0;
   scenario.until(() => scenario.leader() !== null && [1, 2, 3].every(hasSnapshot));
   scenario.pass(200);
   const leader = scenario.leader()!;
-  // Its state is gone, and the snapshot that would replace it lies on the disk that stands still.
+  // The target has lost its state, and the snapshot that it needs is on the stalled disk.
   const ill = scenario.others(leader)[0]!;
   scenario.powerOff(ill);
   for (const { file } of scenario.files(ill, '.snapshot')) {

@@ -1,4 +1,4 @@
-/** A state that differs from the others', though every log is right. */
+/** One replica's state differs from the others, although all logs are correct. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { isNaming } from '../../src/core/snapshots/state.ts';
@@ -16,7 +16,7 @@ function working(nodes: number): Scenario {
   return scenario;
 }
 
-/** As if a bit of memory had flipped: from here on the chain of this node is another. */
+/** Changes the node's hash chain, as a flipped bit in memory would. */
 function corrupt(scenario: Scenario, id: number): void {
   scenario.cluster.corrupted.add(nodeId(id));
   const { store } = scenario.state(id).groups[0]!;
@@ -26,7 +26,7 @@ function corrupt(scenario: Scenario, id: number): void {
 const mismatches = (scenario: Scenario, id: number): number =>
   scenario.state(id).counters.stateHashMismatches;
 
-test('a follower in the minority stands back, and goes on with the state of the majority', () => {
+test("a follower in the minority is quarantined, and gets the majority's state", () => {
   const scenario = working(3);
   const id = scenario.follower();
   corrupt(scenario, id);
@@ -41,7 +41,7 @@ test('a follower in the minority stands back, and goes on with the state of the 
   scenario.checkHistory();
 });
 
-test('a leader in the minority leaves office, and another one heals it', () => {
+test('a leader in the minority steps down, and the next leader repairs it', () => {
   const scenario = working(3);
   const id = scenario.leader()!;
   corrupt(scenario, id);
@@ -53,7 +53,7 @@ test('a leader in the minority leaves office, and another one heals it', () => {
   scenario.settle();
 });
 
-test('in a tie nobody is believed: the leader refuses, and nothing is rebuilt', () => {
+test('in a tie the leader refuses requests, and no state is rebuilt', () => {
   const scenario = working(2);
   corrupt(scenario, scenario.follower());
   const group = scenario.state(scenario.leader()!).groups[0]!;
@@ -68,7 +68,7 @@ test('in a tie nobody is believed: the leader refuses, and nothing is rebuilt', 
   );
 });
 
-test('replicas that agree are asked now and then, and nothing comes of it', () => {
+test('periodic hash checks have no effect on replicas that agree', () => {
   const scenario = working(3);
   scenario.pass(1_000);
   for (const id of [1, 2, 3]) expect(mismatches(scenario, id)).toBe(0);
@@ -76,7 +76,7 @@ test('replicas that agree are asked now and then, and nothing comes of it', () =
   expect(inquest!.testimonies.length).toBe(3);
 });
 
-test('a wrong snapshot that is just being named moves the log on, and the leader takes one that joins', () => {
+test('a wrong snapshot being renamed compacts the log, and the leader takes one that closes the gap', () => {
   const scenario = working(3);
   const leader = scenario.leader()!;
   const id = scenario.follower();
@@ -86,7 +86,7 @@ test('a wrong snapshot that is just being named moves the log on, and the leader
   scenario.pass(200);
   const group = scenario.state(id).groups[0]!;
   const before = scenario.snapshotIndex(id);
-  // What is synced is quick, a name takes its time, and neither waits for the other.
+  // Syncs are fast, renames are slow, and neither waits for the other.
   const { knobs } = scenario.world.disk(nodeId(id)).options;
   knobs.lanes = 4;
   knobs.latency = { min: 500_000, spread: 0, max: 500_000 };
@@ -118,7 +118,7 @@ function misled(): {
   return { scenario, wrong, lagging };
 }
 
-/** Only who was wrong is given another state, and everybody has the right one in the end. */
+/** Only the diverged node is rebuilt, and all nodes end with the correct state. */
 function expectHealed({ scenario, wrong, lagging }: ReturnType<typeof misled>): void {
   const group = scenario.state(wrong).groups[0]!;
   scenario.until(() => group.rebuild !== null);
@@ -129,7 +129,7 @@ function expectHealed({ scenario, wrong, lagging }: ReturnType<typeof misled>): 
   scenario.checkHistory();
 }
 
-test('a wrong state is given to nobody who lags: he gets entries, and makes the majority', () => {
+test('a lagging node gets entries instead of a wrong state, and completes the majority', () => {
   const misleading = misled();
   const { scenario } = misleading;
   scenario.pass(100);
@@ -137,7 +137,7 @@ test('a wrong state is given to nobody who lags: he gets entries, and makes the 
   expectHealed(misleading);
 });
 
-test('a snapshot whose state somebody contradicts waits for a majority, however long that takes', () => {
+test('a snapshot with a disputed hash waits for a majority, however long that takes', () => {
   const misleading = misled();
   const { scenario, wrong } = misleading;
   scenario.pass(5_000);
@@ -146,11 +146,11 @@ test('a snapshot whose state somebody contradicts waits for a majority, however 
   expectHealed(misleading);
 });
 
-test('a snapshot that nobody contradicts goes on without a majority after a while', () => {
+test('an undisputed snapshot proceeds without a majority after a while', () => {
   const scenario = working(3);
   const leader = scenario.leader()!;
   scenario.pass(200);
-  // The others follow, and are no witnesses.
+  // The others follow, but give no hash responses.
   for (const id of scenario.others(leader))
     scenario.state(id).groups[0]!.installedIndex = 1e9 as never;
   scenario.pass(50);

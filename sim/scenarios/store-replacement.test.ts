@@ -1,4 +1,4 @@
-/** A store that is gone for good: who takes its place, and as what. */
+/** Which store replaces a permanently lost one, and in which role. */
 import { expect, test } from 'vitest';
 import { groupId, nodeId, type StoreId } from '../../src/base/units.ts';
 import { allMembers } from '../../src/core/members.ts';
@@ -14,7 +14,7 @@ function configuration(scenario: Scenario): Configuration {
   return currentConfiguration(scenario.state(leader ?? 1).groups[0]!.raft);
 }
 
-test('the successor of a lost learner learns', () => {
+test('the replacement of a lost learner is a learner', () => {
   const scenario = startScenario(3);
   const isFormed = (): boolean =>
     scenario.leader() !== null &&
@@ -43,7 +43,7 @@ test('the successor of a lost learner learns', () => {
   scenario.checkHistory();
 });
 
-test('the successor of a lost store has a successor, if it is lost before it has the vote', () => {
+test('a replacement that is lost before it votes is replaced too', () => {
   const scenario = startScenario(3);
   scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
   const lost = scenario.follower();
@@ -52,23 +52,23 @@ test('the successor of a lost store has a successor, if it is lost before it has
   const first = scenario.store(lost);
   scenario.cluster.wipe(nodeId(lost));
   scenario.start(lost);
-  // It is taken as a learner, and hears of nothing that it would have to catch up with.
+  // It is added as a learner, but receives no entries.
   scenario.until(isLearning);
   const second = scenario.store(lost);
   expect(configuration(scenario).voters.some(({ store }) => store === second)).toBe(false);
   scenario.cluster.wipe(nodeId(lost));
   scenario.start(lost);
-  const isSeated = (): boolean => {
+  const isPromoted = (): boolean => {
     const { voters, learners, outgoing } = configuration(scenario);
     const isNew = (store: string): boolean => store !== first && store !== second;
     const isVoting = voters.some(({ id, store }) => id === lost && isNew(store));
     return isVoting && outgoing.length === 0 && learners.length === 0;
   };
-  scenario.until(isSeated);
+  scenario.until(isPromoted);
   scenario.finish();
 });
 
-test('a successor that does not catch up keeps nobody else from the vote', () => {
+test('a lagging replacement does not block the promotion of another', () => {
   const scenario = startScenario(5);
   scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
   const lost = scenario.others(scenario.leader()!).slice(-2);
@@ -80,7 +80,7 @@ test('a successor that does not catch up keeps nobody else from the vote', () =>
   const isLearning = (id: number): boolean =>
     configuration(scenario).learners.some((learner) => learner.id === id);
   scenario.until(() => lost.every(isLearning));
-  // The first of the two learners falls silent before anybody has the vote.
+  // The first of the two learners goes silent before either is promoted.
   const [silent, other] = configuration(scenario).learners.map(({ id }) => id);
   scenario.powerOff(silent!);
   const isVoting = (): boolean =>
@@ -89,7 +89,7 @@ test('a successor that does not catch up keeps nobody else from the vote', () =>
   scenario.finish();
 });
 
-test('a store that comes back sends its successor away, if that one is gone', () => {
+test('a lost replacement is removed when the old store returns', () => {
   const scenario = startScenario(3);
   scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
   const leader = scenario.awaitLeader();
@@ -97,9 +97,9 @@ test('a store that comes back sends its successor away, if that one is gone', ()
   const { voters } = configuration(scenario);
   scenario.powerOff(lost);
   scenario.pass(12 * scenario.cluster.config.node.electionTimeoutMs);
-  // It was started with an empty disk for a moment: that store was taken in, and will not be seen again.
-  const successor = { id: nodeId(lost), store: 'f'.repeat(32) as StoreId };
-  const learners = [successor];
+  // The node briefly ran with an empty disk. That store was added, and never returns.
+  const replacement = { id: nodeId(lost), store: 'f'.repeat(32) as StoreId };
+  const learners = [replacement];
   scenario.cluster.admin(nodeId(leader), { kind: 'reconfigure', group: GROUP, voters, learners });
   scenario.until(() => configuration(scenario).learners.length === 1);
   scenario.start(lost);
@@ -108,7 +108,7 @@ test('a store that comes back sends its successor away, if that one is gone', ()
   scenario.finish();
 });
 
-test.each([20, 150])('a successor whose syncs take %i ms gets the vote under load', (syncMs) => {
+test.each([20, 150])('a replacement whose syncs take %i ms is promoted under load', (syncMs) => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.converge();
@@ -119,20 +119,20 @@ test.each([20, 150])('a successor whose syncs take %i ms gets the vote under loa
   const { min: leastUs } = scenario.cluster.config.world.disk.syncLatency;
   scenario.world.disk(nodeId(lost)).slow((syncMs * 1_000 * 1_000) / leastUs);
   const client = scenario.client(leader);
-  const isSeated = (): boolean => {
+  const isPromoted = (): boolean => {
     const { voters, outgoing } = configuration(scenario);
     const store = scenario.cluster.node(nodeId(lost))?.state.self?.store;
     return outgoing.length === 0 && voters.some((voter) => voter.store === store);
   };
   const { scheduler } = scenario.world;
-  for (let n = 0; n < 4_000 && !isSeated(); n++) {
+  for (let n = 0; n < 4_000 && !isPromoted(); n++) {
     client.put('k', 'new');
     scheduler.runUntil(scheduler.nowUs() + 5_000);
   }
-  expect(isSeated()).toBe(true);
+  expect(isPromoted()).toBe(true);
 });
 
-test('a store that comes back keeps its vote, and the one that was to have it goes', () => {
+test('a store that returns keeps its vote, and its replacement is removed', () => {
   const scenario = startScenario(3);
   scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
   const node = scenario.follower();

@@ -1,4 +1,4 @@
-/** Snapshots that come faster than one of them gets to a new store. */
+/** The leader takes snapshots faster than it can send one to a new store. */
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { nodeId } from '../../src/base/units.ts';
@@ -45,24 +45,24 @@ class Writing {
     scenario.pass(everyMs);
   }
 
-  /** A node loses its store; whether the new one has its vote before all is written so often. */
+  /** Wipes a node. Returns whether its new store votes within this many rounds of writes. */
   replaceWithin(rounds: number, pace: Pace): boolean {
     const { scenario } = this;
     const id = scenario.follower();
     scenario.cluster.wipe(nodeId(id));
     scenario.start(id);
-    const isSeated = (): boolean => {
+    const isPromoted = (): boolean => {
       const { self } = scenario.state(id);
       const { raft } = scenario.state(scenario.awaitLeader()).groups[0]!;
       return self !== null && isVoter(currentConfiguration(raft), self);
     };
     const end = this.written + rounds * KEYS;
-    while (!isSeated() && this.written < end) this.write(pace);
-    return isSeated();
+    while (!isPromoted() && this.written < end) this.write(pace);
+    return isPromoted();
   }
 }
 
-test('a new store gets its vote while everybody writes on', () => {
+test('a new store is promoted while writes continue', () => {
   const writing = new Writing({
     snapshotLogBytes: 16 * KIB,
     trailingBytesMax: 4 * KIB,
@@ -72,7 +72,7 @@ test('a new store gets its vote while everybody writes on', () => {
   expect(writing.replaceWithin(10, FAST)).toBe(true);
 });
 
-test('… over a link that carries four times as much as they write', () => {
+test('a new store is promoted over a link with four times the write rate', () => {
   const writing = new Writing({
     segmentBytes: 32 * KIB,
     logDiskBytesMax: KEYS * KIB,
@@ -83,7 +83,7 @@ test('… over a link that carries four times as much as they write', () => {
     inflightBytesMax: 16 * KIB,
     snapshotSizes: { ...SNAPSHOT_SIZES, chunkBytesMax: 4 * KIB, windowBytesMax: 16 * KIB },
   });
-  // One value in 10 ms, to each of two. Meanwhile several snapshots are taken for each that arrives.
+  // One value per 10 ms goes to each of two followers. Several snapshots are taken per transfer.
   writing.scenario.world.config.net.peers.uplinkBytesPerMs = (4 * KIB) / 10;
   expect(writing.replaceWithin(5, { count: 1, everyMs: 10 })).toBe(true);
 });

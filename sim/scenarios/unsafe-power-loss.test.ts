@@ -1,6 +1,6 @@
 /**
- * A majority of an `unsafe` cluster loses its power, and with it entries that were committed. The third
- * node was cut off and has them still.
+ * A majority of an `unsafe` cluster loses power, and with it committed entries. The third node was
+ * isolated and still has them.
  */
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
@@ -17,21 +17,21 @@ const LOST_TAIL = { keep: 0, drop: 1, garble: 0, reorder: 0 };
 
 interface Parts {
   readonly scenario: Scenario;
-  /** Leads those who have forgotten. */
-  readonly heir: number;
+  /** The leader of the nodes that lost entries. */
+  readonly newLeader: number;
   readonly other: number;
-  /** Remembers what the others have lost. */
+  /** The node that still has them. */
   readonly third: number;
 }
 
 interface Setting {
-  /** How far the third node has come with its own of what the others will lose. */
+  /** How far the third node got with its own snapshot of the entries that the others lose. */
   readonly snapshot: 'none' | 'unnamed' | 'marked';
   /** Kept behind a snapshot. */
   readonly trailingEntries?: number;
 }
 
-function forgetful({ snapshot, trailingEntries = 1_024 }: Setting): Parts {
+function afterPowerLoss({ snapshot, trailingEntries = 1_024 }: Setting): Parts {
   const scenario = startScenario(
     3,
     { settings, idleMarkMs: 60_000, trailingEntries },
@@ -56,12 +56,12 @@ function forgetful({ snapshot, trailingEntries = 1_024 }: Setting): Parts {
   }
   scenario.isolate(third);
   loseTails(scenario, [leader, second]);
-  const heir = scenario.awaitNewLeader(third);
-  return { scenario, heir, other: heir === leader ? second : leader, third };
+  const newLeader = scenario.awaitNewLeader(third);
+  return { scenario, newLeader, other: newLeader === leader ? second : leader, third };
 }
 
 function loseTails(scenario: Scenario, nodes: readonly number[]): void {
-  scenario.cluster.losePromises();
+  scenario.cluster.allowDataLoss();
   for (const id of nodes) {
     scenario.world.disk(nodeId(id)).options.knobs.crash = LOST_TAIL;
     scenario.powerOff(id);
@@ -69,7 +69,7 @@ function loseTails(scenario: Scenario, nodes: readonly number[]): void {
   for (const id of nodes) scenario.start(id);
 }
 
-/** Takes a snapshot that needs some seconds to get its name, while the disk does the rest as ever. */
+/** Takes a snapshot whose rename needs some seconds. Other disk operations stay fast. */
 function beginNaming(scenario: Scenario, id: number): void {
   const { own } = scenario.state(id).groups[0]!.files;
   const { knobs } = scenario.world.disk(nodeId(id)).options;
@@ -96,42 +96,42 @@ const valuesOf = (scenario: Scenario): string[] =>
     return `${appliedIndex} ${chainLow} ${chainHigh}`;
   });
 
-test('whoever remembers acknowledges nothing that it does not hold', () => {
-  const { scenario, heir, other } = forgetful({ snapshot: 'none' });
-  put(scenario, heir, 3);
+test('the node with the lost entries acknowledges nothing that it does not hold', () => {
+  const { scenario, newLeader, other } = afterPowerLoss({ snapshot: 'none' });
+  put(scenario, newLeader, 3);
   scenario.heal();
   scenario.pass(2_000);
-  const held = scenario.hold(heir, other);
-  const client = scenario.client(heir);
+  const held = scenario.hold(newLeader, other);
+  const client = scenario.client(newLeader);
   client.put('promised', 'yes');
   expect(client.answer()?.status).toBe(STATUS.OK);
-  // The process ends, the power does not: what was written is there.
-  scenario.kill(heir);
+  // Only the process dies, so its writes survive.
+  scenario.kill(newLeader);
   scenario.release(held);
-  scenario.awaitNewLeader(heir);
+  scenario.awaitNewLeader(newLeader);
   expect(scenario.request((it) => it.get('promised')).value).toBe('yes');
 });
 
-test('its state is replaced by one of the history that goes on', () => {
-  const { scenario, heir } = forgetful({ snapshot: 'none' });
-  put(scenario, heir, 3);
+test('its state is replaced by one from the surviving history', () => {
+  const { scenario, newLeader } = afterPowerLoss({ snapshot: 'none' });
+  put(scenario, newLeader, 3);
   scenario.heal();
   scenario.converge();
   expect(new Set(valuesOf(scenario)).size).toBe(1);
 });
 
-test('though its own snapshot stands for what the others have lost', () => {
-  const { scenario, heir } = forgetful({ snapshot: 'marked' });
-  put(scenario, heir, 3);
+test('its state is replaced even if its own snapshot covers the lost entries', () => {
+  const { scenario, newLeader } = afterPowerLoss({ snapshot: 'marked' });
+  put(scenario, newLeader, 3);
   scenario.heal();
-  put(scenario, heir, 30);
+  put(scenario, newLeader, 30);
   scenario.converge();
   expect(new Set(valuesOf(scenario)).size).toBe(1);
 });
 
-test.each([1, 30])('a snapshot of it that is being named is let go; %i new entries', (count) => {
-  const { scenario, heir, third } = forgetful({ snapshot: 'unnamed' });
-  put(scenario, heir, count);
+test.each([1, 30])('it discards its snapshot that is being renamed; %i new entries', (count) => {
+  const { scenario, newLeader, third } = afterPowerLoss({ snapshot: 'unnamed' });
+  put(scenario, newLeader, count);
   const { raft, files } = scenario.state(third).groups[0]!;
   scenario.heal();
   scenario.until(() => raft.isQuarantined);
@@ -148,7 +148,7 @@ test.each([1, 30])('a snapshot of it that is being named is let go; %i new entri
   expect(new Set(valuesOf(scenario)).size).toBe(1);
 });
 
-test('a snapshot of another history than its mark is no state to begin with', () => {
+test('a node does not start from a snapshot whose history differs from its mark', () => {
   const scenario = startScenario(3, {}, { clients: 0 });
   scenario.request((client) => client.put('k', 'v'));
   const id = scenario.follower();
@@ -170,30 +170,30 @@ test('a snapshot of another history than its mark is no state to begin with', ()
   expect(new Set(valuesOf(scenario)).size).toBe(1);
 });
 
-test('nor what it cannot compare any more', () => {
-  const { scenario, heir, other } = forgetful({ snapshot: 'marked', trailingEntries: 1 });
-  put(scenario, heir, 3);
+test('it acknowledges nothing that it can no longer compare', () => {
+  const { scenario, newLeader, other } = afterPowerLoss({ snapshot: 'marked', trailingEntries: 1 });
+  put(scenario, newLeader, 3);
   scenario.heal();
   scenario.pass(2_000);
-  scenario.cut(heir, other);
-  const client = scenario.client(heir);
+  scenario.cut(newLeader, other);
+  const client = scenario.client(newLeader);
   client.put('promised', 'yes');
   expect(client.answer()?.outcome).toBe('unknown');
 });
 
-test('though those who go on take a snapshot at just the index of its own', () => {
-  const { scenario, heir } = forgetful({ snapshot: 'marked' });
-  put(scenario, heir, 3);
+test('its state is replaced even if the others take a snapshot at the same index as its own', () => {
+  const { scenario, newLeader } = afterPowerLoss({ snapshot: 'marked' });
+  put(scenario, newLeader, 3);
   scenario.heal();
   for (let n = 0; n < 20; n++) {
-    put(scenario, heir, 1);
+    put(scenario, newLeader, 1);
     scenario.pass(600);
   }
   scenario.converge();
   expect(new Set(valuesOf(scenario)).size).toBe(1);
 });
 
-test('though its state was being replaced already', () => {
+test('its state is replaced even if a rebuild was already running', () => {
   const scenario = startScenario(3, { settings, idleMarkMs: 60_000, hashMs: 50 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.converge();
@@ -205,7 +205,7 @@ test('though its state was being replaced already', () => {
   group.store.chainLow = (group.store.chainLow ^ 1) >>> 0;
   put(scenario, leader, 1);
   scenario.until(() => group.rebuild !== null);
-  // As if its first question was lost.
+  // As if its first request was lost.
   group.rebuild!.askAt = millis(scenario.state(third).now + 500);
   put(scenario, leader, 12);
   scenario.pass(60);

@@ -1,4 +1,4 @@
-/** What waits at a node, for others or for what was asked before, and how much of it there may be. */
+/** Limits on requests and replies that wait at a node. */
 import { expect, test } from 'vitest';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
@@ -6,7 +6,7 @@ import type { Scenario } from './scenario.ts';
 
 const MIB = 1024 * 1024;
 
-/** A leader whose followers' disks do nothing for a while. */
+/** A leader whose followers' disks stall for a while. */
 function stuck(knobs: Partial<NodeKnobs>, value: string): { scenario: Scenario; leader: number } {
   const scenario = startScenario(3, knobs, { clients: 0 });
   scenario.request((client) => client.put('k', value));
@@ -16,7 +16,7 @@ function stuck(knobs: Partial<NodeKnobs>, value: string): { scenario: Scenario; 
   return { scenario, leader };
 }
 
-test('a read is not refused because somebody else’s write is', () => {
+test('a read is not refused because another client’s write is', () => {
   const { scenario, leader } = stuck({ uncommittedBytesMax: 2_000 }, 'old');
   const [writer, other, reader] = [1, 2, 3].map(() => scenario.client(leader));
   writer!.put('a', 'x'.repeat(1_900));
@@ -28,7 +28,7 @@ test('a read is not refused because somebody else’s write is', () => {
   scenario.finish();
 });
 
-test('answers that wait for an earlier one are owed to their client, which is read no more', () => {
+test('replies that wait for an earlier one count as unsent bytes, and pause the connection', () => {
   const { scenario, leader } = stuck({}, 'x'.repeat(MIB));
   const client = scenario.client(leader);
   client.put('l', 'v');
@@ -44,7 +44,7 @@ test('answers that wait for an earlier one are owed to their client, which is re
   scenario.finish();
 });
 
-test('what waits for a leader is bounded in bytes', () => {
+test('requests that wait for a leader are bounded in bytes', () => {
   const scenario = startScenario(3, { waitingBytesMax: 4 * MIB }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.pass(500);

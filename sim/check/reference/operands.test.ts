@@ -11,7 +11,7 @@ import {
 } from '../../../src/core/settings.ts';
 import { isWellFormed } from '../../../src/core/store/well-formed.ts';
 import type { Settings } from '../../../src/core/types.ts';
-import { drawSettings } from '../../run/rough-settings.ts';
+import { drawSettings } from '../../run/random-settings.ts';
 import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
 import { integerOf, isValidCommand, settingsAfter } from './operands.ts';

@@ -21,7 +21,7 @@ export function damagedFrames(scenario: Scenario, stream: Stream): void {
   scenario.release(rule);
   const badFrames = (node: NodeId): number => scenario.state(node).counters.badFrames;
   const before = new Map(damaged.map(({ target }) => [target, badFrames(target)]));
-  cluster.isGarbled = true;
+  cluster.hasDamagedFrames = true;
   for (const { target, bytes } of damaged)
     cluster.node(target)?.input({ kind: 'peer-frame', bytes });
   scenario.pass(scenario.timeouts(1));

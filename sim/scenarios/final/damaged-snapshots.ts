@@ -1,6 +1,6 @@
 /** Snapshots are damaged in an idle cluster, where no writes trigger new ones. */
 import type { GroupId, NodeId } from '../../../src/base/units.ts';
-import { rotFile } from '../../run/decay.ts';
+import { damageFile } from '../../run/damage-faults.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 import { SNAPSHOTS_SENT } from './recovery.ts';
@@ -83,7 +83,7 @@ function damageNewest(scenario: Scenario, stream: Stream, node: NodeId, id: Grou
   if (claim === 0) return false;
   const newest = scenario.replica(node, id)?.files.files.at(-1)?.name;
   if (newest !== undefined && atlas.open(claim, null)) {
-    if (rotFile(world.disk(node), stream, newest)) return true;
+    if (damageFile(world.disk(node), stream, newest)) return true;
   }
   atlas.release(claim);
   return false;

@@ -52,7 +52,7 @@ function sendBurst(scenario: Scenario, stream: Stream, node: NodeId, name: strin
   burst.connection = scenario.world.net.connect(node, 'calm', burst);
   return () => {
     scenario.wait(() => burst.isOver(), SERVED);
-    burst.hangUp();
+    burst.disconnect();
     // The replies may have exceeded the node's limit on unsent bytes.
     if (evictions() > evictionsBefore) return;
     scenario.check(burst.isAnswered(), `node ${node} leaves requests unanswered`);

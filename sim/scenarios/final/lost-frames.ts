@@ -42,7 +42,7 @@ export function lostFrames(scenario: Scenario, stream: Stream): void {
       const ms = scenario.knobs.requestTimeoutMs + SLACK_MS;
       scenario.wait(() => burst.isOver(), { ms, stepUs: POLL_US });
       scenario.release(rule);
-      burst.hangUp();
+      burst.disconnect();
       return burst.isAnswered() && burst.refusal === null;
     };
     if (isServed(`loss${n}`)) continue;

@@ -6,7 +6,7 @@
 import type { GroupId } from '../../../src/base/units.ts';
 import { allMembers } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
-import { mayWipe } from '../../run/seats.ts';
+import { mayWipe } from '../../run/membership.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 

@@ -9,7 +9,7 @@ import type { GroupId, NodeId } from '../../../src/base/units.ts';
 import { sameMember } from '../../../src/core/members.ts';
 import { currentConfiguration } from '../../../src/core/raft/state.ts';
 import type { Member } from '../../../src/core/types.ts';
-import { mayWipe } from '../../run/seats.ts';
+import { mayWipe } from '../../run/membership.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 

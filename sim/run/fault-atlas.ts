@@ -1,15 +1,15 @@
 /**
- * The fault atlas: which bytes of which disk may be spoilt, so that no quorum ever loses its last
- * good copy of anything.
+ * The fault atlas decides which bytes of which disk may be damaged, so that no quorum loses its
+ * last good copy of anything.
  *
- * 1. One store at a time, the *victim*, and only while every other is whole, up, and votes
- *    everywhere: what is spoilt counts as lost, so this is the rule for losing a whole disk.
- * 2. A victim is one until it was started again after the damage (only then is all of it read)
- *    and serves, healed. Until then no other disk is lost and nobody loses a seat.
- * 3. Of the log only what a later durable header vouches for: damage to the end of a log cannot be
- *    told from a torn tail (docs/formats/wal.md, "What cannot be told apart").
- * 4. A file in the making is no copy of anything yet: writes to a snapshot's temporary file may go
- *    astray at any time, on any disk.
+ * 1. One store at a time is the victim, and only while all others are intact, up, and voters in
+ *    every group. Damage counts as loss, so this is the rule for losing a whole disk.
+ * 2. A store stays the victim until it has restarted (only that reads the whole disk), is repaired
+ *    and serves. Until then no other disk is lost and no member loses its vote.
+ * 3. Log damage must lie before a later durable header. Damage at the end of a log looks like a
+ *    torn tail (docs/formats/wal.md).
+ * 4. A snapshot's temporary file is not yet a copy of anything. Writes to it may be misdirected at
+ *    any time, on any disk.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import type { Position } from '../../src/core/wal/flush.ts';
@@ -18,23 +18,23 @@ import { sequenceOf } from '../../src/core/wal/state.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { DamageSite } from '../world/disk-effects.ts';
 import type { Cluster } from './cluster.ts';
-import { mayWipe } from './seats.ts';
+import { mayWipe } from './membership.ts';
 
-const IN_THE_MAKING = /^snapshot-.*\.tmp$/;
+const TEMPORARY_FILE = /^snapshot-.*\.tmp$/;
 
 export class Atlas {
   readonly #cluster: Cluster;
   #victim: NodeId | null = null;
   #incarnation = 0;
   #claims = 0;
-  /** Damage may stand before this position of the victim's log. */
-  #vouched: Position | null = null;
+  /** The victim's log may be damaged before this position. */
+  #confirmed: Position | null = null;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
   }
 
-  /** Whether some store may hold damage that has not been healed. */
+  /** Whether a store may hold unrepaired damage. */
   get isBusy(): boolean {
     if (this.#victim !== null && this.#isHealed(this.#victim)) this.#victim = null;
     return this.#victim !== null;
@@ -46,36 +46,36 @@ export class Atlas {
   }
 
   /**
-   * Makes `node` the victim, if that is safe. Answers the claim's number, 0: it is not. A claim lapses
-   * when its victim is started again before anything was spoilt; somebody else may have the next.
+   * Makes `node` the victim if that is safe. Returns the claim's number, or 0. A claim expires if
+   * the victim restarts before the damage is done.
    */
   claim(node: NodeId): number {
     if (this.isBusy || !this.#isSound()) return 0;
     this.#victim = node;
     this.#incarnation = this.#incarnationOf(node);
-    this.#vouched = null;
+    this.#confirmed = null;
     return ++this.#claims;
   }
 
-  /** Nothing was spoilt. */
+  /** Ends a claim under which nothing was damaged. */
   release(claim: number): void {
     if (claim === this.#claims) this.#victim = null;
   }
 
-  /** `through` of the victim's log is vouched for. False: it is too late, others are missing now. */
+  /** Allows damage to the victim's log up to `through`. False: the claim is no longer safe. */
   open(claim: number, through: Position | null): boolean {
     if (claim !== this.#claims || this.#victim === null || !this.#isSound()) return false;
-    this.#vouched = through;
+    this.#confirmed = through;
     return this.#incarnation === this.#incarnationOf(this.#victim);
   }
 
   mayDamage({ node, kind, file, offset, length }: DamageSite): boolean {
-    if (kind === 'misdirected-write') return IN_THE_MAKING.test(file);
+    if (kind === 'misdirected-write') return TEMPORARY_FILE.test(file);
     if (node !== this.#victim) return false;
     const sequence = sequenceOf(file);
     if (sequence === 0) return file.endsWith('.snapshot');
     const end = { sequence, offset: offset + length };
-    return this.#vouched !== null && comparePositions(end, this.#vouched) <= 0;
+    return this.#confirmed !== null && comparePositions(end, this.#confirmed) <= 0;
   }
 
   #incarnationOf(node: NodeId): number {
@@ -87,13 +87,13 @@ export class Atlas {
     return isStarted && !this.#countsOnDamage(node) && this.#isSound();
   }
 
-  /** Until the mark of the one that took its place is durable, the log counts on a damaged snapshot. */
+  /** The log depends on a damaged snapshot until the mark of its replacement is durable. */
   #countsOnDamage(node: NodeId): boolean {
     const groups = this.#cluster.node(node)?.state.groups ?? [];
     return groups.some(({ files }) => files.files.some(({ standing }) => standing === 'damaged'));
   }
 
-  /** Everyone serves, has its state, and votes everywhere. */
+  /** Every node serves, has its state, and votes in every group. */
   #isSound(): boolean {
     const isServing = ({ phase, groups }: NodeState): boolean =>
       phase === 'serving' && groups.every(({ rebuild }) => rebuild === null);

@@ -1,11 +1,11 @@
-/** A client that stops taking replies now and then, and goes on asking. */
+/** Makes a client stop reading replies now and then, while it keeps sending requests. */
 import type { ClientConnection } from '../world/net-clients.ts';
 import type { Stream } from '../world/streams.ts';
 
-export class Dawdling {
+export class ReadPauses {
   readonly #stream: Stream;
   readonly #permille: number;
-  /** It takes no replies before this; 0: it reads. */
+  /** The client reads no replies before this time. 0: it is reading. */
   #untilMs = 0;
 
   constructor(stream: Stream, permille: number) {
@@ -13,13 +13,13 @@ export class Dawdling {
     this.#permille = permille;
   }
 
-  /** A new connection is read. */
+  /** The client reads from a new connection. */
   reset(): void {
     this.#untilMs = 0;
   }
 
-  /** Called each time it could ask: it may begin, or end. */
-  isUnder(connection: ClientConnection, nowMs: number): boolean {
+  /** Called before each request. May start or end a pause. */
+  isPaused(connection: ClientConnection, nowMs: number): boolean {
     if (this.#untilMs > 0 && nowMs >= this.#untilMs) this.end(connection);
     else if (this.#untilMs === 0 && this.#stream.permille(this.#permille)) {
       this.#untilMs = nowMs + this.#stream.pick([50, 500, 2_000, 7_000]);

@@ -1,8 +1,8 @@
 /**
- * Settings as somebody changes them while the cluster works: from group to group, by themselves or
- * several at once, now and then to what is refused.
+ * Random changes of settings in a running cluster: per group, one or several at once, sometimes
+ * invalid.
  *
- * `unsafe` is left out: what it promises outlives no loss of power, and power is lost here.
+ * It never sets `unsafe`, because runs include power losses.
  */
 import { putU16, putU64 } from '../../src/base/bytes.ts';
 import {
@@ -21,7 +21,7 @@ type First = Omit<Settings, 'clusterId' | 'tableSeed'>;
 const NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
 const MALFORMED_PERMILLE = 150;
 
-/** The value of a SETTINGS command; `first` is what the cluster began with. */
+/** The value of a SETTINGS command. `first` holds the cluster's initial settings. */
 export function drawSettings(stream: Stream, first: First): Uint8Array {
   const count = stream.pick([1, 1, 1, 2, 3]);
   const names = stream.shuffle([...NAMES]).slice(0, count);
@@ -46,12 +46,12 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
       return { name, value: stream.pick([sessionResultBytesMax, most, 4_096]) };
     }
     case 'featureLevel':
-      // It only rises: the lower of these is refused once the higher was there.
+      // The level only rises. The store refuses a lower one.
       return { name, value: stream.pick([1, 2, 2, 3]) };
   }
 }
 
-/** Cut short, of no known field, or out of bounds. */
+/** Truncated, with an unknown field, or out of range. */
 function malformed(stream: Stream, good: Uint8Array): Uint8Array {
   const bytes = good.slice();
   switch (stream.below(4)) {

@@ -1,16 +1,16 @@
 /**
- * Keys that stand close together in a table. Spread over all of its shards, as many keys as a run can
- * pay for fill none of them.
+ * Keys that share a few shards of a table. Spread over all shards, the few keys of a run would fill
+ * none.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import { SHARDS, shardOf } from '../../src/core/store/shard.ts';
 import { tableHash } from '../../src/core/store/table.ts';
 
-/** Of these shards there are four. */
+/** Selects four shards. */
 const SHARDS_APART = SHARDS / 4;
 
-/** So many keys, the same for each table with this seed. */
-export function neighbours(tableSeed: string, count: number): Uint8Array[] {
+/** Returns `count` keys, which depend only on the table's seed. */
+export function collidingKeys(tableSeed: string, count: number): Uint8Array[] {
   const hash = tableHash(tableSeed);
   const keys: Uint8Array[] = [];
   for (let at = 0; keys.length < count; at++) {

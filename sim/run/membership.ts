@@ -1,4 +1,4 @@
-/** Who has a seat, as the newest leaders know it: what the nemesis may do without destroying data. */
+/** Membership as the newest leaders know it. It decides which faults cannot destroy data. */
 
 import { allMembers, isJoint } from '../../src/core/members.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
@@ -17,10 +17,10 @@ export function newestLeader(cluster: Cluster, group: number): RaftState | null 
 }
 
 /**
- * Every store that any group counts on is there, up or down: none was lost and not yet replaced.
- * `mayChange`: a change of members may be under way.
+ * Whether every member's store exists, up or down, and none awaits replacement. `mayChange` allows
+ * a joint configuration.
  */
-export function isWhole(cluster: Cluster, mayChange = false): boolean {
+export function hasAllStores(cluster: Cluster, mayChange = false): boolean {
   const { stores, config } = cluster;
   if (stores.size < config.nodes) return false;
   for (let group = 0; group < config.node.settings.groupCount; group++) {
@@ -34,8 +34,9 @@ export function isWhole(cluster: Cluster, mayChange = false): boolean {
 }
 
 /**
- * Everybody has the same configuration: the end of a joint one is not its leader's secret. Whoever began with
- * a snapshot knows it by the snapshot's index, which may be a later one than its own.
+ * Whether all nodes know the newest configuration, so that not only the leader has left joint
+ * consensus. A node that started from a snapshot knows it by the snapshot's index, which may be
+ * higher.
  */
 function isAgreed(cluster: Cluster, group: number): boolean {
   const running = cluster.running();
@@ -44,12 +45,12 @@ function isAgreed(cluster: Cluster, group: number): boolean {
   );
   const indexOf = ({ configurations }: RaftState): number => configurations.at(-1)?.index ?? 0;
   const newest = Math.max(...rafts.map(indexOf));
-  // Whoever is still reading its disk has not said what it knows.
+  // A node that is still reading its disk has an unknown configuration.
   if (rafts.length < running.length) return false;
   return rafts.every((raft) => indexOf(raft) === newest || raft.commitIndex >= newest);
 }
 
-/** Somebody has been asked for another configuration, and has not had the time to take it up. */
+/** Whether a node has an unprocessed request to reconfigure. */
 const isChangeAsked = (cluster: Cluster): boolean =>
   cluster
     .running()
@@ -57,11 +58,11 @@ const isChangeAsked = (cluster: Cluster): boolean =>
       state.inputs.some((event) => event.kind === 'admin' && event.request.kind === 'reconfigure'),
     );
 
-/** Whether a node may lose its disk: all are up, at least so many vote everywhere, one may be missed. */
+/** Whether a node may lose its disk: all nodes are up, and every group has `votersMin` voters. */
 export function mayWipe(cluster: Cluster, votersMin: number = cluster.config.nodes): boolean {
   const { config } = cluster;
   if (config.nodes < 3 || cluster.running().length < config.nodes) return false;
-  if (!isWhole(cluster) || isChangeAsked(cluster)) return false;
+  if (!hasAllStores(cluster) || isChangeAsked(cluster)) return false;
   for (let group = 0; group < config.node.settings.groupCount; group++) {
     const { voters } = currentConfiguration(newestLeader(cluster, group)!);
     if (voters.length < votersMin || !isAgreed(cluster, group)) return false;

@@ -1,16 +1,16 @@
 /**
- * What the replies to one burst may be, judged when the burst is over.
+ * Checks the replies to one burst after it ends.
  *
- * 1. Nobody else writes its keys, and they are new. So whatever a read shows was written by the
- *    burst itself, or nothing was yet.
- * 2. A read sees the newest write of its connection that came before it and was acknowledged, or one
- *    that was sent between them. What was sent behind it only a stale one may see (program-order).
- * 3. What was refused without effect is never seen. What became of a write that nobody told may be
- *    seen at any time.
+ * 1. Its keys are new, and no other client writes them. A read shows a write of this burst, or
+ *    nothing.
+ * 2. A read sees the last acknowledged write before it, or one sent between the two. Only a stale
+ *    read may see a later write (program-order).
+ * 3. A write that was refused without effect is never seen. A write of unknown outcome may be seen
+ *    at any time.
  */
 import { violate } from '../check/online/violate.ts';
 
-/** 'open': no reply came, or one that does not say. */
+/** 'open': there was no reply, or the reply leaves the outcome unknown. */
 export type Outcome = 'open' | 'done' | 'refused';
 
 interface Write {
@@ -29,7 +29,7 @@ interface Read {
   shown: string | null | undefined;
 }
 
-export class BurstJudge {
+export class BurstChecker {
   readonly #writes: Write[] = [];
   readonly #reads: Read[] = [];
   #positions = 0;
@@ -46,11 +46,11 @@ export class BurstJudge {
     return read;
   }
 
-  judge(): void {
-    for (const read of this.#reads) if (read.shown !== undefined) this.#judgeRead(read);
+  check(): void {
+    for (const read of this.#reads) if (read.shown !== undefined) this.#checkRead(read);
   }
 
-  #judgeRead(read: Read): void {
+  #checkRead(read: Read): void {
     const { key, shown, position, isStale } = read;
     const writes = this.#writes.filter((write) => write.key === key);
     const before = writes.filter((write) => write.position < position && write.outcome === 'done');

@@ -1,10 +1,9 @@
 /**
- * What is done in the middle of a change of the members, while two halves are in force. That is over within
- * milliseconds, so somebody has to wait for it.
+ * Actions during joint consensus. It lasts only milliseconds, so they poll for it.
  *
- * 1. Snapshots, which have to say so.
- * 2. Whoever leads is asked to stop: its heir may vote in the outgoing half alone, and soon no more, and be
- *    the last to hear of that.
+ * 1. Nodes take snapshots, which must record the joint configuration.
+ * 2. The leader is asked to stop. Its transfer target may vote only in the outgoing half, and be
+ *    the last to learn that it has lost its vote.
  */
 import type { GroupId, NodeId } from '../../src/base/units.ts';
 import { isJoint } from '../../src/core/members.ts';
@@ -12,19 +11,19 @@ import { configurationIndex, currentConfiguration } from '../../src/core/raft/st
 import type { Configuration, Member } from '../../src/core/types.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
-import { newestLeader } from './seats.ts';
+import { newestLeader } from './membership.ts';
 
-const LOOK_EVENT = eventKind('mid-change');
-const LOOK_US = 300;
-const LOOKS_MAX = 300;
-/** The others have decided by then. */
+const POLL_EVENT = eventKind('mid-change');
+const POLL_US = 300;
+const POLLS_MAX = 300;
+/** By then the others have committed the change. */
 const SLOW_US = 60_000;
 
 /**
- * Whoever has applied a joint configuration, and does not know that it is over, takes a snapshot. Its leader
- * does so at once: then both halves are asked whose state is right.
+ * A node takes a snapshot while it has applied a joint configuration that is still current. The
+ * leader takes one at once, so its hash check involves both halves.
  */
-export function snapshotMidChange(cluster: Cluster, group: GroupId, looks = LOOKS_MAX): void {
+export function snapshotMidChange(cluster: Cluster, group: GroupId, polls = POLLS_MAX): void {
   for (const { state } of cluster.running()) {
     const led = state.groups.find(({ id }) => id === group);
     if (led === undefined || !isJoint(currentConfiguration(led.raft))) continue;
@@ -33,12 +32,12 @@ export function snapshotMidChange(cluster: Cluster, group: GroupId, looks = LOOK
     const isDue = isApplied || led.raft.role === 'leader';
     if (isDue && !isTaken) cluster.admin(state.config.id, { kind: 'snapshot', group });
   }
-  if (looks === 0) return;
-  const again = (): void => snapshotMidChange(cluster, group, looks - 1);
-  cluster.world.scheduler.after(LOOK_US, LOOK_EVENT, 0, again);
+  if (polls === 0) return;
+  const again = (): void => snapshotMidChange(cluster, group, polls - 1);
+  cluster.world.scheduler.after(POLL_US, POLL_EVENT, 0, again);
 }
 
-export function stopMidChange(cluster: Cluster, group: GroupId, looks = LOOKS_MAX): void {
+export function stopMidChange(cluster: Cluster, group: GroupId, polls = POLLS_MAX): void {
   const leader = newestLeader(cluster, group);
   if (leader !== null && isJoint(currentConfiguration(leader))) {
     const { id } = leader.config.self;
@@ -47,9 +46,9 @@ export function stopMidChange(cluster: Cluster, group: GroupId, looks = LOOKS_MA
     slowDown(cluster, currentConfiguration(leader), id);
     return;
   }
-  if (looks === 0) return;
-  const again = (): void => stopMidChange(cluster, group, looks - 1);
-  cluster.world.scheduler.after(LOOK_US, LOOK_EVENT, 0, again);
+  if (polls === 0) return;
+  const again = (): void => stopMidChange(cluster, group, polls - 1);
+  cluster.world.scheduler.after(POLL_US, POLL_EVENT, 0, again);
 }
 
 function slowDown({ world }: Cluster, { voters, outgoing }: Configuration, leader: NodeId): void {
@@ -58,6 +57,6 @@ function slowDown({ world }: Cluster, { voters, outgoing }: Configuration, leade
     if (member.id === leader) continue;
     world.net.clog(leader, member.id);
     const unclog = (): void => world.net.unclog(leader, member.id);
-    world.scheduler.after(SLOW_US, LOOK_EVENT, 0, unclog);
+    world.scheduler.after(SLOW_US, POLL_EVENT, 0, unclog);
   }
 }

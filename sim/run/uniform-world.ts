@@ -2,8 +2,8 @@
 import { calmWorldConfig, type WorldConfig } from '../world/config.ts';
 import type { Delay } from '../world/streams.ts';
 
-/** As quick as a data centre, no quicker: each event costs the run as much as in any other world. */
-export function evenWorld(): WorldConfig {
+/** No faster than a data centre, because every event counts against the run's budget. */
+export function uniformWorld(): WorldConfig {
   const world = calmWorldConfig();
   const { net, disk, process } = world;
   const always = (delayUs: number): Delay => ({ min: delayUs, spread: 0, max: delayUs });

@@ -1,9 +1,9 @@
 /**
- * A client that reads from one node while that node is cut off, and maybe stands still: what the others
- * write meanwhile must not be missing from what it is told.
+ * A client that reads from one node while that node is isolated and perhaps paused. The replies
+ * must include what the other nodes commit meanwhile.
  *
- * It connects before the node is out of reach, and asks for everything it knows again and again. Only
- * answers count: the history holds a read that is refused, or never answered, as saying nothing.
+ * It connects before the node is isolated, and reads the workload's keys repeatedly. The history
+ * ignores refused and unanswered reads.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -18,8 +18,8 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import { resultOf } from './actions.ts';
-import { checkDeserved } from './deserved.ts';
 import type { History, Pending } from './history.ts';
+import { checkRefusal } from './reply-checks.ts';
 
 const WATCH_EVENT = eventKind('watch');
 const ROUNDS_MAX = 8;
@@ -27,19 +27,19 @@ const KEYS_MAX = 6;
 
 const GET = { name: 'get' } as const;
 
-export interface WatcherOptions {
+export interface IsolatedReaderOptions {
   readonly world: World;
   readonly history: History;
   readonly stream: Stream;
   readonly name: string;
-  /** Of the workload. */
+  /** The number of keys in the workload. */
   readonly keys: number;
-  /** Used by no other connection. */
+  /** The connection's unique number. */
   readonly order: number;
 }
 
-export class Watcher implements ClientSink {
-  readonly #options: WatcherOptions;
+export class IsolatedReader implements ClientSink {
+  readonly #options: IsolatedReaderOptions;
   readonly #reader = new ReplyReader();
   readonly #writer = new FrameWriter(7);
   /** In the order of their requests. */
@@ -49,18 +49,18 @@ export class Watcher implements ClientSink {
   #nextSeq = 1;
   #lastAnswered = 0;
 
-  constructor(options: WatcherOptions) {
+  constructor(options: IsolatedReaderOptions) {
     this.#options = options;
   }
 
-  /** Reads from `node` at drawn moments within `spanMs`, and hangs up some time later. */
+  /** Reads from `node` at random times within `spanMs`, and disconnects later. */
   watch(node: NodeId, spanMs: number): void {
     const { world, stream, name } = this.#options;
     this.#connection = world.net.connect(node, name, this);
     for (let round = 0; round < ROUNDS_MAX; round++) {
       this.#after(stream.between(1, spanMs), () => this.#ask());
     }
-    this.#after(2 * spanMs + stream.between(1, spanMs), () => this.#hangUp());
+    this.#after(2 * spanMs + stream.between(1, spanMs), () => this.#disconnect());
   }
 
   connected(): void {
@@ -72,7 +72,7 @@ export class Watcher implements ClientSink {
     reader.clear();
     reader.receive(bytes);
     for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) violate('program-order', 'a node sent what is no reply');
+    if (reader.broken) violate('program-order', 'a node sent a malformed reply');
   }
 
   closed(): void {
@@ -106,12 +106,12 @@ export class Watcher implements ClientSink {
     if (pending === undefined || !isNext) violate('program-order', 'a reply out of order');
     const status = this.#reader.status[row]!;
     if (status === NO_STATUS) {
-      checkDeserved(readRefusal(this.#reader, row).code);
+      checkRefusal(readRefusal(this.#reader, row).code);
       history.lost(pending);
     } else history.answered(pending, resultOf(GET, status, this.#reader.value(row)));
   }
 
-  #hangUp(): void {
+  #disconnect(): void {
     this.#connection?.close(this.#options.stream.permille(300));
     this.closed();
   }

@@ -1,8 +1,8 @@
 /**
- * Tells the client oracle what clients ask and hear, for the keys whose values name their writer.
+ * Feeds requests and replies to the client oracle, for the keys whose values identify their writer.
  *
- * It judges at every answer, and it sees what a linearizability checker cannot: the order of
- * requests within one connection's pipeline.
+ * The oracle checks every reply. Unlike a linearizability checker, it sees the order of requests in
+ * a connection's pipeline.
  */
 
 import type { StoreCall } from '../check/linearizable/store.ts';
@@ -12,25 +12,25 @@ import { ABSENT_SERIAL, ClientOracle } from '../check/oracle.ts';
 /** A dot. */
 const PADDING = 0x2e;
 
-/** What the oracle must be told again when the answer comes. */
-export interface Testimony {
+/** What the oracle needs again when the reply arrives. */
+export interface OracleCall {
   readonly key: number;
   readonly connection: number;
-  /** Of a write; 0 for a read. */
+  /** The write's serial; 0 for a read. */
   readonly serial: number;
   readonly floor: number;
-  /** Of a read: how many writes were called before it. */
+  /** For a read, the number of writes called before it. */
   readonly writesBefore: number;
 }
 
-export class Witness {
+export class OracleFeed {
   readonly #oracle = new ClientOracle();
   readonly #keys = new Map<string, number>();
   /** Values without their padding, and the serials of the writes that made them. */
   readonly #serials = new Map<string, number>();
 
-  /** Null: not a key or a call that the oracle can follow. */
-  called(key: string, call: StoreCall, connection: number, at: number): Testimony | null {
+  /** Null: the oracle does not track this key or call. */
+  called(key: string, call: StoreCall, connection: number, at: number): OracleCall | null {
     if (!key.startsWith('k')) return null;
     const number = this.#numberOf(key);
     if (call.name === 'get') {
@@ -44,8 +44,8 @@ export class Witness {
     return { key: number, connection, serial, floor: 0, writesBefore: 0 };
   }
 
-  answered(testimony: Testimony, call: StoreCall, result: string | null, at: number): void {
-    const { key, connection, serial, floor, writesBefore } = testimony;
+  answered(oracleCall: OracleCall, call: StoreCall, result: string | null, at: number): void {
+    const { key, connection, serial, floor, writesBefore } = oracleCall;
     if (call.name === 'get') {
       const shown = result === null ? ABSENT_SERIAL : (this.#serials.get(unpadded(result)) ?? -1);
       this.#oracle.answered({ key, connection, shown, floor, writesBefore, at });
@@ -54,7 +54,7 @@ export class Witness {
     else if (call.name === 'swap') this.#oracle.refused(serial);
   }
 
-  refused({ serial }: Testimony): void {
+  refused({ serial }: OracleCall): void {
     if (serial > 0) this.#oracle.refused(serial);
   }
 

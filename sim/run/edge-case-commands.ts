@@ -1,12 +1,11 @@
 /**
- * Rough commands: what no decent client asks, proposed at whoever leads. Every operation with every
- * flag, deadlines in the past, numbers at the end of their range, sessions whose sequences are far
- * off, repeated, or below the floor, or that are closed; settings changed while everybody works, or
- * to what no setting may be.
+ * Edge-case commands, proposed directly at the leader: every operation with every flag, past
+ * deadlines, numbers at the end of their range, and valid or invalid settings. Sessions get
+ * sequences that are far ahead, repeated or below the floor, and some are closed.
  *
- * Nobody learns the answers and no client touches these keys, so they are in no history: what comes
- * of them is judged by the reference (sim/check/reference). The sessions are those that nobody owns:
- * opened here, or lost by a client before it was told.
+ * They get no replies and use their own keys, so they are not in the history. The comparison with
+ * the reference store checks them. They use only sessions that no client owns: those opened here,
+ * and those whose client missed the reply.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import type { GroupId } from '../../src/base/units.ts';
@@ -16,10 +15,10 @@ import type { Group } from '../../src/node/group.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
-import { neighbours } from './neighbours.ts';
+import { collidingKeys } from './colliding-keys.ts';
+import { newestLeader } from './membership.ts';
+import { drawSettings } from './random-settings.ts';
 import { recur } from './recur.ts';
-import { drawSettings } from './rough-settings.ts';
-import { newestLeader } from './seats.ts';
 
 const ROUGH_EVENT = eventKind('rough');
 const WRITES_MAX = 400;
@@ -27,7 +26,7 @@ const KEYS = 4;
 const NO_KEY = new Uint8Array(0);
 const VALUES = [
   ...['0', '7', '-3', '', 'b', 'bb', 'bbb', '9223372036854775807', '-9223372036854775808', '007'],
-  // Larger than a result that is kept; larger than a page of the slab has slots for.
+  // Larger than a cached result, and larger than the slots of a slab page.
   ...['x'.repeat(4_200), 'y'.repeat(4_200), 'z'.repeat(17_000)],
 ];
 const PUT_FLAGS = [
@@ -39,31 +38,31 @@ const PUT_FLAGS = [
 type Command = Parameters<typeof encodeCommand>[0];
 
 const CLOSED_PERMILLE = 80;
-/** Every fourth run has several crowds of keys, of so many at once. */
-const CROWDS = [1, 1, 1, 8];
-const CROWD = 80;
-const CROWD_KEYS = 600;
-const CROWD_PERMILLE = 100;
+/** Every fourth run has several bulk writes, each of BULK_SIZE keys. */
+const BULK_WRITES = [1, 1, 1, 8];
+const BULK_SIZE = 80;
+const BULK_KEYS = 600;
+const BULK_PERMILLE = 100;
 const CLOSE: Command = { operation: OPERATION.CLOSE_SESSION };
 
 export interface Owners {
-  /** Whether a client uses the session, or may yet be told that it is its own. */
+  /** Whether a client uses the session, or may be opening it. */
   readonly mayOwn: (session: number) => boolean;
 }
 
-export class RoughCommands {
+export class EdgeCaseCommands {
   readonly #cluster: Cluster;
   readonly #owners: Owners;
   readonly #stream: Stream;
   #count = 0;
-  #crowds: number;
+  #bulkWritesLeft: number;
   isOver = false;
 
   constructor(cluster: Cluster, owners: Owners) {
     this.#cluster = cluster;
     this.#owners = owners;
     this.#stream = cluster.world.streams.stream('rough');
-    this.#crowds = this.#stream.pick(CROWDS);
+    this.#bulkWritesLeft = this.#stream.pick(BULK_WRITES);
   }
 
   /** Writes about every `meanMs`; never if that is 0. */
@@ -78,9 +77,9 @@ export class RoughCommands {
 
   #write(): void {
     const group = this.#stream.below(this.#cluster.config.node.settings.groupCount) as GroupId;
-    if (this.#crowds > 0 && this.#stream.permille(CROWD_PERMILLE)) {
-      this.#crowds--;
-      this.#propose(group, (led, wall) => this.#crowd(led, wall));
+    if (this.#bulkWritesLeft > 0 && this.#stream.permille(BULK_PERMILLE)) {
+      this.#bulkWritesLeft--;
+      this.#propose(group, (led, wall) => this.#bulkWrite(led, wall));
       return;
     }
     const count = this.#stream.between(1, 3);
@@ -88,15 +87,17 @@ export class RoughCommands {
   }
 
   /**
-   * So many keys that tables grow, and shrink when their time is over; every other one has none. Of every
-   * other crowd all have, and are over at once: more than one entry removes, and shards are left empty.
+   * Writes enough keys to grow the tables, which shrink when the keys expire. Half of the keys have
+   * no deadline. In every second bulk write all keys expire together, which takes several entries
+   * and empties shards.
    */
-  #crowd({ store: { settings } }: Group, wall: number): Uint8Array[] {
+  #bulkWrite({ store: { settings } }: Group, wall: number): Uint8Array[] {
     const stream = this.#stream;
-    const end = this.#crowds % 2 === 0 ? wall + stream.between(500, 8_000) : null;
-    const close = end === null || settings === null ? null : neighbours(settings.tableSeed, CROWD);
-    return Array.from({ length: CROWD }, (_, at) => {
-      const key = close?.[at] ?? asciiBytes(`m${stream.below(CROWD_KEYS)}`);
+    const end = this.#bulkWritesLeft % 2 === 0 ? wall + stream.between(500, 8_000) : null;
+    const close =
+      end === null || settings === null ? null : collidingKeys(settings.tableSeed, BULK_SIZE);
+    return Array.from({ length: BULK_SIZE }, (_, at) => {
+      const key = close?.[at] ?? asciiBytes(`m${stream.below(BULK_KEYS)}`);
       const value = asciiBytes('v'.repeat(stream.below(20)));
       const deadline = end ?? wall + stream.between(500, 8_000);
       const mayEnd = end !== null || stream.permille(500) ? { deadline } : {};
@@ -122,7 +123,7 @@ export class RoughCommands {
     return encodeCommand({ ...(isClosing ? CLOSE : command), ...place });
   }
 
-  /** A session and a place in it; nothing where nobody's session is there. */
+  /** A session and a sequence in it. Empty if clients own all sessions. */
   #drawPlace({ store }: Group): Partial<Command> {
     const stream = this.#stream;
     const free = store.sessions.all().filter(({ id }) => !this.#owners.mayOwn(id));

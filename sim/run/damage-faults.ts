@@ -1,12 +1,10 @@
 /**
- * Decay: a disk loses what it had kept, and its node is started on it some time later.
+ * Damages durable data on a disk, and restarts its node some time later.
  *
- *   claim a victim ─▶ wait until a later header vouches for the log ─▶ spoil ─▶ crash, start ─┐
- *                                                                                ▲ now and then │
- *                                                                                └──────────────┘
+ *   claim a victim ─▶ wait until a later header confirms the log ─▶ damage ─▶ restart (may repeat)
  *
- * A few sectors rot, or come back as zeros or with what stands elsewhere; a long run of them stands for
- * a write that went astray. Or the log is gone, with all its files, and the rest of the disk is as it was.
+ * A few sectors get bit rot, zeros, or data from elsewhere. A long run of them models a misdirected
+ * write. Or all log files vanish, and the rest of the disk stays intact.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { comparePositions } from '../../src/core/wal/flush.ts';
@@ -21,8 +19,8 @@ import {
 import { SECTOR_BYTES } from '../world/disk-image.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
-import type { Atlas } from './atlas.ts';
 import type { Cluster } from './cluster.ts';
+import type { Atlas } from './fault-atlas.ts';
 import { loseLog } from './log-damage.ts';
 
 const DECAY_EVENT = eventKind('decay');
@@ -35,16 +33,16 @@ interface Plan {
   readonly isLog: boolean;
   readonly stream: Stream;
   pollsLeft: number;
-  /** The atlas's number; 0: it has not given one. */
+  /** The number of the claim in the atlas. 0: none yet. */
   claim: number;
 }
 
-export class Decay {
+export class DiskDamage {
   readonly #cluster: Cluster;
   readonly #atlas: Atlas;
 
   readonly #isOver: () => boolean;
-  /** Of its own, so that what rots is what it was. */
+  /** A separate stream, so that log losses do not change the other damage. */
   readonly #losses: Stream;
 
   constructor(cluster: Cluster, isOver: () => boolean) {
@@ -54,8 +52,8 @@ export class Decay {
     this.#losses = cluster.world.streams.stream('decay:lost-log');
   }
 
-  strike(stream: Stream): void {
-    this.#lieInWait({
+  inject(stream: Stream): void {
+    this.#awaitClaim({
       node: stream.pick(this.#cluster.world.nodes),
       isLog: stream.permille(600),
       pollsLeft: POLLS_MAX,
@@ -64,26 +62,26 @@ export class Decay {
     });
   }
 
-  /** All others must be whole at the moment of the strike: that may take a while to come. */
-  #lieInWait(plan: Plan): void {
+  /** Waits until all other stores are intact. */
+  #awaitClaim(plan: Plan): void {
     plan.claim = this.#atlas.claim(plan.node);
-    if (plan.claim > 0) this.#aim(plan, this.#cluster.node(plan.node)!.state.wal!);
-    else this.#later(plan, () => this.#lieInWait(plan));
+    if (plan.claim > 0) this.#awaitConfirmed(plan, this.#cluster.node(plan.node)!.state.wal!);
+    else this.#later(plan, () => this.#awaitClaim(plan));
   }
 
-  #aim(plan: Plan, wal: WalState): void {
+  #awaitConfirmed(plan: Plan, wal: WalState): void {
     const { durableEnd, end } = wal;
     const poll = (): void => {
-      // A flush that ends behind `end` was begun after this moment, and vouches for `durableEnd`.
-      const isVouched = comparePositions(wal.durableEnd, end) > 0;
-      if (plan.isLog && !isVouched) {
+      // A flush that ends beyond `end` started later, so it confirms `durableEnd`.
+      const isConfirmed = comparePositions(wal.durableEnd, end) > 0;
+      if (plan.isLog && !isConfirmed) {
         if (!this.#later(plan, poll)) this.#atlas.release(plan.claim);
         return;
       }
-      if (this.#atlas.open(plan.claim, isVouched ? durableEnd : null)) this.#spoil(plan);
+      if (this.#atlas.open(plan.claim, isConfirmed ? durableEnd : null)) this.#damage(plan);
       else {
         this.#atlas.release(plan.claim);
-        this.#later(plan, () => this.#lieInWait(plan));
+        this.#later(plan, () => this.#awaitClaim(plan));
       }
     };
     poll();
@@ -95,7 +93,7 @@ export class Decay {
     return true;
   }
 
-  #spoil({ node, isLog, stream, claim }: Plan): void {
+  #damage({ node, isLog, stream, claim }: Plan): void {
     const { world } = this.#cluster;
     if (isLog && this.#losses.permille(LOST_LOG_PERMILLE)) {
       this.#loseLog(node);
@@ -103,20 +101,20 @@ export class Decay {
     }
     const disk = world.disk(node);
     const wal = this.#cluster.node(node)!.state.wal!;
-    let spoilt = 0;
+    let damaged = 0;
     const isForeign = isLog && stream.permille(300);
     for (let spots = stream.between(1, 3); spots > 0; spots--) {
       const at = drawUsedSector(disk, stream, (file) =>
         isLog ? isSegmentOf(wal, file) : file.endsWith('.snapshot'),
       );
       if (at === null) continue;
-      spoilt += isForeign ? misplaceRun(disk, at, stream) : this.#spoilRun(disk, at, stream);
+      damaged += isForeign ? misplaceRun(disk, at, stream) : this.#damageRun(disk, at, stream);
     }
-    if (spoilt === 0) {
+    if (damaged === 0) {
       this.#atlas.release(claim);
       return;
     }
-    // Soon, as a rule: a log that is shortened meanwhile needs nothing of what was spoilt.
+    // Usually soon, because compaction may drop the damaged part of the log.
     const delayUs = stream.between(1, stream.pick([5_000, 100_000, 1_000_000]));
     this.#after(delayUs, () => this.#restart(node, stream));
   }
@@ -128,7 +126,7 @@ export class Decay {
     this.#after(this.#losses.between(1, 500_000), () => world.process(node).start());
   }
 
-  /** Now and then once more, before the damage has been repaired. */
+  /** Sometimes restarts the node again before it has repaired the damage. */
   #restart(node: NodeId, stream: Stream): void {
     const process = this.#cluster.world.process(node);
     process.crash(process.drawCrashKind());
@@ -141,16 +139,16 @@ export class Decay {
     });
   }
 
-  /** How many sectors were spoilt. */
-  #spoilRun(disk: SimulatedDisk, at: ColdSector, stream: Stream): number {
+  /** Returns the number of damaged sectors. */
+  #damageRun(disk: SimulatedDisk, at: ColdSector, stream: Stream): number {
     const kind = stream.pick(['bit-rot', 'value-rot', 'value-rot', 'zeroed-sector'] as const);
     const sectors = kind === 'zeroed-sector' ? stream.pick([1, 1, 2, 16]) : 1;
-    let spoilt = 0;
+    let damaged = 0;
     for (let sector = 0; sector < sectors; sector++) {
       const target = { file: at.file, offset: at.offset + sector * SECTOR_BYTES };
-      if (damageSector(disk, target, kind, stream)) spoilt++;
+      if (damageSector(disk, target, kind, stream)) damaged++;
     }
-    return spoilt;
+    return damaged;
   }
 
   #after(delayUs: number, act: () => void): void {
@@ -160,33 +158,33 @@ export class Decay {
   }
 }
 
-/** Spoils a sector of a file that is no log. False: there is none that may be spoilt. */
-export function rotFile(disk: SimulatedDisk, stream: Stream, name: string): boolean {
+/** Damages a sector of a file other than the log. False: no sector may be damaged. */
+export function damageFile(disk: SimulatedDisk, stream: Stream, name: string): boolean {
   const at = drawUsedSector(disk, stream, (file) => file === name);
   return at !== null && damageSector(disk, at, 'bit-rot', stream);
 }
 
-/** A run of the log shows what another place of the log holds. Answers how many sectors do. */
+/** Overwrites a run of log sectors with another part of the log. Returns their number. */
 function misplaceRun(disk: SimulatedDisk, at: ColdSector, stream: Stream): number {
   const source = drawUsedSector(disk, stream, (file) => sequenceOf(file) > 0);
   const blocks = stream.pick([1, 1, 2, 4]);
-  // Most such writes are whole blocks: what stands there looks whole, too.
+  // Most misdirected writes are whole blocks, so the result looks valid.
   const unit = stream.permille(700) ? BLOCK_BYTES : SECTOR_BYTES;
   if (source === null) return 0;
   const from = source.offset - (source.offset % unit);
   const to = at.offset - (at.offset % unit);
-  let spoilt = 0;
+  let damaged = 0;
   for (let offset = 0; offset < BLOCK_BYTES * blocks; offset += SECTOR_BYTES) {
     const target = { file: at.file, offset: to + offset };
-    if (misplaceSector(disk, { file: source.file, offset: from + offset }, target)) spoilt++;
+    if (misplaceSector(disk, { file: source.file, offset: from + offset }, target)) damaged++;
   }
-  return spoilt;
+  return damaged;
 }
 
 const BLOCK_BYTES = 4_096;
 const DRAWS_MAX = 10;
 
-/** Rather one that holds something: most of a log's last blocks is padding. */
+/** Prefers a sector with data, because a log's last blocks are mostly padding. */
 function drawUsedSector(
   disk: SimulatedDisk,
   stream: Stream,
@@ -200,7 +198,7 @@ function drawUsedSector(
   }
 }
 
-/** Files that the log has let go of are of no interest to anybody. */
+/** Damage to a segment that the log has freed would have no effect. */
 function isSegmentOf(wal: WalState, file: string): boolean {
   return sequenceOf(file) > 0 && wal.segments.some((segment) => segment.file === file);
 }

@@ -1,12 +1,12 @@
 /**
- * A rude client: it calls a node now and then and says what no library says. Unknown commands, keys
- * that are too long, flags and lengths that make no sense, a second HELLO; then perhaps bytes of no
- * frame at all; or it comes with more connections than a node takes.
+ * Clients that violate the protocol. They send unknown commands, oversized keys, invalid flags and
+ * lengths, a second HELLO, and sometimes garbage. Or they open more connections than a node
+ * accepts.
  *
- * 1. Each frame has its answer, in its place, with the code that wire.md names; what was refused is
- *    skipped, and the next frame is heard.
- * 2. After bytes of no frame come the replies that are due, BAD_FRAME, and the end.
- * 3. Nothing of it may trouble the node, nor those whom it serves meanwhile.
+ * 1. Each frame gets its reply, in order, with the code from wire.md. The node skips a refused
+ *    frame and reads the next.
+ * 2. After garbage, the node sends the pending replies and BAD_FRAME, and closes the connection.
+ * 3. None of this may disturb the node or its other clients.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import type { NodeId } from '../../src/base/units.ts';
@@ -25,34 +25,34 @@ import { recur } from './recur.ts';
 
 const RUDE_EVENT = eventKind('rude');
 const CALLS_MAX = 40;
-const PATIENCE_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 const CROWD_MS = 100;
 const CROWD_PERMILLE = 60;
 const GIBBERISH_PERMILLE = 400;
 
 const PONG = 'PONG';
-/** Of replies that are no refusal. */
+/** Names of the replies that are not refusals. */
 const NAMES = new Map<number, string>([
   [REPLY.PONG, PONG],
   [REPLY.WELCOME, 'WELCOME'],
 ]);
 
-export interface RudeOptions {
+export interface MalformedOptions {
   readonly world: World;
-  /** Whom it may call. */
+  /** The nodes it may connect to. */
   readonly nodes: readonly NodeId[];
-  /** What a node takes at most. */
+  /** A node's connection limit. */
   readonly connectionsMax: number;
 }
 
-export class RudeClients {
-  readonly #options: RudeOptions;
+export class MalformedClients {
+  readonly #options: MalformedOptions;
   readonly #stream: Stream;
-  readonly #open: RudeCall[] = [];
+  readonly #open: MalformedCall[] = [];
   #count = 0;
   #isOver = false;
 
-  constructor(options: RudeOptions) {
+  constructor(options: MalformedOptions) {
     this.#options = options;
     this.#stream = options.world.streams.stream('rude');
   }
@@ -65,55 +65,55 @@ export class RudeClients {
       const isCrowd = this.#stream.permille(CROWD_PERMILLE);
       const node = this.#stream.pick(this.#options.nodes);
       if (isCrowd) this.#crowd(node);
-      else this.#call(node, PATIENCE_MS, () => speech(this.#stream));
+      else this.#call(node, TIMEOUT_MS, () => drawScript(this.#stream));
       return 'again';
     });
   }
 
-  /** Hangs up, too. */
+  /** Also closes the open connections. */
   end(): void {
     this.#isOver = true;
-    for (const call of this.#open.splice(0)) call.hangUp();
+    for (const call of this.#open.splice(0)) call.disconnect();
   }
 
-  #call(node: NodeId, spanMs: number, speak: () => Speech): void {
+  #call(node: NodeId, spanMs: number, makeScript: () => Script): void {
     const { scheduler, net } = this.#options.world;
-    const call = new RudeCall(speak);
+    const call = new MalformedCall(makeScript);
     call.connection = net.connect(node, 'rude', call);
     this.#open.push(call);
-    scheduler.after(spanMs * 1_000, RUDE_EVENT, 0, () => call.hangUp());
+    scheduler.after(spanMs * 1_000, RUDE_EVENT, 0, () => call.disconnect());
   }
 
-  /** Whoever is refused is cut off at once; the others are answered. */
+  /** The node closes excess connections at once, and answers on the others. */
   #crowd(node: NodeId): void {
-    for (let n = 0; n <= this.#options.connectionsMax; n++) this.#call(node, CROWD_MS, greeting);
+    for (let n = 0; n <= this.#options.connectionsMax; n++) this.#call(node, CROWD_MS, pingScript);
   }
 }
 
-interface Speech {
+interface Script {
   readonly bytes: Uint8Array;
-  /** What is answered, in order: a code, or the name of a reply. */
+  /** The expected replies in order: error codes or reply names. */
   readonly replies: readonly string[];
 }
 
-class RudeCall implements ClientSink {
+class MalformedCall implements ClientSink {
   connection: ClientConnection | null = null;
-  readonly #speak: () => Speech;
+  readonly #makeScript: () => Script;
   readonly #reader = new ReplyReader();
   #due: readonly string[] = [];
-  #told = 0;
+  #received = 0;
 
-  constructor(speak: () => Speech) {
-    this.#speak = speak;
+  constructor(makeScript: () => Script) {
+    this.#makeScript = makeScript;
   }
 
-  hangUp(): void {
+  disconnect(): void {
     this.connection?.close(true);
     this.connection = null;
   }
 
   connected(): void {
-    const { bytes, replies } = this.#speak();
+    const { bytes, replies } = this.#makeScript();
     this.#due = replies;
     this.connection?.send(bytes);
   }
@@ -123,7 +123,7 @@ class RudeCall implements ClientSink {
     reader.clear();
     reader.receive(bytes);
     for (let row = 0; row < reader.count; row++) this.#take(row);
-    if (reader.broken) wrong('what a node sent is no reply');
+    if (reader.broken) wrong('a node sent a malformed reply');
   }
 
   closed(): void {
@@ -132,37 +132,37 @@ class RudeCall implements ClientSink {
 
   #take(row: number): void {
     const command = this.#reader.command[row]!;
-    const told = NAMES.get(command) ?? readRefusal(this.#reader, row).code;
-    const due = this.#due[this.#told++] ?? 'nothing';
-    if (told !== due) wrong(`told ${told}, where ${due} was due`);
+    const actual = NAMES.get(command) ?? readRefusal(this.#reader, row).code;
+    const due = this.#due[this.#received++] ?? 'nothing';
+    if (actual !== due) wrong(`got ${actual}, expected ${due}`);
   }
 }
 
-function greeting(): Speech {
+function pingScript(): Script {
   const writer = new FrameWriter(7);
   writer.frame(REQUEST.PING, 0, 1, 0);
   return { bytes: writer.take(), replies: [PONG] };
 }
 
-function speech(stream: Stream): Speech {
+function drawScript(stream: Stream): Script {
   const writer = new FrameWriter(7);
   const replies: string[] = [];
   const count = stream.between(1, 8);
-  for (let seq = 1; seq <= count; seq++) replies.push(say(stream, writer, seq));
+  for (let seq = 1; seq <= count; seq++) replies.push(drawFrame(stream, writer, seq));
   if (!stream.permille(GIBBERISH_PERMILLE)) return { bytes: writer.take(), replies };
-  // The first byte of a frame and no magic: else a lone one would be no client's.
+  // Keep the first byte, which marks a client connection, and break the rest of the magic.
   const at = writer.frame(REQUEST.PING, 0, 0, stream.below(300));
   writer.bytes[at - 15] = stream.below(0xec);
   fill(stream, writer, at - 14);
   return { bytes: writer.take(), replies: [...replies, 'BAD_FRAME'] };
 }
 
-/** One frame; answers what it deserves. */
-function say(stream: Stream, writer: FrameWriter, seq: number): string {
-  const wishes = stream.permille(300) ? FLAG.TYPED : 0;
+/** Writes one frame. Returns the expected reply. */
+function drawFrame(stream: Stream, writer: FrameWriter, seq: number): string {
+  const flags = stream.permille(300) ? FLAG.TYPED : 0;
   switch (stream.below(7)) {
     case 0:
-      writer.frame(REQUEST.PING, wishes, seq, 0);
+      writer.frame(REQUEST.PING, flags, seq, 0);
       return PONG;
     case 1: {
       const command = stream.pick([0, 0x06, 0x0f, 0x26, 0x7f, 0xff]);
@@ -171,28 +171,28 @@ function say(stream: Stream, writer: FrameWriter, seq: number): string {
     }
     case 2: {
       const keyBytes = KEY_BYTES_MAX + 1 + stream.below(100);
-      const payloadAt = writer.frame(REQUEST.GET, wishes, seq, 4 + keyBytes);
+      const payloadAt = writer.frame(REQUEST.GET, flags, seq, 4 + keyBytes);
       writer.string(payloadAt, new Uint8Array(keyBytes), 0, keyBytes);
       return 'KEY_TOO_LARGE';
     }
     case 3:
-      // A read is of no session, and a write is never stale.
+      // A read has no session, and a write is never stale.
       keyed(writer, stream.pick([REQUEST.GET, REQUEST.DEL]), FLAG.SESSION | FLAG.STALE, seq);
       return 'MALFORMED';
     case 4:
-      // Longer than what it says.
-      writer.frame(REQUEST.PING, wishes, seq, stream.between(1, 40));
+      // A ping has no payload.
+      writer.frame(REQUEST.PING, flags, seq, stream.between(1, 40));
       return 'MALFORMED';
     case 5: {
-      // Its key would end behind its frame.
-      const payloadAt = writer.frame(REQUEST.GET, wishes, seq, 4);
+      // The key would end beyond the frame.
+      const payloadAt = writer.frame(REQUEST.GET, flags, seq, 4);
       writer.bytes.set([0, 0, 0, 1 + stream.below(200)], payloadAt);
       return 'MALFORMED';
     }
     default: {
       const hello = { versionMin: WIRE_VERSION, versionMax: WIRE_VERSION, name: asciiBytes('r') };
       writeHello(writer, seq, { role: ROLE.CLIENT, features: 0, ...hello });
-      // Only the first frame may be one.
+      // Only the first frame may be a HELLO.
       return seq === 1 ? 'WELCOME' : 'MALFORMED';
     }
   }
@@ -212,5 +212,5 @@ function fill(stream: Stream, writer: FrameWriter, from: number): void {
 }
 
 function wrong(what: string): never {
-  violate('program-order', `a rude client: ${what}`);
+  violate('program-order', `a client with malformed requests: ${what}`);
 }

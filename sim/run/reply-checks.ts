@@ -1,4 +1,4 @@
-/** What nothing that a client of ours asks can deserve, whatever goes wrong around it. */
+/** Replies that a simulated client must never get, whatever the faults. */
 
 import { equalBytes } from '../../src/base/bytes.ts';
 import { type ErrorCode, errorRow, isErrorCode, type Outcome } from '../../src/base/errors.ts';
@@ -7,10 +7,10 @@ import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { violate } from '../check/online/violate.ts';
 
 /**
- * What it asks is well formed and small. Under a session it names as floor what it still waits for, and
- * never asks for as much at once as the window holds: a floor above that was not its own.
+ * Its requests are small and well formed. In a session, its floor is the oldest request that it
+ * waits for, and it never fills the window.
  */
-const UNDESERVED: ReadonlySet<string> = new Set<ErrorCode>([
+const INVALID_REQUEST_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   'MALFORMED',
   'BAD_FRAME',
   'UNKNOWN_COMMAND',
@@ -22,32 +22,39 @@ const UNDESERVED: ReadonlySet<string> = new Set<ErrorCode>([
   'SEQUENCE_BEYOND_WINDOW',
 ]);
 
-/** `outcome`: what the refusal says became of the request; null: nothing, or the code alone. */
-export function checkDeserved(code: string | null, outcome: Outcome | null = null): void {
+/** `outcome` is the one that the refusal reports. Null: it reports none. */
+export function checkRefusal(code: string | null, outcome: Outcome | null = null): void {
   if (code === null) return;
   if (outcome !== null && isErrorCode(code) && outcome !== errorRow(code).outcome) {
-    violate('client-oracle', `${code} is said to mean ${outcome}`);
+    violate('client-oracle', `${code} has the outcome ${outcome}`);
   }
-  if (!UNDESERVED.has(code)) return;
+  if (!INVALID_REQUEST_CODES.has(code)) return;
   const checker = code.startsWith('SEQUENCE') ? 'sessions' : 'client-oracle';
-  violate(checker, `a client is refused with ${code}, which nothing it asked deserves`);
+  violate(checker, `a client is refused with ${code}, but its request is valid`);
 }
 
-/** Who did not ask for a stale answer gets none. */
+/** Only a stale read may get a stale reply. */
 export function checkFresh(flags: number, staleMs: number): void {
   if (staleMs === 0 || (flags & FLAG.STALE) !== 0) return;
-  violate('linearizable', `an answer that must be new is ${staleMs} ms old`);
+  violate('linearizable', `the reply to a linearizable read is ${staleMs} ms old`);
 }
 
 interface Later {
   readonly view: RequestView;
   readonly tries: number;
-  /** Not null: a first attempt went before. */
+  /** Not null: this is a retry. */
   readonly retry: unknown;
 }
 
-/** A read shows nothing that its connection wrote after it. What was asked before may be asked again. */
-export function checkPast(value: Uint8Array, read: RequestView, later: readonly Later[]): void {
+/**
+ * A read shows no later write of its connection. Retries are exempt: their first attempt may be
+ * earlier.
+ */
+export function checkNoLaterWrite(
+  value: Uint8Array,
+  read: RequestView,
+  later: readonly Later[],
+): void {
   if (read.command !== REQUEST.GET || value.length === 0) return;
   for (const { view, tries, retry } of later) {
     if (view.command !== REQUEST.PUT || tries > 0 || retry !== null) continue;

@@ -1,9 +1,9 @@
 /**
- * Keys with a deadline, and settled ones: there is no door for them yet, so they are proposed at
- * whoever leads, as an operator's commands are, and nobody learns the answer.
+ * Writes keys with a deadline. They are proposed directly at the leader, like an operator's
+ * commands, and get no reply.
  *
- * To the history each is a write of unknown outcome and a lapse of its deadline that may come at
- * any time: clients do not see log time. What the replicas make of it is judged by their chains.
+ * The history records a write of unknown outcome, and an expiry that may happen at any time,
+ * because clients do not see log time. The replicas' hash chains check the result.
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import { encodeCommand } from '../../src/core/command.ts';
@@ -13,12 +13,12 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
 import type { History } from './history.ts';
+import { newestLeader } from './membership.ts';
 import { recur } from './recur.ts';
-import { newestLeader } from './seats.ts';
 
 const EXPIRING_EVENT = eventKind('expiring');
 const KEYS = 5;
-/** Writes of unknown outcome are what makes a history hard to judge. */
+/** Writes of unknown outcome make a history expensive to check. */
 const WRITES_MAX = 25;
 
 export const expiringKey = (stream: Stream): string => `t${stream.below(KEYS)}`;
@@ -49,13 +49,13 @@ export class ExpiringKeys {
   #write(): void {
     const stream = this.#stream;
     const key = asciiBytes(expiringKey(stream));
-    const lifeMs = stream.pick([0, 1, 20, 100, 500, 3_000]);
+    const ttlMs = stream.pick([0, 1, 20, 100, 500, 3_000]);
     for (const { state } of this.#cluster.running()) {
       if (state.ring === null) continue;
       const group = state.ring.ownerOf(key, 0, key.length);
       const leader = newestLeader(this.#cluster, group)?.config.self.id;
       if (leader !== state.self?.id) continue;
-      const deadline = state.wall + lifeMs;
+      const deadline = state.wall + ttlMs;
       this.#note(String.fromCharCode(...key), deadline);
       const value = asciiBytes(`e.${this.#serial}`);
       const command = encodeCommand({ operation: OPERATION.PUT, key, value, deadline });

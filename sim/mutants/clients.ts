@@ -1,9 +1,5 @@
-/** Bugs of reads and of what clients see. */
+/** Bugs in reads, sessions and the handling of requests. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const READS = 'src/core/raft/reads.ts';
-const STEP_DOWN = 'src/core/raft/step-down.ts';
-const PINNED = 'const index = Math.max(state.commitIndex, leading.noopIndex, seen) as LogIndex;';
 
 const rows: readonly MutantRow[] = [
   {
@@ -13,8 +9,8 @@ const rows: readonly MutantRow[] = [
     note: 'a new leader answers reads before it knows what is committed',
     edits: [
       {
-        file: READS,
-        find: PINNED,
+        file: 'src/core/raft/reads.ts',
+        find: 'const index = Math.max(state.commitIndex, leading.noopIndex, seen) as LogIndex;',
         replace: 'const index = Math.max(state.commitIndex, seen) as LogIndex;',
       },
     ],
@@ -23,7 +19,7 @@ const rows: readonly MutantRow[] = [
     id: 'C03',
     tier: 1,
     violates: ['LIN'],
-    note: 'any acknowledgement confirms a read, even of what was sent before the read came',
+    note: 'any acknowledgement confirms a read, even one for an earlier message',
     edits: [
       {
         file: 'src/core/raft/replies.ts',
@@ -36,10 +32,10 @@ const rows: readonly MutantRow[] = [
     id: 'C04',
     tier: 2,
     violates: ['LIN'],
-    note: 'a leader that loses its office answers the reads that it could not confirm',
+    note: 'a leader that steps down answers its unconfirmed reads',
     edits: [
       {
-        file: STEP_DOWN,
+        file: 'src/core/raft/step-down.ts',
         find: 'for (const read of state.leading.reads) out.readsRefused.push(read.id);',
         replace: `for (const { id, index } of state.leading.reads) {
       if (index <= state.appliedIndex) out.readsSafe.push({ id, index });
@@ -52,7 +48,7 @@ const rows: readonly MutantRow[] = [
     id: 'C05',
     tier: 1,
     violates: ['LIN'],
-    note: 'a confirmed read does not wait until what it must see is applied',
+    note: 'a confirmed read does not wait until its read index is applied',
     edits: [
       {
         file: 'src/node/reads.ts',
@@ -68,8 +64,8 @@ const rows: readonly MutantRow[] = [
     note: 'a restarted node serves reads before it has applied its log again',
     edits: [
       {
-        file: READS,
-        find: PINNED,
+        file: 'src/core/raft/reads.ts',
+        find: 'const index = Math.max(state.commitIndex, leading.noopIndex, seen) as LogIndex;',
         replace: 'const index = state.snapshotIndex;',
       },
     ],
@@ -78,9 +74,8 @@ const rows: readonly MutantRow[] = [
     id: 'C17',
     tier: 2,
     violates: ['LIN', 'DUR'],
-    // Who applies is asked what the disk holds, before anybody reads it.
     also: ['index-order'],
-    note: 'a write is visible to readers before the disk of the node that shows it holds it',
+    note: 'a node shows a write to readers before it is durable there',
     edits: [
       {
         file: 'src/core/raft/commit.ts',
@@ -94,28 +89,182 @@ const rows: readonly MutantRow[] = [
     id: 'C18',
     tier: 2,
     violates: ['LIN'],
-    note: 'a page of a scan ends before the key that the next page begins behind',
+    note: 'a scan skips the key between two pages',
     edits: [
       {
         file: 'src/core/store/reads.ts',
         find: '  const isOver = walk.address === 0;\n  if (!isOver) table',
-        replace:
-          '  if (walk.address !== 0) walk.next();\n  const isOver = walk.address === 0;\n  if (!isOver) table',
+        replace: `  if (walk.address !== 0) walk.next();
+  const isOver = walk.address === 0;
+  if (!isOver) table`,
       },
     ],
   },
   {
-    id: 'C19',
-    tier: 2,
-    violates: ['LIVE'],
-    // A redirect in a circle is seen before anybody waits for its end.
-    also: ['program-order'],
-    note: 'a leader that stepped down still names itself as the leader',
+    id: 'X25',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a read waits for every voter, not for a quorum',
     edits: [
       {
-        file: STEP_DOWN,
-        find: 'out.readsRefused.push(read.id);\n    forgetLeader(state);\n',
-        replace: 'out.readsRefused.push(read.id);\n',
+        file: 'src/core/raft/reads.ts',
+        find: '  return hasQuorum(\n    currentConfiguration(state),\n',
+        replace: '  return currentConfiguration(state).voters.every(\n',
+      },
+    ],
+  },
+  {
+    id: 'X40',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a retry within a session is executed again',
+    edits: [
+      {
+        file: 'src/core/store/apply.ts',
+        find: '  } else if (session.results.has(sequence)) {\n',
+        replace: '  } else if (sequence < 0) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X43',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: 'a key with a renewed deadline still expires at the old one',
+    edits: [
+      {
+        file: 'src/core/store/commands.ts',
+        find: '  else rewriteDeadline(state, view.deadline);\n}\n\nfunction persist',
+        replace: '}\n\nfunction persist',
+      },
+    ],
+  },
+  {
+    id: 'L114',
+    tier: 'directed',
+    violates: ['LIVE', 'AVAIL'],
+    note: 'a confirmed read waits forever for its read index',
+    edits: [
+      {
+        file: 'src/node/patience.ts',
+        find: 'group.safe.length > 0 && group.safe[0]!.since < before',
+        replace: 'group.safe.length > 1e9 && group.safe[0]!.since < before',
+      },
+    ],
+  },
+  {
+    id: 'F118',
+    tier: 'directed',
+    violates: ['LIVE', 'AVAIL'],
+    note: 'a re-elected leader queues new requests behind those for entries that it lost',
+    edits: [
+      {
+        file: 'src/node/propose.ts',
+        find: '  if ((group.waiting.at(-1)?.index ?? 0) >= index) group.isWaitingMixed = true;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'F214',
+    tier: 'directed',
+    violates: ['LIN'],
+    also: ['program-order'],
+    note: 'requests after one with an unknown outcome continue as usual',
+    edits: [
+      {
+        file: 'src/node/connections.ts',
+        find: 'for (let slot = from; slot < slots.tail; slot++) {',
+        replace: 'for (let slot = from; slot <= from; slot++) {',
+      },
+    ],
+  },
+  {
+    id: 'G218',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a follower forwards all requests of a turn in one message of any size',
+    edits: [
+      {
+        file: 'src/node/forwarding.ts',
+        find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) sendGathered(node, group);',
+        replace: '  if (isFull) sendGathered(node, group);',
+      },
+    ],
+  },
+  {
+    id: 'G219',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a node answers stale reads from a lost or diverged state',
+    edits: [
+      {
+        file: 'src/node/route.ts',
+        find: `  const { rebuild, hashes } = group;
+  if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };`,
+        replace: '  const { hashes } = group;',
+      },
+    ],
+  },
+  {
+    id: 'Q101',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a truncated write is reported as not applied, though other nodes may still hold it',
+    edits: [
+      {
+        file: 'src/node/patience.ts',
+        find: "import { noteSeat } from './forming.ts';",
+        replace: `import { termAt } from '../core/raft/log.ts';
+import { noteSeat } from './forming.ts';`,
+      },
+      {
+        file: 'src/node/patience.ts',
+        find: `  while (group.waiting.length > 0 && group.waiting[0]!.since < before) {
+    const { index, term, writes, reads } = group.waiting.shift()!;
+    group.givenUp = { index, term };
+    endUnknown(node, writes);`,
+        replace: `  while (group.waiting.length > 0) {
+    const { index, term, since } = group.waiting[0]!;
+    const isGone = termAt(group.raft.log, index) !== term;
+    if (!isGone && since >= before) break;
+    const { writes, reads } = group.waiting.shift()!;
+    if (isGone) refuse(node, writes, 'UNAVAILABLE');
+    else endUnknown(node, writes);`,
+      },
+    ],
+  },
+  {
+    id: 'Q115',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a read after a truncated write is refused until the log is as long again',
+    edits: [
+      {
+        file: 'src/core/raft/reads.ts',
+        find: '  const seen = Math.min(read.minIndex, lastIndex(state.log));\n',
+        replace: `  const seen = read.minIndex;
+  if (seen > lastIndex(state.log)) {
+    out.readsRefused.push(read.id);
+    return;
+  }
+`,
+      },
+    ],
+  },
+  {
+    id: 'Q215',
+    tier: 'directed',
+    violates: ['LIN'],
+    also: ['state-machine-safety', 'sessions'],
+    note: 'the retry of a swap that failed on a large value is reported as applied',
+    edits: [
+      {
+        file: 'src/core/store/apply.ts',
+        find: `  status === STATUS.CONDITION_FAILED
+    ? STATUS.CONDITION_FAILED_VALUE_DROPPED
+    : STATUS.APPLIED_RESULT_DROPPED;`,
+        replace: '  status === 255 ? status : STATUS.APPLIED_RESULT_DROPPED;',
       },
     ],
   },

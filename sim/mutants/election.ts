@@ -1,20 +1,15 @@
-/** Bugs of elections, votes and terms. */
+/** Bugs in elections and leadership transfer. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const VOTER = 'src/core/raft/voter.ts';
-const ELECTION = 'src/core/raft/election.ts';
-const STEP = 'src/core/raft/step.ts';
-const START = 'src/core/raft/start.ts';
 
 const rows: readonly MutantRow[] = [
   {
     id: 'E01',
     tier: 1,
     violates: ['ES'],
-    note: 'a vote is told before the disk holds it',
+    note: 'a vote is sent before it is durable',
     edits: [
       {
-        file: VOTER,
+        file: 'src/core/raft/voter.ts',
         find: "send(state, out, {\n    type: 'vote-reply',",
         replace: "out.sendNow.push({\n    type: 'vote-reply',",
       },
@@ -24,11 +19,12 @@ const rows: readonly MutantRow[] = [
     id: 'E05',
     tier: 2,
     violates: ['ES', 'LM'],
-    note: 'votes are counted whatever the role is by now',
+    note: 'votes are counted after the candidate has changed its role',
     edits: [
       {
-        file: ELECTION,
-        find: "if (state.role !== 'candidate' || state.candidate === null) return;\n  if (reply.term",
+        file: 'src/core/raft/election.ts',
+        find: `if (state.role !== 'candidate' || state.candidate === null) return;
+  if (reply.term`,
         replace: 'if (state.candidate === null) return;\n  if (reply.term',
       },
     ],
@@ -40,7 +36,7 @@ const rows: readonly MutantRow[] = [
     note: 'a higher term in a vote reply is ignored',
     edits: [
       {
-        file: STEP,
+        file: 'src/core/raft/step.ts',
         find: 'if (message.term > state.currentTerm && !isAsking) {',
         replace:
           "if (message.term > state.currentTerm && !isAsking && message.type !== 'vote-reply') {",
@@ -54,14 +50,14 @@ const rows: readonly MutantRow[] = [
     note: 'votes are tallied by a count of replies, not by a set of voters',
     edits: [
       {
-        file: ELECTION,
+        file: 'src/core/raft/election.ts',
         find: `addMember(reply.granted ? state.candidate.granted : state.candidate.denied, reply.from);
   countVotes(`,
         replace: `(reply.granted ? state.candidate.granted : state.candidate.denied).push(reply.from);
   countVotes(`,
       },
       {
-        file: ELECTION,
+        file: 'src/core/raft/election.ts',
         find: `if (hasQuorum(configuration, (member) => includesMember(granted, member))) {
     becomeLeader(`,
         replace: `if (granted.length > configuration.voters.length / 2) {
@@ -73,10 +69,10 @@ const rows: readonly MutantRow[] = [
     id: 'E08',
     tier: 1,
     violates: ['LC'],
-    note: 'the longer log wins, whatever the terms of the last entries are',
+    note: 'the longer log wins the vote, regardless of the terms of the last entries',
     edits: [
       {
-        file: VOTER,
+        file: 'src/core/raft/voter.ts',
         find: '  if (asked.lastTerm !== ownTerm) return asked.lastTerm > ownTerm;\n',
         replace: '',
       },
@@ -86,7 +82,6 @@ const rows: readonly MutantRow[] = [
     id: 'E10',
     tier: 1,
     violates: ['ES'],
-    // The form with term 0 as well dies at once: a log whose term falls contradicts itself.
     note: 'the rewritten log has a fresh hard state, without the vote',
     edits: [
       {
@@ -112,33 +107,19 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
-    id: 'E14',
-    tier: 2,
-    violates: ['LIVE'],
-    note: 'every node draws its election timeouts from the same seed',
-    edits: [
-      {
-        file: 'src/node/groups.ts',
-        find: 'seed: [word(), word(), word(), word()],',
-        replace: 'seed: [1, 2, 3, 4],',
-      },
-    ],
-  },
-  {
     id: 'E18',
     tier: 2,
     violates: ['LC', 'SMS'],
-    // Who has not its configuration counts the votes of an older one.
     also: ['linearizable', 'index-order', 'election-safety', 'one-vote'],
-    note: 'a node campaigns while the state that a snapshot is to give it is not in place',
+    note: 'a node campaigns before its snapshot is installed',
     edits: [
       {
-        file: ELECTION,
+        file: 'src/core/raft/election.ts',
         find: '  if (!isVoteNeeded(state) || state.isQuarantined) return;\n',
         replace: '  if (!isVoteNeeded(state)) return;\n',
       },
       {
-        file: STEP,
+        file: 'src/core/raft/step.ts',
         find: '  if (!isVoteNeeded(state) || state.isQuarantined) return;\n',
         replace: '  if (!isVoteNeeded(state)) return;\n',
       },
@@ -148,10 +129,10 @@ const rows: readonly MutantRow[] = [
     id: 'E20',
     tier: 2,
     violates: ['LIVE'],
-    note: "a granted pre-vote names the voter's term instead of the one asked for",
+    note: "a granted pre-vote carries the voter's term instead of the requested one",
     edits: [
       {
-        file: VOTER,
+        file: 'src/core/raft/voter.ts',
         find: '    askedTerm: asked.askedTerm,\n',
         replace: '    askedTerm: state.currentTerm,\n',
       },
@@ -164,26 +145,12 @@ const rows: readonly MutantRow[] = [
     note: 'granting a pre-vote counts as contact with the leader',
     edits: [
       {
-        file: VOTER,
-        find: 'granted: asked.askedTerm > state.currentTerm && !isDisturbing && isUpToDate(state, asked),\n  });',
+        file: 'src/core/raft/voter.ts',
+        find: `granted: asked.askedTerm > state.currentTerm && !isDisturbing && isUpToDate(state, asked),
+  });`,
         replace: `granted: asked.askedTerm > state.currentTerm && !isDisturbing && isUpToDate(state, asked),
   });
   if (!isDisturbing) state.lastLeaderContact = now;`,
-      },
-    ],
-  },
-  {
-    id: 'E22',
-    tier: 2,
-    violates: ['LIVE'],
-    note: 'the leader that one believes in gets no pre-vote from one',
-    edits: [
-      {
-        file: VOTER,
-        find: `asked: PreVote, now: Millis): void {
-  const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;`,
-        replace: `asked: PreVote, now: Millis): void {
-  const isDisturbing = hasFreshLeader(state, now);`,
       },
     ],
   },
@@ -194,7 +161,7 @@ const rows: readonly MutantRow[] = [
     note: 'the higher term in a refused pre-vote is ignored',
     edits: [
       {
-        file: STEP,
+        file: 'src/core/raft/step.ts',
         find: 'if (message.term > state.currentTerm && !isAsking) {',
         replace:
           "if (message.term > state.currentTerm && !isAsking && message.type !== 'pre-vote-reply') {",
@@ -205,10 +172,10 @@ const rows: readonly MutantRow[] = [
     id: 'E26',
     tier: 2,
     violates: ['ES', 'LIN'],
-    note: 'who voted for itself in its term comes back as the leader of that term',
+    note: 'a node that voted for itself restarts as the leader of that term',
     edits: [
       {
-        file: START,
+        file: 'src/core/raft/start.ts',
         find: "import { persistEntry, persistHardState } from './persist.ts';\n",
         replace: `import { persistEntry, persistHardState } from './persist.ts';
 import { alignProgress } from './progress.ts';
@@ -217,7 +184,7 @@ import { bytesBetween } from './log.ts';
 `,
       },
       {
-        file: START,
+        file: 'src/core/raft/start.ts',
         find: '  state.durableIndex = lastIndex(log);\n',
         replace: `  state.durableIndex = lastIndex(log);
   if (state.votedFor !== null && state.votedFor.store === config.self.store) {
@@ -259,15 +226,227 @@ import { bytesBetween } from './log.ts';
     ],
   },
   {
-    id: 'E28',
-    tier: 2,
-    violates: ['LIVE'],
-    note: 'a candidate that asks again is refused, for the vote is given: to itself',
+    id: 'X01',
+    tier: 'directed',
+    violates: ['ES'],
+    note: 'an append of an older term is accepted',
     edits: [
       {
-        file: VOTER,
-        find: 'if (state.votedFor !== null) return sameMember(state.votedFor, asked.from);',
-        replace: 'if (state.votedFor !== null) return false;',
+        file: 'src/core/raft/follower.ts',
+        find: '  if (append.term < state.currentTerm) {\n',
+        replace: '  if (append.term < 0) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X02',
+    tier: 'directed',
+    violates: ['ES'],
+    note: 'a voter grants its vote to every candidate of a term',
+    edits: [
+      {
+        file: 'src/core/raft/voter.ts',
+        find: '  if (state.votedFor !== null) return sameMember(state.votedFor, asked.from);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X03',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a follower with a live leader grants pre-votes',
+    edits: [
+      {
+        file: 'src/core/raft/voter.ts',
+        find: `  const isDisturbing = hasFreshLeader(state, now) && asked.from.id !== state.leader;
+  send(`,
+        replace: '  const isDisturbing = false;\n  send(',
+      },
+    ],
+  },
+  {
+    id: 'X05',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a leader without a quorum does not step down',
+    edits: [
+      {
+        file: 'src/core/raft/leader.ts',
+        find: '    if (!isInTouch(state, leading, now)) {\n',
+        replace: '    if (leading.round < 0) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X06',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a vote request of a higher term is accepted while the leader is fresh',
+    edits: [
+      {
+        file: 'src/core/raft/voter.ts',
+        find: '    if (isDisturbing && !asked.isTransfer) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X07',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'the vote of one term is kept in the next',
+    edits: [
+      {
+        file: 'src/core/raft/step-down.ts',
+        find: '    persistHardState(state, out, term, null);\n',
+        replace: '    persistHardState(state, out, term, state.votedFor);\n',
+      },
+    ],
+  },
+  {
+    id: 'X08',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: "a pre-vote is granted regardless of the candidate's log",
+    edits: [
+      {
+        file: 'src/core/raft/voter.ts',
+        find: 'granted: asked.askedTerm > state.currentTerm && !isDisturbing && isUpToDate(state, asked),',
+        replace: 'granted: asked.askedTerm > state.currentTerm && !isDisturbing,',
+      },
+    ],
+  },
+  {
+    id: 'X10',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a node that considers itself a learner refuses to vote',
+    edits: [
+      {
+        file: 'src/core/raft/voter.ts',
+        find: 'function mayVoteFor(state: RaftState, asked: Vote): boolean {\n',
+        replace: `function mayVoteFor(state: RaftState, asked: Vote): boolean {
+  const { voters } = state.configurations[state.configurations.length - 1]!.configuration;
+  if (voters.every((voter) => !sameMember(voter, state.config.self))) return false;
+`,
+      },
+    ],
+  },
+  {
+    id: 'X13',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a transfer target waits for its election timeout',
+    edits: [
+      {
+        file: 'src/core/raft/step.ts',
+        find: '  startElection(state, out, now, true);\n',
+        replace: '  resetElectionDeadline(state, now);\n',
+      },
+    ],
+  },
+  {
+    id: 'X14',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'leadership is transferred to a node that lacks entries',
+    edits: [
+      {
+        file: 'src/core/raft/transfer.ts',
+        find: '  if (progress.matchIndex < lastIndex(state.log)) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X15',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a leadership transfer never times out',
+    edits: [
+      {
+        file: 'src/core/raft/leader.ts',
+        find: '  if (leading.transfer !== null && now >= leading.transfer.deadline) leading.transfer = null;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X16',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'leadership is transferred to the leader itself or to a learner',
+    edits: [
+      {
+        file: 'src/core/raft/transfer.ts',
+        find: '  if (!isPossible || progress === null) {\n',
+        replace: '  if (progress === null) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X17',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a second transfer request is accepted and ignored',
+    edits: [
+      {
+        file: 'src/core/raft/transfer.ts',
+        find: '  leading.transfer = { target, deadline, isTimeoutNowSent: false };\n',
+        replace: '  leading.transfer ??= { target, deadline, isTimeoutNowSent: false };\n',
+      },
+    ],
+  },
+  {
+    id: 'X21',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a heartbeat does not reset the election timer',
+    edits: [
+      {
+        file: 'src/core/raft/follower.ts',
+        find: '  state.lastLeaderContact = now;\n  resetElectionDeadline(state, now);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X33',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a node starts a new term without a pre-vote',
+    edits: [
+      {
+        file: 'src/core/raft/election.ts',
+        find: '  startPreVote(state, out, now);\n}\n\nfunction',
+        replace: '  startElection(state, out, now, false);\n}\n\nfunction',
+      },
+    ],
+  },
+  {
+    id: 'L113',
+    tier: 'directed',
+    violates: ['LIVE', 'AVAIL'],
+    note: 'a leader with a stalled disk keeps leading',
+    edits: [
+      {
+        file: 'src/node/stalled-disk.ts',
+        find: '  if (wal === null || ',
+        replace: '  if (wal !== null || ',
+      },
+    ],
+  },
+  {
+    id: 'Q602',
+    tier: 'directed',
+    violates: ['LIVE', 'AVAIL'],
+    note: 'a leadership transfer continues after its target has become a learner',
+    edits: [
+      {
+        file: 'src/core/raft/transfer.ts',
+        find: '  if (progress === null || !isVoter(currentConfiguration(state), transfer.target)) {\n',
+        replace: '  if (progress === null) {\n',
       },
     ],
   },

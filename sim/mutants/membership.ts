@@ -1,11 +1,5 @@
-/** Bugs of membership changes. */
+/** Bugs in membership changes. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const STATE = 'src/core/raft/state.ts';
-const MEMBERSHIP = 'src/core/raft/membership.ts';
-const QUORUM = 'src/core/raft/quorum.ts';
-const SNAPSHOT = 'src/core/raft/snapshot.ts';
-const COMMIT = 'src/core/raft/commit.ts';
 
 const rows: readonly MutantRow[] = [
   {
@@ -15,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: 'a change may begin before the one before it is committed',
     edits: [
       {
-        file: MEMBERSHIP,
+        file: 'src/core/raft/membership.ts',
         find: "  if (isChangePending(state)) return 'change-pending';\n",
         replace: '',
       },
@@ -25,10 +19,10 @@ const rows: readonly MutantRow[] = [
     id: 'M03',
     tier: 2,
     violates: ['ES'],
-    note: 'the way out of a joint configuration is proposed before that is committed',
+    note: 'the leader leaves a joint configuration before it is committed',
     edits: [
       {
-        file: MEMBERSHIP,
+        file: 'src/core/raft/membership.ts',
         find: 'if (state.leading === null || configurationIndex(state) > state.commitIndex) return;',
         replace: `if (state.leading === null) return;
   const isCommitted = configurationIndex(state) <= state.commitIndex;
@@ -40,10 +34,10 @@ const rows: readonly MutantRow[] = [
     id: 'M04',
     tier: 1,
     violates: ['ES', 'LC'],
-    note: 'a configuration is in force from its commitment on, not from its append',
+    note: 'a configuration takes effect when it is committed, not when it is appended',
     edits: [
       {
-        file: STATE,
+        file: 'src/core/raft/state.ts',
         find: 'return state.configurations[state.configurations.length - 1]!.configuration;',
         replace: `let found = state.configurations[0]!;
   // Entry 1 has none before it.
@@ -52,12 +46,12 @@ const rows: readonly MutantRow[] = [
   return found.configuration;`,
       },
       {
-        file: COMMIT,
+        file: 'src/core/raft/commit.ts',
         find: "import { findProgress } from './progress.ts';",
         replace: "import { alignProgress, findProgress } from './progress.ts';",
       },
       {
-        file: COMMIT,
+        file: 'src/core/raft/commit.ts',
         find: '  confirmReads(state, out);\n',
         replace: `  confirmReads(state, out);
   alignProgress(leading, currentConfiguration(state), state.log, state.heartbeatDeadline);
@@ -69,7 +63,7 @@ const rows: readonly MutantRow[] = [
     id: 'M05',
     tier: 2,
     violates: ['LC', 'LIVE'],
-    note: 'a second configuration takes the place of one that is not committed yet',
+    note: 'a second configuration replaces one that is not committed yet',
     edits: [
       {
         file: 'src/core/raft/configurations.ts',
@@ -84,7 +78,7 @@ const rows: readonly MutantRow[] = [
     id: 'M06',
     tier: 1,
     violates: ['ES', 'LC'],
-    note: 'cutting off a configuration does not bring the one before it back into force',
+    note: 'truncating a configuration does not restore the previous one',
     edits: [
       {
         file: 'src/core/raft/persist.ts',
@@ -100,12 +94,12 @@ const rows: readonly MutantRow[] = [
     note: 'a joint configuration decides by its new half alone',
     edits: [
       {
-        file: QUORUM,
+        file: 'src/core/raft/quorum.ts',
         find: 'return configuration.outgoing.length === 0 || hasMajority(configuration.outgoing, holds);',
         replace: 'return true;',
       },
       {
-        file: QUORUM,
+        file: 'src/core/raft/quorum.ts',
         find: 'if (configuration.outgoing.length === 0) return incoming;',
         replace: 'if (configuration.outgoing.length >= 0) return incoming;',
       },
@@ -125,35 +119,21 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
-    id: 'M11',
-    tier: 2,
-    violates: ['LC', 'LIVE', 'ES'],
-    note: 'a snapshot that comes late brings an older configuration back into force',
-    edits: [
-      {
-        file: SNAPSHOT,
-        find: '    rebaseConfigurations(state, meta.index, meta.configuration);\n',
-        replace: '    resetConfigurations(state, meta.index, meta.configuration);\n',
-      },
-    ],
-  },
-  {
     id: 'M12',
     tier: 2,
     violates: ['ES'],
-    // What is in force is compared with the log and the snapshot before anybody votes by it.
     also: ['leader-completeness'],
     note: 'a configuration of the log outlives the snapshot that supersedes the log',
     edits: [
       {
-        file: SNAPSHOT,
+        file: 'src/core/raft/snapshot.ts',
         find: '  if (lastIndex(state.log) > meta.index) {\n',
         replace: `  const kept = [...state.configurations];
   if (lastIndex(state.log) > meta.index) {
 `,
       },
       {
-        file: SNAPSHOT,
+        file: 'src/core/raft/snapshot.ts',
         find: '  resetConfigurations(state, meta.index, meta.configuration);\n',
         replace: `  if (kept.length > 1) state.configurations = kept;
   else resetConfigurations(state, meta.index, meta.configuration);
@@ -182,6 +162,59 @@ const rows: readonly MutantRow[] = [
   const isNamed = named.some((member) => sameMember(member, state.config.self));
   if (named.length > 0 && !isNamed) return;
 `,
+      },
+    ],
+  },
+  {
+    id: 'X20',
+    tier: 'directed',
+    violates: ['ES'],
+    note: 'a removed leader does not step down',
+    edits: [
+      {
+        file: 'src/core/raft/membership.ts',
+        find: '  } else if (isRemoved(state)) {\n',
+        replace: '  } else if (state.log.baseIndex < 0) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X19',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a new member counts as silent from the start',
+    edits: [
+      {
+        file: 'src/core/raft/progress.ts',
+        find: '    lastContact: now,\n',
+        replace: '    lastContact: 0 as Millis,\n',
+      },
+    ],
+  },
+  {
+    id: 'Q111',
+    tier: 'directed',
+    violates: ['LIVE', 'AVAIL'],
+    note: 'a lagging replacement blocks the promotion of all others',
+    edits: [
+      {
+        file: 'src/node/replacement.ts',
+        find: 'if (progress === null || progress.matchIndex < Math.max(1, group.caughtUp.index)) continue;',
+        replace:
+          'if (progress === null || progress.matchIndex < Math.max(1, group.caughtUp.index)) return;',
+      },
+    ],
+  },
+  {
+    id: 'Q603',
+    tier: 'directed',
+    violates: ['ES', 'LIVE'],
+    note: 'a node that a snapshot removes from the members keeps requesting pre-votes',
+    edits: [
+      {
+        file: 'src/core/raft/snapshot.ts',
+        find: '  if (state.candidate !== null && !isVoteNeeded(state)) {\n',
+        replace: "  if (state.role === 'candidate' && !isVoteNeeded(state)) {\n",
       },
     ],
   },

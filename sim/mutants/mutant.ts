@@ -18,10 +18,13 @@ export interface Edit {
   readonly replace: string;
 }
 
+/** 1: CI hunts it. 2: hunted on demand. directed: a test of docs/scenarios.md fails under it. */
+type Tier = 1 | 2 | 'directed';
+
 export interface Mutant {
   /** The row in the catalogue of known bugs. */
   readonly id: string;
-  readonly tier: 1 | 2;
+  readonly tier: Tier;
   readonly world: 'cluster' | 'swim';
   readonly edits: readonly Edit[];
   readonly expected: readonly CheckerName[];
@@ -46,7 +49,7 @@ export const CHECKERS_OF: Readonly<Record<Violation, readonly CheckerName[]>> = 
 
 export interface MutantRow {
   readonly id: string;
-  readonly tier: 1 | 2;
+  readonly tier: Tier;
   readonly violates: readonly Violation[];
   /** Checkers that the bug's schedule names beside those of its letters. */
   readonly also?: readonly CheckerName[];

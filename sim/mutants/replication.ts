@@ -1,13 +1,5 @@
-/** Bugs of replication, acknowledgement and commit. */
+/** Bugs in log replication and commitment. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const FOLLOWER = 'src/core/raft/follower.ts';
-const REPLIES = 'src/core/raft/replies.ts';
-const REPLICATE = 'src/core/raft/replicate.ts';
-const PROGRESS = 'src/core/raft/progress.ts';
-const COMMIT = 'src/core/raft/commit.ts';
-const QUORUM = 'src/core/raft/quorum.ts';
-const STEP = 'src/core/raft/step.ts';
 
 const rows: readonly MutantRow[] = [
   {
@@ -17,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: 'the leader counts its own entries before its disk holds them',
     edits: [
       {
-        file: COMMIT,
+        file: 'src/core/raft/commit.ts',
         find: 'if (sameMember(member, state.config.self)) return ownMatch(state);',
         replace: 'if (sameMember(member, state.config.self)) return lastIndex(state.log);',
       },
@@ -31,7 +23,7 @@ const rows: readonly MutantRow[] = [
     note: 'of an even number, half is taken for a majority',
     edits: [
       {
-        file: QUORUM,
+        file: 'src/core/raft/quorum.ts',
         find: 'Math.floor(count / 2) + 1;',
         replace: 'Math.floor(count / 2) + (count % 2);',
       },
@@ -44,7 +36,7 @@ const rows: readonly MutantRow[] = [
     note: "learners' acknowledgements count towards commitment",
     edits: [
       {
-        file: QUORUM,
+        file: 'src/core/raft/quorum.ts',
         find: 'const incoming = majorityIndex(configuration.voters, indexOf);',
         replace: `const all = [...configuration.voters, ...configuration.learners].map(indexOf);
   all.sort((left, right) => right - left);
@@ -56,10 +48,10 @@ const rows: readonly MutantRow[] = [
     id: 'A10',
     tier: 1,
     violates: ['SMS'],
-    note: 'a follower commits its own tail on the word of an append that matched less',
+    note: 'a follower commits its own tail after an append that matched less',
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: 'Math.min(append.commitIndex, through) as LogIndex);',
         replace: 'Math.min(append.commitIndex, lastIndex(state.log)) as LogIndex);',
       },
@@ -69,10 +61,10 @@ const rows: readonly MutantRow[] = [
     id: 'A12',
     tier: 2,
     violates: ['LM'],
-    note: 'an entry that is there already is kept, whatever its term',
+    note: 'an existing entry is kept even if its term conflicts',
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: 'if (held === entryTerm(entry)) continue;',
         replace: 'if (held !== null) continue;',
       },
@@ -83,34 +75,23 @@ const rows: readonly MutantRow[] = [
     tier: 2,
     violates: ['DUR'],
     also: ['committed-immutable'],
-    note: 'what does not match is cut off, even below the commit index',
+    note: 'a conflict truncates the log below the commit index',
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: '  if (previousIndex < log.baseIndex) return previousTerm <= log.baseTerm;\n',
         replace: '',
       },
       {
-        file: FOLLOWER,
-        find: '  if (!matchesLog(state, append)) {\n    if (append.previousIndex < state.log.baseIndex) disownFrom(state, append.previousIndex);\n    reject(',
+        file: 'src/core/raft/follower.ts',
+        find: `  if (!matchesLog(state, append)) {
+    if (append.previousIndex < state.log.baseIndex) disownFrom(state, append.previousIndex);
+    reject(`,
         replace: `  if (!matchesLog(state, append)) {
     const { previousIndex } = append;
     const isHeld = previousIndex > 0 && previousIndex <= lastIndex(state.log);
     if (isHeld) persistTruncation(state, out, previousIndex);
     reject(`,
-      },
-    ],
-  },
-  {
-    id: 'A15',
-    tier: 2,
-    violates: ['LM', 'SMS'],
-    note: 'an append from the very beginning is stored again, even behind a compaction',
-    edits: [
-      {
-        file: FOLLOWER,
-        find: 'if (index < state.log.baseIndex && entryTerm(entry) <= state.log.baseTerm) continue;',
-        replace: 'if (index < state.log.baseIndex && append.previousIndex > 0) continue;',
       },
     ],
   },
@@ -121,7 +102,7 @@ const rows: readonly MutantRow[] = [
     note: "an acknowledgement names the end of the follower's log, not what the append matched",
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: 'accept(state, out, { append, matchIndex, wall });',
         replace: 'accept(state, out, { append, matchIndex: lastIndex(state.log), wall });',
       },
@@ -132,10 +113,10 @@ const rows: readonly MutantRow[] = [
     tier: 1,
     violates: ['LIVE'],
     also: ['monotonic'],
-    note: 'a late acknowledgement takes the match index back',
+    note: 'a late acknowledgement lowers the match index',
     edits: [
       {
-        file: PROGRESS,
+        file: 'src/core/raft/progress.ts',
         find: '  if (index <= progress.matchIndex) return;\n',
         replace: '',
       },
@@ -148,7 +129,7 @@ const rows: readonly MutantRow[] = [
     note: 'a rejection raises the match index to where the logs may agree',
     edits: [
       {
-        file: REPLIES,
+        file: 'src/core/raft/replies.ts',
         find: '    receiveRejection(state, progress, reply);\n',
         replace: `    acceptThrough(progress, state.log, reply.hintIndex);
     advanceCommit(state, out);
@@ -161,12 +142,11 @@ const rows: readonly MutantRow[] = [
     id: 'A20',
     tier: 2,
     violates: ['SMS'],
-    // A follower that is told of a commit and forgets it is seen by the watch over heartbeats, too.
     also: ['monotonic', 'liveness'],
     note: 'a follower may lower its commit index',
     edits: [
       {
-        file: COMMIT,
+        file: 'src/core/raft/commit.ts',
         find: 'if (index > state.commitIndex) state.commitIndex = index;',
         replace: 'state.commitIndex = index;',
       },
@@ -176,10 +156,10 @@ const rows: readonly MutantRow[] = [
     id: 'A21',
     tier: 1,
     violates: ['DUR'],
-    note: 'an acknowledgement of the store that a node had before it lost its disk still counts',
+    note: "an acknowledgement from a node's lost store still counts",
     edits: [
       {
-        file: REPLIES,
+        file: 'src/core/raft/replies.ts',
         find: 'const progress = findProgress(state.leading, reply.from);',
         replace: `const { id } = reply.from;
   const progress = state.leading.progress.find(({ member }) => member.id === id) ?? null;`,
@@ -191,16 +171,19 @@ const rows: readonly MutantRow[] = [
     tier: 2,
     violates: ['LIVE'],
     also: ['monotonic'],
-    note: 'an old rejection takes the next index below what is known to match',
+    note: 'a stale rejection lowers the next index below the match index',
     edits: [
       {
-        file: REPLICATE,
+        file: 'src/core/raft/replicate.ts',
         find: "    if (state.durability !== 'unsafe') return;\n",
-        replace:
-          "    if (state.durability !== 'unsafe') {\n      probeFrom(progress, reply.rejectedIndex);\n      return;\n    }\n",
+        replace: `    if (state.durability !== 'unsafe') {
+      probeFrom(progress, reply.rejectedIndex);
+      return;
+    }
+`,
       },
       {
-        file: PROGRESS,
+        file: 'src/core/raft/progress.ts',
         find: 'progress.nextIndex = Math.max(nextIndex, progress.matchIndex + 1) as LogIndex;',
         replace: 'progress.nextIndex = Math.max(nextIndex, 1) as LogIndex;',
       },
@@ -211,7 +194,7 @@ const rows: readonly MutantRow[] = [
     tier: 1,
     violates: ['DUR'],
     also: ['monotonic'],
-    note: 'whatever write the disk finished last is taken for the end of what is durable',
+    note: 'the write that finished last counts as the end of the durable log',
     edits: [
       {
         file: 'src/core/wal/writer.ts',
@@ -233,7 +216,7 @@ const rows: readonly MutantRow[] = [
     id: 'A30',
     tier: 1,
     violates: ['DUR'],
-    note: 'a write that was finished makes durable what has been written anew at its index',
+    note: 'a finished write marks a newer entry at the same index as durable',
     edits: [
       {
         file: 'src/node/persist.ts',
@@ -254,7 +237,7 @@ const rows: readonly MutantRow[] = [
         replace: 'index: group.durableLast,',
       },
       {
-        file: STEP,
+        file: 'src/core/raft/step.ts',
         find: '      synced(state, out, event.ticket, now);\n',
         replace: `      markDurable(state, event.ticket);
       if (event.index > state.durableIndex) {
@@ -270,48 +253,18 @@ const rows: readonly MutantRow[] = [
     id: 'A34',
     tier: 2,
     violates: ['LIVE'],
-    // The count itself is checked, long before anybody waits for it.
     also: ['queue-bound'],
-    note: 'what was rejected still counts as in flight',
+    note: 'rejected appends still count as in flight',
     edits: [
       {
-        file: PROGRESS,
-        find: `  progress.inflightBytes = 0;
-  progress.nextIndex = Math.max(`,
+        file: 'src/core/raft/progress.ts',
+        find: '  progress.inflightBytes = 0;\n  progress.nextIndex = Math.max(',
         replace: '  progress.nextIndex = Math.max(',
       },
       {
-        file: PROGRESS,
-        find: `as LogIndex;
-    progress.inflightBytes = 0;
-  }`,
-        replace: `as LogIndex;
-  }`,
-      },
-    ],
-  },
-  {
-    id: 'A35',
-    tier: 2,
-    violates: ['LIVE'],
-    note: 'the loss of an append in a pipeline shows only at the next write',
-    edits: [
-      {
-        file: REPLICATE,
-        find: `  const previousIndex = (progress.nextIndex - 1) as LogIndex;
-  if (termAt(state.log, previousIndex) === null) {
-    wantSnapshot(state, out, progress);
-    sendAppend(`,
-        replace: `  const sentIndex = (progress.nextIndex - 1) as LogIndex;
-  const previousIndex = progress.mode === 'replicate' ? progress.matchIndex : sentIndex;
-  if (termAt(state.log, previousIndex) === null) {
-    wantSnapshot(state, out, progress);
-    sendAppend(`,
-      },
-      {
-        file: STEP,
-        find: "if (progress === null || progress.mode === 'snapshot') return;",
-        replace: "if (progress === null || progress.mode !== 'probe') return;",
+        file: 'src/core/raft/progress.ts',
+        find: 'as LogIndex;\n    progress.inflightBytes = 0;\n  }',
+        replace: 'as LogIndex;\n  }',
       },
     ],
   },
@@ -319,10 +272,10 @@ const rows: readonly MutantRow[] = [
     id: 'A36',
     tier: 2,
     violates: ['LIVE'],
-    note: 'the size of what is not committed yet only grows',
+    note: 'the count of uncommitted bytes never falls',
     edits: [
       {
-        file: COMMIT,
+        file: 'src/core/raft/commit.ts',
         find: '  leading.uncommittedBytes -= bytesBetween(state.log, state.commitIndex, index);\n',
         replace: '',
       },
@@ -335,7 +288,7 @@ const rows: readonly MutantRow[] = [
     note: 'a leader with an empty log never sends its snapshot',
     edits: [
       {
-        file: REPLICATE,
+        file: 'src/core/raft/replicate.ts',
         find: '  awaitSnapshot(progress, state.snapshotIndex);\n',
         replace: `  if (state.log.entries.length === 0) return;
   awaitSnapshot(progress, state.snapshotIndex);
@@ -350,7 +303,7 @@ const rows: readonly MutantRow[] = [
     note: "a heartbeat commits a follower's tail beyond what the heartbeat matched",
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: 'Math.min(append.commitIndex, through) as LogIndex);',
         replace: `Math.min(
     append.commitIndex,
@@ -366,9 +319,236 @@ const rows: readonly MutantRow[] = [
     note: 'an entry that overwrites another is stored at the end of the log instead',
     edits: [
       {
-        file: FOLLOWER,
+        file: 'src/core/raft/follower.ts',
         find: '    if (held !== null) persistTruncation(state, out, index);\n',
         replace: '',
+      },
+    ],
+  },
+  {
+    id: 'A28',
+    tier: 1,
+    violates: ['LM'],
+    note: 'a leader removes an entry that its own log refused, and reuses the index',
+    edits: [
+      {
+        file: 'src/node/propose.ts',
+        find: "import type { Refusal } from '../core/raft/out.ts';",
+        replace: `import { truncateLog } from '../core/raft/log.ts';
+import type { Refusal } from '../core/raft/out.ts';`,
+      },
+      {
+        file: 'src/node/propose.ts',
+        find: '  const failure = lackFor(node, group, bytes.length) ?? offer(node, group, bytes, rows.count);',
+        replace: `  const lack = lackFor(node, group, bytes.length);
+  let failure = offer(node, group, bytes, rows.count);
+  const sent = group.raftOut.proposal;
+  if (failure === null && lack !== null && sent.kind === 'accepted') {
+    // The followers have been sent it by now.
+    const { raft } = group;
+    node.records = node.records.filter((record) => record.bytes !== bytes);
+    truncateLog(raft.log, sent.index);
+    raft.leading.uncommittedBytes -= bytes.length;
+    for (const row of raft.leading.progress) row.nextIndex = Math.min(row.nextIndex, sent.index);
+    failure = lack;
+  }`,
+      },
+    ],
+  },
+  {
+    id: 'A44',
+    tier: 2,
+    violates: ['SMS'],
+    note: 'a replica skips a command that fails while it takes a snapshot',
+    edits: [
+      {
+        file: 'src/core/store/apply.ts',
+        find: '      applyCommand(state, entry, command, out.writes);\n',
+        replace: `      try {
+        if (state.snapshot?.pendingBytes > 0) throw new Error('no memory for another old form');
+        applyCommand(state, entry, command, out.writes);
+      } catch {
+        refuse(out.writes, STATUS.OK);
+      }
+`,
+      },
+    ],
+  },
+  {
+    id: 'X04',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a new leader appends no empty entry, so entries of older terms stay uncommitted',
+    edits: [
+      {
+        file: 'src/core/raft/leader.ts',
+        find: `  appendAsLeader(state, out, { entryKind: ENTRY_KIND.COMMANDS, count: 0, bytes, wall: 0 }, now);
+}`,
+        replace: '}',
+      },
+    ],
+  },
+  {
+    id: 'X11',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a leader steps back one entry for each rejection, whatever the hint',
+    edits: [
+      {
+        file: 'src/core/raft/replicate.ts',
+        find: '  const agreed = findConflictByTerm(state.log, reply.hintIndex, reply.hintTerm);\n',
+        replace: '  const agreed = reply.rejectedIndex - 1;\n',
+      },
+    ],
+  },
+  {
+    id: 'X12',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'nothing bounds what is in flight to a follower',
+    edits: [
+      {
+        file: 'src/core/raft/progress.ts',
+        find: `        progress.inflightBytes >= config.inflightBytesMax ||
+        progress.nextIndex - 1 - progress.matchIndex >= config.inflightEntriesMax
+`,
+        replace: '        progress.inflightBytes < 0\n',
+      },
+    ],
+  },
+  {
+    id: 'X22',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'entries count as replicated when they are sent',
+    edits: [
+      {
+        file: 'src/core/raft/commit.ts',
+        find: '  return findProgress(leading, member)?.matchIndex ?? (0 as LogIndex);\n',
+        replace: '  return ((findProgress(leading, member)?.nextIndex ?? 1) - 1) as LogIndex;\n',
+      },
+    ],
+  },
+  {
+    id: 'X23',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'a restarted node loses the entries after its snapshot',
+    edits: [
+      {
+        file: 'src/core/raft/start.ts',
+        find: '  for (const entry of config.entries) restoreEntry(state, entry);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X24',
+    tier: 'directed',
+    violates: ['SMS'],
+    note: 'a restarted node treats its whole log as committed',
+    edits: [
+      {
+        file: 'src/core/raft/start.ts',
+        find: '  state.durableIndex = lastIndex(log);\n',
+        replace: `  state.durableIndex = lastIndex(log);
+  state.commitIndex = lastIndex(log);
+`,
+      },
+    ],
+  },
+  {
+    id: 'X26',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'one stalled follower blocks replication to the others',
+    edits: [
+      {
+        file: 'src/core/raft/replicate.ts',
+        find: `  for (const progress of leading.progress) {
+    if (!sameMember(progress.member, state.config.self)) replicate(state, out, progress);
+`,
+        replace: `  const { self } = state.config;
+  const others = leading.progress.filter(({ member }) => !sameMember(member, self));
+  if (others.some((progress) => isWindowFull(progress, state.config))) return;
+  for (const progress of others) {
+    replicate(state, out, progress);
+`,
+      },
+    ],
+  },
+  {
+    id: 'X27',
+    tier: 'directed',
+    violates: ['LM'],
+    note: 'an empty append is acknowledged without the consistency check',
+    edits: [
+      {
+        file: 'src/core/raft/follower.ts',
+        find: '  if (!matchesLog(state, append)) {\n',
+        replace: '  if (append.entries.length > 0 && !matchesLog(state, append)) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X29',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'every append is sent three times',
+    edits: [
+      {
+        file: 'src/core/raft/replicate.ts',
+        find: `  sendAppend(state, out, { progress, previousIndex, entries, clock: 0 });
+  if (progress.mode`,
+        replace: `  for (let n = 0; n < 3; n++) {
+    sendAppend(state, out, { progress, previousIndex, entries, clock: 0 });
+  }
+  if (progress.mode`,
+      },
+    ],
+  },
+  {
+    id: 'X30',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'an entry is not sent until the next heartbeat',
+    edits: [
+      {
+        file: 'src/core/raft/leader.ts',
+        find: `  replicateToAll(state, out, leading);
+  advanceCommit(state, out);
+  return index;
+`,
+        replace: '  advanceCommit(state, out);\n  return index;\n',
+      },
+    ],
+  },
+  {
+    id: 'X31',
+    tier: 'directed',
+    violates: ['LC'],
+    note: 'an entry of an older term is committed by counting',
+    edits: [
+      {
+        file: 'src/core/raft/commit.ts',
+        find: '  if (termAt(state.log, index) !== state.currentTerm) return;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X32',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'each heartbeat asks for an answer twice',
+    edits: [
+      {
+        file: 'src/core/raft/leader.ts',
+        find: '    heartbeatToAll(state, out, leading, clusterTime(state, leading, wall, now));\n',
+        replace: `    for (let n = 0; n < 8; n++) {
+      heartbeatToAll(state, out, leading, clusterTime(state, leading, wall, now));
+    }
+`,
       },
     ],
   },

@@ -1,10 +1,5 @@
-/** Bugs of snapshots and compaction. */
+/** Bugs in taking, sending and installing snapshots. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const SNAPSHOT = 'src/core/raft/snapshot.ts';
-const LANDING = 'src/core/snapshots/landing.ts';
-const RECEIVE = 'src/core/snapshots/receive.ts';
-const NODE = 'src/node/snapshots.ts';
 
 const rows: readonly MutantRow[] = [
   {
@@ -12,15 +7,15 @@ const rows: readonly MutantRow[] = [
     tier: 1,
     violates: ['SMS', 'DUR'],
     also: ['monotonic'],
-    note: 'a snapshot is installed though all of it is committed here already',
+    note: 'a node installs a snapshot that it has already committed',
     edits: [
       {
-        file: SNAPSHOT,
+        file: 'src/core/raft/snapshot.ts',
         find: 'return index > state.commitIndex;',
         replace: 'return index > 0;',
       },
       {
-        file: RECEIVE,
+        file: 'src/core/snapshots/receive.ts',
         find: 'if (chunk.identity.index <= arrival.commitIndex) {',
         replace: 'if (chunk.identity.index === 0) {',
       },
@@ -33,7 +28,7 @@ const rows: readonly MutantRow[] = [
     note: 'entries that conflict with an installed snapshot stay behind it',
     edits: [
       {
-        file: SNAPSHOT,
+        file: 'src/core/raft/snapshot.ts',
         find: 'if (termAt(state.log, meta.index) === meta.term) {',
         replace: 'if (termAt(state.log, meta.index) !== null) {',
       },
@@ -44,10 +39,9 @@ const rows: readonly MutantRow[] = [
     tier: 1,
     violates: ['DUR'],
     note: 'a snapshot gets its name without having been synced',
-    // Something harmless in place of the sync: its completion is taken for the sync's.
     edits: [
       {
-        file: LANDING,
+        file: 'src/core/snapshots/landing.ts',
         find: "return { kind: 'sync', file };",
         replace: "return { kind: 'list' };",
       },
@@ -60,7 +54,7 @@ const rows: readonly MutantRow[] = [
     note: "the directory is not synced after a snapshot's rename",
     edits: [
       {
-        file: LANDING,
+        file: 'src/core/snapshots/landing.ts',
         find: "return { kind: 'sync-directory' };",
         replace: "return { kind: 'list' };",
       },
@@ -70,10 +64,10 @@ const rows: readonly MutantRow[] = [
     id: 'S11',
     tier: 2,
     violates: ['LM', 'LIVE'],
-    note: 'a received snapshot leaves no term for the last entry that it stands for',
+    note: 'a received snapshot loses the term of its last entry',
     edits: [
       {
-        file: SNAPSHOT,
+        file: 'src/core/raft/snapshot.ts',
         find: '  resetLog(state.log, meta, state.lastTicket);\n',
         replace: '  resetLog(state.log, { index: meta.index, term: 0 }, state.lastTicket);\n',
       },
@@ -83,12 +77,11 @@ const rows: readonly MutantRow[] = [
     id: 'S12',
     tier: 2,
     violates: ['DUR'],
-    // The checksum of the whole keeps the short file from being taken: nothing ever arrives.
     also: ['liveness'],
     note: 'a short piece of a snapshot counts as a full one',
     edits: [
       {
-        file: RECEIVE,
+        file: 'src/core/snapshots/receive.ts',
         find: '  receipt.acceptedBytes += data.length;\n',
         replace: `  const leftBytes = receipt.identity.fileBytes - receipt.acceptedBytes;
   receipt.acceptedBytes += Math.min(leftBytes, Math.max(data.length, 4096));
@@ -100,10 +93,10 @@ const rows: readonly MutantRow[] = [
     id: 'S13',
     tier: 2,
     violates: ['AVAIL', 'LIVE'],
-    note: 'after a restart of its receiver a transfer goes on where its sender remembers to be',
+    note: "a transfer resumes at the sender's offset after the receiver has restarted",
     edits: [
       {
-        file: RECEIVE,
+        file: 'src/core/snapshots/receive.ts',
         find: "    answer(out, arrival, 'wanted', 0);\n    return null;\n",
         replace: '    return null;\n',
       },
@@ -120,10 +113,10 @@ const rows: readonly MutantRow[] = [
     tier: 1,
     violates: ['DUR'],
     also: ['state-hash'],
-    note: 'the index of a snapshot is stored before the state that it stands for',
+    note: "a snapshot's index is stored before its state",
     edits: [
       {
-        file: NODE,
+        file: 'src/node/snapshots.ts',
         find: "  stepFiles(node, group, { kind: 'save-begin', meta });\n",
         replace: `  stepFiles(node, group, { kind: 'save-begin', meta });
   stepRaft(node, group, { kind: 'snapshot-taken', index, keptMax: keptMax(node, group) });
@@ -135,10 +128,9 @@ const rows: readonly MutantRow[] = [
     id: 'S18',
     tier: 2,
     violates: ['LIVE'],
-    note: 'whoever waits for an entry that a snapshot has swallowed waits for ever',
+    note: 'a request waits forever if a snapshot covers its entry',
     edits: [
-      { file: NODE, find: '  endWaiting(node, group, meta);\n', replace: '' },
-      // Without this they are told after the timeout of requests, like everybody.
+      { file: 'src/node/snapshots.ts', find: '  endWaiting(node, group, meta);\n', replace: '' },
       {
         file: 'src/node/patience.ts',
         find: 'while (group.waiting.length > 0 && group.waiting[0]!.since < before) {',
@@ -151,12 +143,94 @@ const rows: readonly MutantRow[] = [
     id: 'S20',
     tier: 2,
     violates: ['DUR'],
-    note: 'a segment of the log is used again before a durable header calls it dead',
+    note: 'a segment is reused before a durable header marks it as dead',
     edits: [
       {
         file: 'src/core/wal/segments.ts',
         find: 'if (oldest.sequence >= state.claimedFirstLive) return;',
         replace: 'if (oldest.liveCount > 0 || oldest.flushesInFlight > 0) return;',
+      },
+    ],
+  },
+  {
+    id: 'X28',
+    tier: 'directed',
+    violates: ['LIVE'],
+    note: 'a lost snapshot is never sent again',
+    edits: [
+      {
+        file: 'src/core/raft/replicate.ts',
+        find: '    out.snapshotsWanted.push(progress.member);\n    sendAppend(',
+        replace: '    sendAppend(',
+      },
+    ],
+  },
+  {
+    id: 'X41',
+    tier: 'directed',
+    violates: ['SMS', 'DUR'],
+    note: 'a loaded state continues from the revision of its newest record',
+    edits: [
+      {
+        file: 'src/core/store/snapshot.ts',
+        find: '  state.revision = head.revision;\n',
+        replace: '  state.revision = reader.newestRevision ?? 0;\n',
+      },
+      {
+        file: 'src/core/store/snapshot-reader.ts',
+        find: '    target.revision = revision;\n',
+        replace: `    target.revision = revision;
+    this.newestRevision = Math.max(this.newestRevision ?? 0, revision);
+`,
+      },
+    ],
+  },
+  {
+    id: 'X42',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'a second snapshot removes the first while it is being loaded',
+    edits: [
+      {
+        file: 'src/core/snapshots/receive.ts',
+        find: "  if (receipt?.phase === 'landed') return null;\n",
+        replace: `  const landed = receipt?.phase === 'landed' ? findFile(state, receipt.identity.index) : null;
+  if (landed !== null) dropFile(state, out, landed);
+`,
+      },
+    ],
+  },
+  {
+    id: 'F218',
+    tier: 'directed',
+    violates: ['AVAIL', 'LIVE'],
+    note: 'the snapshot that would free the log starts when there is no space to write it',
+    edits: [
+      {
+        file: 'src/node/room.ts',
+        find: "if (room.level !== 'ample') wantSnapshots",
+        replace: "if (room.level === 'exhausted') wantSnapshots",
+      },
+    ],
+  },
+  {
+    id: 'Q409',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['queue-bound'],
+    note: 'entries kept in memory after a snapshot trigger the next one',
+    edits: [
+      {
+        file: 'src/node/log-room.ts',
+        find: "import type { LogSize } from '../core/raft/log.ts';\n",
+        replace: "import { bytesBetween, lastIndex, type LogSize } from '../core/raft/log.ts';\n",
+      },
+      {
+        file: 'src/node/log-room.ts',
+        find: '  if (newBytes * 4 >= dueBytes) return true;\n',
+        replace: `  const { log } = raft;
+  if (bytesBetween(log, log.baseIndex, lastIndex(log)) * 4 >= dueBytes) return true;
+`,
       },
     ],
   },

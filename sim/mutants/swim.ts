@@ -1,12 +1,5 @@
-/** Bugs of gossip and failure detection; they run in the world of SWIM machines only. */
+/** Bugs in SWIM. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const RUMOUR = 'src/core/swim/rumour.ts';
-const MEMBERS = 'src/core/swim/members.ts';
-const PROBE = 'src/core/swim/probe.ts';
-const EXCHANGE = 'src/core/swim/exchange.ts';
-const HIGHER_IS_NEWS =
-  '  if (claim.incarnation !== state.incarnation) return claim.incarnation > state.incarnation;\n';
 
 const rows: readonly MutantRow[] = [
   {
@@ -16,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: 'a refutation goes one above its own incarnation, not above the one it refutes',
     edits: [
       {
-        file: RUMOUR,
+        file: 'src/core/swim/rumour.ts',
         find: 'state.incarnation = claim.incarnation + 1;',
         replace: 'state.incarnation++;',
       },
@@ -26,25 +19,12 @@ const rows: readonly MutantRow[] = [
     id: 'G02',
     tier: 1,
     violates: ['MEMB'],
-    note: '"alive" at the incarnation held overrides what is held',
+    note: '"alive" overrides a record with the same incarnation',
     edits: [
       {
-        file: MEMBERS,
+        file: 'src/core/swim/members.ts',
         find: 'return RANK[claim.state] > RANK[held.state];',
         replace: "return RANK[claim.state] > RANK[held.state] || claim.state === 'alive';",
-      },
-    ],
-  },
-  {
-    id: 'G03',
-    tier: 2,
-    violates: ['MEMB'],
-    note: 'an "alive" about oneself that is not so is not refuted',
-    edits: [
-      {
-        file: RUMOUR,
-        find: HIGHER_IS_NEWS,
-        replace: `  if (claim.state === 'alive') return false;\n${HIGHER_IS_NEWS}`,
       },
     ],
   },
@@ -52,11 +32,13 @@ const rows: readonly MutantRow[] = [
     id: 'G05',
     tier: 1,
     violates: ['MEMB'],
-    note: '"alive" disarms the timer of a suspicion before anybody looks whether it is news',
+    note: 'a stale "alive" cancels the suspicion timer',
     edits: [
       {
-        file: MEMBERS,
-        find: '  const held = state.members.get(claim.id);\n  if (held === undefined) {\n',
+        file: 'src/core/swim/members.ts',
+        find: `  const held = state.members.get(claim.id);
+  if (held === undefined) {
+`,
         replace: `  const held = state.members.get(claim.id);
   if (claim.state === 'alive') state.suspicions.delete(claim.id);
   if (held === undefined) {
@@ -78,79 +60,16 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
-    id: 'G08',
-    tier: 2,
-    violates: ['MEMB'],
-    note: 'a probe that could not even be sent is no failed probe',
-    edits: [
-      {
-        file: PROBE,
-        find: 'probe.helpersAtMs === null) return;\n  askHelpers(state, now, out);',
-        replace: 'probe.helpersAtMs === null) return;\n  state.probe = null;',
-      },
-    ],
-  },
-  {
-    id: 'G09',
-    tier: 2,
-    violates: ['MEMB'],
-    also: ['memory-bound', 'swim-bounds'],
-    note: 'the records of those who left are kept for ever',
-    edits: [
-      {
-        file: MEMBERS,
-        find: "const isDown = member.state === 'dead' || member.state === 'left';",
-        replace: "const isDown = member.state === 'dead';",
-      },
-    ],
-  },
-  {
     id: 'G10',
     tier: 2,
     violates: ['MEMB'],
-    // Who comes back and is not believed is missed by all when the world is calm.
     also: ['liveness'],
-    note: 'one that left may not come back from another address, as if it had died',
-    edits: [{ file: MEMBERS, find: "  if (held.state === 'left') return true;\n", replace: '' }],
-  },
-  {
-    id: 'G11',
-    tier: 2,
-    violates: ['MEMB'],
-    note: 'the farewell names an old incarnation',
+    note: 'a member that left cannot return from another address',
     edits: [
       {
-        file: 'src/core/swim/state.ts',
-        find: '    incarnation: state.incarnation,\n    address: state.config.address,',
-        replace: `    incarnation: state.left ? FIRST_INCARNATION : state.incarnation,
-    address: state.config.address,`,
-      },
-    ],
-  },
-  {
-    id: 'G12',
-    tier: 2,
-    violates: ['MEMB'],
-    note: 'one that left hears of itself and announces itself again',
-    edits: [
-      {
-        file: RUMOUR,
-        find: 'if (state.left || !contradictsUs(state, claim)) return;',
-        replace: `if (!contradictsUs(state, claim)) return;
-  state.left = false;`,
-      },
-    ],
-  },
-  {
-    id: 'G15',
-    tier: 2,
-    violates: ['MEMB'],
-    note: 'the target of a probe may be asked to help with it',
-    edits: [
-      {
-        file: PROBE,
-        find: 'chooseAlive(state, state.config.helpersMax, target)',
-        replace: 'chooseAlive(state, state.config.helpersMax, NOBODY)',
+        file: 'src/core/swim/members.ts',
+        find: "  if (held.state === 'left') return true;\n",
+        replace: '',
       },
     ],
   },
@@ -160,13 +79,19 @@ const rows: readonly MutantRow[] = [
     violates: ['MEMB'],
     also: ['swim-completeness'],
     note: 'the round does not advance',
-    edits: [{ file: PROBE, find: '  state.cursor++;\n  return id;', replace: '  return id;' }],
+    edits: [
+      {
+        file: 'src/core/swim/probe.ts',
+        find: '  state.cursor++;\n  return id;',
+        replace: '  return id;',
+      },
+    ],
   },
   {
     id: 'G17',
     tier: 1,
     violates: ['MEMB'],
-    note: 'a member is accused before the helpers have had their time',
+    note: 'a member is suspected before the indirect probes time out',
     edits: [
       {
         file: 'src/core/swim/step.ts',
@@ -186,9 +111,9 @@ const rows: readonly MutantRow[] = [
     note: 'a restarted member begins at its first incarnation and does not rise above its past',
     edits: [
       {
-        file: RUMOUR,
-        find: HIGHER_IS_NEWS,
-        replace: HIGHER_IS_NEWS.replace('claim.incarnation > state.incarnation;', 'false;'),
+        file: 'src/core/swim/rumour.ts',
+        find: '  if (claim.incarnation !== state.incarnation) return claim.incarnation > state.incarnation;\n',
+        replace: '  if (claim.incarnation !== state.incarnation) return false;\n',
       },
     ],
   },
@@ -196,10 +121,10 @@ const rows: readonly MutantRow[] = [
     id: 'G20',
     tier: 2,
     violates: ['MEMB'],
-    note: 'an accusation of a forgotten member brings it back',
+    note: 'a suspicion of a forgotten member adds it again',
     edits: [
       {
-        file: MEMBERS,
+        file: 'src/core/swim/members.ts',
         find: "claim.state === 'alive' && claim.incarnation > 0;",
         replace: "(claim.state === 'alive' || claim.state === 'suspect') && claim.incarnation > 0;",
       },
@@ -209,7 +134,7 @@ const rows: readonly MutantRow[] = [
     id: 'G22',
     tier: 2,
     violates: ['MEMB'],
-    note: 'an accuser that repeats itself confirms its own accusation',
+    note: 'a repeated suspicion from one member counts as a confirmation',
     edits: [
       {
         file: 'src/core/swim/suspicion.ts',
@@ -222,11 +147,273 @@ const rows: readonly MutantRow[] = [
     id: 'G23',
     tier: 1,
     violates: ['LIVE'],
-    note: 'nobody ever tries those who are held dead',
+    note: 'dead members are never contacted again',
     edits: [
       {
-        file: EXCHANGE,
+        file: 'src/core/swim/exchange.ts',
         find: '  if (turn % reachEveryPeriods === 0) askOneOf(state, unreachable(state), out);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X60',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'any ack completes the current probe',
+    edits: [
+      {
+        file: 'src/core/swim/probe.ts',
+        find: '  if (probe !== null && answers(ack, probe)) {\n',
+        replace: '  if (probe !== null) {\n',
+      },
+    ],
+  },
+  {
+    id: 'X61',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'an answered probe stays open',
+    edits: [
+      {
+        file: 'src/core/swim/probe.ts',
+        find: '    state.probe = null;\n    improveHealth(state);\n',
+        replace: '    improveHealth(state);\n',
+      },
+    ],
+  },
+  {
+    id: 'X62',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'the relay of an indirect probe does not forward the ack',
+    edits: [
+      {
+        file: 'src/core/swim/probe.ts',
+        find: "  answerRequest(state, 'ack', relay, out);\n",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X63',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a silent member is declared dead at once',
+    edits: [
+      {
+        file: 'src/core/swim/probe.ts',
+        find: "  learn(state, { id, state: 'suspect', incarnation, address, accuser }, now, out);\n",
+        replace:
+          "  learn(state, { id, state: 'dead', incarnation, address, accuser }, now, out);\n",
+      },
+    ],
+  },
+  {
+    id: 'X64',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a suspicion never ends',
+    edits: [
+      {
+        file: 'src/core/swim/suspicion.ts',
+        find: "    verdicts.push({ id, state: 'dead', incarnation, address, accuser: NOBODY });\n",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X65',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a member never refutes a suspicion',
+    edits: [
+      {
+        file: 'src/core/swim/rumour.ts',
+        find: '  if (state.left || !contradictsUs(state, claim)) return;\n',
+        replace: '  if (claim.incarnation >= 0) return;\n',
+      },
+    ],
+  },
+  {
+    id: 'X66',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a refuted suspicion is refuted again',
+    edits: [
+      {
+        file: 'src/core/swim/rumour.ts',
+        find: '  if (claim.incarnation !== state.incarnation) return claim.incarnation > state.incarnation;\n',
+        replace: '  if (claim.incarnation > state.incarnation) return true;\n',
+      },
+      {
+        file: 'src/core/swim/rumour.ts',
+        find: '  state.incarnation = claim.incarnation + 1;\n',
+        replace: '  state.incarnation = Math.max(state.incarnation, claim.incarnation) + 1;\n',
+      },
+    ],
+  },
+  {
+    id: 'X67',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: '"dead" overrides every record',
+    edits: [
+      {
+        file: 'src/core/swim/members.ts',
+        find: 'export function supersedes(claim: Update, held: Member): boolean {\n',
+        replace: `export function supersedes(claim: Update, held: Member): boolean {
+  if (claim.state === 'dead' && held.state !== 'dead' && held.state !== 'left') return true;
+`,
+      },
+    ],
+  },
+  {
+    id: 'X68',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a member never learns that it was declared dead',
+    edits: [
+      {
+        file: 'src/core/swim/exchange.ts',
+        find: `  send(state, sender, { kind: 'gossip', sequence: 0, subject: NOBODY }, out);
+}`,
+        replace: '}',
+      },
+    ],
+  },
+  {
+    id: 'X69',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a member that left can be suspected',
+    edits: [{ file: 'src/core/swim/members.ts', find: '  left: 3,\n', replace: '  left: 0.5,\n' }],
+  },
+  {
+    id: 'X70',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'an id is bound to no address',
+    edits: [
+      {
+        file: 'src/core/swim/members.ts',
+        find: "  if (held.state === 'left') return true;\n",
+        replace: "  if (held.state !== 'dead') return true;\n",
+      },
+    ],
+  },
+  {
+    id: 'X71',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'updates are gossiped twice as often as configured',
+    edits: [
+      {
+        file: 'src/core/swim/gossip.ts',
+        find: '  if (news.transmissions >= transmissionsMax(state)) state.news.delete(news.id);\n',
+        replace:
+          '  if (news.transmissions >= 2 * transmissionsMax(state)) state.news.delete(news.id);\n',
+      },
+    ],
+  },
+  {
+    id: 'X72',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'members never exchange their tables',
+    edits: [
+      {
+        file: 'src/core/swim/exchange.ts',
+        find: "  sendTable(state, sync.sender, 'table', out);\n",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X73',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a ping does not tell a suspect about the suspicion',
+    edits: [
+      {
+        file: 'src/core/swim/gossip.ts',
+        find: "  if (held !== undefined && held.state !== 'alive') told.push(recordOf(state, held, 0));\n",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X74',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'dead members are forgotten at once',
+    edits: [
+      {
+        file: 'src/core/swim/members.ts',
+        find: '    return isDown && now - member.sinceMs >= forgetAfterMs;\n',
+        replace: '    return isDown;\n',
+      },
+    ],
+  },
+  {
+    id: 'X75',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a repeated suspicion restarts its timer',
+    edits: [
+      {
+        file: 'src/core/swim/members.ts',
+        find: '      if (confirms(state, claim, held, now)) spread(state, claim.id);\n',
+        replace: `      if (confirms(state, claim, held, now)) spread(state, claim.id);
+      if (claim.state === 'suspect' && held.state === 'suspect') armSuspicion(state, claim, now);
+`,
+      },
+    ],
+  },
+  {
+    id: 'X76',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'dead members keep their address forever',
+    edits: [
+      {
+        file: 'src/core/swim/members.ts',
+        find: "  return held.state === 'dead' && now - held.sinceMs >= state.config.reclaimAfterMs;\n",
+        replace: '  return false;\n',
+      },
+    ],
+  },
+  {
+    id: 'X77',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: "a member's own pause counts against the others",
+    edits: [
+      { file: 'src/core/swim/step.ts', find: '    forgiveStall(state, now);\n', replace: '' },
+    ],
+  },
+  {
+    id: 'X78',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'a confirmation does not shorten the suspicion timeout',
+    edits: [
+      {
+        file: 'src/core/swim/suspicion.ts',
+        find: '  suspicion.deadlineMs = Math.max(now, armedAtMs + timeoutMs);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X79',
+    tier: 'directed',
+    violates: ['MEMB'],
+    note: 'the local health score never rises',
+    edits: [
+      {
+        file: 'src/core/swim/health.ts',
+        find: '  state.health = Math.min(state.config.healthMax, state.health + by);\n',
         replace: '',
       },
     ],

@@ -1,21 +1,15 @@
-/** Bugs of the write-ahead log and of the disk's use. */
+/** Bugs in the write-ahead log and its bounds. */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
-
-const WRITER = 'src/core/wal/writer.ts';
-const FLUSH = 'src/core/wal/flush.ts';
-const RECORD = 'src/core/wal/record.ts';
-const REPLAY = 'src/core/wal/replay.ts';
-const RECOVERY_END = 'src/core/wal/recovery-end.ts';
 
 const rows: readonly MutantRow[] = [
   {
     id: 'W01',
     tier: 1,
     violates: ['DUR'],
-    note: 'a failed sync is tried again, and the next success believed',
+    note: "a failed sync is retried, and the retry's success is trusted",
     edits: [
       {
-        file: WRITER,
+        file: 'src/core/wal/writer.ts',
         find: "  out: WalOut,\n): void {\n  if (completion.code !== 'OK') {\n",
         replace: `  out: WalOut,
 ): void {
@@ -31,7 +25,6 @@ const rows: readonly MutantRow[] = [
     id: 'W08',
     tier: 2,
     violates: ['AVAIL'],
-    // Recovery takes a segment without content for a blank one: only the order itself shows.
     also: ['effect-order'],
     note: 'a segment has its name before its content is durable',
     edits: [
@@ -46,15 +39,15 @@ const rows: readonly MutantRow[] = [
     id: 'W11',
     tier: 1,
     violates: ['LM'],
-    note: 'a torn tail is not wiped before it is written over, and nothing tells old from new',
+    note: 'a torn tail is overwritten without being wiped, so old records look new',
     edits: [
       {
-        file: RECOVERY_END,
+        file: 'src/core/wal/recovery-end.ts',
         find: "      recovery.plan.push({ kind: 'write', file, offset: at, parts, sync: false });\n",
         replace: '',
       },
       {
-        file: REPLAY,
+        file: 'src/core/wal/replay.ts',
         find: 'return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;',
         replace: 'return true;',
       },
@@ -64,12 +57,11 @@ const rows: readonly MutantRow[] = [
     id: 'W13',
     tier: 2,
     violates: ['AVAIL'],
-    // What a running node's disk holds is recovered from a copy, now and then: without a crash.
     also: ['durable-quorum'],
     note: 'a blank segment at the end is fatal',
     edits: [
       {
-        file: RECOVERY_END,
+        file: 'src/core/wal/recovery-end.ts',
         find: '  const isUnused = isBlank(bytes, 0, bytes.length);\n',
         replace: `  const isUnused = isBlank(bytes, 0, bytes.length);
   if (isUnused) recovery.damagedAt.push(recovery.end);
@@ -102,7 +94,7 @@ const rows: readonly MutantRow[] = [
     note: 'a change of term or vote alone is not synced',
     edits: [
       {
-        file: WRITER,
+        file: 'src/core/wal/writer.ts',
         find: "  if (state.durability !== 'unsafe' || records.length === 0",
         replace: `  const isState = ({ record }: LoggedRecord): boolean => record.kind === 'hard-state';
   if (records.length > 0 && records.every(isState)) return false;
@@ -114,7 +106,7 @@ const rows: readonly MutantRow[] = [
     id: 'W19',
     tier: 2,
     violates: ['AVAIL', 'DUR'],
-    note: 'a write that reached the disk before the one ahead of it is taken for damage',
+    note: 'writes that reach the disk out of order count as damage',
     edits: [
       {
         file: 'src/core/wal/judgement.ts',
@@ -127,15 +119,15 @@ const rows: readonly MutantRow[] = [
     id: 'W21',
     tier: 1,
     violates: ['DUR', 'SMS'],
-    note: 'a record does not know where it belongs: what was written or read elsewhere passes',
+    note: 'a record does not name its position, so misdirected reads and writes pass',
     edits: [
       {
-        file: FLUSH,
+        file: 'src/core/wal/flush.ts',
         find: '  return position.sequence === sequence && position.offset === at ? getU32(bytes, at + 8) : 0;\n',
         replace: '  return getU32(bytes, at + 8);\n',
       },
       {
-        file: RECORD,
+        file: 'src/core/wal/record.ts',
         find: 'recordCrc(bytes, at, end, salt ^ at);',
         replace: 'recordCrc(bytes, at, end, 0);',
       },
@@ -145,8 +137,9 @@ const rows: readonly MutantRow[] = [
         replace: 'writeRecord(own, at, logged, 0);',
       },
       {
-        file: REPLAY,
-        find: '  if (comparePositions(header.previousEnd, recovery.end) !== 0) return false;\n  return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;',
+        file: 'src/core/wal/replay.ts',
+        find: `  if (comparePositions(header.previousEnd, recovery.end) !== 0) return false;
+  return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;`,
         replace: '  return true;',
       },
     ],
@@ -155,10 +148,10 @@ const rows: readonly MutantRow[] = [
     id: 'W23',
     tier: 1,
     violates: ['DUR'],
-    note: 'a sync releases those who came while it was under way',
+    note: 'a sync also acknowledges the appends that arrived while it ran',
     edits: [
       {
-        file: WRITER,
+        file: 'src/core/wal/writer.ts',
         find: '    if (logged.ticket !== ZERO_TICKET) reportDurable(state, logged.ticket, out);\n',
         replace: `    const isNews = logged.ticket !== ZERO_TICKET && state.lastTicket > state.durableTicket;
     if (isNews) reportDurable(state, state.lastTicket, out);
@@ -170,10 +163,10 @@ const rows: readonly MutantRow[] = [
     id: 'W24',
     tier: 2,
     violates: ['DUR'],
-    note: 'between a failed sync and the stop that it calls for appends are taken and vouched for',
+    note: 'the log accepts and confirms appends between a failed sync and the stop',
     edits: [
       {
-        file: WRITER,
+        file: 'src/core/wal/writer.ts',
         find: `    fail(state, out, \`\${completion.code} in a flush\`);
     return;
 `,
@@ -182,7 +175,7 @@ const rows: readonly MutantRow[] = [
 `,
       },
       {
-        file: WRITER,
+        file: 'src/core/wal/writer.ts',
         find: '    if (logged.ticket !== ZERO_TICKET) reportDurable(state, logged.ticket, out);\n',
         replace: `    const isVouched = logged.ticket !== ZERO_TICKET && flush.isFailed !== true;
     if (isVouched) reportDurable(state, logged.ticket, out);
@@ -191,8 +184,139 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/core/wal/step.ts',
         find: "    case 'tick':\n      return;\n",
+        replace: `    case 'tick':
+      if (state.failure !== null) fail(state, out, state.failure.detail);
+      return;
+`,
+      },
+    ],
+  },
+  {
+    id: 'X50',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'recovery truncates an invalid tail even if it was synced',
+    edits: [
+      {
+        file: 'src/core/wal/judgement.ts',
+        find: '      if (comparePositions(vouchedThrough[at]!, recovery.end) <= 0) break;\n',
+        replace: '      break;\n',
+      },
+      {
+        file: 'src/core/wal/judgement.ts',
+        find: '    if (comparePositions(vouchedThrough, header.position) <= 0) return false;\n',
+        replace: '    return false;\n',
+      },
+    ],
+  },
+  {
+    id: 'X51',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a torn tail counts as damage',
+    edits: [
+      {
+        file: 'src/core/wal/judgement.ts',
+        find: '    if (comparePositions(vouchedThrough, header.position) <= 0) return false;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'X52',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a disk without space for the next segment is fatal',
+    edits: [
+      {
+        file: 'src/core/wal/segments.ts',
+        find: "  const isFull = completion.code === 'ENOSPC' && step === 'create';\n",
+        replace: '  const isFull = false;\n',
+      },
+    ],
+  },
+  {
+    id: 'X54',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'a read error ends the log like a torn tail',
+    edits: [
+      {
+        file: 'src/core/wal/recovery.ts',
+        find: "  const isGone = operation.kind === 'remove' && completion.code === 'ENOENT';\n",
+        replace: "  const isGone = operation.kind !== 'list';\n",
+      },
+    ],
+  },
+  {
+    id: 'L115',
+    tier: 'directed',
+    violates: ['DUR'],
+    note: 'the log keeps its start-up durability after the setting has changed',
+    edits: [
+      {
+        file: 'src/node/settings.ts',
+        find: "  if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });\n",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'G217',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['queue-bound'],
+    note: "all entries of a turn reserve the same free space in the log's queue",
+    edits: [
+      {
+        file: 'src/node/propose.ts',
+        find: '  const hasQueueRoom = queueRoomBytes(node.wal!) >= bytes + promisedBytes(node);',
+        replace: '  const hasQueueRoom = queueRoomBytes(node.wal!) >= bytes;',
+      },
+    ],
+  },
+  {
+    id: 'Q410',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['memory-bound', 'queue-bound'],
+    note: "the log's bound holds only while every group can take a snapshot",
+    edits: [
+      {
+        file: 'src/node/log-room.ts',
+        find: `return node.groups.some((group) => {
+    if (isSaving(group.files)) return !isHeldUp(node, group);`,
+        replace: `return node.groups.every((group) => {
+    if (isSaving(group.files)) return !isHeldUp(node, group);`,
+      },
+    ],
+  },
+  {
+    id: 'Q607',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['memory-bound'],
+    note: 'the bound on entries in memory applies to the longest log, not to their sum',
+    edits: [
+      {
+        file: 'src/node/log-room.ts',
+        find: '  for (const { raft } of groups) entries += raft.log.entries.length;\n',
         replace:
-          "    case 'tick':\n      if (state.failure !== null) fail(state, out, state.failure.detail);\n      return;\n",
+          '  for (const { raft } of groups) entries = Math.max(entries, raft.log.entries.length);\n',
+      },
+    ],
+  },
+  {
+    id: 'Q609',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['queue-bound', 'memory-bound'],
+    note: 'peer frames are accepted however much is queued for the disk',
+    edits: [
+      {
+        file: 'src/node/inputs.ts',
+        find: '  if (queueRoomBytes(node.wal!) < bytes.length + promisedBytes(node)) return;\n',
+        replace: '  if (queueRoomBytes(node.wal!) < 0) return;\n',
       },
     ],
   },

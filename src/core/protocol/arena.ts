@@ -1,29 +1,29 @@
 /**
- * Outgoing bytes: appended now, handed over whole, never written again.
+ * An append-only buffer for outgoing bytes.
  *
- * What is handed over may be on its way for long, so it cannot be reused; but many small pieces
- * share one slab, which the garbage collector takes once the last of them has been sent.
+ * Taken bytes may stay in flight for long, so the arena never reuses them. Many small pieces share
+ * one slab, which the garbage collector frees after the last one is sent.
  *
- *   slab: | handed over | handed over | pending … used |  free  |
- *                                     ^ start          ^ used
+ *   slab: | taken | taken | pending        |  free  |
+ *                         ^ start          ^ used
  */
 
-/** Each slab is twice as long as the last one: who says little keeps little. */
+/** Slabs double in size, so a writer with little output uses little memory. */
 const SLAB_BYTES_FIRST = 4 * 1024;
 const SLAB_BYTES_MAX = 256 * 1024;
 
 export class Arena {
   bytes = new Uint8Array(0);
-  /** Where the pending piece begins. Moves when room is made: keep no position over `reserve`. */
+  /** The start of the pending bytes. `reserve` may move them, which invalidates offsets. */
   start = 0;
-  /** Where it ends for now. */
+  /** The end of the pending bytes. */
   used = 0;
 
   get pendingBytes(): number {
     return this.used - this.start;
   }
 
-  /** Makes room for `size` more bytes and counts them as used. Answers where they begin. */
+  /** Reserves `size` more bytes and returns their offset. */
   reserve(size: number): number {
     if (this.used + size > this.bytes.length) this.#newSlab(size);
     const at = this.used;
@@ -31,7 +31,7 @@ export class Arena {
     return at;
   }
 
-  /** The pending piece, frozen from now on; empty if nothing was appended. */
+  /** Returns the pending bytes, possibly none. The arena never changes them again. */
   take(): Uint8Array {
     const piece = this.bytes.subarray(this.start, this.used);
     this.start = this.used;

@@ -1,4 +1,4 @@
-/** What holds of a connection after every step. */
+/** A connection's invariants, which hold after every step. */
 import { assert } from '../../base/assert.ts';
 import { PEER_FRAME_BYTES_MAX } from './peer-frame.ts';
 import type { ProtocolState } from './state.ts';

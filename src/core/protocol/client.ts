@@ -1,8 +1,8 @@
 /**
- * The client's half, outgoing: requests as frames. Pure, so that the simulator's clients, the
- * benchmark and the command line send the same bytes.
+ * Encodes requests on the client side. It is pure, so the simulator's clients, the benchmark and
+ * the command line send the same bytes.
  *
- * A RequestView is filled in and reused; `writeRequest` appends its frame to a FrameWriter.
+ * The caller fills in a reusable RequestView. `writeRequest` appends its frame to a FrameWriter.
  */
 import { putU32BE, putU64BE } from '../../base/bytes.ts';
 import { ABSENT } from '../command.ts';
@@ -15,14 +15,14 @@ export interface RequestView {
   command: number;
   flags: number;
   seq: number;
-  /** These three count with FLAG.SESSION. */
+  /** These three fields apply only with FLAG.SESSION. */
   session: number;
   sequence: number;
   lowestUnacknowledged: number;
   key: Uint8Array;
-  /** Of COMPARE_AND_SWAP; null: the key must not exist. */
+  /** For COMPARE_AND_SWAP; null: the key must not exist. */
   expected: Uint8Array | null;
-  /** INCREMENT: the difference in decimal ASCII. */
+  /** For INCREMENT: the delta in decimal ASCII. */
   value: Uint8Array;
 }
 

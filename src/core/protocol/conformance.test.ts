@@ -1,7 +1,7 @@
 /**
- * The corpus that every client library is tested against, made here and kept in
- * clients/conformance/. A difference is a change of the wire: `vitest run PATH -u` rewrites the
- * files, and the diff is reviewed like code.
+ * Generates the corpus in clients/conformance/, which tests every client library. A difference
+ * means that the wire format changed. `vitest run PATH -u` rewrites the files; review the diff like
+ * code.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -140,7 +140,7 @@ const requestVectors = [
 ];
 
 describe('requests.json', () => {
-  test('holds what the client half writes', async () => {
+  test('matches the frames that the client writes', async () => {
     await expect(json(requestVectors)).toMatchFileSnapshot(fileOf('requests.json'));
   });
 
@@ -149,7 +149,7 @@ describe('requests.json', () => {
     expect([...covered].sort()).toEqual(COMMAND_ROWS.map((row) => row.name).sort());
   });
 
-  test('is accepted by the server half, frame by frame', () => {
+  test('is accepted by the server, frame by frame', () => {
     const file = JSON.parse(readFileSync(fileOf('requests.json'), 'utf8')) as typeof requestVectors;
     for (const vector of file) {
       const [row] = feed(splitEvery(fromHex(vector.frame), 5)).rows;
@@ -174,7 +174,7 @@ const REFUSED: readonly [string, string, boolean][] = [
   ['another protocol', '474554202f20485454502f312e310d0a', true],
 ];
 
-test('refused.json: beginnings of frames, the code they are answered with, and who closes', async () => {
+test('refused.json: frame prefixes, their error codes, and whether the connection closes', async () => {
   const vectors = REFUSED.map(([name, bytes, closes]) => {
     const frame = bytes.replaceAll(' ', '');
     const transcript = feed([fromHex(frame)]);
@@ -255,7 +255,7 @@ const REPLIES: readonly [string, Uint8Array][] = [
 
 const STATUS_NAMES = ['OK', 'VALUE', 'NOT_FOUND', 'CONDITION_FAILED'];
 
-/** What a client should make of the frame. */
+/** The result that a client should decode from the frame. */
 function replyVector([name, frame]: readonly [string, Uint8Array]) {
   const reader = new ReplyReader();
   for (const piece of splitEvery(frame, 3)) reader.receive(piece);
@@ -290,7 +290,7 @@ function meaningOf(reader: ReplyReader): object {
 describe('replies.json', () => {
   const vectors = REPLIES.map(replyVector);
 
-  test('holds what the server half writes and the client half understands', async () => {
+  test('matches the frames that the server writes and the client decodes', async () => {
     await expect(json(vectors)).toMatchFileSnapshot(fileOf('replies.json'));
   });
 

@@ -1,4 +1,4 @@
-/** What the tests of this folder share: a connection as a plain object, rows as plain objects. */
+/** Test helpers that present connections and rows as plain objects. */
 import { fromHex, putU32BE, toHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { encodeUtf8 } from '../../base/text.ts';
@@ -16,7 +16,7 @@ export interface PlainRow {
   readonly flags: number;
   readonly operation: number;
   readonly error: string | null;
-  /** The core command, or the payload of what the node answers itself; see `spell`. */
+  /** The core command, or the payload of a request that the node answers itself. */
   readonly bytes: string;
   readonly key: string;
 }
@@ -37,7 +37,7 @@ export function spell(bytes: Uint8Array): string {
   return `${bytes.length} bytes, CRC ${crc32c(bytes, 0, bytes.length)}`;
 }
 
-/** Copies what stands in `out` into `transcript`. */
+/** Copies the content of `out` into `transcript`. */
 export function record(out: ProtocolOut, transcript: Transcript): void {
   const { requests } = out;
   for (let row = 0; row < requests.count; row++) {
@@ -130,7 +130,7 @@ export function request(parts: Partial<RequestView>): Uint8Array {
   return writer.take();
 }
 
-/** A header whose payload is up to the test. */
+/** A frame header. The test supplies the payload. */
 export function header(command: number, payloadBytes: number, flags = 0): Uint8Array {
   const bytes = hex('a9ecbd10 00 00 0000 00000000 00000009');
   bytes[4] = command;
@@ -139,5 +139,5 @@ export function header(command: number, payloadBytes: number, flags = 0): Uint8A
   return bytes;
 }
 
-/** The refusals of a fresh connection's rows, null for a row that passed. */
+/** The error code of each row on a new connection; null for a valid row. */
 export const errorsOf = (pieces: Iterable<Uint8Array>) => feed(pieces).rows.map((row) => row.error);

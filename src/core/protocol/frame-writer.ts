@@ -1,7 +1,7 @@
 /**
- * Client frames, outgoing: requests of a client, replies of a node.
+ * Writes client protocol frames: a client's requests or a node's replies.
  *
- * `frame` reserves a whole frame and writes its header; the caller fills in exactly the payload.
+ * `frame` reserves a whole frame and writes its header. The caller fills in exactly the payload.
  */
 import { putU16BE, putU32BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
@@ -12,7 +12,7 @@ export class FrameWriter {
   readonly sender: number;
   readonly #arena = new Arena();
 
-  /** `sender`: the node's id in replies; whatever a client likes in requests. */
+  /** `sender`: the node's id in replies, any value in requests. */
   constructor(sender: number) {
     this.sender = sender;
   }
@@ -26,12 +26,12 @@ export class FrameWriter {
     return this.#arena.pendingBytes;
   }
 
-  /** What was appended since the last `take`, frozen from now on. */
+  /** Returns the bytes appended since the last `take`. They never change again. */
   take(): Uint8Array {
     return this.#arena.take();
   }
 
-  /** Answers where the payload begins in `bytes`; good until the next `frame`. */
+  /** Returns the payload's offset in `bytes`. It is valid until the next `frame`. */
   frame(command: number, flags: number, seq: number, payloadBytes: number): number {
     const at = this.#arena.reserve(FRAME_HEADER_BYTES + payloadBytes);
     const bytes = this.#arena.bytes;
@@ -44,7 +44,7 @@ export class FrameWriter {
     return at + FRAME_HEADER_BYTES;
   }
 
-  /** Writes str(source[from, from + length)) at `at`; answers where it ends. */
+  /** Writes str(source[from, from + length)) at `at` and returns its end. */
   string(at: number, source: Uint8Array, from: number, length: number): number {
     putU32BE(this.#arena.bytes, at, length);
     copyBytes(this.#arena.bytes, at + 4, source, from, length);

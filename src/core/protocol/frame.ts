@@ -1,11 +1,10 @@
 /**
- * Looks into one client frame, of which perhaps only the beginning has come.
+ * Parses one client frame, which may be incomplete.
  *
  * 1. Nothing is copied: a Frame holds offsets into `source`.
- * 2. The verdict on a whole frame does not depend on how its bytes were split: fields are judged
- *    in order, and `'MORE'` is said only where a judgement needs a byte that has not come.
- * 3. A refusal comes as early as its reason is visible, so that a payload that will be refused is
- *    skipped and not kept.
+ * 2. The result does not depend on how the bytes were split. The parser checks fields in order and
+ *    returns `'MORE'` only when a check needs a missing byte.
+ * 3. It reports an error as early as possible, so a rejected payload is skipped, not buffered.
  */
 import { getU32BE } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
@@ -25,10 +24,10 @@ import {
 
 export type Verdict = ErrorCode | 'MORE' | null;
 
-/** Instead of how long what is expected is: that there be nothing. */
+/** The `expectedBytes` of a swap that expects the key to be absent. */
 export const NOTHING = -1;
 
-/** Reused. `source`, `at` and `to` are inputs: the frame begins at `at`, what has come ends at `to`. */
+/** Reused. The inputs are `source`, the frame's start `at`, and the end of received bytes `to`. */
 export interface Frame {
   source: Uint8Array;
   at: number;
@@ -37,16 +36,16 @@ export interface Frame {
   flags: number;
   seq: number;
   payloadBytes: number;
-  /** Of the session prefix; valid only with FLAG.SESSION. */
+  /** The offset of the session prefix; valid only with FLAG.SESSION. */
   sessionAt: number;
   keyAt: number;
   keyBytes: number;
   expectedAt: number;
-  /** NOTHING: the key must not exist. */
+  /** EXPECT_ABSENT: the key must not exist. */
   expectedBytes: number;
   valueAt: number;
   valueBytes: number;
-  /** Where decoding stands. */
+  /** The next offset to decode. */
   cursor: number;
 }
 
@@ -70,18 +69,18 @@ export function newFrame(): Frame {
   };
 }
 
-/** Decodes the header, which must have come. False: this is not a frame of ours. */
+/** Decodes the header, which must be complete. False: the magic is wrong. */
 export function readFrameHeader(frame: Frame): boolean {
   const { source, at } = frame;
   frame.command = source[at + 4]!;
   frame.flags = source[at + 5]!;
-  // The engine keeps small integers apart: one that is none makes all fields slower that follow from it.
+  // Clamp to a V8 small integer. One larger value would slow down every field derived from it.
   frame.payloadBytes = Math.min(getU32BE(source, at + 8), PAYLOAD_BYTES_MAX + 1);
   frame.seq = getU32BE(source, at + 12);
   return getU32BE(source, at) === FRAME_MAGIC;
 }
 
-/** Judges the payload; null: the frame is whole and its fields are set. */
+/** Validates the payload. Null: the frame is complete and valid, and its fields are set. */
 export function readPayload(frame: Frame): Verdict {
   const row = commandRow(frame.command);
   if (row === null) return 'UNKNOWN_COMMAND';
@@ -114,7 +113,7 @@ function readSession(frame: Frame): Verdict {
   if (end > payloadEnd(frame)) return 'MALFORMED';
   if (end > frame.to) return 'MORE';
   for (let at = cursor; at < end; at += 8) {
-    // Ours are numbers up to 2^53 - 1; what is above was never handed out.
+    // Valid session numbers never exceed 2^53 - 1.
     if (getU32BE(source, at) >= 0x20_0000) return 'MALFORMED';
   }
   frame.sessionAt = cursor;
@@ -156,12 +155,12 @@ function readValue(frame: Frame, row: CommandRow): Verdict {
   return frame.cursor > payloadEnd(frame) ? 'MALFORMED' : null;
 }
 
-/** Key, expected and new value are each within bounds and may still be too much together. */
+/** Key, expected value and new value can each be within limits but too large together. */
 function fitsAnEntry(frame: Frame, valueBytes: number): boolean {
   return frame.keyBytes + Math.max(0, frame.expectedBytes) + valueBytes <= SWAP_BYTES_MAX;
 }
 
-/** Leaves room for the fixed parts of a command around a swap's key and values. */
+/** Leaves space for the command's fixed fields around a swap's key and values. */
 export const SWAP_BYTES_MAX = ENTRY_BODY_BYTES_MAX - 64;
 
 function readRaw(frame: Frame): Verdict {

@@ -1,4 +1,4 @@
-/** Bytes from outside never throw, and never make a connection keep more than one frame. */
+/** No input throws or makes a connection buffer more than one frame. */
 import { expect, test } from 'vitest';
 import { concatBytes } from '../../base/bytes.ts';
 import { newPrng, nextBelow, nextWord, type Prng } from '../../base/prng.ts';
@@ -17,7 +17,7 @@ const ROUNDS = 100_000;
 const out = new ProtocolOut();
 const view = newCommandView();
 
-/** Steps through `bytes` in up to three pieces and looks at whatever came out. */
+/** Feeds `bytes` in up to three pieces and checks the output. */
 function receive(bytes: Uint8Array, prng: Prng): number {
   const state = protocol.init({ connection: 1, mode: 'unknown' });
   let at = 0;
@@ -31,7 +31,7 @@ function receive(bytes: Uint8Array, prng: Prng): number {
     rows += lookAtRows();
     at = end;
   }
-  if (state.tail.bytes.length > 8192) throw new Error('more kept than has come');
+  if (state.tail.bytes.length > 8192) throw new Error('buffer too large for the input');
   return rows;
 }
 
@@ -41,7 +41,7 @@ function lookAtRows(): number {
     if (requests.error[row] !== null || requests.operation[row] === 0) continue;
     const at = requests.at[row]!;
     if (!readCommand(requests.commands, at, at + requests.bytes[row]!, view)) {
-      throw new Error('a malformed command was let through');
+      throw new Error('a malformed command was accepted');
     }
   }
   return requests.count;
@@ -90,7 +90,7 @@ test('100,000 mutated request streams', () => {
   expect(rows).toBeGreaterThan(ROUNDS / 2);
 });
 
-test('100,000 random streams, half of them behind a right magic', () => {
+test('100,000 random streams, half of them with a valid magic', () => {
   const prng = newPrng([8]);
   let rows = 0;
   for (let round = 0; round < ROUNDS; round++) {
@@ -102,7 +102,7 @@ test('100,000 random streams, half of them behind a right magic', () => {
   expect(rows).toBeGreaterThan(1000);
 });
 
-test('100,000 mutated peer frames are refused, or are what was sent', () => {
+test('100,000 mutated peer frames are refused unless they are unchanged', () => {
   const prng = newPrng([9]);
   const writer = new PeerFrameWriter();
   const id = new Uint8Array(16).fill(7);
@@ -119,7 +119,7 @@ test('100,000 mutated peer frames are refused, or are what was sent', () => {
     while (nextMessage(message)) expect(message.bodyAt + message.bodyBytes).toBeLessThan(1000);
     expect(mutant).toEqual(frame);
   }
-  // Some mutations change nothing, by undoing themselves; the rest must not pass two CRCs.
+  // Some mutations cancel out. The others must fail one of the two CRCs.
   expect(accepted).toBeLessThan(ROUNDS / 100);
 });
 

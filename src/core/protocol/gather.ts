@@ -1,10 +1,10 @@
 /**
- * What has come of a frame whose rest is still on the way.
+ * Buffers a partly received frame.
  *
- * 1. A byte is copied into it once, plus once per doubling: no re-copying of the whole per chunk.
- * 2. It grows with what has arrived, never with what a header announces, so that a lying length
- *    costs its sender bytes and not our memory.
- * 3. A large buffer is let go with its frame; a small one is kept for the next.
+ * 1. Each byte is copied once, plus once per doubling. A new chunk does not recopy the buffer.
+ * 2. The buffer grows with the received bytes, not the announced length, so a false length costs no
+ *    memory.
+ * 3. A large buffer is freed with its frame. A small one is reused.
  */
 
 const SMALL_BYTES = 4 * 1024;
@@ -18,8 +18,8 @@ export interface Gather {
 export const newGather = (): Gather => ({ bytes: new Uint8Array(0), used: 0 });
 
 /**
- * Copies from `source` at `at` until `gather` holds `wanted` bytes or `source` ends.
- * Answers where `source` stands then.
+ * Copies from `source` at `at` until `gather` holds `wanted` bytes or `source` ends. Returns the
+ * next offset in `source`.
  */
 export function gatherUpTo(gather: Gather, wanted: number, source: Uint8Array, at: number): number {
   const taken = Math.min(wanted - gather.used, source.length - at);
@@ -32,23 +32,23 @@ export function gatherUpTo(gather: Gather, wanted: number, source: Uint8Array, a
 
 function grow(gather: Gather, used: number, wanted: number): void {
   const capacity = Math.max(used, gather.bytes.length * 2, SMALL_BYTES);
-  // Nothing beyond `wanted` is ever gathered, so a large buffer need not be larger.
+  // The buffer never holds more than `wanted`, so cap its size there.
   const bytes = new Uint8Array(Math.max(SMALL_BYTES, Math.min(capacity, wanted)));
   bytes.set(gather.bytes.subarray(0, gather.used));
   gather.bytes = bytes;
 }
 
-/** What it takes beyond what is kept for the next frame: only while one is open. */
+/** The size of a buffer that is too large to reuse, else 0. Only a partial frame has one. */
 export const largeBytes = ({ bytes }: Gather): number =>
   bytes.length > KEPT_BYTES_MAX ? bytes.length : 0;
 
-/** The frame has been consumed. */
+/** Resets the buffer after its frame is consumed. */
 export function emptyGather(gather: Gather): void {
   gather.used = 0;
   if (gather.bytes.length > KEPT_BYTES_MAX) gather.bytes = new Uint8Array(0);
 }
 
-/** The frame as bytes that are the caller's to keep. */
+/** Returns the frame. The caller owns the bytes. */
 export function takeGathered(gather: Gather): Uint8Array {
   const bytes = gather.bytes.subarray(0, gather.used);
   gather.bytes = new Uint8Array(0);

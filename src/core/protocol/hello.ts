@@ -1,12 +1,12 @@
 /**
- * HELLO: what a connection is, which versions its owner speaks, what it wishes. Big-endian:
+ * HELLO declares a connection's role, supported versions and requested features. Big-endian:
  *
- *   0 u8 role · 1 u8 lowest version · 2 u8 highest version · 3 u8 zero · 4 u32 wished features
+ *   0 u8 role · 1 u8 lowest version · 2 u8 highest version · 3 u8 zero · 4 u32 requested features
  *   8 role CLIENT: str(name)
  *     role PEER:   u16 node · u16 zero · 16 bytes cluster (zeros: none yet) · 16 bytes store
  *
- * A client speaks versions of the wire, a peer versions of the peer frame. A server that knows no
- * version of the range refuses; features that it does not know it does not grant.
+ * A client lists wire protocol versions, a peer lists peer frame versions. The server refuses a
+ * range without a version that it supports. It does not grant unknown features.
  */
 import { getU16BE, getU32BE, putU16BE, putU32BE } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
@@ -35,7 +35,7 @@ export type Hello =
       readonly store: Uint8Array;
     };
 
-/** The HELLO in `bytes` bytes at `at`, or why it is refused. Once a connection: it may allocate. */
+/** Decodes a HELLO payload or returns an error. It runs once per connection and may allocate. */
 export function readHello(source: Uint8Array, at: number, bytes: number): Hello | ErrorCode {
   const payload = source.slice(at, at + bytes);
   if (bytes < FIXED_BYTES || payload[3] !== 0) return 'MALFORMED';
@@ -84,7 +84,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return payload;
 }
 
-/** From the next frame on, the wishes count as if each request carried them. */
+/** From the next frame on, the granted features act as flags on every request. */
 export function grantFeatures(state: ProtocolState, wished: number): void {
   state.features = wished & FEATURES_KNOWN;
   state.flags =

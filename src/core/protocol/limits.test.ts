@@ -30,7 +30,7 @@ function peerFrame(bodyBytes: number): Uint8Array {
 }
 
 describe('limits', () => {
-  test('a largest key and a largest value pass', () => {
+  test('a key and a value of the maximum size are accepted', () => {
     const key = new Uint8Array(KEY_BYTES_MAX).fill(1);
     const value = new Uint8Array(VALUE_BYTES_MAX).fill(2);
     const frame = request({ command: REQUEST.PUT, key, value });
@@ -66,7 +66,7 @@ describe('limits', () => {
     expect(closes).toEqual([]);
   });
 
-  test('a swap too large for one log entry is refused before its bytes have come', () => {
+  test('a swap too large for one log entry is refused before its bytes arrive', () => {
     const key = new Uint8Array(KEY_BYTES_MAX);
     const eight = new Uint8Array(VALUE_BYTES_MAX);
     const swap = { command: REQUEST.COMPARE_AND_SWAP, expected: eight };
@@ -79,7 +79,7 @@ describe('limits', () => {
     expect(errorsOf([small])).toEqual([null]);
   });
 
-  test('an announced length costs no memory before its bytes have come', () => {
+  test('an announced length costs no memory before its bytes arrive', () => {
     const head = concatBytes([header(REQUEST.PUT, 8_000_100), hex('00000001 6b 007a1200')]);
     expect(feed([head]).keptBytesMax).toBeLessThan(10_000);
     expect(feed([head, new Uint8Array(100)]).keptBytesMax).toBeLessThan(10_000);
@@ -93,7 +93,7 @@ describe('limits', () => {
     expect(keptBytesMax).toBe(frame.length);
   });
 
-  test('a large buffer goes with its frame, a small one stays for the next', () => {
+  test('a large buffer is freed with its frame, and a small one is reused', () => {
     const large = request({ command: REQUEST.PUT, value: new Uint8Array(200_000) });
     expect(feed(splitEvery(large, 1000)).keptBytes).toBe(0);
     const small = request({ command: REQUEST.PUT, value: new Uint8Array(200) });
@@ -108,7 +108,7 @@ describe('limits', () => {
   });
 });
 
-describe('what is no frame', () => {
+describe('invalid frames', () => {
   test('a first byte other than 0xa9 closes the connection without a reply', () => {
     for (const first of ['*1\r\n$4\r\nPING\r\n', 'PING\r\n', 'GET / HTTP/1.1\r\n', '\0']) {
       const { rows, closes, mode } = feed([text(first), request({})]);
@@ -118,7 +118,7 @@ describe('what is no frame', () => {
     }
   });
 
-  test('a broken magic is answered, then the connection closes and hears nothing more', () => {
+  test('a wrong magic gets an error, then the connection closes and ignores further input', () => {
     const broken = hex('a9ecbd11 01 0f 0000 00000000 00000005');
     const { rows, closes } = feed([request({ seq: 4 }), broken, request({ seq: 6 })]);
     expect(rows.map((row) => [row.error, row.seq, row.command, row.flags])).toEqual([
@@ -128,7 +128,7 @@ describe('what is no frame', () => {
     expect(closes).toEqual(['BAD_FRAME']);
   });
 
-  test('an absurd length closes too, answering the seq it came with', () => {
+  test('an oversized length gets an error with its seq, and closes the connection', () => {
     const { rows, closes } = feed([header(REQUEST.PUT, 64 * 1024 * 1024 + 1), request({})]);
     expect(rows.map((row) => [row.error, row.seq])).toEqual([['BAD_FRAME', 9]]);
     expect(closes).toEqual(['BAD_FRAME']);
@@ -140,14 +140,14 @@ describe('what is no frame', () => {
     ['a payload too short for a length', header(REQUEST.GET, 3), '000000'],
     ['a missing value', header(REQUEST.PUT, 5), '00000001 6b'],
     ['a missing session prefix', header(REQUEST.DEL, 5, FLAG.SESSION), '00000001 6b'],
-    ['a payload where none belongs', header(REQUEST.PING, 1), '00'],
+    ['an unexpected payload', header(REQUEST.PING, 1), '00'],
   ])('%s is malformed, and the next frame is read', (_, head, payload) => {
     const ping = request({ seq: 3 });
     expect(errorsOf([concatBytes([head, hex(payload), ping])])).toEqual(['MALFORMED', null]);
   });
 });
 
-describe('a frame of which only a part has come, and for which there is no room', () => {
+describe('a partial frame that exceeds the buffer budget', () => {
   function refuseAfter(first: Uint8Array, mode: 'unknown' | 'peer') {
     const state = protocol.init({ connection: 7, mode });
     const out = new ProtocolOut();
@@ -177,14 +177,14 @@ describe('a frame of which only a part has come, and for which there is no room'
     }
   });
 
-  test('ends the connection of a peer, who has nobody to be told', () => {
+  test('closes a peer connection, which has no error replies', () => {
     const { out } = refuseAfter(peerFrame(5_000).subarray(0, 4_000), 'peer');
     expect(out.requests.count).toBe(0);
     expect(out.closes).toEqual([{ connection: 7, reason: 'OVERLOADED' }]);
   });
 });
 
-test('what a turn with large commands needed is let go by the next that needs far less', () => {
+test('the buffer of a turn with large commands is freed after a much smaller turn', () => {
   const { requests } = new ProtocolOut();
   const frame = { ...newFrame(), command: REQUEST.PUT, source: new Uint8Array(8_000_000) };
   const turn = (valueBytes: number): number => {
@@ -195,6 +195,6 @@ test('what a turn with large commands needed is let go by the next that needs fa
   expect(turn(8_000_000)).toBeGreaterThan(32_000_000);
   expect(turn(4_000_000)).toBeGreaterThan(32_000_000);
   expect(turn(100)).toBeLessThan(100_000);
-  // Turns of ordinary sizes have their memory, however they change.
+  // Turns of ordinary, varying sizes reuse their buffer.
   expect(turn(1_000_000)).toBeGreaterThan(4_000_000 / 2);
 });

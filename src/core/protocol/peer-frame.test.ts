@@ -53,14 +53,14 @@ function messagesOf(frame: Uint8Array): PlainMessage[] {
 
 const verdict = (frame: Uint8Array) => readPeerFrame(newPeerFrameView(), frame);
 
-/** As someone who means it would: both CRCs fit what is there. */
+/** Recomputes both CRCs to match the modified bytes. */
 function reseal(frame: Uint8Array): Uint8Array {
   putU32(frame, 72, crc32c(frame, 0, 72));
   putU32(frame, 76, crc32c(frame, 80, frame.length));
   return frame;
 }
 
-test('the worked bytes of docs/formats/peer-frame.md', () => {
+test('the example in docs/formats/peer-frame.md', () => {
   const page = readFileSync(
     new URL('../../../docs/formats/peer-frame.md', import.meta.url),
     'utf8',
@@ -71,7 +71,7 @@ test('the worked bytes of docs/formats/peer-frame.md', () => {
   expect(messagesOf(fromHex(worked))).toHaveLength(1);
 });
 
-test('messages come back as they went in, padded to 8 bytes', () => {
+test('messages survive a round trip, padded to 8 bytes', () => {
   const messages = [0, 1, 7, 8, 9, 1000].map((length, n) => ({
     channel: 1 + (n % 5),
     type: 250 + n,
@@ -94,7 +94,7 @@ test('a body may come in parts', () => {
   expect(messagesOf(writer.finish())[0]!.body).toEqual(encodeUtf8('abcdefgh'));
 });
 
-test('the header says who, from which store, of which cluster', () => {
+test('the header identifies the node, store and cluster', () => {
   const view = newPeerFrameView();
   expect(readPeerFrame(view, frameOf([]))).toBeNull();
   expect([view.from, view.to, view.count]).toEqual([2, 65_535, 0]);
@@ -109,7 +109,7 @@ test('more than 65,535 messages in one frame are all counted', () => {
   expect(messagesOf(frameOf(Array.from({ length: 70_000 }, () => empty)))).toHaveLength(70_000);
 });
 
-test('frames that were handed over stay as they are while others are built', () => {
+test('finished frames stay unchanged while others are built', () => {
   const writer = new PeerFrameWriter();
   const frames: { frame: Uint8Array; crc: number }[] = [];
   for (let n = 0; n < 100; n++) {
@@ -126,7 +126,7 @@ test('frames that were handed over stay as they are while others are built', () 
 });
 
 describe('bounds', () => {
-  test('a full frame says so before it is exceeded, and asserts when it is not asked', () => {
+  test('wouldExceed reports a full frame, and overfilling it fails an assertion', () => {
     const writer = new PeerFrameWriter();
     writer.begin(address);
     const body = new Uint8Array(PEER_FRAME_BYTES_MAX - 80 - 16);
@@ -150,13 +150,13 @@ describe('bounds', () => {
   });
 });
 
-describe('what is refused', () => {
+describe('the reader refuses', () => {
   const whole = frameOf([
     { channel: 1, type: 1, group: 0, body: new Uint8Array(8).fill(1) },
     { channel: 2, type: 2, group: 0, body: new Uint8Array(16).fill(2) },
   ]);
 
-  test('a frame cut short or run long', () => {
+  test('a frame that is too short or too long', () => {
     for (let length = 0; length < whole.length; length++) {
       expect(verdict(whole.subarray(0, length))).toBe('BAD_FRAME');
     }
@@ -173,7 +173,7 @@ describe('what is refused', () => {
     }
   });
 
-  test('another version or kind, when the frame is otherwise whole', () => {
+  test('another version or kind in an otherwise valid frame', () => {
     for (const at of [4, 5]) {
       const frame = whole.slice();
       frame[at] = 2;
@@ -181,7 +181,7 @@ describe('what is refused', () => {
     }
   });
 
-  test('sizes that do not add up, even under right CRCs', () => {
+  test('sizes that do not add up, even with valid CRCs', () => {
     const sizes = [0, 8, 12, 20, 25, 1000, 0xffff_fff8, 48, 64];
     for (const size of sizes) {
       const frame = whole.slice();
@@ -201,7 +201,7 @@ describe('what is refused', () => {
     }
   });
 
-  test('lengths that no frame has', () => {
+  test('impossible frame lengths', () => {
     for (const total of [0, 72, 84, PEER_FRAME_BYTES_MAX + 8, 0xffff_fff8]) {
       const frame = fromHex(toHex(whole));
       putU32(frame, 8, total);

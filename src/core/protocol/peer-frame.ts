@@ -15,12 +15,12 @@
  *                                       8 u32 group · 12 u32 zero · 16 body, zero-padded to 8
  *
  * 1. Little-endian, everything 8-byte aligned from the frame's start.
- * 2. Every frame names its sender, its store and its cluster: a frame is judged by itself,
- *    whatever connection or simulated link it came by.
- * 3. The count has 32 bits: a frame full of the smallest messages is still counted right.
- * 4. Bodies are self-delimiting or multiples of 8 bytes long; padding is not told from body.
+ * 2. Every frame names its sender, store and cluster. The receiver checks it independently of the
+ *    connection or simulated link.
+ * 3. The count has 32 bits, enough for a frame full of the smallest messages.
+ * 4. The reader returns padding with the body, so a body is self-delimiting or a multiple of 8.
  *
- * It knows no message body, and does not split: who fills a frame asks `wouldExceed` first.
+ * Bodies are opaque here. The writer does not split frames: call `wouldExceed` before each message.
  */
 import { assert } from '../../base/assert.ts';
 import { align8, getU16, getU32, putU16, putU32 } from '../../base/bytes.ts';
@@ -36,7 +36,7 @@ export const PEER_VERSION = 1;
 export const PEER_KIND = { MESSAGES: 1 } as const;
 export const PEER_HEADER_BYTES = 80;
 export const MESSAGE_HEAD_BYTES = 16;
-/** One largest entry with what a message says about it. */
+/** Fits an entry of the maximum size plus its message headers. */
 export const PEER_FRAME_BYTES_MAX = ENTRY_BODY_BYTES_MAX + 64 * 1024;
 
 export const CHANNEL = {
@@ -52,7 +52,7 @@ const CLUSTER_AT = 24;
 const FROM_STORE_AT = 40;
 const TO_STORE_AT = 56;
 
-/** Who sends to whom. The ids are 16 bytes each; zeros where not known. Prepared once per peer. */
+/** Sender and receiver, prepared once per peer. Each id has 16 bytes, all zeros if unknown. */
 export interface PeerAddress {
   readonly from: number;
   readonly to: number;
@@ -71,7 +71,7 @@ export class PeerFrameWriter {
   readonly #arena = new Arena();
   #count = 0;
 
-  /** Whether a message with `bodyBytes` of body has no room left in the frame begun. */
+  /** Whether a message with `bodyBytes` of body would overflow the open frame. */
   wouldExceed(bodyBytes: number): boolean {
     const size = align8(MESSAGE_HEAD_BYTES + bodyBytes);
     return this.#arena.pendingBytes + size > PEER_FRAME_BYTES_MAX;
@@ -122,7 +122,7 @@ export class PeerFrameWriter {
     this.#count++;
   }
 
-  /** The whole frame, frozen from now on. */
+  /** Returns the finished frame. It never changes again. */
   finish(): Uint8Array {
     assert(this.#arena.pendingBytes > 0, 'internal', 'no peer frame is open');
     const frame = this.#arena.take();
@@ -156,7 +156,7 @@ export interface PeerFrameView {
   cursor: number;
 }
 
-/** How many messages a frame says that it has; the frame must be a whole one. */
+/** The message count in the header of a complete frame. */
 export const peerFrameCount = (frame: Uint8Array): number => getU32(frame, 12);
 
 export function newPeerFrameView(): PeerFrameView {
@@ -176,8 +176,8 @@ export function newPeerFrameView(): PeerFrameView {
 }
 
 /**
- * How long the frame at `at` says it is, or 0 when this is no peer frame. 16 bytes must be there.
- * All that delimiting needs; the length is not yet proved by the CRC, only bounded.
+ * The declared length of the frame at `at`, or 0 if it is not a peer frame. Needs 16 bytes. It
+ * checks the length's bounds, which is enough to split a stream, but not the CRC.
  */
 export function peerFrameBytes(bytes: Uint8Array, at: number): number {
   const total = getU32(bytes, at + 8);
@@ -190,8 +190,8 @@ export function peerFrameBytes(bytes: Uint8Array, at: number): number {
 }
 
 /**
- * Verifies `bytes`, exactly one frame, and points `view` before its first message. Null: right.
- * BAD_FRAME: not a frame, or damaged on the way. WRONG_VERSION: whole, but from another time.
+ * Verifies that `bytes` is exactly one frame, and positions `view` before its first message.
+ * Returns null if valid, BAD_FRAME if corrupt, and WRONG_VERSION for another version or kind.
  */
 export function readPeerFrame(view: PeerFrameView, bytes: Uint8Array): ErrorCode | null {
   if (bytes.length < PEER_HEADER_BYTES) return 'BAD_FRAME';
@@ -212,7 +212,7 @@ function countMessages(bytes: Uint8Array): number {
   let count = 0;
   let at = PEER_HEADER_BYTES;
   while (at < bytes.length) {
-    // The frame's length is a multiple of 8 and so is every size: 8 bytes may be left, too few.
+    // All sizes are multiples of 8, so 8 bytes may remain. That is less than a message head.
     if (bytes.length - at < MESSAGE_HEAD_BYTES) return -1;
     const size = getU32(bytes, at);
     if (size < MESSAGE_HEAD_BYTES || size % 8 !== 0 || size > bytes.length - at) return -1;
@@ -222,7 +222,7 @@ function countMessages(bytes: Uint8Array): number {
   return count;
 }
 
-/** Steps to the next message of a frame that `readPeerFrame` found right. False: there is none. */
+/** Moves to the next message of a frame that `readPeerFrame` accepted. False: no more. */
 export function nextMessage(view: PeerFrameView): boolean {
   const { bytes, cursor } = view;
   if (cursor >= bytes.length) return false;
@@ -236,7 +236,7 @@ export function nextMessage(view: PeerFrameView): boolean {
   return true;
 }
 
-/** Ids as hex texts; all zeros where the sender knew none. */
+/** Ids as hex strings; all zeros if the sender did not know the id. */
 export const peerFrameCluster = (view: PeerFrameView): string => idAt(view, CLUSTER_AT);
 export const peerFrameFromStore = (view: PeerFrameView): string => idAt(view, FROM_STORE_AT);
 export const peerFrameToStore = (view: PeerFrameView): string => idAt(view, TO_STORE_AT);

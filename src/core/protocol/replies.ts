@@ -1,10 +1,10 @@
 /**
- * The client's half, incoming: a stream of replies becomes rows in typed arrays.
+ * Decodes a stream of replies, on the client side, into rows in typed arrays.
  *
  * 1. Plain and typed replies give the same row: status, revision, value.
- * 2. Whatever is not a status (ERROR, FAILURE, REDIRECT, PONG, METRICS, WELCOME) has status
- *    NO_STATUS and its payload as value; the functions below read it.
- * 3. A server that breaks the rules breaks the stream: `broken` is set and nothing more is read.
+ * 2. ERROR, FAILURE, REDIRECT, PONG, METRICS and WELCOME get NO_STATUS, with the payload as the
+ *    value. The functions below decode it.
+ * 3. After a protocol violation, the reader sets `broken` and reads no more.
  */
 import { getU16BE, getU32BE, getU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
@@ -24,13 +24,13 @@ import {
 } from './writer.ts';
 
 export const NO_STATUS = 255;
-/** A server sends no longer payload than a largest value and what a reply says about it. */
+/** Fits a value of the maximum size plus the reply's fixed fields. */
 const REPLY_PAYLOAD_BYTES_MAX = 16 * 1024 * 1024;
 const ROWS_FIRST = 8;
 const VALUES_FIRST = 64;
 
 export class ReplyReader {
-  /** The stream makes no sense; close the connection. */
+  /** The stream is malformed. Close the connection. */
   broken = false;
   count = 0;
   seq = new Uint32Array(ROWS_FIRST);
@@ -46,7 +46,7 @@ export class ReplyReader {
   #used = 0;
   readonly #tail = newGather();
 
-  /** Forgets the rows, not what has come of the next reply. */
+  /** Clears the rows but keeps a partly received reply. */
   clear(): void {
     this.count = 0;
     this.#used = 0;
@@ -58,7 +58,7 @@ export class ReplyReader {
     return this.values.subarray(at, at + this.valueBytes[row]!);
   }
 
-  /** Appends a row per reply that has come whole. */
+  /** Appends one row per complete reply. */
   receive(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length && !this.broken) {
@@ -83,7 +83,7 @@ export class ReplyReader {
     return next;
   }
 
-  /** Reads the reply at `at`; answers its length, 0 if it is not whole. */
+  /** Reads the reply at `at`. Returns its length, or 0 if it is incomplete. */
   #read(bytes: Uint8Array, at: number, to: number): number {
     if (to - at < FRAME_HEADER_BYTES) return 0;
     const payloadBytes = getU32BE(bytes, at + 8);
@@ -169,7 +169,7 @@ export class ReplyReader {
   }
 }
 
-/** Of the replies whose payload is kept as it is: whether it can be read later. */
+/** Checks the size of a payload that is stored raw and decoded later. */
 function hasRightSize(bytes: Uint8Array, at: number, end: number): boolean {
   const size = end - at - FRAME_HEADER_BYTES;
   switch (bytes[at + 4]) {
@@ -189,12 +189,12 @@ function hasRightSize(bytes: Uint8Array, at: number, end: number): boolean {
 export interface Refusal {
   readonly code: string;
   readonly message: string;
-  /** Plain errors do not say: null. */
+  /** Null for plain errors, which carry no outcome. */
   readonly outcome: Outcome | null;
   readonly retryAfterMs: number;
 }
 
-/** What an ERROR or FAILURE row says. */
+/** Decodes an ERROR or FAILURE row. */
 export function readRefusal(reader: ReplyReader, row: number): Refusal {
   const bytes = reader.value(row);
   if (reader.command[row] === REPLY.ERROR) {

@@ -1,12 +1,12 @@
 /**
- * The machine's outbox: requests of any number of connections, one row each, in typed arrays.
+ * The machine's outbox: the requests of all connections, one row each, in typed arrays.
  *
- * 1. A row becomes a command (operation > 0, core/command.ts at `at` in `commands`), or is answered
- *    by the node itself (operation 0, its payload at `at`), or is refused (`error` is not null).
- *    Refused rows stand among the others so that their replies leave in order.
- * 2. Rows, commands and peer frames are valid until `clear`. What one turn with large commands needed is let
- *    go by the next that needs far less; a node without such turns allocates no more once it is warm.
- * 3. `closes` come last: whoever drains the outbox answers the rows, then closes.
+ * 1. A row is a command (operation > 0, encoded as in core/command.ts at `at` in `commands`), a
+ *    request that the node answers itself (operation 0, payload at `at`), or an error (`error` is
+ *    set). Error rows stay among the others, so that replies keep their order.
+ * 2. Rows, commands and peer frames are valid until `clear`. A buffer grown for large commands is
+ *    freed after a much smaller turn. Without such turns, a warm node allocates nothing here.
+ * 3. The caller answers the rows before it handles `closes`.
  */
 
 import { getU64BE, putU32 } from '../../base/bytes.ts';
@@ -25,20 +25,20 @@ import { commandRow, FIELD, FLAG } from './wire.ts';
 
 const ROWS_FIRST = 256;
 const COMMAND_BYTES_FIRST = 64 * 1024;
-/** As much is kept, whatever a turn needed. */
+/** A command buffer up to this size is always reused. */
 const COMMAND_BYTES_KEPT = 4 * 1024 * 1024;
 
 export class RequestLane {
   count = 0;
   readonly connection: number[] = [];
   seq = new Uint32Array(ROWS_FIRST);
-  /** The command byte as it came; needed to answer in kind. */
+  /** The request's command byte, which selects the reply format. */
   command = new Uint8Array(ROWS_FIRST);
-  /** FLAG bits, those that HELLO agreed on included. */
+  /** FLAG bits, including those negotiated by HELLO. */
   flags = new Uint8Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];
-  /** Where the row's command or payload stands in `commands`, and how long it is. */
+  /** The offset and length of the row's command or payload in `commands`. */
   at = new Uint32Array(ROWS_FIRST);
   bytes = new Uint32Array(ROWS_FIRST);
   /** The key within `commands`, for routing; 0 bytes where there is none. */
@@ -56,7 +56,7 @@ export class RequestLane {
     if (isTooLarge && commandBytes > 0) this.commands = new Uint8Array(COMMAND_BYTES_FIRST);
   }
 
-  /** `frame` has been read whole and is right. */
+  /** Adds a row for a complete, valid frame. */
   push(connection: number, frame: Frame): void {
     const row = commandRow(frame.command)!;
     const index = this.#newRow(connection, frame);
@@ -67,7 +67,7 @@ export class RequestLane {
     } else this.#appendPlain(index, frame);
   }
 
-  /** Of a refused frame only the header counts. */
+  /** Adds an error row. Uses only the frame's header. */
   pushError(connection: number, frame: Frame, error: ErrorCode): void {
     this.error[this.#newRow(connection, frame)] = error;
   }
@@ -94,7 +94,7 @@ export class RequestLane {
     this.bytes[index] = frame.valueBytes;
   }
 
-  /** As #appendCommand, for what most commands are: a key and a value. */
+  /** The fast path of #appendCommand, for a command with only a key and a value. */
   #appendPlain(index: number, frame: Frame): void {
     const { source, keyAt, keyBytes, valueAt, valueBytes } = frame;
     const size = commandSize(0, keyBytes, valueBytes);
@@ -132,9 +132,9 @@ export class RequestLane {
     this.keyBytes[index] = frame.keyBytes;
   }
 
-  /** The head of a swap's value, see core/command.ts. Answers where the new value goes. */
+  /** Writes a swap's expected value (core/command.ts). Returns the offset for the new value. */
   #appendExpected(at: number, frame: Frame): number {
-    // NOTHING becomes ABSENT.
+    // As a u32, -1 becomes ABSENT.
     putU32(this.commands, at, frame.expectedBytes);
     if (frame.expectedBytes === NOTHING) return at + 4;
     copyBytes(this.commands, at + 4, frame.source, frame.expectedAt, frame.expectedBytes);
@@ -193,7 +193,7 @@ export class ProtocolOut {
   readonly requests = new RequestLane();
   readonly peerFrames: PeerFrame[] = [];
   readonly closes: Close[] = [];
-  /** The frame under the machine's eyes; nobody else's business. */
+  /** Scratch space for the frame being parsed. Private to the machine. */
   readonly frame = newFrame();
 
   clear(): void {

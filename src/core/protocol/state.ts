@@ -1,17 +1,17 @@
 /**
- * What the protocol machine knows of one connection, and what may happen to it.
+ * The protocol state and events of one connection.
  *
  *   unknown ──first byte 0xA9──► frames ──HELLO of role peer──► peer
  *      │                           │                             │
  *      └──any other byte──► closed ◄──broken header──────────────┘
  *
- * A connection never goes back, and `closed` ignores whatever still comes.
+ * A connection never returns to an earlier mode. `closed` ignores all input.
  */
 import type { Gather } from './gather.ts';
 import { newGather } from './gather.ts';
 
 export interface ProtocolConfig {
-  /** The connection's number, as the net port calls it; rows of the outbox carry it. */
+  /** The connection's number in the net port. Outbox rows carry it. */
   readonly connection: number;
   /** `unknown` for a connection that was accepted; `peer` for one that this node dialled. */
   readonly mode: 'unknown' | 'peer';
@@ -22,13 +22,13 @@ export type Mode = 'unknown' | 'frames' | 'peer' | 'closed';
 export interface ProtocolState {
   readonly connection: number;
   mode: Mode;
-  /** Whether a client frame has been consumed; HELLO is welcome only before. */
+  /** Whether a client frame has been consumed. HELLO is valid only before that. */
   greeted: boolean;
   /** FEATURE bits granted by HELLO. */
   features: number;
   /** FLAG bits that those features add to each request. */
   flags: number;
-  /** Bytes of a refused payload that have not come yet. */
+  /** Bytes of a refused payload that are still to be skipped. */
   skipBytes: number;
   readonly tail: Gather;
 }
@@ -36,7 +36,7 @@ export interface ProtocolState {
 export type ProtocolEvent =
   /** Bytes of the connection's incoming stream, cut anywhere. */
   | { readonly kind: 'received'; readonly bytes: Uint8Array }
-  /** There is no room for the frame that has come in part, its header at least. */
+  /** The node cannot buffer the partial frame. At least its header must have arrived. */
   | { readonly kind: 'no-room' };
 
 export function initProtocol(config: ProtocolConfig): ProtocolState {

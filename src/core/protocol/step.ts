@@ -1,8 +1,8 @@
 /**
- * The wire protocol, server side: bytes of one connection become rows for the node.
+ * The server side of the wire protocol: turns a connection's bytes into request rows.
  *
- * One state per connection; the outbox belongs to the turn and is shared by all of them. The
- * machine answers nothing by itself: replies are written by writer.ts when the node has them.
+ * Each connection has its own state, and all share the turn's outbox. The machine sends no replies.
+ * The node writes them with writer.ts.
  */
 import { NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';

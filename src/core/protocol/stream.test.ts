@@ -47,7 +47,7 @@ function peerFrame(body: Uint8Array): Uint8Array {
   return writer.finish();
 }
 
-describe("the seed's frames, byte for byte", () => {
+describe('the original frames, byte for byte', () => {
   test('GET', () => {
     const { rows } = feed([hex('a9ecbd10 01 00 0000 00000005 00000001  00000001 6b')]);
     const bytes = encodeCommand({ operation: OPERATION.GET, key: text('k') });
@@ -79,7 +79,7 @@ describe("the seed's frames, byte for byte", () => {
     ]);
   });
 
-  test('empty keys and values are keys and values', () => {
+  test('empty keys and values are valid', () => {
     const [get, put] = feed([
       request({ command: REQUEST.GET }),
       request({ command: REQUEST.PUT }),
@@ -142,7 +142,7 @@ describe('new commands', () => {
     expect([parts[3]!.session, parts[3]!.sequence]).toEqual([5, 9]);
   });
 
-  test('flags that make no sense with a command are refused, the connection lives on', () => {
+  test('invalid flags for a command are refused, and the connection stays open', () => {
     expect(
       errorsOf([
         request({ command: REQUEST.GET, flags: FLAG.SESSION }),
@@ -175,12 +175,12 @@ describe('HELLO', () => {
     expect(rows[1]!.flags).toBe(FLAG.STALE | FLAG.TYPED | FLAG.REDIRECT);
   });
 
-  test('hands its payload on', () => {
+  test('passes its payload to the node', () => {
     const frame = hello(ROLE.CLIENT);
     expect(feed([frame]).rows[0]!.bytes).toBe(toHex(frame.subarray(16)));
   });
 
-  test('is refused when it is not the first frame: a connection never changes', () => {
+  test('is refused unless it is the first frame', () => {
     const ping = request({ command: REQUEST.PING });
     const { rows, mode } = feed([ping, hello(ROLE.PEER), ping]);
     expect(rows.map((row) => row.error)).toEqual([null, 'MALFORMED', null]);
@@ -208,7 +208,7 @@ describe('HELLO', () => {
     expect(errorsOf([header(REQUEST.HELLO, 5000)])).toEqual(['MALFORMED']);
   });
 
-  test('of a peer makes all that follows peer frames, in the same piece or later ones', () => {
+  test('from a peer switches to peer frames, in the same piece and later ones', () => {
     const frames = [peerFrame(text('one')), peerFrame(new Uint8Array(5000))];
     const whole = concatBytes([hello(ROLE.PEER), ...frames]);
     for (const pieces of [[whole], splitEvery(whole, 1), splitEvery(whole, 111)]) {
@@ -221,7 +221,7 @@ describe('HELLO', () => {
 });
 
 describe('a dialled peer connection', () => {
-  test('is peer frames from its first byte', () => {
+  test('carries peer frames from its first byte', () => {
     const frame = peerFrame(text('body'));
     expect(feed(splitEvery(concatBytes([frame, frame]), 7), 'peer').peerFrames).toEqual([
       toHex(frame),
@@ -229,7 +229,7 @@ describe('a dialled peer connection', () => {
     ]);
   });
 
-  test('closes at what cannot be a peer frame', () => {
+  test('closes on an invalid peer frame', () => {
     const { peerFrames, closes } = feed([request({ key: new Uint8Array(99) })], 'peer');
     expect(peerFrames).toEqual([]);
     expect(closes).toEqual([]);
@@ -266,7 +266,7 @@ describe('splits', () => {
       expected,
     });
   }
-  // Refusals of each kind among them: their payloads are skipped, not read.
+  // Includes each kind of refused frame. Their payloads are skipped.
   const refusals = concatBytes([
     header(0x77, 9),
     new Uint8Array(9),
@@ -281,7 +281,7 @@ describe('splits', () => {
   const whole = concatBytes([stream, refusals]);
   const expected = feed([whole]);
 
-  test('the stream is what it should be', () => {
+  test('the unsplit stream gives the expected rows', () => {
     const errors = expected.rows.map((row) => row.error).filter((error) => error !== null);
     expect(expected.rows.length).toBe(25);
     expect(errors).toEqual(['UNKNOWN_COMMAND', 'MALFORMED', 'KEY_TOO_LARGE']);
@@ -326,7 +326,7 @@ test('rows and commands grow as far as a turn needs', () => {
   }
 });
 
-test('one outbox serves many connections, each with a frame of its own half come', () => {
+test('one outbox serves many connections, each with its own partial frame', () => {
   const out = new ProtocolOut();
   const states = [1, 2, 3].map((connection) => protocol.init({ connection, mode: 'unknown' }));
   const frames = states.map((_, n) =>

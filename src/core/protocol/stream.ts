@@ -1,13 +1,13 @@
 /**
- * Cuts a connection's bytes into frames.
+ * Splits a connection's bytes into frames.
  *
- * 1. A frame that lies whole in what has just come is read where it lies. Only the beginning of
- *    one that does not is copied, into `tail`, and read there when it is whole.
- * 2. Rows depend on the bytes, never on how they were split; but a frame of which only a part has come may
- *    be refused for want of room.
- * 3. A refused payload is skipped as it comes, not kept.
+ * 1. A frame that arrives complete is parsed in place. A partial frame is copied into `tail` and
+ *    parsed there.
+ * 2. Rows never depend on how the bytes were split, except that the node may refuse a partial frame
+ *    when it lacks buffer space.
+ * 3. A refused payload is skipped, not buffered.
  *
- * RESP is not spoken here: a connection whose first byte is not a frame's is closed unanswered.
+ * This machine does not handle RESP. A wrong first byte closes the connection without a reply.
  */
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
@@ -25,7 +25,7 @@ export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOu
   while (at < bytes.length && state.mode !== 'closed') at = advance(state, bytes, at, out);
 }
 
-/** What has come of the frame is let go, and the rest skipped. A peer has nobody who could be told. */
+/** Drops the partial frame and skips its rest. A peer takes no error replies, so it is closed. */
 export function refuseOpen(state: ProtocolState, out: ProtocolOut): void {
   const { tail } = state;
   const { frame, requests } = out;
@@ -48,7 +48,7 @@ function detect(state: ProtocolState, first: number, out: ProtocolOut): void {
   else close(state, 'BAD_FRAME', out);
 }
 
-/** Takes something from `bytes` at `at`; answers where it stands then. */
+/** Consumes some of `bytes` from `at` and returns the next offset. */
 function advance(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut): number {
   if (state.skipBytes > 0) {
     const skipped = Math.min(state.skipBytes, bytes.length - at);
@@ -58,7 +58,7 @@ function advance(state: ProtocolState, bytes: Uint8Array, at: number, out: Proto
   return state.tail.used > 0 ? takeUp(state, bytes, at, out) : takeHere(state, bytes, at, out);
 }
 
-/** No frame is open: reads the next where it lies. */
+/** Parses the next frame in place. `tail` is empty. */
 function takeHere(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut): number {
   look(out, bytes, at, bytes.length);
   const consumed = consume(state, out);
@@ -67,7 +67,7 @@ function takeHere(state: ProtocolState, bytes: Uint8Array, at: number, out: Prot
   return Math.min(at + consumed, bytes.length);
 }
 
-/** A frame is open in `tail`: completes it as far as `bytes` go. */
+/** Continues the partial frame in `tail`. */
 function takeUp(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut): number {
   const { tail } = state;
   const next = gatherUpTo(tail, wantedBytes(state), bytes, at);
@@ -86,7 +86,7 @@ function look(out: ProtocolOut, source: Uint8Array, at: number, to: number): voi
   out.frame.to = to;
 }
 
-/** How far `tail` is to be filled: first the header, then the whole frame. */
+/** How many bytes `tail` needs: first the header, then the whole frame. */
 function wantedBytes(state: ProtocolState): number {
   const { bytes, used } = state.tail;
   if (state.mode === 'peer') {
@@ -101,8 +101,8 @@ const payloadBytesOf = (bytes: Uint8Array): number =>
   bytes[8]! * 0x100_0000 + ((bytes[9]! << 16) | (bytes[10]! << 8) | bytes[11]!);
 
 /**
- * Reads the frame in `out.frame`. Answers how long it is, which may be more than has come when the
- * rest is not worth reading; 0: more bytes are needed.
+ * Parses `out.frame` and returns its length, or 0 if it needs more bytes. The length of a refused
+ * frame may exceed the bytes received.
  */
 function consume(state: ProtocolState, out: ProtocolOut): number {
   return state.mode === 'peer' ? consumePeer(state, out) : consumeClient(state, out);
@@ -112,7 +112,7 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
   const { frame } = out;
   if (frame.to - frame.at < FRAME_HEADER_BYTES) return 0;
   if (!readFrameHeader(frame)) {
-    // Nothing in this header means anything, its seq neither.
+    // With a wrong magic, no header field is valid, not even seq.
     frame.command = 0;
     frame.flags = 0;
     frame.seq = 0;
@@ -144,7 +144,7 @@ function consumePeer(state: ProtocolState, out: ProtocolOut): number {
   return total;
 }
 
-/** HELLO decides what the connection is; it must come first, since a connection never changes. */
+/** HELLO fixes the connection's role and features, so it must be the first frame. */
 function greet(state: ProtocolState, out: ProtocolOut): void {
   const { frame } = out;
   const hello = state.greeted

@@ -1,6 +1,5 @@
 /**
- * Executes the worked bytes of docs/protocol/wire.md against the machine, the writer and a toy node
- * that knows just enough to answer them.
+ * Runs the examples of docs/protocol/wire.md against the machine, the writer and a minimal node.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -50,7 +49,7 @@ function bytesOf(line: string): string {
   return quoted.replaceAll(/\s/g, '');
 }
 
-/** The outcome of one operation on a map, in the store's words. */
+/** Runs one operation on a map and returns the result as the store would. */
 class ToyStore {
   readonly #values = new Map<string, string>();
   readonly #results = new Map<string, ToyResult>();
@@ -120,7 +119,7 @@ interface ToyResult {
   readonly value: string;
 }
 
-/** Node 1, or one that follows it. */
+/** Node 1, or one of its followers. */
 class ToyNode {
   readonly #writer = new FrameWriter(1);
   readonly #state = protocol.init({ connection: 1, mode: 'unknown' });
@@ -178,7 +177,7 @@ class ToyNode {
 describe('docs/protocol/wire.md', () => {
   const blocks = blocksOf(readFileSync(PAGE, 'utf8'));
 
-  test('has worked bytes for every command', () => {
+  test('has an example for every command', () => {
     const used = new Set(
       blocks.flatMap((block) =>
         block.lines.filter((line) => line.startsWith('C')).map((line) => line.slice(11, 13)),

@@ -1,12 +1,11 @@
 /**
- * The client wire's numbers. docs/protocol/wire.md has the pictures and the worked bytes.
+ * Constants of the client protocol. docs/protocol/wire.md has diagrams and examples.
  *
  * 1. A frame is a 16-byte big-endian header, then the payload:
  *      0 u32 magic · 4 u8 command · 5 u8 flags · 6 u16 sender · 8 u32 payload bytes · 12 u32 seq
- * 2. The five seed commands with flags 0 are answered by the seed's plain replies. Command bytes
- *    from 0x20 on, and whatever carries TYPED, are answered by typed replies.
- * 3. One row per command says everything that delimiting and decoding need; there is no code per
- *    command. A byte without a row is an unknown command, whatever it may mean one day.
+ * 2. The five original commands with flags 0 get the original, plain replies. Commands from 0x20
+ *    on, and requests with TYPED, get typed replies.
+ * 3. Decoding is table-driven, with one row per command. A command without a row is unknown.
  */
 import { KEY_BYTES_MAX, OPERATION, VALUE_BYTES_MAX } from '../types.ts';
 
@@ -45,18 +44,18 @@ export const REPLY = {
 export const FLAG = {
   /** The payload begins with u64 session, u64 sequence, u64 lowest unacknowledged. Writes only. */
   SESSION: 1,
-  /** Any node may answer from what it has applied. Reads only. */
+  /** Any node may answer from its applied state. Reads only. */
   STALE: 2,
-  /** Answer REDIRECT instead of passing the request on to the leader. */
+  /** Answer REDIRECT instead of forwarding the request to the leader. */
   REDIRECT: 4,
   /** Answer RESULT or FAILURE instead of the plain replies. */
   TYPED: 8,
 } as const;
 export const SESSION_PREFIX_BYTES = 24;
 
-/** What a client may ask for in HELLO; the bits that WELCOME returns are granted. */
+/** Features that a client can request in HELLO. WELCOME returns the granted bits. */
 export const FEATURE = {
-  /** Replies leave as they complete, matched by seq, instead of in request order. */
+  /** Replies are sent as they complete, matched by seq, instead of in request order. */
   COMPLETION_ORDER: 1,
   /** As if every request carried FLAG.REDIRECT. */
   REDIRECT: 2,
@@ -67,21 +66,21 @@ export const FEATURES_KNOWN = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEAT
 
 export const ROLE = { CLIENT: 0, PEER: 1 } as const;
 
-/** A longer payload is taken for garbage and ends the connection; a shorter one can be skipped. */
+/** A longer payload counts as garbage and closes the connection. A shorter one can be skipped. */
 export const PAYLOAD_BYTES_MAX = 64 * 1024 * 1024;
 export const HELLO_BYTES_MAX = 1024;
 
-/** The longest frame that is ever kept: a swap of a largest value under a session. */
+/** The longest buffered frame: a swap of maximum-size values in a session. */
 export const KEPT_FRAME_BYTES_MAX =
   FRAME_HEADER_BYTES + SESSION_PREFIX_BYTES + 12 + KEY_BYTES_MAX + 2 * VALUE_BYTES_MAX;
 
-/** What a payload consists of, in this order, after the session prefix. */
+/** The fields of a payload, in this order, after the session prefix. */
 export const FIELD = {
   KEY: 1,
   /** A string, or the bare length ABSENT: "the key must not exist". */
   EXPECTED: 2,
   VALUE: 4,
-  /** The payload is handed on as it is. */
+  /** The node gets the payload undecoded. */
   RAW: 8,
 } as const;
 
@@ -91,7 +90,7 @@ export interface CommandRow {
   /** OPERATION of the core command it becomes; 0: the node answers by itself. */
   readonly operation: number;
   readonly fields: number;
-  /** Flags that make sense. REDIRECT and TYPED are wishes and always do. */
+  /** The valid flags. REDIRECT and TYPED are always valid. */
   readonly flagsAllowed: number;
   readonly flagsNeeded: number;
 }
@@ -137,6 +136,6 @@ const ROW_OF: readonly (CommandRow | null)[] = Array.from(
 
 export const commandRow = (command: number): CommandRow | null => ROW_OF[command]!;
 
-/** Whether the reply to this request is typed: by wish, or because the seed did not know it. */
+/** A reply is typed if the request asks for it or the command is not an original one. */
 export const isTyped = (command: number, flags: number): boolean =>
   (flags & FLAG.TYPED) !== 0 || command >= REQUEST.HELLO;

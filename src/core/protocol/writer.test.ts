@@ -41,7 +41,7 @@ function read(bytes: Uint8Array, pieceBytes = bytes.length): ReplyReader {
   return reader;
 }
 
-describe("plain replies, byte for byte the seed's", () => {
+describe('plain replies match the original protocol byte for byte', () => {
   test('OK, VALUE, NOT_FOUND', () => {
     const put = { command: REQUEST.PUT };
     expect(result({ ...put, status: STATUS.OK, revision: 9 })).toEqual(
@@ -103,7 +103,7 @@ describe('every status', () => {
   });
 });
 
-test('command bytes that the seed did not know are answered typed without asking', () => {
+test('commands outside the original protocol always get typed replies', () => {
   const reader = read(
     result({ command: REQUEST.INCREMENT, status: STATUS.VALUE, revision: 3 }, '12'),
   );
@@ -128,7 +128,7 @@ test.each(ERROR_CODES)('%s passes through both forms', (code) => {
   });
 });
 
-test("without a detail the error table's own words are sent", () => {
+test('an error without a detail uses the message from the error table', () => {
   const failure = { code: 'OVERLOADED', detail: null } as const;
   const reader = read(bytesOf((writer) => writeFailure(writer, GET, failure)));
   expect(readRefusal(reader, 0).message).toBe(errorRow('OVERLOADED').meaning);
@@ -173,7 +173,7 @@ describe('the reply reader', () => {
     expect([...reader.status.subarray(100, 103)]).toEqual([NO_STATUS, NO_STATUS, NO_STATUS]);
   });
 
-  test('keeps half a reply over clear', () => {
+  test('keeps a partial reply across clear', () => {
     const reader = new ReplyReader();
     reader.receive(stream.subarray(0, 25));
     expect(reader.count).toBe(1);
@@ -202,7 +202,7 @@ describe('the reply reader', () => {
 });
 
 describe('the frame writer', () => {
-  test('hands over pieces that later frames leave alone', () => {
+  test('never changes pieces that were already taken', () => {
     const writer = new FrameWriter(1);
     const pieces: Uint8Array[] = [];
     const crcs: number[] = [];

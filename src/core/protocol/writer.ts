@@ -1,7 +1,7 @@
 /**
- * Replies as frames, appended to a FrameWriter that serves one connection after the other.
+ * Encodes replies. All connections use one FrameWriter in turn.
  *
- * 1. A request is answered in kind: plainly, byte for byte as the seed's servers did, or typed.
+ * 1. The request selects a plain reply, identical to the original protocol, or a typed one.
  *      status           plain                    typed
  *      OK               OK                       RESULT
  *      VALUE            VALUE str(value)         RESULT with the value
@@ -10,7 +10,7 @@
  *      any other        ERROR "CODE sentence"    FAILURE: outcome, code, sentence
  * 2. RESULT:  u8 status · u24 zero · u32 stale ms · u64 revision · str(value)
  *    FAILURE: u8 outcome · u24 zero · u32 retry after ms · str(code) · str(sentence)
- * 3. Results cost no object. Failures, redirects and greetings are rare and may.
+ * 3. Results allocate nothing. Failures, redirects and WELCOME are rare and may allocate.
  */
 import { assert } from '../../base/assert.ts';
 import { putU16BE, putU32BE, putU64BE } from '../../base/bytes.ts';
@@ -36,16 +36,16 @@ export const METRICS_BYTES = 32;
 /** FAILURE's first byte. */
 export const OUTCOME_BYTES: readonly Outcome[] = ['not-applied', 'unknown', 'applied'];
 
-/** A result about to be written. Reused; `source` is where the value stands, not a copy. */
+/** A result to write. Reused. `source` is the buffer that holds the value, not a copy. */
 export interface ReplyView {
   seq: number;
-  /** The request's command and flags: they decide the form. */
+  /** The request's command and flags, which select the reply format. */
   command: number;
   flags: number;
   status: number;
-  /** After the command; 0 where there is none. */
+  /** The revision after the command, or 0. */
   revision: number;
-  /** How long ago, at most, a stale answer was true. 0: linearizable. */
+  /** The maximum age of a stale result. 0: linearizable. */
   staleMs: number;
   source: Uint8Array;
   valueAt: number;
@@ -66,7 +66,7 @@ export function newReplyView(): ReplyView {
   };
 }
 
-/** Answers a command with what the store said. */
+/** Writes the store's result as a reply. */
 export function writeResult(writer: FrameWriter, reply: ReplyView): void {
   if (isAnswer(reply.status) && isTyped(reply.command, reply.flags)) writeTyped(writer, reply);
   else if (reply.status <= STATUS.NOT_FOUND) writePlain(writer, reply);
@@ -85,12 +85,12 @@ function writePlain(writer: FrameWriter, reply: ReplyView): void {
   }
 }
 
-/** What a lane leaves free for plain replies: VALUE's header and length, or a header alone. */
+/** Space that a lane reserves before each result: a header, plus the length for VALUE. */
 export const PLAIN_ROOM: Room = { value: FRAME_HEADER_BYTES + 4, bare: FRAME_HEADER_BYTES };
 
 /**
- * Makes a plain reply to a GET around the row's value, where it stands. Answers where the reply
- * begins; -1: the lane has no room for it, or the row asks for another form.
+ * Builds a plain GET reply in place, in front of the row's value. Returns the reply's offset, or -1
+ * if the lane reserves no space or the row needs another format.
  */
 export function framePlainResult(
   lane: ResultLane,
@@ -125,7 +125,7 @@ function writeTyped(writer: FrameWriter, reply: ReplyView): void {
   writer.string(at + 16, reply.source, reply.valueAt, valueBytes);
 }
 
-/** The code of each status that is no answer; statuses and codes share their names. */
+/** The error code of each failure status. Statuses and codes share their names. */
 const STATUS_CODES: readonly (ErrorCode | null)[] = Array.from({ length: 256 }, (_, status) => {
   const name = Object.entries(STATUS).find(([, value]) => value === status)?.[0] ?? '';
   return status >= STATUS.CONDITION_FAILED && isErrorCode(name) ? name : null;
@@ -146,16 +146,16 @@ export interface Request {
 
 export interface WireFailure {
   readonly code: ErrorCode;
-  /** Null: the table's own words. */
+  /** Null: use the message from the error table. */
   readonly detail: string | null;
-  /** A hint for OVERLOADED and its like; absent or 0: none. */
+  /** A hint for OVERLOADED and similar errors; absent or 0: none. */
   readonly retryAfterMs?: number;
 }
 
 interface Words {
   readonly code: Uint8Array;
   readonly detail: Uint8Array;
-  /** Both, for a plain request. */
+  /** Code and detail in one string, for a plain reply. */
   readonly line: Uint8Array;
 }
 
@@ -165,12 +165,12 @@ const wordsOf = (code: ErrorCode, detail: string): Words => ({
   line: encodeUtf8(`${code} ${detail}`),
 });
 
-/** The table's own words, encoded once: an overloaded node refuses thousands at a time. */
+/** Default messages are encoded once, because an overloaded node refuses thousands of requests. */
 const TABLE_WORDS = new Map(
   ERROR_CODES.map((code) => [code, wordsOf(code, errorRow(code).meaning)]),
 );
 
-/** Answers any request with an error, in kind. */
+/** Writes an error reply, plain or typed to match the request. */
 export function writeFailure(writer: FrameWriter, request: Request, failure: WireFailure): void {
   const { code: name, detail } = failure;
   const words = detail === null ? TABLE_WORDS.get(name)! : wordsOf(name, detail);

@@ -1,4 +1,4 @@
-/** The file's header and the messages: worked bytes, round trips, and what is refused. */
+/** The file header and the messages: documented examples, round trips and invalid input. */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -94,7 +94,7 @@ const answer: fc.Arbitrary<Answer> = fc.record({
 });
 
 describe('messages', () => {
-  test('come back as they were', () => {
+  test('survive a round trip', () => {
     fc.assert(
       fc.property(chunk, answer, (sent, replied) => {
         const body = bodyOf(encodeChunk(sent));
@@ -106,7 +106,7 @@ describe('messages', () => {
     );
   });
 
-  test('any bytes are a message or are refused, and nothing throws', () => {
+  test('arbitrary bytes decode or are refused, and never throw', () => {
     const whole = bodyOf(encodeChunk(CHUNK));
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 120 }), fc.nat(whole.length), (noise, at) => {
@@ -120,7 +120,7 @@ describe('messages', () => {
     );
   });
 
-  test('a chunk whose length is not the data’s is refused (S12)', () => {
+  test('a chunk whose length does not match its data is refused (S12)', () => {
     const whole = bodyOf(encodeChunk(CHUNK));
     for (let length = 0; length < whole.length; length++) {
       expect(decodeChunk(whole.subarray(0, length))).toBe(null);
@@ -142,7 +142,7 @@ describe('messages', () => {
     expect(decodeChunk(body)).toBe(null);
   });
 
-  test('a chunk without data asks at the end of the file, and nowhere else', () => {
+  test('an empty chunk is valid only at the end of the file', () => {
     const data = new Uint8Array(0);
     expect(decodeChunk(bodyOf(encodeChunk({ ...CHUNK, offset: 88, data })))).not.toBe(null);
     expect(decodeChunk(bodyOf(encodeChunk({ ...CHUNK, data })))).toBe(null);
@@ -157,7 +157,7 @@ describe('messages', () => {
     }
   });
 
-  test('an answer of an unknown verdict is refused', () => {
+  test('an answer with an unknown status is refused', () => {
     const body = fromHex(workedBytes('answer'));
     putU32(body, 28, VERDICTS.length);
     expect(decodeAnswer(body)).toBe(null);
@@ -194,7 +194,7 @@ describe('a file header', () => {
     }
   });
 
-  test('of another version is too new only if it is whole', () => {
+  test('of another version is too new only if its CRC is valid', () => {
     const bytes = HEADER.bytes.slice();
     bytes[4] = FILE_VERSION + 1;
     expect(readHeader(bytes)).toBe('damaged');
@@ -204,7 +204,7 @@ describe('a file header', () => {
 });
 
 describe('a file name', () => {
-  test('tells its index, and is nobody else’s', () => {
+  test('encodes its index and matches no other file', () => {
     const group = groupId(1);
     for (const index of [1, 255, 2 ** 40, Number.MAX_SAFE_INTEGER]) {
       const name = snapshotFile(group, logIndex(index));

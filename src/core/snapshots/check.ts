@@ -13,11 +13,11 @@ export function checkSnapshots(state: SnapshotsState): void {
   assert(busy.length <= state.config.sendsMax, 'queue-bound', 'too many receivers at once');
   for (const transfer of busy) checkTransfer(state, transfer);
   const isSaveMade = state.own.landing === null || state.save !== null;
-  assert(isSaveMade, 'internal', 'a file is made that nobody saves');
+  assert(isSaveMade, 'internal', 'temporary file without a save');
   const { receipt } = state;
   const isArriving = receipt?.phase === 'arriving';
   const isLanding = state.incoming.landing !== null;
-  assert(isArriving === isLanding || state.phase === 'failed', 'internal', 'receipt without file');
+  assert(isArriving === isLanding || state.phase === 'failed', 'internal', 'receive without file');
 }
 
 function checkFiles(state: SnapshotsState): void {
@@ -26,7 +26,7 @@ function checkFiles(state: SnapshotsState): void {
     assert(file.index > before, 'index-order', 'snapshot files out of order');
     before = file.index;
     const isProved = file.header !== null || file.standing === 'found';
-    assert(isProved || file.standing === 'damaged', 'durable-quorum', 'a file nobody proved');
+    assert(isProved || file.standing === 'damaged', 'durable-quorum', 'an unverified file');
     if (file.header !== null) {
       assert(file.header.meta.index === file.index, 'index-order', 'a file under a wrong name');
     }
@@ -37,7 +37,7 @@ function checkFiles(state: SnapshotsState): void {
   const isKept = state.files.some(
     (file) => file.index < releasedIndex && !isBeingRead(state, file),
   );
-  assert(!isKept || state.phase !== 'open', 'memory-bound', 'a snapshot is kept for nobody');
+  assert(!isKept || state.phase !== 'open', 'memory-bound', 'a released snapshot was kept');
 }
 
 function checkLane(state: SnapshotsState, lane: Lane): void {
@@ -52,7 +52,7 @@ function checkLane(state: SnapshotsState, lane: Lane): void {
   assert(queued === landing.queuedBytes, 'queue-bound', 'miscounted bytes of a snapshot');
   const bound = state.config.bufferBytesMax + largest;
   assert(queued <= bound, 'queue-bound', 'too much of a snapshot waits for the disk');
-  assert(landing.isSynced === isPastSync(landing), 'durable-quorum', 'a stage before its time');
+  assert(landing.isSynced === isPastSync(landing), 'durable-quorum', 'stage and sync disagree');
 }
 
 function isPastSync({ stage }: Landing): boolean {
@@ -64,18 +64,18 @@ function checkPending(state: SnapshotsState): void {
   for (const pending of state.pending.values()) count[pending.kind]++;
   if (state.phase === 'failed') return;
   const busyLanes = Number(state.own.isBusy) + Number(state.incoming.isBusy);
-  assert(count.lane === busyLanes, 'effect-order', 'a lane does two things at once');
+  assert(count.lane === busyLanes, 'effect-order', 'a lane has two operations in flight');
   assert(count.removal === state.removals.length, 'effect-order', 'miscounted removals');
 }
 
 function checkTransfer(state: SnapshotsState, transfer: Transfer): void {
   const { ackedBytes, sentBytes, provedBytes } = transfer;
   const file = transfer.file!;
-  assert(state.files.includes(file), 'availability', 'a file went while it was being sent');
+  assert(state.files.includes(file), 'availability', 'a file was removed during its transfer');
   const { fileBytes } = file.header!;
   assert(ackedBytes <= sentBytes, 'monotonic', 'acknowledged before it was sent');
   assert(sentBytes <= fileBytes, 'monotonic', 'sent beyond the end');
-  assert(provedBytes <= fileBytes, 'monotonic', 'proved beyond the end');
+  assert(provedBytes <= fileBytes, 'monotonic', 'verified beyond the end');
   const isWindowed = sentBytes - ackedBytes <= state.config.windowBytesMax;
-  assert(isWindowed, 'queue-bound', 'more on its way than the window holds');
+  assert(isWindowed, 'queue-bound', 'bytes in flight exceed the window');
 }

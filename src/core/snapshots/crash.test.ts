@@ -1,7 +1,7 @@
 /**
- * Power cuts. A little node saves one snapshot after another and writes its marks as a WAL would;
- * the power goes after every possible number of disk operations, with unsynced bytes and names
- * kept, lost or mixed. What the newest durable mark names must load, as it was.
+ * A test node saves snapshots and writes snapshot marks as a WAL would. It loses power after every
+ * possible number of disk operations, with unsynced bytes and names kept, lost or mixed. The
+ * snapshot of the newest durable mark must load unchanged.
  */
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextChance, type Prng } from '../../base/prng.ts';
@@ -14,10 +14,10 @@ import { bodyOf, contentOf, fileOf, member, metaAt, SMALL, TestNode } from './te
 const CONTENT_BYTES = 500;
 const FIRST = 5;
 
-/** The newest mark that is durable, as a WAL beside it would have it. */
+/** The newest durable snapshot mark in the simulated WAL. */
 interface Marks {
   durable: number;
-  /** Of snapshots that are durable and have no durable mark yet. */
+  /** Durable snapshots that have no durable mark yet. */
   readonly waiting: number[];
 }
 
@@ -33,7 +33,7 @@ function begin(seed: number): { readonly node: TestNode; readonly marks: Marks }
   return { node, marks };
 }
 
-/** Some marks become durable, and what is older may go. */
+/** Makes some marks durable and releases older files. */
 function writeMarks(node: TestNode, marks: Marks, prng: Prng): void {
   while (marks.waiting.length > 0 && nextChance(prng, 1, 2)) {
     const index = marks.waiting.shift()!;
@@ -46,7 +46,7 @@ function writeMarks(node: TestNode, marks: Marks, prng: Prng): void {
   }
 }
 
-/** Keeps both lanes busy; false once both are through. */
+/** Keeps both lanes busy. Returns false once both are done. */
 function feed(node: TestNode, index: number, run: { fed: number; sent: number }): boolean {
   const content = contentOf(index, CONTENT_BYTES);
   if (run.fed === 0) node.step({ kind: 'save-begin', meta: metaAt(index) });
@@ -71,7 +71,7 @@ function sendTo(node: TestNode, index: number, sent: number): number {
   return sent + data.length;
 }
 
-/** Runs until `operations` are done, cuts the power, and looks. Answers how many there were. */
+/** Runs `operations` operations, cuts the power and checks. Returns how many ran. */
 function runAndCrash(seed: number, operations: number, mode: CrashMode): number {
   const { node, marks } = begin(seed);
   const prng = newPrng([seed, operations]);
@@ -103,7 +103,7 @@ function examine(node: TestNode, mark: number): void {
   expect(node.names().length).toBe(1);
 }
 
-describe('the power goes', () => {
+describe('a power loss', () => {
   test.each(['keep', 'lose', 'mix'] as const)('at any disk operation; unsynced: %s', (mode) => {
     const seeds = mode === 'mix' ? [1, 2, 3, 4, 5, 6] : [1];
     for (const seed of seeds) {

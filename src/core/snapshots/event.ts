@@ -1,36 +1,36 @@
-/** What can happen to the snapshots of one group. */
+/** The events of one group's snapshots machine. */
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
 
 export type SnapshotsEvent =
   /**
-   * First of all, once: looks at the directory. `mark`: the index that the WAL's newest snapshot
-   * mark names, 0 if there is none.
+   * The first event, sent once: lists the directory. `mark` is the index of the WAL's newest
+   * snapshot mark, or 0.
    */
   | { readonly kind: 'open'; readonly mark: LogIndex }
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   | { readonly kind: 'tick' }
-  /** Begins a file of our own; one under way is given up. */
+  /** Starts saving a local snapshot and abandons any running save. */
   | { readonly kind: 'save-begin'; readonly meta: SnapshotMeta }
-  /** The next bytes, frozen from now on. Ask `wantsBytes` first. Nothing after a `saveFailed`. */
+  /** The next bytes, immutable from now on. Check `wantsBytes` first. Stop after `saveFailed`. */
   | { readonly kind: 'save'; readonly bytes: Uint8Array }
   | { readonly kind: 'save-end' }
-  /** Gives the save up, unless its file has its name already. */
+  /** Abandons the save, unless its rename has started. */
   | { readonly kind: 'save-abort' }
-  /** Reads the file at `index`, proving it on the way. A load under way is given up. */
+  /** Reads and verifies the file at `index`. Abandons any running load. */
   | { readonly kind: 'load'; readonly index: LogIndex }
-  /** What was saved at `index` gets no mark: it is of a history that is no longer ours. */
+  /** Removes the file saved at `index`. It gets no mark, because its history was replaced. */
   | { readonly kind: 'disowned'; readonly index: LogIndex }
-  /** The WAL's mark for `index` is durable: older files may go. */
+  /** The WAL's mark for `index` is durable, so older files can be removed. */
   | { readonly kind: 'release'; readonly index: LogIndex }
-  /** The leader of `term` that we are wants `to` to get the newest snapshot. May be repeated. */
+  /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */
   | { readonly kind: 'send'; readonly to: Member; readonly term: Term }
-  /** We lead no more. */
+  /** This node has stepped down. */
   | { readonly kind: 'cancel-sends' }
   /**
-   * A body on the SNAPSHOT channel. `term` is our current term. Snapshots at or below
-   * `commitIndex` are no news; a node that rebuilds itself passes 0. The body is not kept.
+   * A message on the SNAPSHOT channel. `term` is this node's current term. Snapshots at or below
+   * `commitIndex` are obsolete; a node that rebuilds its state passes 0. The body is not retained.
    */
   | {
       readonly kind: 'message';
@@ -40,7 +40,7 @@ export type SnapshotsEvent =
       readonly commitIndex: LogIndex;
       readonly term: Term;
     }
-  /** What was received at `index` is loaded and Raft has it. */
+  /** The snapshot received at `index` is loaded, and Raft has installed it. */
   | { readonly kind: 'installed'; readonly index: LogIndex }
-  /** What was received at `index` is no news any more, or could not be loaded. */
+  /** The snapshot received at `index` is obsolete or failed to load. */
   | { readonly kind: 'rejected'; readonly index: LogIndex };

@@ -1,5 +1,5 @@
 /**
- * A snapshot file: a header of ours, then the content as it came (docs/formats/snapshot-transfer.md).
+ * A snapshot file: a header, then the store's content (docs/formats/snapshot-transfer.md).
  *
  *    0  u32 magic "APXF"                  32  u64 content bytes
  *    4  u8  version (1), u8 zero, u16 zero 40  u32 CRC32C of the content
@@ -8,10 +8,9 @@
  *   16  u64 index
  *   24  u64 term                          header bytes: content
  *
- * 1. The header's CRC covers the content's, so it stands for every byte of the file: `fileCrc`.
- * 2. The header of a file in the making is written last: what lacks its end lacks its beginning.
- * 3. Content is opaque. Whether it is a state is for the store to say; whether it is whole is said
- *    here.
+ * 1. The header's CRC covers the content's CRC, so it serves as the whole file's: `fileCrc`.
+ * 2. A save writes the header last, so an incomplete file has no valid header.
+ * 3. The content is opaque. This layer checks its integrity, and the store checks its meaning.
  */
 import { getU16, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -75,13 +74,13 @@ function headerCrc(bytes: Uint8Array, size: number): number {
   return crc32c(bytes, CONFIGURATION_AT, size, crc32c(bytes, 0, CRC_AT));
 }
 
-/** The header that `bytes` begin with; trusts nothing. */
+/** Decodes and validates the header at the start of `bytes`. */
 export function readHeader(bytes: Uint8Array): FileHeader | HeaderFault {
   if (bytes.length < HEADER_BYTES_MIN || getU32(bytes, 0) !== MAGIC) return 'damaged';
   const size = getU32(bytes, 12);
   if (size < HEADER_BYTES_MIN || size > HEADER_BYTES_MAX || size > bytes.length) return 'damaged';
   if (getU32(bytes, CRC_AT) !== headerCrc(bytes, size)) return 'damaged';
-  // Only now: a damaged version is damage, not a stranger.
+  // Check the version after the CRC, so that a corrupt version byte counts as damage.
   if (bytes[4] !== FILE_VERSION) return 'too-new';
   return readFields(bytes, size) ?? 'damaged';
 }

@@ -1,13 +1,12 @@
 /**
- * Which snapshot files there are, and when they may go.
+ * Tracks the snapshot files and removes obsolete ones.
  *
- * 1. At the start, temporary files go, and so does a file above the newest mark: it was named just
- *    before the crash and nothing was built on it, for the log below a snapshot is released only
- *    behind a durable mark. Kept, it would have to be proved before anyone could use it.
- * 2. Files at or below the mark stay until the caller says, by `release`, that a newer one has
- *    taken their place; those that are being read stay until that is over.
- * 3. A removal is not synced: an old file that comes back after a crash is still whole, and goes
- *    with the next release.
+ * 1. Opening removes temporary files and any file above the newest snapshot mark. Such a file was
+ *    renamed just before a crash. Nothing depends on it, because the log is released only after a
+ *    durable mark. Keeping it would require verifying it first.
+ * 2. A file at or below the mark stays until `release` names a newer one and all reads of it end.
+ * 3. Removals are not synced. An old file that reappears after a crash is still valid, and the next
+ *    release removes it.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
@@ -39,7 +38,7 @@ export function listed(
   mark: LogIndex,
 ): void {
   if (completion.code !== 'OK') {
-    fail(state, `${completion.code} in the list of files`);
+    fail(state, `${completion.code} while listing files`);
     return;
   }
   state.phase = 'clearing';
@@ -79,11 +78,11 @@ export function removed(
   file: string,
 ): void {
   state.removals.splice(state.removals.indexOf(file), 1);
-  if (completion.code === 'EIO') fail(state, `EIO in the removal of ${file}`);
+  if (completion.code === 'EIO') fail(state, `EIO while removing ${file}`);
   finishOpening(state, out);
 }
 
-/** A file has its name, durably. One of the same index has lost it. */
+/** Registers a durably renamed file, which replaces any file with the same index. */
 export function keepFile(
   state: SnapshotsState,
   header: FileHeader,
@@ -104,7 +103,7 @@ function forget(state: SnapshotsState, index: LogIndex): boolean {
 
 export function dropFile(state: SnapshotsState, out: SnapshotsOut, file: SnapshotFile): void {
   forget(state, file.index);
-  // Another file is about to take the name: the removal could come behind that, and take the new one.
+  // If another file is being renamed to this name, a late removal could delete the new file.
   if (!isBeingNamed(state, file.index)) remove(state, out, file.name);
 }
 
@@ -113,14 +112,14 @@ const isBeingNamed = ({ own, incoming }: SnapshotsState, index: LogIndex): boole
 
 export function release(state: SnapshotsState, index: LogIndex): void {
   const file = findFile(state, index);
-  assert(file !== null, 'durable-quorum', 'released behind a snapshot that is not there');
-  assert(file.standing !== 'received', 'durable-quorum', 'released behind one not in force');
-  // Read back wrong, or not read yet: then an older one may be the last that is good.
+  assert(file !== null, 'durable-quorum', 'release names a missing snapshot');
+  assert(file.standing !== 'received', 'durable-quorum', 'release before the install');
+  // If this file is damaged or unverified, an older one may be the last good one.
   if (file.standing !== 'whole') return;
   if (index > state.releasedIndex) state.releasedIndex = index;
 }
 
-/** Removes what was released and is not being read. */
+/** Removes the released files that are not being read. */
 export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
   const old = state.files.filter((file) => file.index < state.releasedIndex);
   for (const file of old) if (!isBeingRead(state, file)) dropFile(state, out, file);

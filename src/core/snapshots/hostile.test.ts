@@ -1,6 +1,6 @@
 /**
- * Whatever peers say and whenever the disk answers: no step throws, every invariant holds, and a
- * snapshot that is in force stays loadable.
+ * With arbitrary messages and disk timing, no step throws, every invariant holds, and the installed
+ * snapshot stays loadable.
  */
 import { describe, expect, test } from 'vitest';
 import {
@@ -46,7 +46,7 @@ function anyAnswer(prng: Prng, node: TestNode): Uint8Array {
   );
 }
 
-/** What an honest sender would send next; null if none is at it. */
+/** The next chunk from a correct sender; null without a transfer. */
 function nextMessage({ state }: TestNode): SnapshotsEvent | null {
   const { receipt } = state;
   const file = FILES.find(({ identity }) => identity.index === receipt?.identity.index);
@@ -104,7 +104,7 @@ function anyEvent(prng: Prng, node: TestNode): SnapshotsEvent | null {
   }
 }
 
-/** Runs `steps` steps; answers what went in, for a replay. */
+/** Runs `steps` steps and returns the inputs for a replay. */
 function run(seed: number, steps: number): { node: TestNode; outs: string[] } {
   const prng = newPrng([seed]);
   const node = new TestNode(1);
@@ -121,7 +121,7 @@ function run(seed: number, steps: number): { node: TestNode; outs: string[] } {
   return { node, outs };
 }
 
-describe('hostile company', () => {
+describe('arbitrary input', () => {
   test('breaks nothing', () => {
     let landed = 0;
     for (let seed = 1; seed <= 30; seed++) {

@@ -1,18 +1,17 @@
 /**
- * How bytes become a snapshot file: one stage after the other, one disk operation at a time.
+ * Writes a snapshot to a temporary file and makes it durable, one disk operation at a time.
  *
- *   clear → create → write … → seal → sync → verify … → rename → sync-directory → landed
+ *   clear → create → write … → seal → sync → verify … → rename → sync-directory → durable
  *
- * 1. clear: what an earlier attempt left under the temporary name goes first, for `create` does not
- *    shorten a file.
- * 2. seal: the header of an own file is written when all the content is. An incoming file brings
- *    its header along.
- * 3. verify: the file is read back past the cache. The log below a snapshot is thrown away on the
- *    strength of it, so a write that went astray must show now and not at the next start.
- * 4. No rename before the sync, no `landed` before the directory's: a crash at any point leaves
- *    the old files, and the new one whole or under no name that anybody reads.
- * 5. Too little room gives the file up. A failed write or sync stops the node: it says nothing
- *    about what the disk holds.
+ * 1. clear: removes the file of an earlier attempt, because `create` does not truncate.
+ * 2. seal: writes a local snapshot's header after its content. An incoming file includes its
+ *    header.
+ * 3. verify: reads the file back, bypassing the cache. The log below a snapshot gets discarded, so
+ *    a misdirected write must show now, not at the next start.
+ * 4. The rename follows the sync, and the report follows the directory sync. A crash keeps the old
+ *    files, and the new one is either complete or still under its temporary name.
+ * 5. A full disk abandons the file. A failed write or sync stops the node, because the disk's
+ *    content is then unknown.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Failure, failure } from '../../base/errors.ts';
@@ -27,7 +26,7 @@ import { newScan, nextRead, takeRead } from './scan.ts';
 import { fail, isNaming, type SnapshotsState, submit } from './state.ts';
 import type { Landing, Lane } from './work.ts';
 
-/** What a completion means to whoever began the landing. */
+/** The result of a disk completion, for save.ts or receive.ts. */
 export type LandingNews =
   | { readonly kind: 'none' }
   | { readonly kind: 'written' }
@@ -36,7 +35,7 @@ export type LandingNews =
 
 const NO_NEWS: LandingNews = { kind: 'none' };
 
-/** Puts a new landing on the lane; one that was there must have been given up. */
+/** Starts a file in the lane. Any previous one must have been abandoned. */
 export function beginLanding(
   lane: Lane,
   begin: {
@@ -70,14 +69,14 @@ export function queueBytes(landing: Landing, bytes: Uint8Array): void {
   landing.queuedBytes += bytes.length;
 }
 
-/** False: it is too late. */
+/** Returns false if the rename has already started. */
 export function giveUpLanding(lane: Lane): boolean {
   if (isNaming(lane)) return false;
   lane.landing = null;
   return true;
 }
 
-/** Submits what is next, if nothing is on its way. */
+/** Submits the next operation, unless one is in flight. */
 export function advanceLane(state: SnapshotsState, out: SnapshotsOut, lane: Lane): void {
   if (lane.isBusy) return;
   const { landing } = lane;
@@ -133,7 +132,7 @@ function nextWrite(state: SnapshotsState, lane: Lane, landing: Landing): DiskOpe
   return { kind: 'write', file: lane.file, offset: landing.writtenBytes, parts, sync };
 }
 
-/** Moves parts from the queue to the disk: as many as fit one write, and at least one. */
+/** Dequeues as many parts as fit one write, and at least one. */
 function takeParts(landing: Landing, bytesMax: number): Uint8Array[] {
   assert(landing.writingBytes === 0, 'effect-order', 'two writes of one file');
   let count = 0;
@@ -146,17 +145,17 @@ function takeParts(landing: Landing, bytesMax: number): Uint8Array[] {
 }
 
 function rename(state: SnapshotsState, lane: Lane, landing: Landing): DiskOperation | null {
-  assert(landing.isSynced, 'durable-quorum', 'a snapshot gets its name before it is synced');
+  assert(landing.isSynced, 'durable-quorum', 'snapshot renamed before its sync');
   const target = snapshotFile(state.config.group, landing.index);
-  // The disk answers in any order: a removal on its way could take the new file for the old one.
+  // The disk completes in any order, so a pending removal could delete the new file.
   if (state.removals.includes(target)) return null;
-  // Nor may two of one name be named at once: whose content it has then, nobody could tell.
+  // Two concurrent renames to one name would leave its content unknown.
   const other = lane === state.own ? state.incoming : state.own;
   if (other.landing?.index === landing.index && isNaming(other)) return null;
   return { kind: 'rename', source: lane.file, target };
 }
 
-/** Takes in a completion of `lane`'s operation for `landing`. */
+/** Handles the completion of the lane's disk operation. */
 export function landingDone(
   state: SnapshotsState,
   lane: Lane,
@@ -172,7 +171,7 @@ export function landingDone(
   if (landing === null || lane.landing !== landing) return NO_NEWS;
   if (completion.code === 'ENOSPC') {
     lane.landing = null;
-    return { kind: 'given-up', failure: failure('DISK_FULL', `no room for ${lane.file}`) };
+    return { kind: 'given-up', failure: failure('DISK_FULL', `no space for ${lane.file}`) };
   }
   return nextStage(state, lane, landing, completion);
 }
@@ -240,13 +239,13 @@ function verified(lane: Lane, landing: Landing, completion: DiskCompletion): Lan
   const reason =
     step.kind === 'failed'
       ? step.failure
-      : failure('SNAPSHOT_DAMAGED', `${lane.file} is another snapshot than announced`);
+      : failure('SNAPSHOT_DAMAGED', `${lane.file} is not the expected snapshot`);
   return { kind: 'given-up', failure: reason };
 }
 
 function landed(state: SnapshotsState, lane: Lane, landing: Landing): LandingNews {
   const { header } = landing.scan!;
-  assert(header !== null, 'durable-quorum', 'a snapshot landed that was not read back');
+  assert(header !== null, 'durable-quorum', 'a snapshot was not read back');
   lane.landing = null;
   keepFile(state, header, lane.kind === 'own' ? 'whole' : 'received');
   return { kind: 'landed', header };

@@ -1,9 +1,9 @@
 /**
- * Handing a snapshot file out, piece by piece, and proving it meanwhile.
+ * Streams a snapshot file to the caller and verifies it.
  *
- * 1. The pieces are worth nothing before `loadDone`: the last one may show that the first was wrong.
- * 2. A file that reads wrong is read once more, past the cache, before it is judged; the caller is
- *    told by `loadBegun` to forget what it has.
+ * 1. The caller must not trust the content before `loadDone`, because the CRC check comes last.
+ * 2. A file that fails the check is read once more, bypassing the cache, before it counts as
+ *    damaged. `loadBegun` tells the caller to discard the content so far.
  */
 
 import type { Failure } from '../../base/errors.ts';
@@ -35,7 +35,7 @@ function readOn(state: SnapshotsState, out: SnapshotsOut, load: Load): void {
   submit(state, out, operation, { kind: 'load', load });
 }
 
-/** A piece was read. */
+/** Handles a completed read. */
 export function loadRead(
   state: SnapshotsState,
   out: SnapshotsOut,

@@ -1,5 +1,5 @@
 /**
- * What sender and receiver of a snapshot file say: bodies on the SNAPSHOT channel
+ * The messages of a snapshot transfer, on the SNAPSHOT channel
  * (docs/formats/snapshot-transfer.md). Little-endian, a multiple of 8 bytes.
  *
  *   CHUNK 1                                 ANSWER 2
@@ -11,10 +11,9 @@
  *   40  u64 offset     48  u64 round
  *   56  data, zero-padded to 8
  *
- * 1. A file is named by its content (index, term, bytes, CRC), not by a number that either side
- *    would have to remember over a restart.
- * 2. An answer says where the receiver stands; the sender believes nothing else.
- * 3. Decoding trusts nothing. Null means: drop the message.
+ * 1. Index, term, size and CRC identify a file, so neither side must keep an id across a restart.
+ * 2. An answer reports the receiver's offset. The sender relies only on that.
+ * 3. Decoders validate their input. Null means: drop the message.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
@@ -22,20 +21,22 @@ import { HEADER_BYTES_MIN } from './file-format.ts';
 
 export const MESSAGE_TYPE = { CHUNK: 1, ANSWER: 2 } as const;
 
-/** No sender's setting exceeds this, no receiver takes more at once. */
+/** The protocol's limit for the data in one chunk. */
 export const CHUNK_BYTES_LIMIT = 1024 * 1024;
 const CHUNK_HEAD_BYTES = 56;
 const ANSWER_BYTES = 32;
 
 export const VERDICTS = ['held', 'wanted', 'installed', 'refused', 'damaged'] as const;
 /**
- * held: everything before `offset` is there. wanted: a chunk was out of place, go on at `offset`.
- * installed: the snapshot, or what is newer, is in force. refused: it is not wanted now.
- * damaged: what arrived is not the file that was announced.
+ * - held: the receiver has all bytes before `offset`.
+ * - wanted: a chunk was out of order; resume at `offset`.
+ * - installed: the receiver has installed this snapshot or has newer state.
+ * - refused: the receiver does not want it now.
+ * - damaged: the received file is not the announced one.
  */
 export type Verdict = (typeof VERDICTS)[number];
 
-/** Which file, whoever sends it. */
+/** Identifies a file independently of its sender. */
 export interface FileIdentity {
   readonly index: LogIndex;
   readonly term: Term;
@@ -47,9 +48,9 @@ export interface Chunk {
   readonly leaderTerm: Term;
   readonly identity: FileIdentity;
   readonly offset: number;
-  /** Grows whenever the sender goes back, so that answers from before are told apart. */
+  /** Increases each time the sender rewinds, so that it can recognize stale answers. */
   readonly round: number;
-  /** Empty at the end of the file: only asks how things stand. */
+  /** An empty chunk at the end of the file polls the receiver's status. */
   readonly data: Uint8Array;
 }
 
@@ -70,7 +71,7 @@ export function sameFile(left: FileIdentity, right: FileIdentity): boolean {
   );
 }
 
-/** Parts to be laid back to back; whoever frames them pads to 8. */
+/** Returns the parts of the body. The frame writer joins them and pads to 8 bytes. */
 export function encodeChunk(chunk: Chunk): Uint8Array[] {
   const head = new Uint8Array(CHUNK_HEAD_BYTES);
   const { identity } = chunk;
@@ -89,7 +90,7 @@ export function decodeChunk(body: Uint8Array): Chunk | null {
   if (body.length < CHUNK_HEAD_BYTES) return null;
   for (const at of [0, 8, 16, 24, 40, 48]) if (!isSafeU64(body, at)) return null;
   const dataBytes = getU32(body, 36);
-  // The length is what tells a short chunk from a whole one: it must fit exactly.
+  // The length must match exactly, because only it reveals a truncated chunk.
   if (dataBytes > CHUNK_BYTES_LIMIT) return null;
   if (body.length !== align8(CHUNK_HEAD_BYTES + dataBytes)) return null;
   const identity = {

@@ -1,4 +1,4 @@
-/** What the files of one group are called in the data directory. */
+/** The names of one group's snapshot files in the data directory. */
 import type { GroupId, LogIndex } from '../../base/units.ts';
 
 const PREFIX = 'snapshot-';
@@ -8,7 +8,7 @@ const INDEX_DIGITS = 16;
 export const snapshotFile = (group: GroupId, index: LogIndex): string =>
   `${PREFIX}${group}-${index.toString(16).padStart(INDEX_DIGITS, '0')}${SUFFIX}`;
 
-/** The index that a file's name tells; 0: not a snapshot of `group`. */
+/** Parses the index from a file name; 0: not a snapshot of `group`. */
 export function indexOf(group: GroupId, name: string): LogIndex {
   const digits = name.slice(`${PREFIX}${group}-`.length, -SUFFIX.length);
   const index = /^[0-9a-f]{16}$/.test(digits) ? Number.parseInt(digits, 16) : 0;

@@ -1,4 +1,4 @@
-/** The outbox: what the driver is to do, and what came of what it asked for. */
+/** The outbox: work for the driver, and the results of its requests. */
 import type { Failure } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { DiskSubmission } from '../disk.ts';
@@ -7,13 +7,13 @@ import type { Member, SnapshotMeta } from '../types.ts';
 export interface OutgoingMessage {
   readonly to: Member;
   readonly type: number;
-  /** The body, back to back; frozen. */
+  /** The parts of the body. They must not be modified. */
   readonly parts: readonly Uint8Array[];
 }
 
 export interface LoadEnd {
   readonly index: LogIndex;
-  /** What was loaded; null if it failed. */
+  /** The loaded snapshot; null if the load failed. */
   readonly meta: SnapshotMeta | null;
   readonly failure: Failure | null;
 }
@@ -24,27 +24,27 @@ export interface SentSnapshot {
   readonly isInstalled: boolean;
 }
 
-/** The outbox. Lanes in the order in which the driver must honour them. */
+/** The driver must handle the fields in this order. */
 export interface SnapshotsOut {
   /** Sticky: the disk cannot be trusted and the node must stop. */
   failed: Failure | null;
   submissions: DiskSubmission[];
-  /** The directory is known; everything else may be asked for from now on. */
+  /** The directory is listed, and the machine now accepts all events. */
   opened: boolean;
-  /** Our own snapshot is durable: its mark may go to the WAL. */
+  /** The local snapshot is durable, so the caller can append its mark to the WAL. */
   saved: SnapshotMeta | null;
-  /** The save is given up; the snapshots before it are as they were. */
+  /** The save was abandoned. Earlier snapshots are unchanged. */
   saveFailed: { readonly index: LogIndex; readonly failure: Failure } | null;
-  /** The load begins, perhaps anew: what came before is void. */
+  /** The load starts or restarts. Discard any content loaded so far. */
   loadBegun: boolean;
-  /** Content in order. Worth nothing before `loadDone` says so. */
+  /** Content in order. It is unverified until `loadDone`. */
   loaded: Uint8Array[];
   loadDone: LoadEnd | null;
   /** A leader's snapshot is durable here: `load` it, tell Raft, then `installed`; or `rejected`. */
   received: { readonly meta: SnapshotMeta; readonly from: Member } | null;
   messages: OutgoingMessage[];
   sent: SentSnapshot[];
-  /** The newest file cannot be read back: take another snapshot. 0: no complaint. */
+  /** The index of a damaged file: take another snapshot. 0: none. */
   damaged: LogIndex;
 }
 

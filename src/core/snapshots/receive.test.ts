@@ -1,4 +1,4 @@
-/** A lone receiver, message by message. */
+/** Tests a receiver in isolation, message by message. */
 import { describe, expect, test } from 'vitest';
 import { logIndex, millis, term } from '../../base/units.ts';
 import { type Chunk, decodeAnswer, encodeChunk, MESSAGE_TYPE } from './message.ts';
@@ -6,7 +6,7 @@ import { bodyOf, contentOf, fileOf, member, SMALL, straysOf, TestNode } from './
 
 const INDEX = 7;
 
-/** The answers of a lone receiver to what it was sent. */
+/** A receiver that records its answers. */
 class Receiver {
   readonly node = new TestNode(2);
   readonly answers: string[] = [];
@@ -56,7 +56,7 @@ const piece = (from: number, to = from + 100, file = FILE) => ({
 });
 
 describe('a receiver', () => {
-  test('counts what is written, and says where to go on when a chunk is out of place', () => {
+  test('acknowledges written bytes, and answers an out-of-order chunk with its offset', () => {
     const receiver = new Receiver();
     receiver.take(piece(0));
     expect(receiver.takeAnswers()).toEqual([]);
@@ -68,7 +68,7 @@ describe('a receiver', () => {
     expect(receiver.takeAnswers()).toEqual(['held 100 in 2']);
   });
 
-  test('takes a short chunk for what it is (S12)', () => {
+  test('counts only the actual bytes of a short chunk (S12)', () => {
     const receiver = new Receiver();
     receiver.take(piece(0, 61));
     receiver.node.settle();
@@ -83,7 +83,7 @@ describe('a receiver', () => {
     expect(lone.node.state.receipt).toBe(null);
   });
 
-  test('says installed only when the caller has it in force', () => {
+  test('answers installed only after the caller has installed the snapshot', () => {
     const receiver = new Receiver();
     receiver.take(piece(0, FILE.bytes.length));
     receiver.node.settle();
@@ -100,7 +100,7 @@ describe('a receiver', () => {
     expect(receiver.takeAnswers()).toEqual([`installed ${FILE.bytes.length} in 5`]);
   });
 
-  test('removes what the caller rejects', () => {
+  test('removes a snapshot that the caller rejects', () => {
     const receiver = new Receiver();
     receiver.take(piece(0, FILE.bytes.length));
     receiver.node.settle();
@@ -111,7 +111,7 @@ describe('a receiver', () => {
     expect(receiver.node.names()).toEqual([]);
   });
 
-  test('is not moved by what an older leader or an older transfer still sends', () => {
+  test('ignores chunks from an older leader or an older transfer', () => {
     const receiver = new Receiver();
     const newer = fileOf(9, contentOf(9, 300));
     receiver.take({ ...piece(0), leaderTerm: term(4) }, 1);
@@ -131,8 +131,8 @@ describe('a receiver', () => {
   });
 
   test.each([
-    ['turns to the leader of a higher term', FILE.bytes.length - 1, 9],
-    ['keeps what is here whole, whoever has a newer one,', FILE.bytes.length, INDEX],
+    ['switches to the leader of a higher term', FILE.bytes.length - 1, 9],
+    ['keeps a fully received file despite a newer one', FILE.bytes.length, INDEX],
   ])('%s at any of its steps', (_, bytes, index) => {
     for (let steps = 0; steps < 12; steps++) {
       const receiver = new Receiver();
@@ -147,7 +147,7 @@ describe('a receiver', () => {
     }
   });
 
-  test('answers for what is written, not for what waits', () => {
+  test('does not acknowledge bytes that are only queued', () => {
     const receiver = new Receiver();
     receiver.take(piece(0, 200));
     receiver.take(piece(200, 400));
@@ -157,7 +157,7 @@ describe('a receiver', () => {
     expect(receiver.takeAnswers()).toEqual(['held 400 in 1']);
   });
 
-  test('drops what finds no room, and asks for it when there is some', () => {
+  test('drops a chunk when its buffer is full, and requests it again later', () => {
     const receiver = new Receiver();
     const large = fileOf(INDEX, contentOf(INDEX, 2_000));
     for (const at of [0, 200, 400]) receiver.take(piece(at, at + 200, large));
@@ -176,7 +176,7 @@ describe('a receiver', () => {
     expect(receiver.node.load(INDEX).content).toEqual(contentOf(INDEX, 300));
   });
 
-  test('keeps a rejected file that took the place of the one in force', () => {
+  test('keeps a rejected file that replaced the installed one', () => {
     const receiver = new Receiver();
     receiver.node.save(INDEX, contentOf(INDEX, 700));
     receiver.take(piece(0, FILE.bytes.length));
@@ -187,7 +187,7 @@ describe('a receiver', () => {
     expect(receiver.node.load(INDEX).content).toEqual(contentOf(INDEX, 300));
   });
 
-  test('names no file while the old one of that name is being removed', () => {
+  test('delays a rename while the old file of that name is being removed', () => {
     const receiver = new Receiver();
     receiver.take(piece(0, FILE.bytes.length));
     receiver.node.settle();
@@ -203,7 +203,7 @@ describe('a receiver', () => {
     expect(receiver.node.load(INDEX).content).toEqual(contentOf(INDEX, 300));
   });
 
-  test('gives a receipt up when the disk is full, and says so', () => {
+  test('abandons an incoming snapshot when the disk is full, and tells the sender', () => {
     const receiver = new Receiver();
     receiver.node.disk.fault = ({ kind }) => (kind === 'write' ? 'ENOSPC' : null);
     receiver.take(piece(0));
@@ -213,7 +213,7 @@ describe('a receiver', () => {
     expect(receiver.node.state.failure).toBe(null);
   });
 
-  test('does not keep what arrived other than announced', () => {
+  test('discards a file that differs from the announced one', () => {
     const receiver = new Receiver();
     const wrong = FILE.bytes.slice();
     wrong[200]! ^= 1;
@@ -228,7 +228,7 @@ describe('a receiver', () => {
     expect(receiver.node.names()).toEqual([]);
   });
 
-  test('drops a receipt whose sender fell silent, and its file with it', () => {
+  test('drops an incoming snapshot and its file when the sender times out', () => {
     const receiver = new Receiver();
     receiver.take(piece(0));
     receiver.node.settle();
@@ -240,7 +240,7 @@ describe('a receiver', () => {
     expect(receiver.node.state.receipt).toBe(null);
   });
 
-  test('keeps a receipt for as long as chunks come', () => {
+  test('keeps an incoming snapshot as long as chunks arrive', () => {
     const receiver = new Receiver();
     const { node } = receiver;
     for (let at = 0; at < 5; at++) {
@@ -252,7 +252,7 @@ describe('a receiver', () => {
     expect(node.state.receipt).not.toBe(null);
   });
 
-  test('stops a receipt that Raft has overtaken', () => {
+  test('abandons an incoming snapshot once Raft has caught up', () => {
     const receiver = new Receiver();
     receiver.take(piece(0));
     receiver.node.settle();
@@ -265,7 +265,7 @@ describe('a receiver', () => {
   });
 });
 
-test('what has the same index is not named while our own is: it has its name last', () => {
+test('renames an incoming file only after a local one with the same index', () => {
   const receiver = new Receiver();
   const { node } = receiver;
   let isOursHeld = true;
@@ -283,7 +283,7 @@ test('what has the same index is not named while our own is: it has its name las
   expect(node.load(INDEX).content).toEqual(contentOf(INDEX, 300));
 });
 
-test('a file that is not wanted is not removed by the name that our own is about to take', () => {
+test('does not remove a rejected file while a local one is renamed to its name', () => {
   const receiver = new Receiver();
   const { node } = receiver;
   for (let at = 0; at < FILE.bytes.length; at += 100) {

@@ -1,22 +1,21 @@
 /**
- * Taking a snapshot from a leader: the receiver's side of a transfer.
+ * The receiver's side of a snapshot transfer.
  *
- * 1. One receipt at a time. Chunks count only in order, for the same sender and the same file; what
- *    is out of place is answered with where to go on.
- * 2. A receipt begins at offset 0 and does not outlive the process: after a restart the first
- *    chunk that comes is out of place, and the answer sends the sender back to the start.
- * 3. Answers follow the disk: `held` counts what is written, so the sender's window keeps the
- *    network from outrunning the disk. What comes all the same when the buffer is full is dropped,
- *    and asked for again once there is room.
- * 4. A higher term, or a higher index in the same term, replaces the receipt: what an old leader
- *    or an old transfer still has on its way changes nothing. Once all of a file is here it is not
- *    replaced: a large one takes long to prove, and under steady writes a newer one always comes.
- * 5. The file is durable and proved before anyone hears of it, and `installed` is said only when the
- *    caller has it in force.
- * 6. Who has all of a file answers for as long as it gets on with it: proves it, and loads it. For the
- *    sender an answer is progress then, so whoever is stuck must fall silent.
+ * 1. There is one incoming snapshot at a time. Chunks must arrive in order, from one sender and for
+ *    one file. The answer to an out-of-order chunk gives the offset to resume at.
+ * 2. A transfer starts at offset 0 and does not survive a restart of the receiver. The first answer
+ *    after a restart rewinds the sender to 0.
+ * 3. `held` counts written bytes, so the sender's window keeps the network from outrunning the
+ *    disk. With a full buffer, the receiver drops a chunk and requests it again later.
+ * 4. A higher term, or a higher index in the same term, replaces the incoming snapshot. Late chunks
+ *    of older transfers change nothing. A fully received file is never replaced: verifying a large
+ *    one takes long, and under steady writes a newer one always comes.
+ * 5. The receiver reports a file only once it is durable and verified. It answers `installed` only
+ *    after the caller has installed it.
+ * 6. With the whole file, the receiver answers only while verifying or loading makes progress. The
+ *    sender counts these answers as progress, so a stuck receiver must stop answering.
  *
- * A sender that is not answered here is answered by silence: it tries again, or gives up.
+ * A sender that gets no answer retries or times out.
  */
 import { assert } from '../../base/assert.ts';
 import { type LogIndex, type Millis, NEVER, type Term } from '../../base/units.ts';
@@ -36,7 +35,7 @@ import type { SnapshotsOut } from './out.ts';
 import { findFile, type SnapshotsState } from './state.ts';
 import type { Receipt } from './work.ts';
 
-/** A chunk, who it came from, and what is of interest here. */
+/** A chunk with its sender and this node's Raft state. */
 export interface Arrival {
   readonly from: Member;
   readonly chunk: Chunk;
@@ -68,19 +67,19 @@ export function receiveChunk(
   accept(state, out, receipt, arrival);
 }
 
-/** Raft got there by other ways: a receipt that has not landed yet is no use. */
+/** Raft has caught up another way, so an unfinished incoming snapshot is obsolete. */
 function overtake(state: SnapshotsState, arrival: Arrival): void {
   const receipt = findReceipt(state, arrival);
   if (receipt?.phase === 'arriving' && giveUpLanding(state.incoming)) state.receipt = null;
 }
 
-/** The receipt that the chunk belongs to. */
+/** The incoming snapshot that the chunk belongs to. */
 function findReceipt({ receipt }: SnapshotsState, { from, chunk }: Arrival): Receipt | null {
   if (receipt === null || !sameMember(receipt.from, from)) return null;
   return sameFile(receipt.identity, chunk.identity) ? receipt : null;
 }
 
-/** Null: the chunk is not for us now. */
+/** Returns null if the chunk cannot start a transfer now. */
 function beginReceipt(
   state: SnapshotsState,
   out: SnapshotsOut,
@@ -142,13 +141,13 @@ function accept(
     receipt.isShort = true;
     return;
   }
-  // A copy: the rest of the frame that the chunk came in is not kept alive, nor trusted to stay.
+  // Copy the data. A view would keep the whole frame alive, and the frame may be reused.
   queueBytes(landing, data.slice());
   receipt.acceptedBytes += data.length;
   landing.isComplete = receipt.acceptedBytes === receipt.identity.fileBytes;
 }
 
-/** Whether what is here whole was written, read back or loaded any further of late (rule 6). */
+/** Whether writing, verifying or loading the received file advanced recently (rule 6). */
 function isAtWork({ incoming, load, config }: SnapshotsState, receipt: Receipt): boolean {
   const { landing } = incoming;
   const scan = landing === null ? load?.scan : landing.scan;
@@ -160,7 +159,7 @@ function isAtWork({ incoming, load, config }: SnapshotsState, receipt: Receipt):
 
 export function receiptNews(state: SnapshotsState, out: SnapshotsOut, news: LandingNews): void {
   const { receipt, incoming } = state;
-  assert(receipt !== null, 'internal', 'a file arrives that nobody sent');
+  assert(receipt !== null, 'internal', 'incoming file without a transfer');
   switch (news.kind) {
     case 'written':
       if (receipt.isShort) tell(out, receipt, 'wanted', receipt.acceptedBytes);
@@ -182,7 +181,7 @@ export function receiptNews(state: SnapshotsState, out: SnapshotsOut, news: Land
   }
 }
 
-/** The caller's word on what landed. */
+/** Handles the caller's decision on the received snapshot. */
 export function endReceipt(
   state: SnapshotsState,
   out: SnapshotsOut,
@@ -191,7 +190,7 @@ export function endReceipt(
 ): void {
   const { receipt } = state;
   const isIts = receipt?.phase === 'landed' && receipt.identity.index === index;
-  assert(isIts, 'internal', 'a verdict on a snapshot that did not land');
+  assert(isIts, 'internal', 'installed or rejected a snapshot that was not received');
   const file = findFile(state, index);
   assert(file !== null, 'durable-quorum', 'a received snapshot is gone');
   state.receipt = null;
@@ -206,7 +205,7 @@ export function endReceipt(
   }
 }
 
-/** Drops a receipt whose sender has fallen silent, and its temporary file with it. */
+/** Drops an incoming snapshot and its temporary file when the sender times out. */
 export function watchReceipt(state: SnapshotsState, now: Millis): void {
   if (now < receiptDeadline(state)) return;
   if (giveUpLanding(state.incoming)) state.receipt = null;
@@ -214,7 +213,7 @@ export function watchReceipt(state: SnapshotsState, now: Millis): void {
 
 export function receiptDeadline({ receipt, incoming, config }: SnapshotsState): Millis {
   if (receipt === null || receipt.phase === 'landed') return NEVER;
-  // All of it is here: nothing more is expected of the sender.
+  // The whole file has arrived, so the sender cannot time out.
   if (incoming.landing === null || incoming.landing.isComplete) return NEVER;
   return (receipt.heardAt + config.receiptIdleMs) as Millis;
 }

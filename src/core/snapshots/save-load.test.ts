@@ -32,7 +32,7 @@ function failOnce(
 }
 
 describe('saving', () => {
-  test.each([0, 1, 99, 128, 4_999, 20_000])('%i bytes come back as they were', (bytes) => {
+  test.each([0, 1, 99, 128, 4_999, 20_000])('%i bytes survive a round trip', (bytes) => {
     const node = nodeWith();
     const content = contentOf(7, bytes);
     expect(node.save(7, content)).toBe(true);
@@ -41,7 +41,7 @@ describe('saving', () => {
     expect(found).toEqual(content);
   });
 
-  test('a file gets its name after its sync, and is reported after the directory’s (S07, S08)', () => {
+  test('a file is renamed after its sync, and reported after the directory sync (S07, S08)', () => {
     const node = nodeWith();
     const seen: string[] = [];
     node.observe = (out) => {
@@ -53,7 +53,7 @@ describe('saving', () => {
     expect(steps).toEqual(['list', ...making, 'rename', 'sync-directory']);
   });
 
-  test('a long file is synced now and then, so that its last sync is short', () => {
+  test('a long file is synced periodically, so that its last sync is short', () => {
     const node = nodeWith();
     node.save(7, contentOf(7, 10_000));
     const early = node.disk.journal.filter((line) => line.startsWith('write-sync')).length;
@@ -72,7 +72,7 @@ describe('saving', () => {
     expect(wantsBytes(node.state)).toBe(true);
   });
 
-  test('an aborted save leaves nothing behind and the next one is whole', () => {
+  test('an aborted save leaves no file, and the next save succeeds', () => {
     const node = nodeWith(5);
     node.step({ kind: 'save-begin', meta: metaAt(9) });
     node.step({ kind: 'save', bytes: contentOf(1, 500) });
@@ -95,7 +95,7 @@ describe('saving', () => {
     expect(node.disk.files().get(nameOf(9))!.length).toBe(fileBytes);
   });
 
-  test('a new save takes the place of one under way, at any of its steps', () => {
+  test('a new save replaces a running one at any step', () => {
     for (let steps = 0; steps < 24; steps++) {
       const node = nodeWith(5);
       node.step({ kind: 'save-begin', meta: metaAt(8) });
@@ -121,7 +121,7 @@ describe('saving', () => {
     }
   });
 
-  test('too little room gives the save up and keeps what was', () => {
+  test('a full disk abandons the save and keeps earlier files', () => {
     for (const kind of ['create', 'write', 'rename'] as const) {
       const node = nodeWith(5);
       node.disk.fault = failOnce(kind, 'ENOSPC');
@@ -154,7 +154,7 @@ describe('saving', () => {
     expect(node.out.failed?.code).toBe('DISK_FAILED');
   });
 
-  test('a write that went astray shows before the file has its name (W21)', () => {
+  test('a misdirected write is detected before the rename (W21)', () => {
     const node = nodeWith(5);
     const codes: string[] = [];
     node.observe = (out) => {
@@ -179,7 +179,7 @@ const readsFresh = (out: SnapshotsOut): boolean =>
   out.submissions.some(({ operation }) => operation.kind === 'read' && operation.fresh);
 
 describe('loading', () => {
-  test('a bit wrong anywhere is damage, and so is an end that is missing', () => {
+  test('any flipped bit or a missing end counts as damage', () => {
     const whole = nodeWith(5).disk.files().get(nameOf(5))!;
     for (let at = 0; at < whole.length; at += 41) {
       const node = nodeWith(5);
@@ -190,7 +190,7 @@ describe('loading', () => {
     }
   });
 
-  test('a file that reads wrong once is read again, past the cache', () => {
+  test('a file that fails its check once is read again, bypassing the cache', () => {
     const node = nodeWith();
     node.save(5, contentOf(5, 9_000));
     const good = node.disk.files().get(nameOf(5))!.slice();
@@ -206,7 +206,7 @@ describe('loading', () => {
     expect(begun).toBe(2);
   });
 
-  test('what is not there, cannot be read or is under a wrong name says so', () => {
+  test('a missing, unreadable or misnamed file is reported', () => {
     const node = nodeWith(5);
     expect(node.load(6).end.failure?.code).toBe('SNAPSHOT_DAMAGED');
     node.disk.fault = failOnce('read', 'EIO');
@@ -216,7 +216,7 @@ describe('loading', () => {
     expect(node.load(5).end.failure?.detail).toContain('another snapshot');
   });
 
-  test('a second load takes the place of the first', () => {
+  test('a second load replaces the first', () => {
     const node = nodeWith(6);
     node.save(5, contentOf(5, 9_000));
     const ends: number[] = [];
@@ -230,8 +230,8 @@ describe('loading', () => {
   });
 });
 
-describe('keeping and letting go', () => {
-  test('older files go only when a newer mark is durable', () => {
+describe('retention', () => {
+  test('older files are removed only when a newer mark is durable', () => {
     const node = nodeWith(5, 6, 7);
     expect(node.names()).toEqual([nameOf(5), nameOf(6), nameOf(7)]);
     node.release(6);
@@ -239,7 +239,7 @@ describe('keeping and letting go', () => {
     expect(node.names()).toEqual([nameOf(6), nameOf(7)]);
   });
 
-  test('a file that is being loaded or sent goes afterwards', () => {
+  test('a file that is being loaded or sent is removed afterwards', () => {
     const node = nodeWith(5);
     node.send(member(2));
     node.settle();
@@ -255,11 +255,11 @@ describe('keeping and letting go', () => {
     expect(node.names()).toEqual([nameOf(6)]);
   });
 
-  test('nobody releases behind a snapshot that is not there', () => {
+  test('a release that names a missing snapshot fails an assertion', () => {
     expect(() => nodeWith(5).release(6)).toThrow('durable-quorum');
   });
 
-  test('a release behind a damaged file changes nothing', () => {
+  test('a release that names a damaged file changes nothing', () => {
     const node = nodeWith(5, 6);
     node.disk.damage(nameOf(6), flip(100));
     expect(node.load(6).end.failure?.code).toBe('SNAPSHOT_DAMAGED');
@@ -268,7 +268,7 @@ describe('keeping and letting go', () => {
     expect(node.names()).toEqual([nameOf(5), nameOf(6)]);
   });
 
-  test('at the start temporary files and files above the mark go, others’ stay', () => {
+  test('opening removes temporary files and files above the mark, but no unrelated files', () => {
     const node = nodeWith(5, 6);
     node.step({ kind: 'save-begin', meta: metaAt(9) });
     node.settle();

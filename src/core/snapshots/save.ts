@@ -1,8 +1,8 @@
 /**
- * Our own snapshot, as the store gives its bytes: they are passed on to the disk as they come.
+ * Streams a local snapshot from the store to the disk.
  *
- * The header's size is known from the start, so the content goes where it belongs at once; what the
- * header says is known only at the end.
+ * The header's size is known at the start, so the content goes straight to its final offset. The
+ * header's fields are known only at the end.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -15,10 +15,10 @@ import { type SnapshotsState, wantsBytes } from './state.ts';
 
 export function beginSave(state: SnapshotsState, out: SnapshotsOut, meta: SnapshotMeta): void {
   assert(meta.group === state.config.group, 'internal', "another group's snapshot");
-  assert(meta.index > 0, 'index-order', 'a snapshot of nothing');
+  assert(meta.index > 0, 'index-order', 'a snapshot at index 0');
   if (!giveUpLanding(state.own)) {
-    // The one before is about to have its name: it is the better of the two, being there.
-    const detail = { code: 'OVERLOADED', detail: 'another snapshot is being named' } as const;
+    // The previous snapshot is almost done, so keep it and fail the new one.
+    const detail = { code: 'OVERLOADED', detail: 'another snapshot is being renamed' } as const;
     out.saveFailed = { index: meta.index, failure: detail };
     return;
   }
@@ -29,7 +29,7 @@ export function beginSave(state: SnapshotsState, out: SnapshotsOut, meta: Snapsh
 export function saveBytes(state: SnapshotsState, bytes: Uint8Array): void {
   const { save, own } = state;
   if (save === null || own.landing === null) return;
-  assert(wantsBytes(state), 'queue-bound', 'more of a snapshot than was wanted');
+  assert(wantsBytes(state), 'queue-bound', 'snapshot bytes without wantsBytes');
   save.contentBytes += bytes.length;
   save.contentCrc = crc32c(bytes, 0, bytes.length, save.contentCrc);
   queueBytes(own.landing, bytes);

@@ -1,9 +1,9 @@
 /**
- * Reading a snapshot file from front to back, a bounded piece at a time, proving it on the way:
- * the header by its CRC, the name by the header, the content by the header's CRC at its end.
+ * Reads a snapshot file sequentially, in bounded reads. Verifies the header's CRC, that the header
+ * matches the file name, and finally the content's CRC.
  *
- * Both who proves a new file and who loads an old one read this way; a file is never trusted for
- * having been written.
+ * Both the check of a new file and the load of an old one use it. A successful write proves
+ * nothing.
  */
 import { crc32c } from '../../base/crc32c.ts';
 import { type Failure, failure } from '../../base/errors.ts';
@@ -15,7 +15,7 @@ export interface Scan {
   readonly file: string;
   readonly group: number;
   readonly index: LogIndex;
-  /** Past the page cache: what the disk really holds. */
+  /** Bypass the page cache. */
   readonly isFresh: boolean;
   readBytes: number;
   crc: number;
@@ -35,7 +35,7 @@ export function newScan(
 
 export function nextRead(scan: Scan, bytesMax: number): DiskOperation {
   const { file, readBytes, header, isFresh } = scan;
-  // The first read must bring the whole header, however small the pieces are.
+  // The first read must cover the whole header, even if `bytesMax` is smaller.
   const length =
     header === null
       ? Math.max(bytesMax, HEADER_BYTES_MAX + 8)
@@ -43,14 +43,14 @@ export function nextRead(scan: Scan, bytesMax: number): DiskOperation {
   return { kind: 'read', file, offset: readBytes, length, fresh: isFresh };
 }
 
-/** Takes in what the read found. */
+/** Processes a completed read. */
 export function takeRead(scan: Scan, completion: DiskCompletion): ScanStep {
   if (completion.code === 'ENOENT') return failed('SNAPSHOT_DAMAGED', scan, 'does not exist');
   if (completion.code !== 'OK') return failed('DISK_FAILED', scan, 'cannot be read');
   let { bytes } = completion;
   if (scan.header === null) {
     const header = readHeader(bytes);
-    if (header === 'too-new') return failed('DATA_DIR_TOO_NEW', scan, 'is of a later version');
+    if (header === 'too-new') return failed('DATA_DIR_TOO_NEW', scan, 'has a newer format');
     if (header === 'damaged') return failed('SNAPSHOT_DAMAGED', scan, 'has a damaged header');
     const { group, index } = header.meta;
     const isItself = group === scan.group && index === scan.index;
@@ -70,7 +70,7 @@ function takeContent(scan: Scan, header: FileHeader, bytes: Uint8Array): ScanSte
   scan.readBytes += content.length;
   const isLast = scan.readBytes === header.fileBytes;
   if (isLast && scan.crc !== header.contentCrc) {
-    return failed('SNAPSHOT_DAMAGED', scan, 'does not have its CRC');
+    return failed('SNAPSHOT_DAMAGED', scan, 'fails its CRC check');
   }
   return { kind: 'content', content, isLast };
 }

@@ -1,23 +1,23 @@
 /**
- * Giving the newest snapshot to members that lag behind it: the sender's side of a transfer.
+ * The sender's side of a transfer: sends the newest snapshot to members that lag behind it.
  *
- *   file:  |  acked  |  on its way  |  not sent  |
+ *   file:  |  acked  |  in flight   |  not sent  |
  *          0    ackedBytes      sentBytes    fileBytes
  *
- * 1. The receiver alone knows what it holds. `held` moves ackedBytes up; `wanted`, which a receiver
- *    that lost everything says too, puts the transfer wherever it says, back to the start included.
- * 2. Going back begins a new round. Of the answers to an older one only `held` still counts: each
- *    `wanted` would be another step back for the same loss.
- * 3. Silence costs a window's resending after `resendMs`, and the transfer after `giveUpMs`; answers
- *    without progress cost it after `stallMs`. Who holds the whole file is not hurried, however long it
- *    takes to prove and load it: it falls silent when it gets no further. The dead and the stuck do
- *    not hold a place for ever, and who is given up queues behind the others.
- *    Each resending makes the next one later, up to half of `giveUpMs`, for the rest of the transfer:
- *    on a slow link nothing is lost, and what is sent again only stands in the way of the answer.
- * 4. The file is proved while it is read. One that reads wrong is not given to anybody again.
- * 5. A transfer keeps its file, whatever is saved meanwhile.
+ * 1. Only the receiver knows what it has. `held` advances ackedBytes. `wanted` moves the transfer
+ *    to any offset, including 0 if the receiver lost everything.
+ * 2. A rewind starts a new round. `held` from an older round still counts. `wanted` does not,
+ *    because it would rewind again for the same loss.
+ * 3. Without an answer, the sender resends the window after `resendMs` and abandons the transfer
+ *    after `answerTimeoutMs`. With answers but no progress, it abandons it after `stallMs`. A
+ *    receiver with the whole file has unlimited time to verify and load it, and stops answering if
+ *    it gets stuck. An abandoned transfer frees its slot and goes to the back of the queue. Each
+ *    resend doubles the delay for the rest of the transfer, up to half of `answerTimeoutMs`. A slow
+ *    link loses nothing, and resent chunks only delay the answer.
+ * 4. The sender verifies the file as it reads. It never sends a damaged file again.
+ * 5. A transfer keeps its file even if a newer one is saved.
  *
- * Whether a member still needs the snapshot is Raft's to know; it asks at every heartbeat.
+ * Raft decides whether a member still needs the snapshot, and asks again at every heartbeat.
  */
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
@@ -33,7 +33,7 @@ import type { SnapshotsOut } from './out.ts';
 import { newestInForce, type SnapshotsState, submit } from './state.ts';
 import type { SnapshotFile, Transfer } from './work.ts';
 
-/** As `startAt`: nothing to wait for but a place. */
+/** The `startAt` of a transfer that waits only for a free slot. */
 const NOW = 0 as Millis;
 
 export function askToSend(
@@ -73,18 +73,18 @@ export function cancelSends(state: SnapshotsState): void {
   state.transfers.length = 0;
 }
 
-/** Starts transfers while there are places, and keeps the windows of those under way full. */
+/** Starts transfers while slots are free, and keeps the windows of running ones full. */
 export function advanceTransfers(state: SnapshotsState, out: SnapshotsOut, now: Millis): void {
   for (const transfer of [...state.transfers]) {
     const { file } = transfer;
-    // Another file took the name: what was sent of the old one is of no use.
+    // Another file has replaced this one, so the transfer starts over.
     if (file !== null && !state.files.includes(file)) transfer.file = null;
     if (transfer.file === null) rouse(state, transfer, now);
     if (transfer.file !== null) readAhead(state, out, transfer, transfer.file);
   }
 }
 
-/** Lets a transfer that waits begin, if it may. */
+/** Starts a waiting transfer if it is due and a slot is free. */
 function rouse(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   if (now < transfer.startAt) return;
   transfer.startAt = NOW;
@@ -98,7 +98,7 @@ function rouse(state: SnapshotsState, transfer: Transfer, now: Millis): void {
 
 function start(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   const file = newestInForce(state);
-  // An older one would not do: the log begins behind the newest.
+  // An older file is no substitute, because the log starts after the newest.
   if (file?.standing !== 'whole') return;
   transfer.file = file;
   transfer.provedBytes = 0;
@@ -109,7 +109,7 @@ function start(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   goBack(state, transfer, 0, now);
 }
 
-/** Goes on from `offset`, in a new round. */
+/** Resumes at `offset` in a new round. */
 function goBack(state: SnapshotsState, transfer: Transfer, offset: number, now: Millis): void {
   transfer.round = state.nextRound++;
   transfer.ackedBytes = offset;
@@ -127,7 +127,7 @@ function readAhead(
   const leftBytes = file.header!.fileBytes - transfer.sentBytes;
   const roomBytes = windowBytesMax - (transfer.sentBytes - transfer.ackedBytes);
   const length = Math.min(chunkBytesMax, leftBytes, roomBytes);
-  // A window that is not a multiple of the chunk would otherwise end in splinters.
+  // Wait until a full chunk fits the window, to avoid sending tiny chunks.
   if (transfer.isReading || length <= 0 || length < Math.min(chunkBytesMax, leftBytes)) return;
   transfer.isReading = true;
   const { name } = file;
@@ -136,7 +136,7 @@ function readAhead(
   submit(state, out, { kind: 'read', file: name, offset, length, fresh: false }, pending);
 }
 
-/** A chunk was read. */
+/** Sends a chunk whose read has completed. */
 export function chunkRead(
   state: SnapshotsState,
   out: SnapshotsOut,
@@ -160,7 +160,7 @@ export function chunkRead(
   sendChunk(out, transfer, offset, completion.bytes);
 }
 
-/** Whether the bytes at sentBytes are the file's, as far as can be told by now. */
+/** Verifies the bytes at sentBytes as far as possible. The CRC is checked at the last chunk. */
 function isRight(transfer: Transfer, header: FileHeader, completion: DiskCompletion): boolean {
   const { bytes } = completion;
   if (completion.code !== 'OK' || bytes.length === 0) return false;
@@ -174,7 +174,7 @@ function isRight(transfer: Transfer, header: FileHeader, completion: DiskComplet
   return transfer.provedBytes < header.fileBytes || transfer.crc === header.contentCrc;
 }
 
-/** The file reads wrong: it goes to nobody any more. */
+/** Marks the file as damaged and abandons its transfers. */
 function spoil(state: SnapshotsState, out: SnapshotsOut, file: SnapshotFile, now: Millis): void {
   file.standing = 'damaged';
   out.damaged = file.index;
@@ -210,7 +210,7 @@ export function receiveAnswer(
   else if (answer.round === transfer.round) obey(state, out, transfer, answer, now);
 }
 
-/** The receiver holds what is before `offset`. Who holds all answers only while it gets on with it. */
+/** Acknowledges the bytes before `offset`. At the end of the file, every answer is progress. */
 function acceptThrough(
   state: SnapshotsState,
   transfer: Transfer,
@@ -247,7 +247,7 @@ function finish(
   out.sent.push({ to: transfer.to, index: transfer.file.index, isInstalled });
 }
 
-/** Raft will ask again at once; the transfer rests first, and then queues behind the others. */
+/** Raft will ask again at once, so the transfer waits `retryMs` at the back of the queue. */
 function giveUp(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, now: Millis): void {
   finish(state, out, transfer, false);
   transfer.file = null;
@@ -256,7 +256,7 @@ function giveUp(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, no
   state.transfers.push(transfer);
 }
 
-/** Sends again what was not answered, and gives up who does not answer at all. */
+/** Resends unanswered chunks and abandons transfers that have timed out. */
 export function watchTransfers(state: SnapshotsState, out: SnapshotsOut, now: Millis): void {
   for (const transfer of [...state.transfers]) {
     if (transfer.file === null) continue;
@@ -268,7 +268,7 @@ export function watchTransfers(state: SnapshotsState, out: SnapshotsOut, now: Mi
 function resend(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, now: Millis): void {
   const { fileBytes } = transfer.file!.header!;
   transfer.resendAt = (now + transfer.resendMs) as Millis;
-  // A read on its way is waited for: dropping it would starve a slow disk.
+  // Wait for a read in flight. Dropping it would starve a slow disk.
   if (transfer.isReading) return;
   transfer.resendMs = Math.min(transfer.resendMs * 2, state.config.giveUpMs / 2);
   if (transfer.ackedBytes < fileBytes) goBack(state, transfer, transfer.ackedBytes, now);

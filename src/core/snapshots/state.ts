@@ -1,11 +1,11 @@
 /**
- * Nouns of one group's snapshot files and transfers.
+ * The state of one group's snapshot files and transfers.
  *
  *   save ────► own lane ──────┐  clear create write… seal sync verify rename sync-directory
  *   receive ─► incoming lane ─┴─────────────────────────────► files ─► load, sends
  *
- * A lane is a temporary file and what is being made of it; the two work side by side. A file gets
- * its name only when it is whole, synced and read back; `files` lists those.
+ * A lane writes one temporary file at a time. The two lanes run concurrently. A file gets its final
+ * name, and joins `files`, only once it is complete, synced and verified.
  */
 import { assert } from '../../base/assert.ts';
 import type { Failure } from '../../base/errors.ts';
@@ -27,32 +27,32 @@ import type {
 
 export interface SnapshotsConfig {
   readonly group: GroupId;
-  /** One write, if it is not a single larger piece. */
+  /** The size limit of one write. A single part may exceed it. */
   readonly writeBytesMax: number;
-  /** Bytes that may wait for the disk, in a save or in a receipt. */
+  /** Bytes that may wait for the disk in each lane. */
   readonly bufferBytesMax: number;
-  /** A file in the making is synced at least this often, so that its last sync is short. */
+  /** A temporary file is synced at least this often, so that its last sync is short. */
   readonly unsyncedBytesMax: number;
   readonly readBytesMax: number;
-  /** Data of one message. */
+  /** The data limit of one message. */
   readonly chunkBytesMax: number;
-  /** Bytes on their way to one receiver. */
+  /** Bytes in flight to one receiver. */
   readonly windowBytesMax: number;
-  /** Receivers served at once; others wait their turn. */
+  /** The limit of concurrent transfers. Others queue. */
   readonly sendsMax: number;
   /** An unanswered chunk is sent again after this long. */
   readonly resendMs: number;
-  /** A receiver that says nothing for this long is given up. */
+  /** A transfer without an answer for this long is abandoned. */
   readonly giveUpMs: number;
-  /** So is one that talks and gets nowhere for this long; one that holds all falls silent then. */
+  /** A transfer without progress for this long is abandoned. A stuck receiver stops answering. */
   readonly stallMs: number;
-  /** A transfer that failed is not begun again before this. */
+  /** The delay before a failed transfer restarts. */
   readonly retryMs: number;
-  /** A receipt whose sender says nothing for this long is dropped. */
+  /** An incoming snapshot without a chunk for this long is dropped. */
   readonly receiptIdleMs: number;
 }
 
-/** How much at once; what a node may be started with. */
+/** The size limits that a node can configure. */
 export type SnapshotSizes = Pick<
   SnapshotsConfig,
   | 'writeBytesMax'
@@ -94,23 +94,23 @@ export interface SnapshotsState {
   failure: Failure | null;
   /** Ordered by index. */
   readonly files: SnapshotFile[];
-  /** Files below this may go as soon as nobody reads them. */
+  /** Files below this index are removed once they are not being read. */
   releasedIndex: LogIndex;
-  /** Names whose removal is on its way. */
+  /** Files whose removal is in flight. */
   readonly removals: string[];
   readonly own: Lane;
   readonly incoming: Lane;
   save: Save | null;
   load: Load | null;
   receipt: Receipt | null;
-  /** In the order in which they were asked for. */
+  /** In request order. */
   readonly transfers: Transfer[];
   nextRound: number;
   nextTicket: number;
   readonly pending: Map<number, Pending>;
 }
 
-/** The file is about to have its name, and will. */
+/** Whether the rename has started. The file can then no longer be abandoned. */
 export function isNaming({ landing, isBusy }: Lane): boolean {
   return landing?.stage === 'sync-directory' || (landing?.stage === 'rename' && isBusy);
 }
@@ -123,7 +123,7 @@ export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
   const { chunkBytesMax, windowBytesMax } = config;
   assert(chunkBytesMax > 0 && chunkBytesMax <= CHUNK_BYTES_LIMIT, 'internal', 'chunk too large');
   assert(windowBytesMax >= chunkBytesMax, 'internal', 'no chunk fits the window');
-  assert(config.bufferBytesMax > 0 && config.sendsMax > 0, 'internal', 'no room for anything');
+  assert(config.bufferBytesMax > 0 && config.sendsMax > 0, 'internal', 'a limit is zero');
   return {
     config,
     phase: 'closed',
@@ -154,7 +154,7 @@ export function submit(
   out.submissions.push({ ticket, operation });
 }
 
-/** Sticky: what the disk holds is unknown, and no later success can mend that. */
+/** Failure is permanent: the disk's content is unknown, and a later success proves nothing. */
 export function fail(state: SnapshotsState, detail: string): void {
   if (state.failure !== null) return;
   state.phase = 'failed';
@@ -165,14 +165,14 @@ export function findFile(state: SnapshotsState, index: LogIndex): SnapshotFile |
   return state.files.find((file) => file.index === index) ?? null;
 }
 
-/** The newest file of the state as it is: what is merely received is not. Null: none. */
+/** The newest file, except one that is received but not installed. Null: none. */
 export function newestInForce(state: SnapshotsState): SnapshotFile | null {
   return state.files.findLast((file) => file.standing !== 'received') ?? null;
 }
 
 export const isSaving = (state: SnapshotsState): boolean => state.save !== null;
 
-/** Whether a save is under way that has room for more bytes. */
+/** Whether a save is running and has buffer space for more bytes. */
 export function wantsBytes(state: SnapshotsState): boolean {
   const { landing } = state.own;
   if (state.phase !== 'open' || landing === null || landing.isComplete) return false;

@@ -1,16 +1,16 @@
 /**
- * The snapshot files and transfers of one group. One door; the work is in the topic files:
+ * The entry point for one group's snapshot files and transfers.
  *
- *   file-format.ts message.ts   bytes                  docs/formats/snapshot-transfer.md
- *   files.ts                    which files there are, and when they go
- *   landing.ts                  bytes → a durable file
- *   save.ts receive.ts          where such bytes come from
- *   scan.ts load.ts             a file → proved bytes
+ *   file-format.ts message.ts   encoding (docs/formats/snapshot-transfer.md)
+ *   files.ts                    tracking and removing files
+ *   landing.ts                bytes → a durable file
+ *   save.ts receive.ts          the two sources of those bytes
+ *   scan.ts load.ts             a file → verified bytes
  *   send.ts                     a file → another node
  *
- * The mechanics follow Raft's InstallSnapshot (thesis, chapter 5), but the receiver steers. It does
- * not know what a snapshot means, when to take one, or who needs one: the store makes and reads the
- * content, Raft asks, and the node carries between them.
+ * Transfers follow Raft's InstallSnapshot (thesis, chapter 5), but the receiver sets the offset.
+ * This machine treats content as opaque and does not decide when to save or send. The store writes
+ * and reads the content, Raft requests transfers, and the node connects them.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
@@ -58,13 +58,13 @@ function deadline(state: SnapshotsState): Millis {
   return Math.min(transferDeadline(state), receiptDeadline(state)) as Millis;
 }
 
-/** What may be asked too early, or too late: it is asked again, or as good as lost. */
+/** Events that are safe to drop while not open, because they repeat or may be lost anyway. */
 function mayPass({ phase }: SnapshotsState, { kind }: SnapshotsEvent): boolean {
   if (phase === 'failed') return true;
   return kind === 'tick' || kind === 'message' || kind === 'send' || kind === 'cancel-sends';
 }
 
-/** What follows from what there is, whatever the event was. */
+/** Starts the work that is possible now. Runs after every event. */
 function goOn(state: SnapshotsState, now: Millis, out: SnapshotsOut): void {
   advanceTransfers(state, out, now);
   removeReleased(state, out);
@@ -124,7 +124,7 @@ function dispatch(
   }
 }
 
-/** A body that makes no sense is as good as lost. */
+/** Drops malformed messages. */
 function receive(
   state: SnapshotsState,
   event: Extract<SnapshotsEvent, { readonly kind: 'message' }>,
@@ -148,7 +148,7 @@ function completed(
   out: SnapshotsOut,
 ): void {
   const pending = state.pending.get(completion.ticket);
-  assert(pending !== undefined, 'internal', 'a completion nobody asked for');
+  assert(pending !== undefined, 'internal', 'a completion with an unknown ticket');
   state.pending.delete(completion.ticket);
   if (state.phase === 'failed') return;
   switch (pending.kind) {

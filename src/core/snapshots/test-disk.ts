@@ -1,8 +1,8 @@
 /**
- * A disk for tests: the rules of core/disk.ts, small enough to be read beside the machine.
+ * A small test disk that follows the rules of core/disk.ts.
  *
- * Nothing happens until `complete`. A crash settles every unsynced write and every unsynced name by
- * itself: kept, lost, or (a write) torn; operations on their way may have taken place or not.
+ * Nothing happens until `complete`. A crash keeps or loses each unsynced write and name
+ * independently, and may tear a write. Operations in flight may or may not take effect.
  */
 import { newPrng, nextBelow, nextChance, type Prng } from '../../base/prng.ts';
 import type { DiskCode, DiskCompletion, DiskOperation, DiskSubmission } from '../disk.ts';
@@ -25,7 +25,7 @@ interface NameChange {
   readonly at: number;
   readonly name: string;
   readonly inode: Inode | null;
-  /** The name given up by a rename. */
+  /** The old name in a rename. */
   readonly source: string | null;
 }
 
@@ -52,13 +52,13 @@ export class TestDisk {
   #durableNames = new Map<string, Inode>();
   #changes: NameChange[] = [];
   #queue: Submitted[] = [];
-  /** Everything that happens gets the next number: a sync reaches what was before it. */
+  /** A logical clock. A sync covers the changes before it. */
   #clock = 0;
   /** Asked before each operation: a code to fail with, or null. */
   fault: (operation: DiskOperation) => DiskCode | null = () => null;
-  /** Operations that wait until this changes its mind. */
+  /** Operations wait as long as this returns true. */
   isHeld: (operation: DiskOperation) => boolean = () => false;
-  /** What was done, in words. */
+  /** The completed operations, as text. */
   readonly journal: string[] = [];
 
   constructor(seed: number) {
@@ -88,7 +88,7 @@ export class TestDisk {
     return new Map([...this.#names].map(([name, inode]) => [name, inode.cache]));
   }
 
-  /** Changes cold bytes behind everybody's back. */
+  /** Simulates bit rot in a file. */
   damage(name: string, change: (bytes: Uint8Array) => Uint8Array): void {
     const inode = this.#names.get(name)!;
     inode.cache = change(inode.cache.slice());

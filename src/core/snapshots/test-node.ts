@@ -1,4 +1,4 @@
-/** A snapshots machine on a test disk, and the little that a node does around it. */
+/** A snapshots machine on a test disk, with a minimal driver. */
 import { align8, concatBytes } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import {
@@ -44,7 +44,7 @@ export function bodyOf(parts: readonly Uint8Array[]): Uint8Array {
   return concatBytes([bytes, new Uint8Array(align8(bytes.length) - bytes.length)]);
 }
 
-/** Content that tells where it comes from. */
+/** Content that depends on the index and the offset. */
 export function contentOf(index: number, bytes: number): Uint8Array {
   return Uint8Array.from({ length: bytes }, (_, at) => (at * 7 + (at >>> 8) * 13 + index) & 255);
 }
@@ -82,7 +82,7 @@ export class TestNode {
   state: SnapshotsState;
   now: Millis = millis(0);
   readonly out: SnapshotsOut = newSnapshotsOut();
-  /** What the last load handed out since `loadBegun`. */
+  /** The content loaded since `loadBegun`. */
   loaded: Uint8Array[] = [];
   /** Called with the outbox of every step, before it is cleared. */
   observe: (out: SnapshotsOut) => void = () => {};
@@ -116,7 +116,7 @@ export class TestNode {
     return completion !== null;
   }
 
-  /** Until the disk has nothing to do, or has answered `operationsMax` times. */
+  /** Completes disk operations until none is left, at most `operationsMax`. */
   settle(operationsMax = Number.POSITIVE_INFINITY): void {
     for (let done = 0; done < operationsMax; done++) if (!this.stepDisk()) return;
   }
@@ -126,7 +126,7 @@ export class TestNode {
     this.settle();
   }
 
-  /** What a restarted process sees. */
+  /** Simulates a process restart. */
   restart(mark: number): void {
     this.state = snapshots.init(this.config);
     this.open(mark);
@@ -146,7 +146,7 @@ export class TestNode {
     return this.saved === index;
   }
 
-  /** The content at `index`, if it is right. */
+  /** Loads the file at `index`. */
   load(index: number): { readonly end: LoadEnd; readonly content: Uint8Array } {
     this.loadEnd = null;
     this.step({ kind: 'load', index: logIndex(index) });

@@ -1,4 +1,4 @@
-/** Several test nodes, a network that loses, repeats and reorders, and time. */
+/** Several test nodes, a clock, and a network that loses, duplicates and reorders messages. */
 
 import { concatBytes } from '../../base/bytes.ts';
 import { newPrng, nextBelow, nextChance, type Prng } from '../../base/prng.ts';
@@ -18,12 +18,12 @@ interface Letter {
   readonly at: number;
 }
 
-/** Of a thousand. */
+/** Network conditions. Rates are per thousand messages. */
 export interface Weather {
   readonly lossPermille: number;
   readonly repeatPermille: number;
   readonly delayMsMax: number;
-  /** What a link carries, one letter after the other. */
+  /** A link's bandwidth. It carries one message at a time. */
   readonly bytesPerMs: number;
 }
 
@@ -40,7 +40,7 @@ export const STORM: Weather = {
   delayMsMax: 120,
 };
 
-/** What a node around the machine keeps. */
+/** The node state around the machine. */
 interface Station {
   readonly node: TestNode;
   commitIndex: LogIndex;
@@ -62,9 +62,9 @@ export class TestWorld {
   readonly sent: SentSnapshot[] = [];
   weather: Weather;
   letters: Letter[] = [];
-  /** When links are free again, by their ends. */
+  /** When each link is free again, by sender and receiver. */
   readonly #freeAt = new Map<string, number>();
-  /** Of everything that was ever sent. */
+  /** Every message ever sent. */
   readonly posted: Letter[] = [];
   now = 0;
 
@@ -140,13 +140,13 @@ export class TestWorld {
     return end;
   }
 
-  /** The links carry nothing for so long. */
+  /** Stalls all links for `forMs`. */
   standStill(forMs: number): void {
     this.letters = this.letters.map((letter) => ({ ...letter, at: letter.at + forMs }));
     for (const [link, at] of this.#freeAt) this.#freeAt.set(link, Math.max(at, this.now) + forMs);
   }
 
-  /** One tick: letters that are due, in any order, then disks, then clocks. */
+  /** One tick: delivers due messages, then runs disks, then timers. */
   tick(): void {
     this.now += TICK_MS;
     const due = this.letters.filter((letter) => letter.at < this.now);
@@ -179,7 +179,7 @@ export class TestWorld {
     });
   }
 
-  /** Node 1 wants each of `targets` to be served, at every heartbeat, until `isDone`. */
+  /** Node 1 requests a transfer to each of `targets` at every heartbeat, until `isDone`. */
   serve(targets: readonly number[], isDone: () => boolean, msMax = 60_000): void {
     const end = this.now + msMax;
     while (!isDone()) {

@@ -21,7 +21,7 @@ const chunksOf = (world: TestWorld): Chunk[] =>
     .map(({ body }) => decodeChunk(body)!);
 
 describe('a transfer', () => {
-  test('brings the file to who lags, byte for byte, and its configuration with it', () => {
+  test('copies the file and its configuration to a lagging node, byte for byte', () => {
     const world = worldWith();
     world.serve([2], () => world.isInstalled(2));
     expect(world.at(2).content).toEqual(CONTENT);
@@ -33,7 +33,7 @@ describe('a transfer', () => {
     expect(Math.max(...sizes)).toBe(SMALL.chunkBytesMax);
   });
 
-  test('outlives loss, repetition and reordering, to several receivers at once', () => {
+  test('survives loss, duplication and reordering, with several receivers at once', () => {
     for (let seed = 1; seed <= 25; seed++) {
       const world = worldWith({ seed, weather: STORM });
       const targets = [2, 3, 4];
@@ -42,7 +42,7 @@ describe('a transfer', () => {
     }
   });
 
-  test('waits for a disk that takes longer than an answer may', () => {
+  test('waits for a disk that is slower than the answer timeout', () => {
     const world = worldWith({ config: { ...SMALL, chunkBytesMax: 2_000, windowBytesMax: 2_000 } });
     const sender = world.at(1);
     const isDone = (): boolean => {
@@ -53,7 +53,7 @@ describe('a transfer', () => {
     expect(world.at(2).content).toEqual(CONTENT);
   });
 
-  test('begins anew when the receiver lost what it held (S13)', () => {
+  test('restarts when the receiver has lost its data (S13)', () => {
     for (let seed = 1; seed <= 12; seed++) {
       const world = worldWith({ seed, weather: seed % 2 === 0 ? STORM : CALM });
       const half = (): boolean => (world.at(2).node.state.receipt?.acceptedBytes ?? 0) > 2_000;
@@ -67,7 +67,7 @@ describe('a transfer', () => {
     }
   });
 
-  test('goes on where the receiver stands when the sender starts again', () => {
+  test('resumes at the offset of the receiver after the sender restarts', () => {
     const world = worldWith();
     const half = (): boolean => (world.at(2).node.state.receipt?.acceptedBytes ?? 0) > 3_000;
     world.serve([2], half);
@@ -81,7 +81,7 @@ describe('a transfer', () => {
     expect(bytes).toBeLessThan(4_000);
   });
 
-  test('outlives a crash of either side at any moment', () => {
+  test('survives a crash of either side at any moment', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = worldWith({ seed, weather: STORM });
       let crashes = 0;
@@ -98,7 +98,7 @@ describe('a transfer', () => {
     }
   });
 
-  test('keeps its file when a newer one is saved, and lets it go at its end', () => {
+  test('keeps its file when a newer one is saved, and frees it at the end', () => {
     const world = worldWith();
     const { node } = world.at(1);
     world.serve([2], () => world.posted.length > 20);
@@ -114,7 +114,7 @@ describe('a transfer', () => {
     expect(world.at(3).content).toEqual(contentOf(9, 500));
   });
 
-  test('never has more on its way than the window, nor more in memory than the buffer', () => {
+  test('stays within the window and the buffer limit', () => {
     const world = worldWith({ config: { ...SMALL, bufferBytesMax: 256, windowBytesMax: 1_024 } });
     world.at(2).diskPerTick = 1;
     let largest = 0;
@@ -128,7 +128,7 @@ describe('a transfer', () => {
     expect(world.at(2).content).toEqual(CONTENT);
   });
 
-  test('loses one chunk and pays with one window', () => {
+  test('resends one window for one lost chunk', () => {
     const weather = { ...CALM, delayMsMax: 1 };
     const whole = worldWith({ weather });
     whole.serve([2], () => whole.isInstalled(2));
@@ -141,7 +141,7 @@ describe('a transfer', () => {
     expect(extra).toBeLessThanOrEqual(SMALL.windowBytesMax / SMALL.chunkBytesMax);
   });
 
-  test('steps back once, whatever answers from before the step still come', () => {
+  test('rewinds once despite stale answers', () => {
     const node = new TestNode(1);
     node.open(0);
     node.save(INDEX, CONTENT);
@@ -165,9 +165,9 @@ describe('a transfer', () => {
   });
 
   test.each([
-    ['stands still for a while', 1_000, 1_500],
-    ['carries no chunk before it is sent again', 160, 0],
-  ])('sends little twice over a slow link that %s', (_, bytesPerSecond, stillMs) => {
+    ['stalls for a while', 1_000, 1_500],
+    ['delivers no chunk before the resend', 160, 0],
+  ])('resends little over a slow link that %s', (_, bytesPerSecond, stillMs) => {
     const world = worldWith({ weather: { ...CALM, bytesPerMs: bytesPerSecond / 1_000 } });
     world.serve([2], () => world.now >= 2_000);
     world.standStill(stillMs);
@@ -176,7 +176,7 @@ describe('a transfer', () => {
     expect(sentBytes).toBeLessThan(CONTENT.length + 6 * SMALL.windowBytesMax);
   });
 
-  test('outlives the loss of everything in flight without being given up', () => {
+  test('survives the loss of all messages in flight', () => {
     const world = worldWith();
     world.serve([2], () => chunksOf(world).length > 20);
     for (let tick = 0; tick < 20; tick++) {
@@ -191,7 +191,7 @@ describe('a transfer', () => {
 });
 
 describe('a sender', () => {
-  test('gives the dead up, and serves the others meanwhile and afterwards (O77)', () => {
+  test('abandons dead receivers, and serves the others meanwhile and afterwards (O77)', () => {
     const world = worldWith({ config: { ...SMALL, sendsMax: 1 } });
     world.at(2).isUp = false;
     world.serve([2, 3], () => world.isInstalled(3));
@@ -202,7 +202,7 @@ describe('a sender', () => {
     expect(world.at(2).content).toEqual(CONTENT);
   });
 
-  test('lets who was given up queue behind who was not served yet', () => {
+  test('queues an abandoned transfer behind those not yet started', () => {
     const world = worldWith({ config: { ...SMALL, sendsMax: 1 } });
     world.at(2).isUp = false;
     world.at(3).isUp = false;
@@ -210,7 +210,7 @@ describe('a sender', () => {
     expect(world.at(4).content).toEqual(CONTENT);
   });
 
-  test('gives up who answers and gets nowhere', () => {
+  test('abandons a receiver that answers without progress', () => {
     const world = worldWith({ config: { ...SMALL, stallMs: 3_000 } });
     world.at(2).diskPerTick = 0;
     world.serve([2], () => world.sent.length > 0);
@@ -218,7 +218,7 @@ describe('a sender', () => {
     expect(world.now).toBeLessThan(6_000);
   });
 
-  test('waits for who takes long to prove and load it, whatever is saved meanwhile', () => {
+  test('waits for a receiver that verifies and loads slowly, despite newer snapshots', () => {
     const world = worldWith({ config: { ...SMALL, stallMs: 3_000 } });
     const { node } = world.at(1);
     let newest = INDEX;
@@ -236,21 +236,24 @@ describe('a sender', () => {
     expect(world.sent).toEqual([{ to: member(2), index: INDEX, isInstalled: true }]);
   });
 
-  test.each(['proves', 'loads'])('gives up who holds all and gets stuck while it %s it', (what) => {
-    const world = worldWith({ config: { ...SMALL, stallMs: 3_000 } });
-    const { node } = world.at(2);
-    const isThere = (): boolean => {
-      const scan = what === 'loads' ? node.state.load?.scan : node.state.incoming.landing?.scan;
-      return (scan?.readBytes ?? 0) > 0;
-    };
-    node.disk.isHeld = ({ kind }) => kind === 'read' && isThere();
-    world.serve([2], () => world.sent.length > 0);
-    expect(isThere()).toBe(true);
-    expect(world.sent).toEqual([{ to: member(2), index: INDEX, isInstalled: false }]);
-    expect(world.now).toBeLessThan(3_000 + 2 * SMALL.giveUpMs);
-  });
+  test.each(['verifies', 'loads'])(
+    'abandons a receiver that gets stuck while it %s the file',
+    (what) => {
+      const world = worldWith({ config: { ...SMALL, stallMs: 3_000 } });
+      const { node } = world.at(2);
+      const isThere = (): boolean => {
+        const scan = what === 'loads' ? node.state.load?.scan : node.state.incoming.landing?.scan;
+        return (scan?.readBytes ?? 0) > 0;
+      };
+      node.disk.isHeld = ({ kind }) => kind === 'read' && isThere();
+      world.serve([2], () => world.sent.length > 0);
+      expect(isThere()).toBe(true);
+      expect(world.sent).toEqual([{ to: member(2), index: INDEX, isInstalled: false }]);
+      expect(world.now).toBeLessThan(3_000 + 2 * SMALL.giveUpMs);
+    },
+  );
 
-  test('drops everything when it leads no more', () => {
+  test('cancels all transfers when it steps down', () => {
     const world = worldWith();
     world.serve([2], () => world.posted.length > 10);
     const { node } = world.at(1);
@@ -268,7 +271,7 @@ describe('a sender', () => {
     expect(world.at(1).node.state.transfers).toEqual([]);
   });
 
-  test('gives a file that reads wrong to nobody, and asks for another', () => {
+  test('does not send a damaged file, and requests a new snapshot', () => {
     const world = worldWith();
     const { node } = world.at(1);
     const complaints: number[] = [];
@@ -289,7 +292,7 @@ describe('a sender', () => {
     expect(world.at(2).content).toEqual(contentOf(8, 400));
   });
 
-  test('is told at once that the snapshot is old news (E34)', () => {
+  test('learns at once that the snapshot is obsolete (E34)', () => {
     const world = worldWith();
     world.at(2).commitIndex = logIndex(INDEX);
     world.serve([2], () => world.isInstalled(2), 500);

@@ -1,4 +1,4 @@
-/** What there is and what is under way: files, files in the making, loads, transfers. */
+/** Types for snapshot files and running work: temporary files, loads and transfers. */
 import type { LogIndex, Millis, Term } from '../../base/units.ts';
 import type { Member, SnapshotMeta } from '../types.ts';
 import type { FileHeader } from './file-format.ts';
@@ -6,8 +6,11 @@ import type { FileIdentity } from './message.ts';
 import type { Scan } from './scan.ts';
 
 /**
- * A file with its name. found: there since before the start, not read yet. received: durable, but
- * not in force. whole: proved, and ours to give away. damaged: read back wrong.
+ * A file under its final name. Its status is one of:
+ * - found: it existed at the start and has not been read yet.
+ * - received: it is durable but not installed.
+ * - whole: it is verified and can be sent.
+ * - damaged: it failed verification.
  */
 export interface SnapshotFile {
   readonly name: string;
@@ -15,13 +18,13 @@ export interface SnapshotFile {
   standing: 'found' | 'received' | 'whole' | 'damaged';
   /** Null until it was read. */
   header: FileHeader | null;
-  /** It took the place of another of its index, which a mark may name: it is never removed alone. */
+  /** It replaced a file with the same index. A mark may name it, so a rejection must keep it. */
   readonly isReplacement: boolean;
 }
 
 export type LaneKind = 'own' | 'incoming';
 
-/** What is to be done next to a file in the making; each stage waits for the one before. */
+/** The next step for a temporary file. Each stage waits for the previous one. */
 export type Stage =
   | 'clear'
   | 'create'
@@ -32,15 +35,15 @@ export type Stage =
   | 'rename'
   | 'sync-directory';
 
-/** A file in the making. */
+/** A snapshot file that is being written. */
 export interface Landing {
   readonly index: LogIndex;
   stage: Stage;
-  /** What waits to be written, in order. */
+  /** Parts that wait to be written, in order. */
   readonly queue: Uint8Array[];
-  /** Bytes taken in and not yet written. */
+  /** Bytes accepted but not yet written. */
   queuedBytes: number;
-  /** Bytes of `queuedBytes` that the write on its way took from the queue. */
+  /** The part of `queuedBytes` in the write in flight. */
   writingBytes: number;
   /** Where the next write goes. */
   writtenBytes: number;
@@ -48,9 +51,9 @@ export interface Landing {
   /** Nothing will be added to the queue. */
   isComplete: boolean;
   isSynced: boolean;
-  /** What the file must prove to be: an own file's as made, an incoming one's as announced. */
+  /** The identity to verify: computed for a local file, announced for an incoming one. */
   expected: FileIdentity | null;
-  /** An own file's header, to be written when all the content is; null for an incoming one. */
+  /** A local file's header, written after the content; null for an incoming file. */
   header: FileHeader | null;
   scan: Scan | null;
 }
@@ -79,49 +82,50 @@ export interface Load {
 export interface Transfer {
   readonly to: Member;
   term: Term;
-  /** Asked for since it last ended. */
+  /** Raft has requested it since it last ended. */
   isWanted: boolean;
-  /** Not before this; 0 once there is nothing to wait for but a place. */
+  /** The earliest start; 0 once it waits only for a free slot. */
   startAt: Millis;
-  /** What is being sent; null while it waits. */
+  /** The file being sent; null while the transfer waits. */
   file: SnapshotFile | null;
   round: number;
-  /** The receiver holds what is before this. */
+  /** The receiver has the bytes before this offset. */
   ackedBytes: number;
-  /** What is before this is on its way. */
+  /** The bytes before this offset have been sent. */
   sentBytes: number;
-  /** Before this the file was read once and its CRC is `crc`. */
+  /** `crc` covers the content before this offset. */
   provedBytes: number;
   crc: number;
   isReading: boolean;
   heardAt: Millis;
   progressAt: Millis;
-  /** What is not answered for so long is sent again. */
+  /** The current resend timeout. */
   resendMs: number;
   resendAt: Millis;
 }
 
 /**
- * arriving: the file grows, or is being proved. landed: it waits for the caller's word.
+ * A snapshot from a leader. It is `arriving` until the file is durable and verified. Then it waits
+ * for the caller to install or reject it.
  */
 export interface Receipt {
   readonly from: Member;
   readonly identity: FileIdentity;
   leaderTerm: Term;
   phase: 'arriving' | 'landed';
-  /** Bytes taken in, written or waiting. */
+  /** Bytes accepted, whether written or queued. */
   acceptedBytes: number;
-  /** Of the last chunk: answers echo it. */
+  /** The round of the last chunk. Answers echo it. */
   round: number;
-  /** A chunk was dropped for want of room: ask for it again. */
+  /** A chunk was dropped because the buffer was full. Request it again. */
   isShort: boolean;
   heardAt: Millis;
-  /** How far the disk was with what is here whole, and since when. */
+  /** Disk progress on the fully received file, and when it last changed. */
   workedBytes: number;
   workedAt: Millis;
 }
 
-/** What an outstanding disk ticket is about. */
+/** The purpose of an outstanding disk ticket. */
 export type Pending =
   | { readonly kind: 'list'; readonly mark: LogIndex }
   | { readonly kind: 'removal'; readonly file: string }

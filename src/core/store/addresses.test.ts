@@ -4,8 +4,8 @@ import { VALUE_BYTES_MAX } from '../types.ts';
 import { recordUnits } from './record.ts';
 import { Slab } from './slab.ts';
 
-test('the largest quota has room, and so has a second state that is loaded beside the first', () => {
-  // Regions are only reserved here: nobody writes into them.
+test('the address space fits the largest quota, plus a second state loaded beside it', () => {
+  // This only reserves the regions and never writes to them.
   const nothing = new Uint8Array(64);
   const slab = new Slab(() => nothing, 64 * 1024 * 1024);
   const units = recordUnits(10, VALUE_BYTES_MAX, Number.POSITIVE_INFINITY);

@@ -1,4 +1,4 @@
-/** What apply takes, what it refuses to take, and that it tells replicas apart. */
+/** Which entries apply accepts and rejects, and how it detects diverged replicas. */
 import { describe, expect, test } from 'vitest';
 import { concatBytes, getU32, putU32 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, NodeId, StoreId, Term } from '../../base/units.ts';
@@ -38,10 +38,10 @@ describe('apply stops the node at an entry that', () => {
   test.each([
     ['was applied before', 'index-order', { index: 2 as LogIndex }],
     ['comes too early', 'index-order', { index: 4 as LogIndex }],
-    ['is of another group', 'state-machine-safety', { group: 9 as GroupId }],
-    ['is of an older term', 'monotonic', { term: 0 as Term }],
+    ['belongs to another group', 'state-machine-safety', { group: 9 as GroupId }],
+    ['has an older term', 'monotonic', { term: 0 as Term }],
     ['is stamped earlier than the one before', 'monotonic', { stamp: 9 }],
-    ['names more commands than its bytes can hold', 'internal', { count: 1 }],
+    ['counts more commands than its bytes can hold', 'internal', { count: 1 }],
   ])('%s', (_, checker, change) => {
     const entry = encodeEntry({ ...head, index: 3 as LogIndex, ...change }, none);
     expect(refused(entry)).toThrow(`${checker}:`);
@@ -56,7 +56,7 @@ describe('apply stops the node at an entry that', () => {
     }
   });
 
-  test('forms the cluster a second time, or commands it before it is formed', () => {
+  test('forms the cluster twice, or has commands before the formation', () => {
     const again = formationEntry(SETTINGS).slice(ENTRY_HEADER_BYTES);
     const formation = encodeEntry(
       { ...head, kind: ENTRY_KIND.FORMATION, index: 3 as LogIndex },
@@ -68,7 +68,7 @@ describe('apply stops the node at an entry that', () => {
   });
 });
 
-test('commands after one whose bytes make no sense are malformed, those before it are applied', () => {
+test('commands before an undecodable one are applied, and those after it are malformed', () => {
   const replica = Replica.formed();
   const commands = [put('a', '1'), put('b', '2'), put('c', '3')].map(encodeCommand);
   putU32(commands[1]!, 0, getU32(commands[1]!, 0) + 4);
@@ -111,13 +111,13 @@ describe('the chain', () => {
     expect(chainOf([one])).toBe(chains[0]);
   });
 
-  test('shows that a replica held something else before, by its outcome', () => {
+  test('detects a diverged replica by the outcome of a command', () => {
     const same = Replica.formed();
     const other = Replica.formed();
     const key = new Uint8Array([0x61]);
     same.one(put('a', '1'));
     other.one(put('a', '1'));
-    // Damage what no entry would: the other replica has lost the key.
+    // Simulate corruption: the other replica loses the key.
     other.state.table.locate(key, 0, 1);
     other.state.table.remove();
     const later = commandsEntry(3, 0, [put('b', '2')]);
@@ -127,7 +127,7 @@ describe('the chain', () => {
   });
 });
 
-test('the digest is of the content alone: other ways to the same content give the same', () => {
+test('the digest depends on the content, not on the history', () => {
   const left = Replica.formed();
   const right = Replica.formed();
   left.run([put('a', '1'), put('b', '2'), put('c', '3')]);
@@ -146,17 +146,17 @@ test('the scrub stops the node when a value was damaged in memory', () => {
   table.locate(new Uint8Array([0x6b, 0x37]), 0, 2);
   slab.bytesAt(table.address)[slab.offsetAt(table.address) + 20]! ^= 1;
   expect(() => {
-    // It rests after each pass.
+    // The scrub pauses after each pass.
     for (let turn = 0; turn < 30; turn++) replica.step({ kind: 'background', budget: 20 });
   }).toThrow('state-hash');
 });
 
-test('the scrub takes its time over large values', () => {
+test('the scrub slows down for large values', () => {
   const replica = Replica.formed({}, { regionBytes: 16 * 1024 * 1024 });
   const value = 'x'.repeat(256 * 1024);
   replica.run(Array.from({ length: 20 }, (_, n) => put(`k${n}`, value)));
   let scrubbed = 0;
-  // A value costs as much as eight slices may.
+  // One value uses the budget of eight slices.
   for (let slice = 0; slice < 80; slice++) {
     const before = replica.state.scrubHigh;
     replica.step({ kind: 'background', budget: 64 });

@@ -1,18 +1,18 @@
 /**
  * Applies one committed entry.
  *
- *   check the entry → advance time → remove what is due → commands, reads at their ordinals
- *   → chain → applied index
+ *   check the entry → advance time → remove expired items → commands, reads at their ordinals
+ *   → hash chain → applied index
  *
- * 1. Entries come in order, once each, with stamps that never fall. The CRCs are checked again: what
- *    was damaged in memory stops this node instead of diverging.
- * 2. An entry first removes at most N keys whose deadline has passed, in the order (deadline, h,
- *    key), and at most N sessions that are idle or too many, those used longest ago first. What is
- *    due but not yet removed counts as gone.
- * 3. One row per command. Where the bytes of a command make no sense, neither do those after it:
- *    it and all later ones of the entry are MALFORMED.
- * 4. The applied index is set last, when everything of the entry has been done (an index stored
- *    before its effects is how replicas skip an entry after a crash).
+ * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
+ *    again, so memory corruption stops this node before it diverges.
+ * 2. An entry first removes at most N expired keys, ordered by (deadline, hash, key). It also ends
+ *    at most N idle or surplus sessions, least recently used first. An expired item counts as
+ *    absent even before its removal.
+ * 3. Each command yields one result row. If a command cannot be decoded, it and the rest of the
+ *    entry are MALFORMED.
+ * 4. The applied index advances last. A replica that stored the index before the entry's effects
+ *    could skip the entry after a crash.
  */
 import { assert } from '../../base/assert.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
@@ -40,10 +40,10 @@ import { isWellFormed } from './well-formed.ts';
 import { NO_VALUE } from './window.ts';
 
 const COMMAND_BYTES_MIN = 16;
-/** Records of swapped-out tables that an entry frees besides two per command. */
+/** Each entry frees this many records of retired tables, plus two per command. */
 const FREED_PER_ENTRY = 64;
 const MOVES_PER_COMMAND = 2;
-/** An entry brings a session nearer to its end by this part of the idle time at most. */
+/** One entry ages a session by at most the idle timeout divided by this number. */
 const ENTRIES_PER_IDLE_TIME = 4;
 
 export function applyEntry(
@@ -78,8 +78,8 @@ export function applyEntry(
 }
 
 /**
- * Log time may stand still for hours and then leap, when clocks are set or nodes return. Keys follow it;
- * sessions that are in use must not all end by that.
+ * Log time can stall for hours and then jump, when a clock is set or nodes come back. Key expiry
+ * follows the jump. Session time limits it, so that active sessions do not all expire.
  */
 function advanceTime(state: StoreState, stamp: number): void {
   const { sessions, settings } = state;
@@ -93,7 +93,7 @@ function advanceTime(state: StoreState, stamp: number): void {
   }
 }
 
-/** The entry's header, once everything about the entry is right. */
+/** Validates the entry and returns its header. */
 function openEntry(state: StoreState, entry: Uint8Array): EntryHeader {
   const header = readEntryHeader(entry, 0, entry.length);
   assert(header !== null, 'internal', 'entry header damaged');
@@ -104,8 +104,8 @@ function openEntry(state: StoreState, entry: Uint8Array): EntryHeader {
     'index-order',
     'an entry was skipped or applied twice',
   );
-  assert(header.term >= state.appliedTerm, 'monotonic', 'applied term fell');
-  assert(header.stamp >= state.logTime, 'monotonic', 'log time fell');
+  assert(header.term >= state.appliedTerm, 'monotonic', 'applied term decreased');
+  assert(header.stamp >= state.logTime, 'monotonic', 'log time decreased');
   assert(
     header.count * COMMAND_BYTES_MIN <= header.bodyBytes,
     'internal',
@@ -160,7 +160,7 @@ function applyCommands(
   cursor?.answerThrough(state, header.count, out.reads);
 }
 
-/** At the keys of the next commands, as far as they make sense. */
+/** Prefetches the keys of the next commands, up to the first malformed one. */
 function lookAhead({ table, scratch }: StoreState, entry: Uint8Array, from: number, end: number) {
   const { ahead } = table;
   const { command } = scratch;
@@ -173,7 +173,7 @@ function lookAhead({ table, scratch }: StoreState, entry: Uint8Array, from: numb
   table.lookAhead(entry, true);
 }
 
-/** Applies a command, once and only once if it names a session. */
+/** Applies a command. A command in a session is applied exactly once. */
 function applyCommand(
   state: StoreState,
   bytes: Uint8Array,
@@ -214,7 +214,7 @@ function applyInSession(
   }
 }
 
-/** Answers a retry as its first try was answered. */
+/** Answers a retry with the cached result of the first attempt. */
 function pushKept(session: Session, sequence: number, lane: ResultLane): void {
   const { results } = session;
   const status = results.statusOf(sequence);
@@ -224,13 +224,13 @@ function pushKept(session: Session, sequence: number, lane: ResultLane): void {
   else lane.push(status, revision, value, 0, value.length);
 }
 
-/** What a retry is told when the value of the first answer was too large to keep. */
+/** The status of a retry whose original value was too large to cache. */
 const withoutValue = (status: number): number =>
   status === STATUS.CONDITION_FAILED
     ? STATUS.CONDITION_FAILED_VALUE_DROPPED
     : STATUS.APPLIED_RESULT_DROPPED;
 
-/** Keeps the lane's last row for retries. */
+/** Caches the last result row for retries. */
 function keepResult(state: StoreState, session: Session, sequence: number, lane: ResultLane): void {
   const row = lane.count - 1;
   const size = lane.valueBytes[row]!;
@@ -242,7 +242,7 @@ function keepResult(state: StoreState, session: Session, sequence: number, lane:
   state.sessions.keep(session, sequence, result);
 }
 
-/** The session, unless it is unknown or its time is over. */
+/** Returns the session, or null if it is unknown or expired. */
 function liveSession(state: StoreState, id: number): Session | null {
   const session = state.sessions.find(id);
   if (session === null || !isIdle(state, session)) return session;

@@ -1,4 +1,4 @@
-/** The same CRCs with a scout and without, whatever the piece holds. */
+/** Block CRCs are the same with and without native key lookup, for any input. */
 import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Scout } from '../../base/scout.ts';
@@ -7,7 +7,7 @@ import { BLOCK_HEADER_BYTES, BLOCK_KIND, sealBlock } from './snapshot-format.ts'
 
 const { RECORDS: kind } = BLOCK_KIND;
 
-/** A block whose body is of one byte, `size` of them. */
+/** A block whose body repeats one byte `size` times. */
 function block(number: number, size: number): Uint8Array {
   const bytes = new Uint8Array(BLOCK_HEADER_BYTES + size).fill(number + 1, BLOCK_HEADER_BYTES);
   sealBlock(bytes, { kind, group: 0, number });
@@ -37,7 +37,7 @@ function piece(tail: number): { readonly bytes: Uint8Array; readonly bodies: [nu
   return { bytes, bodies };
 }
 
-test('the bodies of a piece are checksummed in one call, and each is right', () => {
+test('one call checksums all block bodies of a chunk correctly', () => {
   const scout = new CountingScout();
   const checks = new BlockChecks(scout as unknown as Scout);
   const { bytes, bodies } = piece(0);
@@ -47,7 +47,7 @@ test('the bodies of a piece are checksummed in one call, and each is right', () 
   expect(scout.calls).toEqual([SIZES.length]);
 });
 
-test('a block that is not whole, or not as it should be, ends the look ahead', () => {
+test('an incomplete or invalid block ends the batch', () => {
   const scout = new CountingScout();
   const checks = new BlockChecks(scout as unknown as Scout);
   const { bytes, bodies } = piece(1);
@@ -59,7 +59,7 @@ test('a block that is not whole, or not as it should be, ends the look ahead', (
   expect(scout.calls).toEqual([SIZES.length - 1, 1]);
 });
 
-test('what is forgotten is computed anew', () => {
+test('CRCs are computed again after a reset', () => {
   const checks = new BlockChecks(new CountingScout() as unknown as Scout);
   const { bytes, bodies } = piece(0);
   const [from, to] = bodies[1]!;

@@ -1,12 +1,12 @@
 /**
- * CRCs of the blocks that lie whole in one piece of a snapshot, all computed at once by the scout, which
- * may have help. Without a scout each is computed when its block is read.
+ * Computes the CRCs of all complete blocks in a snapshot chunk in one native call, which may work
+ * in parallel. Without native key lookup, each CRC is computed when its block is read.
  */
 import { crc32c } from '../../base/crc32c.ts';
 import type { Scout } from '../../base/scout.ts';
 import { BLOCK_HEADER_BYTES, readBlockHeader } from './snapshot-format.ts';
 
-/** Blocks that are small come in great numbers, and gain nothing. */
+/** Batch limit. Only small blocks exceed it, and they gain nothing from batching. */
 const BLOCKS_MAX = 64;
 const NONE = new Uint8Array(0);
 
@@ -23,7 +23,7 @@ export class BlockChecks {
     this.#scout = scout;
   }
 
-  /** The CRC of the body [from, to); `bytes` must not change until `forget`. */
+  /** The CRC of the body [from, to); `bytes` must not change until `reset`. */
   crcOf(bytes: Uint8Array, from: number, to: number): number {
     if (this.#scout === null) return crc32c(bytes, from, to);
     if (!this.#isNext(bytes, from, to)) this.#begin(this.#scout, bytes, from - BLOCK_HEADER_BYTES);
@@ -42,7 +42,7 @@ export class BlockChecks {
     return isThere && this.#from[at] === from && this.#to[at] === to;
   }
 
-  /** Whole blocks from the header at `at` on, up to one that is not as it should be. */
+  /** Checksums the blocks from `at` up to the first incomplete or invalid one. */
   #begin(scout: Scout, bytes: Uint8Array, at: number): void {
     this.forget();
     this.#bytes = bytes;

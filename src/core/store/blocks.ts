@@ -1,22 +1,21 @@
 /**
- * Runs of 4 KiB blocks over large regions: the ground on which the slab stands.
+ * The allocator below the slab: runs of 4 KiB blocks in large regions.
  *
  * 1. A region comes from the memory port and is at most 1 GiB. A run never crosses regions.
- * 2. Addresses are Uint32 in units of 16 bytes: region number above, unit within the region below.
- *    Bits are taken of unit and block numbers only, never of a byte offset.
- * 3. Region 0 does not exist, so that address 0 and block 0 mean "none".
- * 4. Free runs hang in lists by the power of two of their length and merge with free neighbours at
- *    once (boundary tags; Knuth 2.5, algorithm C).
- * 5. A run longer than a region gets a region of its own, which is given back when the run is freed.
- *    Other regions are dropped in the background once they are empty, except for one spare.
+ * 2. An address is a Uint32 in units of 16 bytes. Its high bits select the region, its low bits the
+ *    unit. Bit operations apply only to unit and block numbers, never to byte offsets.
+ * 3. Region 0 does not exist, so address 0 and block 0 mean "none".
+ * 4. There is one free list per power of two of the run length. A freed run merges with its free
+ *    neighbours at once (boundary tags; Knuth 2.5, algorithm C).
+ * 5. A run longer than a region gets its own region, which is freed with the run. Background work
+ *    drops other empty regions, except for one spare.
  *
  *     region 1: [ run of 16 ][ free 3 ][ run of 5 ][ free … ]
  *                 length at    length at both ends of a free run
  *                 its first block
  *
- * It deliberately has no limit but its addresses: what may be stored is decided by the quota in logical
- * bytes, whose own bound (QUOTA_BYTES_MAX) keeps well below them. When the memory port has no more, it
- * throws and the node stops.
+ * The address space is the only limit here. The quota limits logical bytes, and QUOTA_BYTES_MAX is
+ * well below the address space. If memory runs out, the port throws and the node stops.
  */
 import { assert } from '../../base/assert.ts';
 import type { Scout } from '../../base/scout.ts';
@@ -32,7 +31,7 @@ const BINS = 32;
 const REGIONS_FIRST = 64;
 const EMPTY = new Uint8Array(0);
 
-/** How many runs of a list are looked at before the next longer list is asked. */
+/** How many runs of one free list to try before moving to a list of longer runs. */
 const FIT_TRIES_MAX = 16;
 
 export class Blocks {
@@ -43,9 +42,9 @@ export class Blocks {
   readonly unitShift: number;
   readonly #unitMask: number;
   readonly #regions: Uint8Array[] = [EMPTY];
-  /** By region: where it begins, as the scout says it. */
+  /** The native base address of each region. */
   regionPlaces = new Float64Array(REGIONS_FIRST);
-  /** Who goes ahead of look-ups; null: they go by themselves. */
+  /** Native key lookup; null: lookups run in TypeScript. */
   readonly scout: Scout | null;
   readonly #vacantRegions: number[] = [];
   /** Length of the run that a block begins or, if the run is free, ends. */
@@ -55,11 +54,11 @@ export class Blocks {
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
   readonly #bins = new Int32Array(BINS);
-  /** By region: blocks from its start that were ever taken. */
+  /** The high-water mark of each region, in blocks. */
   readonly #touched: number[] = [0];
   freeBlocks = 0;
   reservedBytes = 0;
-  /** Of the reserved bytes, what was ever handed out: the rest costs no memory yet. */
+  /** Reserved bytes that were ever allocated. The rest uses no physical memory yet. */
   touchedBytes = 0;
 
   constructor(allocate: (bytes: number) => Uint8Array, regionBytes: number, scout: Scout | null) {
@@ -78,17 +77,17 @@ export class Blocks {
     this.blocksPerRegion = regionBytes / BLOCK_BYTES;
   }
 
-  /** By number; those that were given back are empty. */
+  /** Indexed by region number. Freed regions are empty arrays. */
   get regions(): readonly Uint8Array[] {
     return this.#regions;
   }
 
-  /** The region in which the unit address lies. */
+  /** The region that contains the address. */
   bytesAt(address: number): Uint8Array {
     return this.#regions[address >>> this.unitShift]!;
   }
 
-  /** Where in its region the unit address lies, in bytes. */
+  /** The byte offset of the address in its region. */
   offsetAt(address: number): number {
     return (address & this.#unitMask) * UNIT_BYTES;
   }
@@ -103,7 +102,7 @@ export class Blocks {
     return this.#runBlocks[block]!;
   }
 
-  /** The first block of a run of `count` blocks. */
+  /** Allocates a run of `count` blocks and returns its first block. */
   take(count: number): number {
     assert(count > 0, 'internal', 'empty run');
     if (count > this.blocksPerRegion) return this.#takeRegion(count);
@@ -120,11 +119,15 @@ export class Blocks {
     return run;
   }
 
-  /** Gives back the run that begins at `block`. */
+  /** Frees the run that starts at `block`. */
   give(block: number): void {
     let first = block;
     let length = this.#runBlocks[block]!;
-    assert(length > 0 && this.#isFree[block] === 0, 'internal', 'freed a run that is not taken');
+    assert(
+      length > 0 && this.#isFree[block] === 0,
+      'internal',
+      'freed a run that is not allocated',
+    );
     if (length > this.blocksPerRegion) {
       this.#dropRegion(block, length);
       return;
@@ -181,7 +184,7 @@ export class Blocks {
         assert(this.#runBlocks[run + length - 1] === length, 'internal', 'free run ends elsewhere');
         const right = run + length;
         const isJoined = right % this.blocksPerRegion === 0 || this.#isFree[right] === 0;
-        assert(isJoined, 'memory-bound', 'free runs lie beside each other, and are not joined');
+        assert(isJoined, 'memory-bound', 'adjacent free runs are not merged');
         count += length;
       }
     }

@@ -1,14 +1,14 @@
 /**
- * The state hash: a chain over the entries, by which replicas notice at once that they differ.
+ * The state hash: a hash chain over the entries. It lets replicas detect divergence at once.
  *
  *   chain = wyhash64(bytes, seed 0) of
- *     0  u64 chain before            16  u64 revision
+ *     0  u64 previous chain          16  u64 revision
  *     8  u32 header CRC of the entry 24  u64 live keys
  *    12  u32 command count           32  u64 logical bytes
  *                                    40  one outcome byte per command
  *
- * It covers what the commands did and answered; the content itself is covered by the digest. What
- * expires between commands shows in live keys and logical bytes.
+ * The chain covers the effects and outcomes of commands. The digest covers the content. Expiry
+ * between commands shows in live keys and logical bytes.
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { EntryHeader } from '../entry.ts';

@@ -1,9 +1,9 @@
 /**
- * The doors through which everything changes: records, the whole table, sessions.
+ * The entry points for all changes to records, the table and sessions.
  *
- * A snapshot under way must hear of a change before it happens, to save the old form if that is not
- * written yet. So nothing else calls the table's `store` and `remove` or the sessions' `use` and
- * `end`.
+ * A running snapshot must see each change first, to save the old version if it has not written it
+ * yet. So commands never call the table's `store` and `remove`, or the sessions' `use` and `end`,
+ * directly.
  */
 
 import { copyBytes } from '../../base/copy.ts';
@@ -15,7 +15,7 @@ import { Table, tableHash } from './table.ts';
 
 const NOWHERE = -1;
 
-/** Puts the record described by `scratch.write` in the place located last. */
+/** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
@@ -35,8 +35,8 @@ export function storeRecord(state: StoreState): void {
 }
 
 /**
- * Whether the record may take the place of the one it replaces: most overwrites are as long as what
- * they overwrite, and what that touched is in the cache. Nothing of the new one may come from there.
+ * Whether the new record can overwrite the old one in place. Most overwrites keep the size, and the
+ * old record is in the CPU cache. The new bytes must not come from the same region.
  */
 function isRewritable({ table, slab, scratch }: StoreState, units: number): boolean {
   if (table.address === 0) return false;
@@ -46,7 +46,7 @@ function isRewritable({ table, slab, scratch }: StoreState, units: number): bool
   return unitsOfRecord(bytes, slab.offsetAt(table.address)) === units;
 }
 
-/** `keyAt`: where the key stands already, if anywhere. */
+/** `keyAt`: the offset of the key if it is already in place, else -1. */
 function writeRecord({ slab, table, scratch }: StoreState, address: number, keyAt: number): void {
   const { record, write } = scratch;
   const bytes = slab.bytesAt(address);
@@ -76,13 +76,13 @@ export function removeRecord(state: StoreState): void {
   state.table.remove();
 }
 
-/** Puts another table in place of the present one, which is freed later. */
+/** Replaces the current table. The old one is freed later. */
 export function swapTable(state: StoreState, table: Table): void {
   retireTable(state, state.table);
   state.table = table;
 }
 
-/** Leaves a table to be freed in slices. */
+/** Queues a table to be freed incrementally. */
 export function retireTable(state: StoreState, table: Table): void {
   state.retired.push({ table, shard: 0, slot: table.shards[0]!.length });
 }
@@ -91,7 +91,7 @@ export function newTable(state: StoreState, seed: string): Table {
   return new Table(state.slab, tableHash(seed));
 }
 
-/** Marks a use of the session, with the floor that its command names. */
+/** Records a use of the session, with the floor from its command. */
 export function useSession(state: StoreState, session: Session, floor: number): void {
   state.snapshot?.saveSession(session);
   dropFullSnapshot(state);
@@ -113,7 +113,7 @@ function saveRecord(state: StoreState): void {
   dropFullSnapshot(state);
 }
 
-/** Apply never waits for a snapshot: the snapshot goes. */
+/** Abandons a snapshot whose buffer is full, because apply never waits for one. */
 function dropFullSnapshot(state: StoreState): void {
   if (state.snapshot === null || !state.snapshot.isFull) return;
   state.snapshot = null;

@@ -1,8 +1,8 @@
 /**
  * The store's invariants.
  *
- * `checkStore` is cheap enough for every step: the counters, and one shard in full, the next one at
- * the next index. `checkWholeStore` looks at everything, the slab's bookkeeping included.
+ * `checkStore` is cheap enough for every step. It checks the counters and one shard, chosen by the
+ * applied index. `checkWholeStore` checks everything, including the slab's bookkeeping.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -30,7 +30,7 @@ export function checkWholeStore(state: StoreState): void {
   checkMemory(state);
 }
 
-/** What is in use is a record of some table: nothing was forgotten without being given back. */
+/** Checks for leaks: all allocated memory belongs to a record of some table. */
 function checkMemory({ table, retired, loading, slab }: StoreState): void {
   const tables = new Set([table, ...retired.map((old) => old.table)]);
   if (loading !== null && loading.table !== null) tables.add(loading.table);
@@ -51,7 +51,7 @@ function unitsHeldBy({ shards, slab }: Table): number {
   return units;
 }
 
-/** What the slab sets aside for so many units: a slot of their class, or whole blocks. */
+/** The units that the slab allocates for a record: a slot of its size class, or whole blocks. */
 function unitsTaken(units: number): number {
   if (units <= EXACT_UNITS_MAX) return units;
   if (units > PAGED_UNITS_MAX) return Math.ceil(units / BLOCK_UNITS) * BLOCK_UNITS;
@@ -75,7 +75,7 @@ function checkCounters(state: StoreState): void {
   assert(sessions.resultBytes >= 0, 'sessions', 'result bytes below zero');
 }
 
-/** Checks one shard; answers its logical bytes. */
+/** Checks one shard and returns its logical bytes. */
 function checkShard(state: StoreState, index: number): number {
   const { table } = state;
   const shard = table.shards[index]!;
@@ -87,11 +87,11 @@ function checkShard(state: StoreState, index: number): number {
   for (let slot = shard.usedFrom(0); slot < shard.length; slot = shard.usedFrom(slot + 1)) {
     const address = shard.slots[2 * slot + 1]!;
     const record = checkRecord(state, address);
-    assert(record.revision <= state.revision, 'state-machine-safety', 'a revision of the future');
+    assert(record.revision <= state.revision, 'state-machine-safety', 'record revision too high');
     logicalBytes += record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
-      assert(shard.expiry.holds(address), 'state-machine-safety', 'a deadline of another record');
+      assert(shard.expiry.holds(address), 'state-machine-safety', 'record not in the expiry heap');
     }
     table.hashRecord(address);
     digest.add(table.elementOf(address));
@@ -102,11 +102,11 @@ function checkShard(state: StoreState, index: number): number {
     count++;
   }
   assert(count === shard.count, 'internal', 'shard miscounted');
-  assert(deadlines === shard.expiry.count, 'internal', 'expiry index out of step');
+  assert(deadlines === shard.expiry.count, 'internal', 'expiry heap miscounted');
   assert(
     digest.low === shard.digest.low && digest.high === shard.digest.high,
     'state-hash',
-    'the digest of a shard is not that of its records',
+    'shard digest does not match its records',
   );
   shard.expiry.check();
   return logicalBytes;
@@ -120,12 +120,12 @@ function checkRecord(state: StoreState, address: number): ReturnType<typeof newR
   return record;
 }
 
-/** A record stands at its home or behind it, and no slot between is empty. */
+/** A record is at or after its home slot, with no empty slot in between. */
 function checkPlace(shard: Shard, slot: number, high: number): void {
   const home = shard.home(high);
-  assert(shard.slots[2 * slot] === high, 'internal', 'a slot with another hash than its record');
-  assert(slot >= home, 'internal', 'a record before its home');
+  assert(shard.slots[2 * slot] === high, 'internal', 'slot hash does not match its record');
+  assert(slot >= home, 'internal', 'record before its home slot');
   for (let between = home; between < slot; between++) {
-    assert(shard.slots[2 * between + 1] !== 0, 'internal', 'a gap between home and place');
+    assert(shard.slots[2 * between + 1] !== 0, 'internal', 'empty slot in a probe sequence');
   }
 }

@@ -1,18 +1,19 @@
 /**
- * What each command does to the state. One function a command; each pushes exactly one row.
+ * The write commands. Each has one function, which pushes exactly one result row.
  *
- * 1. A command is decided by the entry and the state alone, so every replica answers alike, refusals
- *    included. A flag that an operation does not know is MALFORMED, never ignored.
- * 2. A key whose deadline has passed in log time counts as absent; a write that meets one removes it
- *    first. A write with a deadline that has passed already removes the key.
- * 3. A row's revision is the one the command got if it changed state; for a failed condition the
- *    present record's; for an opened session its id; otherwise 0.
- * 4. Values of rows: RETURN_OLD the old value (OK without one: there was none); a failed condition
- *    the present value; INCREMENT the new number and APPEND the new length, both in decimal ASCII.
- * 5. The quota refuses only what would raise the logical bytes above it.
+ * 1. A result depends only on the entry and the state, so all replicas return the same, even for
+ *    errors. An unsupported flag is MALFORMED, never ignored.
+ * 2. A key that has expired in log time counts as absent, and a write to it removes it first. A
+ *    write with a deadline in the past removes the key.
+ * 3. A row's revision is the new revision if the command changed state, the current record's if a
+ *    condition failed, the id for a new session, and otherwise 0.
+ * 4. A row's value is the old value for RETURN_OLD (status OK if there was none), or the current
+ *    value if a condition failed. INCREMENT returns the new number and APPEND the new length, both
+ *    in decimal ASCII.
+ * 5. The quota rejects only writes that would raise the logical bytes above it.
  *
- * INCREMENT, APPEND, EXPIRE and PERSIST leave the value's deadline or value alone; PUT and
- * COMPARE_AND_SWAP drop the deadline unless told DEADLINE or KEEP_DEADLINE.
+ * INCREMENT and APPEND keep the deadline. EXPIRE and PERSIST keep the value. PUT and
+ * COMPARE_AND_SWAP clear the deadline unless DEADLINE or KEEP_DEADLINE is set.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32 } from '../../base/bytes.ts';
@@ -31,7 +32,7 @@ import { isWellFormed } from './well-formed.ts';
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const NONE = new Uint8Array(0);
 
-/** Applies the command of `view`, whose bytes are `bytes`; sessions are the caller's business. */
+/** Executes the command that `view` describes in `bytes`. The caller handles sessions. */
 export function execute(
   state: StoreState,
   bytes: Uint8Array,
@@ -71,7 +72,7 @@ export function execute(
       openSession(state, lane);
       return;
     case OPERATION.CLOSE_SESSION:
-      // Within a session apply.ts has closed it; there is none here.
+      // apply.ts closes sessions, so a command that gets here has no session.
       refuse(lane, STATUS.MALFORMED);
       return;
     default:
@@ -101,7 +102,7 @@ function put(state: StoreState, bytes: Uint8Array, view: CommandView, lane: Resu
   writeValue(state, view, lane);
 }
 
-/** The value of `view`: u32 length of the expected value or ABSENT, the expected, the new one. */
+/** The operand is a u32 (expected length, or ABSENT), the expected value, then the new value. */
 function compareAndSwap(
   state: StoreState,
   bytes: Uint8Array,
@@ -207,7 +208,7 @@ function flushAll(state: StoreState, lane: ResultLane): void {
   swapTable(state, newTable(state, state.settings!.tableSeed));
 }
 
-/** When all places are taken, the session used longest ago makes room. */
+/** At the session limit, evicts the least recently used session. */
 function openSession(state: StoreState, lane: ResultLane): void {
   const { sessions, settings } = state;
   const oldest = sessions.count >= settings!.sessionsMax ? sessions.oldest() : null;
@@ -233,7 +234,7 @@ function changeSettingsOf(
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
 }
 
-/** Locates the key and decodes its record, which is removed if its deadline has passed. */
+/** Decodes the key's record into `scratch.record`, or removes it if expired. False: absent. */
 function meet(state: StoreState, bytes: Uint8Array, view: CommandView): boolean {
   const { table } = state;
   const { record, write } = state.scratch;
@@ -258,7 +259,7 @@ function equalsValue(state: StoreState, bytes: Uint8Array, at: number, count: nu
   return true;
 }
 
-/** Writes head and tail as PUT and COMPARE_AND_SWAP do: with the deadline that the flags say. */
+/** Writes head and tail for PUT and COMPARE_AND_SWAP. The flags decide the deadline. */
 function writeValue(state: StoreState, view: CommandView, lane: ResultLane): void {
   const { record, write } = state.scratch;
   const exists = state.table.address !== 0;
@@ -284,7 +285,7 @@ function writeValue(state: StoreState, view: CommandView, lane: ResultLane): voi
   storeRecord(state);
 }
 
-/** Writes head and tail as INCREMENT and APPEND do: the deadline stays. */
+/** Writes head and tail for INCREMENT and APPEND. Keeps the deadline. */
 function rewriteValue(
   state: StoreState,
   exists: boolean,
@@ -303,7 +304,7 @@ function rewriteValue(
   storeRecord(state);
 }
 
-/** The record met last, with another deadline and the present revision. */
+/** Rewrites the located record with a new deadline and the current revision. */
 function rewriteDeadline(state: StoreState, deadline: number): void {
   const { record, write } = state.scratch;
   setHead(state, record.bytes, record.valueAt, record.valueBytes);
@@ -313,7 +314,7 @@ function rewriteDeadline(state: StoreState, deadline: number): void {
   storeRecord(state);
 }
 
-/** Why the value under way may not be written, or OK. */
+/** Checks the pending write against the size limit and the quota. Returns a status. */
 function refusalOf(state: StoreState): number {
   const { record, write } = state.scratch;
   const { table } = state;
@@ -327,7 +328,7 @@ function refusalOf(state: StoreState): number {
   return raised > 0 && isOver ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }
 
-/** Takes a revision and answers OK, or VALUE with the old value where that was asked for. */
+/** Advances the revision and pushes OK, or VALUE with the old value for RETURN_OLD. */
 function pushChanged(state: StoreState, view: CommandView, lane: ResultLane): void {
   const { record } = state.scratch;
   const revision = nextRevision(state);
@@ -338,7 +339,7 @@ function pushChanged(state: StoreState, view: CommandView, lane: ResultLane): vo
   }
 }
 
-/** Answers with the record met last, or with nothing if the key is absent. */
+/** Pushes `status` with the located record's value, or with no value if the key is absent. */
 function pushCurrent(state: StoreState, lane: ResultLane, status: number): void {
   const { record } = state.scratch;
   if (state.table.address === 0) refuse(lane, status);

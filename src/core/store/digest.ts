@@ -1,12 +1,12 @@
 /**
- * Additive digests: a content's digest is the sum of its elements' digests, so that order does not
- * matter and one element is replaced by a subtraction and an addition.
+ * Additive digests. The content's digest is the sum of its elements' digests. Order does not
+ * matter, and replacing an element takes one subtraction and one addition.
  *
- * 1. An element is absorbed word by word into two 32-bit lanes with different multipliers; each
- *    step is a bijection of the lane for a given word (xor, odd multiplication, xor-shift).
+ * 1. An element is mixed word by word into two 32-bit lanes with different multipliers. For a given
+ *    word, each step is a bijection of the lane (xor, odd multiplication, xor-shift).
  * 2. Sums are modulo 2^32 in each lane.
  *
- * It finds divergence and damage, not forgery: whoever may write the state may also forge it.
+ * The digest detects divergence and corruption. It does not detect deliberate tampering.
  */
 
 const TWO_32 = 0x1_0000_0000;
@@ -27,10 +27,10 @@ export class Sum {
 }
 
 /**
- * One element under way. `begin`, then words, then `end`. Reused.
+ * A reusable hasher for one element. Call `begin`, add words, then call `end`.
  *
- * Inside, lanes are signed: V8 keeps a signed 32-bit field as an integer, and an unsigned one as a
- * double that is converted back and forth with every word.
+ * The lanes are signed internally. V8 stores a signed 32-bit field as an integer, but an unsigned
+ * one as a double that it converts for every word.
  */
 export class Element {
   #low = 0;
@@ -56,7 +56,7 @@ export class Element {
     this.#high = high ^ (high >>> 13);
   }
 
-  /** A whole number up to 2^53 - 1, as two words. */
+  /** Adds an integer up to 2^53 - 1 as two words. */
   number(value: number): void {
     // ToInt32 is modulo 2^32, for any whole number.
     this.word(value | 0);

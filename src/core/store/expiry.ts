@@ -1,12 +1,11 @@
 /**
- * One shard's keys that have a deadline, in the order (deadline, hash, key): a binary heap in typed
+ * One shard's keys that have a deadline, ordered by (deadline, hash, key): a binary heap in typed
  * arrays (Williams 1964).
  *
- * 1. Every such record knows its place in the heap, so that it leaves when the deadline changes or
- *    the key goes; nothing stale piles up. Rejected: lazy removal, whose leftovers grow without
- *    bound when one key's deadline is renewed again and again.
- * 2. The order is total and made of content alone: two replicas whose heaps are shaped differently
- *    take keys out in the same order.
+ * 1. Each record stores its heap index, so a delete or a new deadline removes it at once. With lazy
+ *    removal, renewing one key's deadline would pile up stale items without bound.
+ * 2. The order is total and depends only on content. Replicas expire keys in the same order even if
+ *    their heaps have different shapes.
  */
 import { assert } from '../../base/assert.ts';
 import { heapPlace, setHeapPlace } from './record.ts';
@@ -16,7 +15,7 @@ import type { Slab } from './slab.ts';
 export type RecordOrder = (left: number, right: number) => number;
 
 const SIZE_MIN = 4;
-/** Most shards of a small table hold no deadline: they share what holds nothing. */
+/** Most shards of a small table have no deadlines, so they share these empty arrays. */
 const NO_DEADLINES = new Float64Array(0);
 const NO_ADDRESSES = new Uint32Array(0);
 
@@ -37,12 +36,12 @@ export class ExpiryHeap {
     return this.count === 0 ? Number.POSITIVE_INFINITY : this.#deadlines[0]!;
   }
 
-  /** Memory that it holds. */
+  /** Memory that the heap uses. */
   get bytes(): number {
     return this.#deadlines.byteLength + this.#addresses.byteLength;
   }
 
-  /** The record that goes first. */
+  /** The record that expires first. */
   get first(): number {
     assert(this.count > 0, 'internal', 'no deadline in this shard');
     return this.#addresses[0]!;
@@ -68,7 +67,7 @@ export class ExpiryHeap {
     if (last > SIZE_MIN && last * 4 < this.#deadlines.length) this.#resize(last * 2);
   }
 
-  /** The record moved; its new bytes already say where it stands here. */
+  /** Updates the address of a moved record. The copy already holds its heap index. */
   moved(from: number, to: number): void {
     const place = heapPlace(this.#slab.bytesAt(to), this.#slab.offsetAt(to));
     assert(this.#addresses[place] === from, 'internal', 'expiry heap lost a record');
@@ -87,17 +86,17 @@ export class ExpiryHeap {
     return passed;
   }
 
-  /** Whether a record that says it stands here does. */
+  /** Whether the heap has the record at the index that the record stores. */
   holds(address: number): boolean {
     const place = heapPlace(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
     return place < this.count && this.#addresses[place] === address;
   }
 
-  /** Heap order and every record's own idea of its place; for check(). */
+  /** Checks the heap order and each record's heap index. */
   check(): void {
     for (let place = 0; place < this.count; place++) {
       const address = this.#addresses[place]!;
-      assert(this.#placeOf(address) === place, 'internal', 'record stands elsewhere in the heap');
+      assert(this.#placeOf(address) === place, 'internal', 'record has a wrong heap index');
       if (place === 0) continue;
       const parent = (place - 1) >>> 1;
       assert(

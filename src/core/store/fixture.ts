@@ -1,6 +1,6 @@
 /**
- * For the tests of this folder: a store in small regions, entries and reads in one line, and a dump
- * of everything that replicas must agree on.
+ * Test helpers: a store with small regions, builders for entries and reads, and a dump of the
+ * replicated state.
  */
 import { concatBytes, getU32, toHex } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';

@@ -1,4 +1,4 @@
-/** The footprint counts what is there: content to the byte, memory to the block. */
+/** The footprint counts content in bytes and memory in blocks. */
 import { expect, test } from 'vitest';
 import { type Command, Replica } from './fixture.ts';
 import { overheadPerKey, storeFootprint } from './footprint.ts';
@@ -35,7 +35,7 @@ test('a region counts as far as it was touched, and reserved in full', () => {
   expect(reservedBytes).toBeGreaterThanOrEqual(4 * REGION_BYTES);
 });
 
-test('what was touched and given back is still counted, and used again before anything else', () => {
+test('freed memory still counts as touched, and is reused first', () => {
   const replica = Replica.formed();
   replica.run([put(1, 200_000), put(2, 3_000)]);
   const before = storeFootprint(replica.state).regionBytes;
@@ -45,7 +45,7 @@ test('what was touched and given back is still counted, and used again before an
   expect(storeFootprint(replica.state).regionBytes).toBe(before + REGION_BYTES);
 });
 
-test('a region of its own is gone with its record', () => {
+test('a dedicated region is freed with its record', () => {
   const replica = Replica.formed();
   replica.run([put(1, 10)]);
   const before = storeFootprint(replica.state).regionBytes;
@@ -55,7 +55,7 @@ test('a region of its own is gone with its record', () => {
   expect(storeFootprint(replica.state).regionBytes).toBe(before);
 });
 
-test('deadlines cost room in the expiry index', () => {
+test('deadlines use memory in the expiry index', () => {
   const replica = Replica.formed();
   replica.run([put(1, 10)]);
   const before = storeFootprint(replica.state).tableBytes;

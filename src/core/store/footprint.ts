@@ -1,11 +1,11 @@
 /**
- * What the store's memory goes into: for benches and operators, never for apply.
+ * The store's memory use, for benchmarks and operators. Apply never depends on it.
  *
- * 1. A byte counts when it was touched. A region is reserved at once, but the operating system gives
- *    pages only for what is written; freed blocks count as touched until their region is dropped.
- * 2. Tables and heaps count in full, whether used or not, and so do the tables of blocks, which are
- *    made for a whole region at once.
- * 3. Sessions, and what a snapshot under way keeps, are not in here: they are not per key.
+ * 1. A byte counts once it is touched. The operating system backs only the written pages of a
+ *    reserved region. Freed blocks count as touched until their region is dropped.
+ * 2. Hash tables and heaps count at full capacity. So does block metadata, which is allocated for a
+ *    whole region at once.
+ * 3. Sessions and snapshot buffers do not count, because they are not a cost per key.
  */
 import { UNIT_BYTES } from './blocks.ts';
 import type { StoreState } from './state.ts';
@@ -15,17 +15,17 @@ export interface StoreFootprint {
   readonly keys: number;
   /** Σ(key + value). */
   readonly contentBytes: number;
-  /** Regions: what was ever written, records and free room. */
+  /** Region bytes that were ever written: records and free space. */
   readonly regionBytes: number;
-  /** Of these: blocks in use. The others are free for reuse. */
+  /** The part of `regionBytes` in allocated blocks. The rest is free for reuse. */
   readonly heldBytes: number;
-  /** Of these: records, rounded up to units. */
+  /** The part of `heldBytes` in records, rounded up to units. */
   readonly recordBytes: number;
-  /** Hash slots and expiry heaps, those of a table being freed included. */
+  /** Hash slots and expiry heaps, including those of retired tables. */
   readonly tableBytes: number;
-  /** What each block is for, those not touched yet included. */
+  /** Block metadata, including that of untouched blocks. */
   readonly bookkeepingBytes: number;
-  /** Regions and their bookkeeping as they were asked of the memory port. */
+  /** The full size of all regions, plus their metadata. */
   readonly reservedBytes: number;
 }
 
@@ -46,8 +46,8 @@ export function storeFootprint({ table, slab, retired }: StoreState): StoreFootp
 }
 
 /**
- * Bytes per key beyond key and value; 0 without keys. It counts what was ever touched: a store whose
- * values have shrunk shows what it needed before.
+ * Bytes per key beyond key and value; 0 without keys. It counts all touched memory, so a store
+ * whose values have shrunk shows its earlier peak.
  */
 export function overheadPerKey(footprint: StoreFootprint): number {
   const { keys, contentBytes, regionBytes, tableBytes, bookkeepingBytes } = footprint;

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../base/text.ts';
 import { LookAhead } from './look-ahead.ts';
 
-describe('keys that are looked ahead for', () => {
+describe('prefetched keys', () => {
   const bytes = asciiBytes('one two three');
 
-  test('are found in their order, those that are passed over left behind', () => {
+  test('are found in order, and skipped ones are dropped', () => {
     const ahead = new LookAhead();
     ahead.begin(bytes);
     ahead.add(0, 3);
@@ -17,7 +17,7 @@ describe('keys that are looked ahead for', () => {
     expect(ahead.rowOf(bytes, 4)).toBe(-1);
   });
 
-  test('bring the checksum of their own value, once there is one', () => {
+  test('have the checksum of their value once it is computed', () => {
     const ahead = new LookAhead();
     ahead.begin(bytes);
     ahead.add(0, 3, 4, 7);
@@ -34,7 +34,7 @@ describe('keys that are looked ahead for', () => {
     expect(ahead.crcOf(bytes, 10, 13)).toBe(-1);
   });
 
-  test('count for their own bytes only, and until they are forgotten', () => {
+  test('are valid only for their own buffer, until a reset', () => {
     const ahead = new LookAhead();
     ahead.begin(bytes);
     ahead.add(0, 3);

@@ -1,18 +1,18 @@
 /**
- * Keys that will be located soon, found together.
+ * Prefetches a batch of keys that the store will soon look up.
  *
- * A look-up waits for memory twice: for its slot and for its record. One after the other those waits
- * are half of what a GET costs; begun for many keys at once they overlap. A scout finds them all in one
- * call; without one they are hashed together, and what their look-ups will read is read.
+ * A lookup has two cache misses, for the slot and for the record. They are half the cost of a GET.
+ * In a batch they overlap. Native key lookup finds all keys in one call. Without it, the table
+ * hashes the keys and touches their slots and records.
  *
- * 1. What is found counts only for the same bytes at the same place, which must not change until
- *    `forget`; and for as long as the keys of its shard stay in their slots (table-map.ts).
- * 2. A scout also computes the CRCs of values that will be stored.
- * 3. Keys are located in the order in which they were added; one that is not costs a hash, no more.
+ * 1. A result is valid only for the same buffer and offset, and while no slot of its shard shifts
+ *    (table-map.ts). The buffer must not change until `reset`.
+ * 2. Native key lookup also computes the CRCs of the values to store.
+ * 3. The caller locates keys in the order it added them. A key out of order costs one extra hash.
  */
 import type { FoundKeys } from '../../base/scout.ts';
 
-/** As many as the cache and a processor's outstanding loads have a use for. */
+/** Batch size, chosen to suit the CPU cache and the processor's outstanding loads. */
 export const LOOK_AHEAD_KEYS = 64;
 
 const NONE = new Uint8Array(0);
@@ -25,23 +25,23 @@ export class LookAhead implements FoundKeys {
   readonly to = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly high = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly low = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** Of the read that asks for the key and nothing else (GET): its bytes; 0: it is another. */
+  /** The size of the command if it is a GET, else 0. */
   readonly plainBytes = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** Of the value that will be stored under the key; equal: none. */
+  /** The range of the value to store under the key; empty if there is none. */
   readonly valueFrom = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly valueTo = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly valueCrc = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** Whether `valueCrc` says anything. */
+  /** Whether `valueCrc` is filled in. */
   hasCrcs = false;
-  /** Whether `slot` and `address` are what a scout has found. */
+  /** Whether native key lookup has filled in `slot` and `address`. */
   isFound = false;
   readonly slot = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** Without a scout: what the key's place held, or 0. */
+  /** The record's address, or 0. Without native key lookup it is only a prefetch hint. */
   readonly address = new Uint32Array(LOOK_AHEAD_KEYS);
-  /** What was read, so that reading is no dead code. */
+  /** Stores the prefetched bytes so that the compiler cannot remove the reads. */
   touched = 0;
 
-  /** Forgets what was added, and takes keys of `bytes` from now on. */
+  /** Starts an empty batch of keys in `bytes`. */
   begin(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.count = 0;
@@ -75,7 +75,7 @@ export class LookAhead implements FoundKeys {
     return isIt ? this.valueCrc[row]! : -1;
   }
 
-  /** The row of the key that begins at `from`; -1: it was not looked ahead for. */
+  /** The row of the key that starts at `from`; -1 if it was not prefetched. */
   rowOf(bytes: Uint8Array, from: number): number {
     if (bytes !== this.#bytes) return -1;
     while (this.#next < this.count && this.from[this.#next]! < from) this.#next++;

@@ -1,4 +1,4 @@
-/** What a key costs beyond its own bytes: at most 64, also when sizes have shifted. */
+/** The overhead per key is at most 64 bytes, even after value sizes change. */
 import { expect, test } from 'vitest';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
 import { OPERATION } from '../types.ts';
@@ -32,14 +32,14 @@ function randomPut(prng: Prng, low: number, high: number): Command {
   return { operation: 1, key: keyOf(nextBelow(prng, KEYS)), value };
 }
 
-/** One record of each size, each in a page of its own; then none. */
+/** Stores one record of each size, each in its own slab page, then removes them. */
 function leaveRoomBehind(replica: Replica, sizes: number): void {
   const keys = Array.from({ length: sizes }, (_, n) => n);
   replica.run(keys.map((n) => ({ operation: 1, key: keyOf(n), value: new Uint8Array(32 * n) })));
   replica.run(keys.map((n) => ({ operation: 2, key: keyOf(n) })));
 }
 
-test('records move together however much room was free once', () => {
+test('compaction runs regardless of how much space was free earlier', () => {
   const replica = Replica.formed({}, { regionBytes: 65_536 });
   leaveRoomBehind(replica, 60);
   const value = new Uint8Array(4_200);
@@ -51,7 +51,7 @@ test('records move together however much room was free once', () => {
   checkWholeStore(replica.state);
 });
 
-test('whoever fills and flushes in a loop does not outrun the freeing of old tables', () => {
+test('a loop of fills and flushes does not outrun the freeing of old tables', () => {
   const replica = Replica.formed({}, { regionBytes: 1024 * 1024 });
   const fill = Array.from({ length: 200 }, (_, n) => {
     return { operation: OPERATION.PUT, key: keyOf(n), value: new Uint8Array(100) };
@@ -64,14 +64,14 @@ test('whoever fills and flushes in a loop does not outrun the freeing of old tab
   expect(most).toBeLessThan(10);
 });
 
-/** Records in pages of their own kind, so many that probes are long in each shard. */
+/** Records of one size class, enough for long probe sequences in each shard. */
 const CROWD = Array.from({ length: 6_000 }, (_, n) => ({
   operation: OPERATION.PUT,
   key: keyOf(n),
   value: new Uint8Array(40),
 }));
 
-/** Until nothing is left to free; answers how many records were moved together meanwhile. */
+/** Frees all retired tables. Returns how many records compaction moved meanwhile. */
 function clearAway(replica: Replica): number {
   const { slab } = replica.state;
   const moveOne = slab.moveOne.bind(slab);
@@ -85,7 +85,7 @@ function clearAway(replica: Replica): number {
   return moves;
 }
 
-test('records of a flushed table are moved together while it is freed, and found again', () => {
+test('compaction keeps track of the records of a flushed table while it is freed', () => {
   const replica = Replica.formed({}, { regionBytes: 65_536 });
   replica.run(CROWD);
   replica.one({ operation: OPERATION.FLUSH_ALL });
@@ -94,7 +94,7 @@ test('records of a flushed table are moved together while it is freed, and found
   expect(replica.state.slab.usedUnits).toBe(0);
 });
 
-test('records of a state that is being loaded are moved together, and found again', () => {
+test('compaction keeps track of the records of a snapshot while it loads', () => {
   const source = Replica.formed({}, { regionBytes: 65_536 });
   for (let n = 0; n < 2_000; n += BATCH) source.run(CROWD.slice(n, n + BATCH));
   const snapshot = source.snapshot();

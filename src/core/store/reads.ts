@@ -1,19 +1,19 @@
 /**
- * Reads: they change nothing, so they run on any replica at any moment.
+ * The read commands. They change nothing, so any replica can run them at any time.
  *
- * 1. A key whose deadline has passed in log time is absent, whether or not it is removed yet.
- * 2. GET answers VALUE and the record's revision, or NOT_FOUND.
- * 3. TTL answers VALUE with decimal ASCII: what is left until the deadline, counted from
- *    max(log time, the stamp that would be written now), at least 1 ms; -1 without a deadline; and
- *    NOT_FOUND with -2 for an absent key. With KEEP_DEADLINE it answers the deadline itself.
- * 4. SIZE answers VALUE with decimal ASCII: the keys that are present.
- * 5. SCAN walks in the order of h. Command: no key; value = u64 cursor, u32 count. Answer: u64 next
- *    cursor, u32 keys, u32 zero, then for each key u32 length and the key. A cursor is the h of the
- *    next key to visit: the scan goes on at h ≥ cursor, inclusive. 0 begins and 0 ends. It means the
- *    same after deletes, resizes, restarts and on other nodes; a key that is there throughout comes
- *    exactly once. Keys of one h are never torn apart, so an answer may exceed `count`.
+ * 1. A key that has expired in log time is absent, even before its removal.
+ * 2. GET returns VALUE with the record's revision, or NOT_FOUND.
+ * 3. TTL returns VALUE with the remaining time in decimal ASCII, at least 1 ms. It counts from
+ *    max(log time, the stamp a new entry would get). It returns -1 without a deadline, and
+ *    NOT_FOUND with -2 for an absent key. With KEEP_DEADLINE it returns the deadline itself.
+ * 4. SIZE returns VALUE with the number of keys in decimal ASCII.
+ * 5. SCAN iterates in hash order. Command: no key; value = u64 cursor, u32 count. Result: u64 next
+ *    cursor, u32 keys, u32 zero, then a u32 length and the bytes of each key. The scan resumes at
+ *    the first key with hash ≥ cursor. Cursor 0 marks the start and the end. A cursor stays valid
+ *    across deletes, resizes, restarts and nodes. A key that exists throughout appears exactly
+ *    once. Keys with equal hashes stay together, so a result may exceed `count`.
  *
- * What makes no sense is MALFORMED.
+ * An invalid read is MALFORMED.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, putU32 } from '../../base/bytes.ts';
@@ -42,7 +42,7 @@ export class ReadCursor {
     this.#batch = batch;
   }
 
-  /** Answers the reads with at most `ordinal` commands before them, as of now. */
+  /** Answers, from the current state, the reads that follow at most `ordinal` commands. */
   answerThrough(state: StoreState, ordinal: number, lane: ResultLane): void {
     const { count, ordinals } = this.#batch;
     while (this.#next < count && ordinals[this.#next]! <= ordinal) {
@@ -59,13 +59,13 @@ export class ReadCursor {
         if (table.ahead.plainBytes[row] === 0) this.#answerNext(state, time, lane);
         else this.#getFound(state, row, lane);
       }
-      // Nobody knows what comes behind what makes no sense.
+      // The next read is malformed, so those after it cannot be decoded either.
       if (found === 0) this.#answerNext(state, time, lane);
     }
     table.ahead.forget();
   }
 
-  /** At the keys of the next reads, as far as they make sense; answers how many. */
+  /** Prefetches the keys of the next reads, up to the first undecodable one. Returns the count. */
   #lookAhead({ table, scratch }: StoreState): number {
     const { bytes, used, count } = this.#batch;
     const { ahead } = table;
@@ -82,7 +82,7 @@ export class ReadCursor {
     return ahead.count;
   }
 
-  /** The next read is a GET, and its key was looked ahead for. */
+  /** Answers the next read, a GET whose key was prefetched. */
   #getFound(state: StoreState, row: number, lane: ResultLane): void {
     const { table } = state;
     this.#next++;
@@ -154,7 +154,7 @@ function isPresent(state: StoreState, bytes: Uint8Array): boolean {
   return isThere(state, state.table.locate(bytes, keyAt, keyAt + keyBytes));
 }
 
-/** Whether a key is present whose record was `isLocated`; it is then in `scratch.record`. */
+/** Whether a record was located and has not expired. Decodes it into `scratch.record`. */
 function isThere({ table, slab, scratch, logTime }: StoreState, isLocated: boolean): boolean {
   if (!isLocated) return false;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
@@ -188,7 +188,7 @@ function timeToLive(state: StoreState, bytes: Uint8Array, time: number, lane: Re
   }
 }
 
-/** Due keys are still in the table; those in the heaps whose deadline has passed do not count. */
+/** Counts the keys, except expired ones that are still in the table. */
 function size(state: StoreState, lane: ResultLane): void {
   let keys = state.table.keys;
   for (const shard of state.table.shards) keys -= shard.expiry.countPassed(state.logTime);
@@ -223,7 +223,7 @@ function scan(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   lane.push(STATUS.VALUE, 0, scratch.scanBytes, 0, used);
 }
 
-/** Appends the record's key to the answer, unless its deadline has passed. The new end. */
+/** Appends the record's key to the scan result unless it has expired. Returns the new end. */
 function appendKey(state: StoreState, address: number, at: number): number {
   const { scratch, slab } = state;
   const { record } = scratch;

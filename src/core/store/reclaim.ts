@@ -1,14 +1,13 @@
 /**
- * Work that may wait: freeing swapped-out tables, moving records together, shrinking shards, and
- * looking for damage. All of it in slices; none of it shows in a result.
+ * Background work: frees retired tables, compacts the slab, shrinks shards and scrubs values. It
+ * runs in slices and never affects a result.
  *
- * 1. A swapped-out table is freed shard by shard, from the last slot to the first: the probe path of
- *    what is still there runs only over slots before it, so its records can still be found (and
- *    moved) in between.
- * 2. A table that a snapshot is reading waits until the snapshot is done.
- * 3. Entries free some too, so that FLUSH_ALL in a loop cannot outrun the background.
- * 4. The scrub compares values with their CRCs: damage in memory stops the node. For a value that costs
- *    more than a slice it rests the next ones.
+ * 1. A retired table is freed shard by shard, from the last slot to the first. A probe only passes
+ *    earlier slots, so compaction can still find and move the remaining records.
+ * 2. A table is not freed while a snapshot reads it.
+ * 3. Each entry also frees some records, so FLUSH_ALL in a loop cannot outrun the background work.
+ * 4. The scrub checks values against their CRCs, and a mismatch stops the node. After a value that
+ *    exceeds one slice's budget, it skips slices to make up for it.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -19,10 +18,10 @@ import { TableWalk } from './walk.ts';
 
 /** Value bytes that cost the scrub as much as a record. */
 const SCRUB_BYTES_PER_UNIT = 512;
-/** Slices without a scrub after each pass: what fits in one is not read again at once. */
+/** Slices to skip after each pass, so that a small table is not scrubbed constantly. */
 const SCRUB_REST = 16;
 
-/** A slice of everything; `budget` is about a number of records. */
+/** Runs one slice of each job. `budget` is roughly a number of records. */
 export function doBackground(state: StoreState, budget: number): void {
   freeSome(state, budget);
   compactSome(state, budget);
@@ -31,12 +30,12 @@ export function doBackground(state: StoreState, budget: number): void {
   state.slab.blocks.dropEmptyRegions();
 }
 
-/** Whether a table waits to be freed and nothing keeps it. */
+/** Whether a retired table can be freed now. */
 export function hasReclaimable(state: StoreState): boolean {
   return nextRetired(state) !== null;
 }
 
-/** Frees about `budget` records of swapped-out tables. */
+/** Frees about `budget` records of retired tables. */
 export function freeSome(state: StoreState, budget: number): void {
   if (state.retired.length === 0) return;
   let left = budget;
@@ -47,7 +46,7 @@ export function freeSome(state: StoreState, budget: number): void {
   }
 }
 
-/** Moves at most `movesMax` records, if much room is free. */
+/** Moves at most `movesMax` records if the slab is fragmented. */
 export function compactSome(state: StoreState, movesMax: number): void {
   const { slab } = state;
   for (let moves = 0; moves < movesMax && slab.isSparse(); moves++) {
@@ -71,7 +70,7 @@ function nextRetired(state: StoreState): RetiredTable | null {
   return null;
 }
 
-/** Frees slots from `slot` down; answers what is left of the budget. */
+/** Frees slots from `slot` downward. Returns the remaining budget. */
 function freeSlice(state: StoreState, retired: RetiredTable, budget: number): number {
   const shard = retired.table.shards[retired.shard]!;
   let left = budget;

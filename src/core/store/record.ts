@@ -1,5 +1,5 @@
 /**
- * A record as it stands in the slab, from a 16-byte boundary on.
+ * The layout of a record in the slab, aligned to 16 bytes.
  *
  *   0  u32 bits 0…23 value bytes · 24…28 revision bits 48…52 · 29 key bytes bit 16
  *          · 30 has a deadline · 31 in use
@@ -10,7 +10,7 @@
  *  16  only with a deadline: u64 deadline, u32 place in the shard's expiry heap
  *   .  key, value
  *
- * 1. The hash is not kept: it is the key's, and the slot holds its upper half.
+ * 1. The record omits the hash. It follows from the key, and the slot holds its upper half.
  * 2. In memory only. Snapshots have a layout of their own (docs/formats/snapshot.md).
  */
 import { getU16, getU32, getU64, joinU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
@@ -24,10 +24,10 @@ const KEY_BIT_16 = 0x20;
 const REVISION_BITS = 0x1f;
 const TWO_32 = 0x1_0000_0000;
 
-/** A record's `deadline` when it has none: it never passes. */
+/** The `deadline` of a record that never expires. */
 export const NO_DEADLINE = Number.POSITIVE_INFINITY;
 
-/** Whether a deadline has passed at a log time: only when the time is past it. */
+/** A deadline has passed only when log time is strictly greater. */
 export const hasPassed = (deadline: number, time: number): boolean => time > deadline;
 
 /** Units that a record of this shape takes. */
@@ -118,7 +118,7 @@ export function recordKeyAt(bytes: Uint8Array, at: number): number {
   return at + ((bytes[at + 3]! & HAS_DEADLINE) === 0 ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES);
 }
 
-/** Where the record stands in its shard's expiry heap; only with a deadline. */
+/** The record's index in its shard's expiry heap. The record must have a deadline. */
 export const heapPlace = (bytes: Uint8Array, at: number): number =>
   getU32(bytes, at + HEAD_BYTES + 8);
 

@@ -1,4 +1,4 @@
-/** With a scout and without: the same answers, whatever has changed since it looked. */
+/** Results are the same with and without native key lookup, even if the table changes after it. */
 import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
@@ -9,7 +9,7 @@ import { findInMap } from './table-map.ts';
 
 const KEYS = Array.from({ length: 700 }, (_, at) => `key ${at}`);
 
-/** Finds by the arrays that it is shown, and counts what it was asked for. */
+/** A key lookup in TypeScript that counts its requests. */
 class TestScout implements Scout {
   found = 0;
 
@@ -33,7 +33,7 @@ class TestScout implements Scout {
 
 const gets = (keys: readonly string[]) => keys.map((key) => keyed(OPERATION.GET, key));
 
-test('a scout changes no answer, while tables and regions grow', () => {
+test('native key lookup changes no result while tables and regions grow', () => {
   const [plain, scouted] = [Replica.formed(), Replica.formed({}, { scout: new TestScout() })];
   for (const [round, value] of ['first', 'x'.repeat(900), ''].entries()) {
     for (const replica of [plain, scouted]) {
@@ -51,7 +51,7 @@ test('a scout changes no answer, while tables and regions grow', () => {
   );
 });
 
-test('reads take what the scout has found', () => {
+test('reads use the results of native key lookup', () => {
   const scout = new TestScout();
   const replica = Replica.formed({}, { scout });
   replica.run(KEYS.map((key) => put(key, key)));
@@ -61,12 +61,12 @@ test('reads take what the scout has found', () => {
   expect(replica.read([keyed(OPERATION.TTL, 'key 3')])[0]!.value).toBe('-1');
 });
 
-test('what changes within a batch is found where it is then', () => {
+test('a key that changes within a batch is found at its new address', () => {
   const [plain, scouted] = [Replica.formed(), Replica.formed({}, { scout: new TestScout() })];
   const remove = (key: string) => keyed(OPERATION.DELETE, key);
   for (const replica of [plain, scouted]) {
     replica.run(KEYS.map((key) => put(key, key)));
-    // All in one batch of the scout's: removed and put in again, put in twice, written elsewhere twice.
+    // In one lookup batch: keys are removed and reinserted, inserted twice, and moved twice.
     replica.run([
       ...[remove('key 1'), put('key 1', 'again'), remove('key 1'), put('key 1', 'at last')],
       ...[put('new', 'one'), put('new', 'x'.repeat(900)), remove('new'), put('new', 'two')],

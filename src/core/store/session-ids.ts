@@ -1,10 +1,10 @@
 /**
- * Ids of sessions: 1 … 2^53 - 1, drawn by a hash that comes out the same on every replica.
+ * Session ids: 1 … 2^53 - 1, derived from a hash that is the same on every replica.
  *
- * A client may outlive its cluster, or the entries that opened its session where durability is
- * `unsafe`. Its id must then be nobody's: under a stranger's, its writes would be taken for retries.
- * The table seed is each cluster's own; terms, log time and revisions do not all come again after
- * entries were lost.
+ * A client can outlive its cluster or, with `unsafe` durability, the entry that opened its session.
+ * Its id must then match no other session, or its writes would be mistaken for retries. Each
+ * cluster has its own table seed. After entries are lost, term, log time and revision do not all
+ * repeat.
  */
 import { putU64 } from '../../base/bytes.ts';
 import { SESSIONS_LEVEL } from '../settings.ts';
@@ -14,7 +14,7 @@ import { tableHash } from './table.ts';
 const HIGH_BITS = 0x1f_ffff;
 const TWO_32 = 0x1_0000_0000;
 
-/** The id of a session that is opened by the command of the present revision. */
+/** The id for a session opened at the current revision. */
 export function newSessionId(state: StoreState): number {
   const { settings, sessions, revision } = state;
   if (settings!.featureLevel < SESSIONS_LEVEL) return revision;

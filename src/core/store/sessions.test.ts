@@ -1,4 +1,4 @@
-/** Exactly once: the rules of sessions, one claim each. */
+/** Exactly-once semantics: one test per session rule. */
 import { describe, expect, test } from 'vitest';
 import { COMMAND_FLAG } from '../command.ts';
 import { encodeChanges } from '../settings.ts';
@@ -15,7 +15,7 @@ const increment = (session: number, sequence: number, lowestUnacknowledged = 0):
 const status = (row: Row): number => row.status;
 
 describe('a session', () => {
-  test('has an id that no other command, time or cluster gives again', () => {
+  test('has an id that is unique across commands, times and clusters', () => {
     const replica = Replica.formed();
     const ids = [opened(replica), opened(replica), opened(Replica.formed({ tableSeed: OTHER }))];
     ids.push(Replica.formed().one(OPEN, 1).revision);
@@ -23,7 +23,7 @@ describe('a session', () => {
     expect(ids.every((id) => Number.isSafeInteger(id) && id > 2 ** 32)).toBe(true);
   });
 
-  test('takes the next id where the one drawn is held', () => {
+  test('takes the next id if the hashed one is in use', () => {
     const id = opened(Replica.formed());
     const replica = Replica.formed();
     replica.state.sessions.open(id, 0);
@@ -40,7 +40,7 @@ describe('a session', () => {
     expect(replica.one(increment(3, 0)).value).toBe('1');
   });
 
-  test('applies a command once and answers a retry as the first time', () => {
+  test('applies a command once and returns the same result to a retry', () => {
     const replica = Replica.formed();
     const id = opened(replica);
     const first = replica.one(increment(id, 0));
@@ -49,7 +49,7 @@ describe('a session', () => {
     expect(replica.get('n').value).toBe('2');
   });
 
-  test('answers a retry in the same entry, and after a restore, as the first time', () => {
+  test('returns the same result to a retry in the same entry, and after a restore', () => {
     const replica = Replica.formed();
     const id = opened(replica);
     const [first, again] = replica.run([increment(id, 5), increment(id, 5)]);
@@ -59,7 +59,7 @@ describe('a session', () => {
     expect(copy.one(increment(id, 6)).value).toBe('2');
   });
 
-  test('keeps refusals too: a retry of a refused command is not applied later', () => {
+  test('caches errors too: a retry of a rejected command is not applied', () => {
     const replica = Replica.formed({ quotaBytes: 70 });
     const id = opened(replica);
     const large = put('k', 'x'.repeat(20), { session: id, sequence: 0, lowestUnacknowledged: 0 });
@@ -69,7 +69,7 @@ describe('a session', () => {
     expect(replica.one(large).status).toBe(STATUS.QUOTA_EXCEEDED);
   });
 
-  test('refuses a sequence below its floor, also one that an older command named', () => {
+  test('rejects a sequence below its floor, even if an older command set the floor', () => {
     const replica = Replica.formed();
     const id = opened(replica);
     replica.run([increment(id, 3, 3), increment(id, 4, 1)]);
@@ -108,7 +108,7 @@ describe('a session', () => {
     expect(replica.get('n').status).toBe(STATUS.NOT_FOUND);
   });
 
-  test('is closed by nothing but a clean CLOSE_SESSION', () => {
+  test('is closed only by a well-formed CLOSE_SESSION', () => {
     const replica = Replica.formed();
     const close = { operation: OPERATION.CLOSE_SESSION, session: opened(replica), sequence: 0 };
     expect(status(replica.one({ ...close, key: bytesOf('k') }))).toBe(STATUS.MALFORMED);
@@ -150,7 +150,7 @@ describe('results', () => {
     expect(dump(replica.restored().state)).toEqual(dump(replica.state));
   });
 
-  test('above 4 KiB of a swap that failed never say that it was applied', () => {
+  test('above 4 KiB never report a failed swap as applied', () => {
     const replica = Replica.formed();
     const id = opened(replica);
     replica.one(keyed(OPERATION.PUT, 'v', { value: bytesOf('x'.repeat(4097)) }));
@@ -170,7 +170,7 @@ describe('results', () => {
     });
   });
 
-  test('have a byte budget, within which they come back once floors rise', () => {
+  test('have a byte budget, which frees up as floors rise', () => {
     const replica = Replica.formed({ sessionResultBytesMax: 4096 });
     const id = opened(replica);
     replica.run([append(id, 0, 3000), append(id, 1, 3000), append(id, 2, 3000)]);
@@ -193,7 +193,7 @@ describe('sessions end', () => {
     expect(replica.state.sessions.count).toBe(0);
   });
 
-  test('never by a leap of log time alone, also after a restore', () => {
+  test('never from a jump of log time alone, even after a restore', () => {
     const replica = Replica.formed({ sessionIdleMs: 100 });
     const id = opened(replica);
     replica.run([], 10_000);
@@ -217,7 +217,7 @@ describe('sessions end', () => {
     expect(replica.state.sessions.count).toBe(0);
   });
 
-  test('at most N an entry; one that is due but still there counts as ended', () => {
+  test('at most N per entry; an expired one counts as ended before its removal', () => {
     const replica = Replica.formed({ sessionIdleMs: 100 }, { expiredPerEntryMax: 2 });
     const ids = Array.from({ length: 6 }, () => opened(replica));
     for (const stamp of [25, 50, 75, 100]) replica.run([], stamp);
@@ -228,7 +228,7 @@ describe('sessions end', () => {
     expect(replica.state.sessions.count).toBe(0);
   });
 
-  test('in the order of last use when there is no place for another', () => {
+  test('least recently used first at the session limit', () => {
     const replica = Replica.formed({ sessionsMax: 3 });
     const [first, second, third] = [opened(replica), opened(replica), opened(replica)];
     replica.run([increment(second, 0), increment(first, 0)]);
@@ -243,7 +243,7 @@ describe('sessions end', () => {
     expect(dump(copy.state)).toEqual(dump(replica.state));
   });
 
-  test('N an entry, the oldest first, when the settings allow fewer', () => {
+  test('N per entry, oldest first, when the limit is lowered', () => {
     const replica = Replica.formed({}, { expiredPerEntryMax: 2 });
     const ids = Array.from({ length: 6 }, () => opened(replica));
     const fewer = encodeChanges([{ name: 'sessionsMax', value: 1 }]);

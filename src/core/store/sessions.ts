@@ -1,16 +1,16 @@
 /**
  * Client sessions: exactly once (Ongaro, "Consensus: Bridging Theory and Practice", 6.3).
  *
- * 1. An id is never used twice, not even by another cluster at the same addresses (session-ids.ts).
- * 2. `floor` is the highest lowest-unacknowledged sequence the session has named. Results below it
- *    are gone; a sequence below it is refused; one at floor + 1,024 or above is refused too.
- * 3. Sessions are held in the order of their last use, which is the order of `lastUse`, a counter
- *    that every sessioned command advances. It is content: a replica restored from a snapshot ends
- *    and evicts in the same order. (An index would not do: one entry may use many sessions.)
- * 4. Result values have a byte budget of their own; status and revision are always kept, for without
- *    them a retry would be applied again. Sessions at most and the window bound their number.
+ * 1. An id is never reused, not even by another cluster at the same addresses (session-ids.ts).
+ * 2. `floor` is the highest lowest-unacknowledged sequence that the client has sent. Results below
+ *    it are dropped. A sequence outside [floor, floor + 1,024) is rejected.
+ * 3. Sessions form an LRU list, ordered by `lastUse`. Every command in a session advances that
+ *    counter. It is replicated state, so a restored replica expires and evicts in the same order. A
+ *    log index would not work, because one entry can use many sessions.
+ * 4. Cached values have their own byte budget. Status and revision are always cached, or a retry
+ *    would be applied again. The session limit and the window bound their number.
  *
- * Ending by time and eviction are decided in apply.ts; this file only does them.
+ * apply.ts decides when a session expires or is evicted.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -24,32 +24,32 @@ const VALUE_DROPPED = 0xffff_ffff;
 export interface Session {
   readonly id: number;
   floor: number;
-  /** Of the `useCount` at its last use. */
+  /** The value of `useCount` at its last use. */
   lastUse: number;
   /** Session time of its last use. */
   lastUsedTime: number;
   readonly results: ResultWindow;
-  /** The number of the snapshot that has its old form already, or never will; node-local. */
+  /** The number of the snapshot that has saved this session or must skip it. Not replicated. */
   handedTo: number;
   /** Its neighbours in the order of last use. */
   older: Session | null;
   newer: Session | null;
 }
 
-/** What a snapshot says of a session, its results apart. */
+/** The fields of a session that a snapshot stores, without its results. */
 export type SessionForm = Pick<Session, 'id' | 'floor' | 'lastUse' | 'lastUsedTime'>;
 
 export class Sessions {
-  /** Sessioned commands and openings applied so far. */
+  /** How often sessions were opened or used. */
   useCount = 0;
-  /** What idle time is measured by: log time without its leaps (apply.ts). */
+  /** The clock for idle timeouts: log time without its jumps (apply.ts). */
   time = 0;
   /** Bytes of the result values held. */
   resultBytes = 0;
   readonly digest = new Sum();
   readonly #sessions = new Map<number, Session>();
-  // A list in the order of last use. (A Map taken out of and put into at every use would be in that
-  // order too, but finds its first item by skipping all that were taken out since it was rehashed.)
+  // The LRU list. Reinserting into a Map on each use would give the same order. But to find its
+  // first item, a Map skips every item deleted since its last rehash.
   #oldest: Session | null = null;
   #newest: Session | null = null;
   readonly #element = new Element();
@@ -62,12 +62,12 @@ export class Sessions {
     return this.#sessions.get(id) ?? null;
   }
 
-  /** The session used longest ago, or null. */
+  /** The least recently used session, or null. */
   oldest(): Session | null {
     return this.#oldest;
   }
 
-  /** All of them, in the order of last use. */
+  /** All sessions, least recently used first. */
   all(): Session[] {
     const sessions: Session[] = [];
     for (let one = this.#oldest; one !== null; one = one.newer) sessions.push(one);
@@ -79,7 +79,7 @@ export class Sessions {
     return Float64Array.from(this.#sessions.keys()).sort();
   }
 
-  /** `snapshot`: the number of the one begun last, to which the session is no concern. */
+  /** `snapshot`: the number of the latest snapshot, which must skip the new session. */
   open(id: number, snapshot: number): void {
     this.useCount++;
     const session = this.restore({ floor: 0, id, lastUse: this.useCount, lastUsedTime: this.time });
@@ -89,7 +89,8 @@ export class Sessions {
   /** Adds a session as a snapshot describes it. Afterwards `sortByUse` must be called. */
   restore({ id, floor, lastUse, lastUsedTime }: SessionForm): Session {
     assert(!this.#sessions.has(id), 'sessions', 'a session id was used twice');
-    // Objects that begin alike share what the engine knows of them: ids of members are small, these are not.
+    // `id` is not the first field. V8 would share a hidden class with members, whose ids are small
+    // integers.
     const session: Session = {
       floor,
       id,
@@ -136,7 +137,7 @@ export class Sessions {
     this.digest.add(this.#elementOf(session));
   }
 
-  /** Keeps the result of `sequence`. */
+  /** Caches the result of `sequence`. */
   keep(session: Session, sequence: number, result: KeptResult): void {
     session.results.keep(session.floor, sequence, result);
     this.resultBytes += result.value === null ? 0 : result.value.length;
@@ -217,12 +218,12 @@ export class Sessions {
         bytes += session.results.valueOf(sequence)?.length ?? 0;
       }
     }
-    assert(lastUse <= this.useCount, 'sessions', 'a session was used in the future');
+    assert(lastUse <= this.useCount, 'sessions', 'lastUse exceeds useCount');
     assert(bytes === this.resultBytes, 'sessions', 'result bytes miscounted');
     assert(
       sum.low === this.digest.low && sum.high === this.digest.high,
       'sessions',
-      'digest of sessions is off',
+      'session digest mismatch',
     );
   }
 }

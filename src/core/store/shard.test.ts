@@ -4,11 +4,11 @@ import { Sum } from './digest.ts';
 import type { ExpiryHeap } from './expiry.ts';
 import { Shard, WORDS_MIN } from './shard.ts';
 
-/** It has nothing to do with deadlines. */
+/** These tests use no deadlines. */
 const shard = (): Shard =>
   new Shard(new Uint32Array(WORDS_MIN), undefined as unknown as ExpiryHeap, new Sum());
 
-/** Puts records with these upper halves of h in; how many slots were passed on the way. */
+/** Inserts records with these upper hash halves. Returns the number of slots probed. */
 function fill(into: Shard, highs: Iterable<number>): number {
   let passed = 0;
   for (const high of highs) {
@@ -20,7 +20,7 @@ function fill(into: Shard, highs: Iterable<number>): number {
   return passed;
 }
 
-/** All of one shard: the upper six bits are the same. */
+/** Hashes of one shard: their top six bits are equal. */
 function highs(count: number): number[] {
   const prng = newPrng([7]);
   return Array.from({ length: count }, () => nextWord(prng) >>> 6);
@@ -28,7 +28,7 @@ function highs(count: number): number[] {
 
 const ascending = (count: number): number[] => highs(count).sort((left, right) => left - right);
 
-test('records in the order of h find their places at once where room is reserved', () => {
+test('inserts in hash order need few probes when capacity is reserved', () => {
   for (const count of [1_000, 20_000, 150_000]) {
     const filled = shard();
     filled.reserve(count);
@@ -38,7 +38,7 @@ test('records in the order of h find their places at once where room is reserved
   }
 });
 
-/** As a snapshot whose keys change while it is written: what changes before its turn comes at once. */
+/** The order of a snapshot taken under writes: keys that change are written early. */
 function withEarlyOnes(count: number, earlyOf10: number): number[] {
   const prng = newPrng([9]);
   const changes = highs(count);
@@ -58,7 +58,7 @@ function withEarlyOnes(count: number, earlyOf10: number): number[] {
   return order;
 }
 
-test('so do those of which some come too early', () => {
+test('inserts need few probes even when some records arrive early', () => {
   for (const earlyOf10 of [1, 3, 5, 8]) {
     const order = withEarlyOnes(60_000, earlyOf10);
     const filled = shard();
@@ -67,7 +67,7 @@ test('so do those of which some come too early', () => {
   }
 });
 
-test('what is reserved is no more than needed, and nothing is lost', () => {
+test('reserve allocates no more than needed and keeps all records', () => {
   const filled = shard();
   fill(filled, highs(100));
   filled.reserve(50);

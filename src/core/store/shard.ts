@@ -1,25 +1,24 @@
 /**
- * One shard's slots: Robin Hood hashing with linear probing, kept in the order of h (Celis, Larson,
- * Munro 1985; Amble and Knuth, "Ordered hash tables", 1974).
+ * One shard's slots: Robin Hood hashing with linear probing, ordered by the key's hash h (Celis,
+ * Larson, Munro 1985; Amble and Knuth, "Ordered hash tables", 1974).
  *
- * 1. A slot is two words: the upper half of h, and the record's address (0: empty). One probe, one
- *    cache line; no object and no pointer per key.
- * 2. Home grows with h: home = ⌊(h without the six shard bits) · capacity / 2^58⌋. Therefore order of
- *    home is order of h, iteration is in the order of h, and growing is one linear pass.
- * 3. A record stands at its home or after it, with no empty slot between; slots are in the order
- *    (h, key bytes) throughout. There is no wrap: what runs over the end stands in overflow slots,
- *    of which there are as many as are needed.
- * 4. Removal shifts back what stands after, up to an empty slot or a record that is at home.
+ * 1. A slot is two words: the upper half of h and the record's address (0: empty). A probe reads
+ *    one cache line. There is no object or pointer per key.
+ * 2. The home slot grows with h: home = ⌊(h without the six shard bits) · capacity / 2^58⌋. So
+ *    iteration is in hash order, and resizing is one linear pass.
+ * 3. A record is at or after its home slot, with no empty slot in between. Slots are ordered by (h,
+ *    key bytes). Probes do not wrap: overflow slots are added at the end as needed.
+ * 4. Removal shifts later records back, up to an empty slot or a record in its home slot.
  *
  *     home    0   1   2   3   4   5 | overflow
  *     h      .03 .21 .22 .24 .58 .97  .98  ─     .22 and .24 are displaced by .21's neighbours
  *
- * Records that come in the order of h, as a snapshot's do, would all stand far behind their homes while
- * the shard is small for what is to come: home is a share of the capacity. Room is reserved for them.
+ * A snapshot inserts records in hash order. In a small shard they would all cluster far from their
+ * home slots, so the loader reserves capacity first.
  *
- * A shard is resized at once, which copies 8 bytes a slot in order: about 4 ns a key, so 1 ms at
- * 16 million keys in the 64 shards and 10 ms at 160 million. Rejected: incremental resizing, which
- * doubles every look-up for as long as it runs.
+ * A shard resizes in one step, copying 8 bytes per slot. That takes about 4 ns per key: 1 ms with
+ * 16 million keys in the 64 shards, 10 ms with 160 million. Incremental resizing would double the
+ * cost of every lookup while it runs.
  */
 import { assert } from '../../base/assert.ts';
 import type { Sum } from './digest.ts';
@@ -27,29 +26,29 @@ import type { ExpiryHeap } from './expiry.ts';
 
 const CAPACITY_MIN = 8;
 const SPARE_SLOTS = 8;
-/** Words of `slots` that a shard begins with. */
+/** The initial length of `slots`. */
 export const WORDS_MIN = 2 * (CAPACITY_MIN + SPARE_SLOTS);
 const TWO_32 = 0x1_0000_0000;
-/** Grows beyond 13/16 full, by half. */
+/** A shard grows by half when its load factor exceeds 13/16. */
 const LOAD_NUMERATOR = 13;
 const LOAD_DENOMINATOR = 16;
 
-/** Shards of a table: the top six bits of h choose one. */
+/** Shards per table. The top six bits of the hash select one. */
 export const SHARDS = 64;
 export const shardOf = (high: number): number => high >>> 26;
 
 export class Shard {
-  /** Upper half of h and address, alternating. */
+  /** Pairs of upper hash half and record address. */
   slots: Uint32Array<ArrayBuffer>;
-  /** Slots in which a record can be at home. */
+  /** The number of slots, without the overflow slots. */
   capacity: number;
   count = 0;
-  /** How often keys have come to stand in other slots than before. */
+  /** Counts the operations that may have moved keys to other slots. */
   shifts = 0;
   readonly expiry: ExpiryHeap;
   readonly digest: Sum;
 
-  /** `slots`: WORDS_MIN zeros, which are the shard's from now on. */
+  /** Takes ownership of `slots`, which holds WORDS_MIN zeros. */
   constructor(slots: Uint32Array<ArrayBuffer>, expiry: ExpiryHeap, digest: Sum) {
     this.expiry = expiry;
     this.digest = digest;
@@ -66,7 +65,7 @@ export class Shard {
     return Math.floor((((high << 6) >>> 0) * this.capacity) / TWO_32);
   }
 
-  /** Whether another record needs more room first. */
+  /** Whether the shard must grow before the next insert. */
   isCrowded(): boolean {
     return (this.count + 1) * LOAD_DENOMINATOR > this.capacity * LOAD_NUMERATOR;
   }
@@ -80,7 +79,7 @@ export class Shard {
     this.#resize(Math.ceil(this.capacity * 1.5));
   }
 
-  /** Room for so many records, before they come. */
+  /** Reserves capacity for this many records. */
   reserve(records: number): void {
     const capacity = Math.ceil((records * LOAD_DENOMINATOR) / LOAD_NUMERATOR);
     if (capacity > this.capacity) this.#resize(capacity);
@@ -90,7 +89,7 @@ export class Shard {
     this.#resize(Math.max(CAPACITY_MIN, this.count * 2));
   }
 
-  /** Puts a record where the order wants it; what stands there shifts up to the next empty slot. */
+  /** Inserts a record at `slot`. Later records shift up, as far as the next empty slot. */
   insert(slot: number, high: number, address: number): void {
     this.shifts++;
     let empty = slot;
@@ -131,7 +130,7 @@ export class Shard {
     this.slots = longer;
   }
 
-  /** One pass in order: each record goes to its home or behind the one before it. */
+  /** Each record goes to its home slot, or right after the previous record. */
   #resize(capacity: number): void {
     const before = this.slots;
     this.shifts++;

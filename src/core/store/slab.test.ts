@@ -1,10 +1,10 @@
-/** The slab against a shadow of what was written where. */
+/** Tests the slab against a shadow copy of its allocations. */
 import { expect, test } from 'vitest';
 import { putU32 } from '../../base/bytes.ts';
 import { newPrng, nextBelow, nextChance } from '../../base/prng.ts';
 import { Slab } from './slab.ts';
 
-/** Takes and gives at random; every slot is filled with a byte of its own and checked when given. */
+/** Allocates and frees at random. Fills each slot with its own byte and checks it when freed. */
 class Shadow {
   readonly held: { address: number; units: number; mark: number }[] = [];
   readonly slab: Slab;
@@ -39,7 +39,7 @@ class Shadow {
 }
 
 test.each([64 * 1024, 1024 * 1024])(
-  'in regions of %d bytes nobody writes into another record',
+  'records never overlap in regions of %d bytes',
   (regionBytes) => {
     const prng = newPrng([regionBytes]);
     const shadow = new Shadow(regionBytes);
@@ -58,7 +58,7 @@ test.each([64 * 1024, 1024 * 1024])(
   },
 );
 
-test('a run longer than a region gets a region of its own and gives it back', () => {
+test('a run longer than a region gets its own region and frees it', () => {
   const slab = new Slab((bytes) => new Uint8Array(bytes), 64 * 1024);
   const before = slab.take(3);
   const reserved = slab.blocks.reservedBytes;
@@ -73,11 +73,11 @@ test('a run longer than a region gets a region of its own and gives it back', ()
   slab.check();
 });
 
-test('when sizes shift, records move together until little room is wasted', () => {
+test('compaction leaves little wasted space after sizes change', () => {
   const prng = newPrng([5]);
   const shadow = new Shadow(1024 * 1024);
   for (let n = 0; n < 16_000; n++) shadow.take(9);
-  // Three of four go, scattered over all pages; what is left would hold every page.
+  // Free three of every four records. Without compaction the rest would pin every page.
   for (let n = 0; n < 12_000; n++) shadow.give(nextBelow(prng, shadow.held.length));
   const wasted = shadow.slab.freeUnits;
   const index = new Map(shadow.held.map((slot) => [slot.address, slot]));
@@ -97,7 +97,7 @@ test('when sizes shift, records move together until little room is wasted', () =
   for (const { address, units, mark } of shadow.held) shadow.expectIntact(address, units, mark);
 });
 
-test('a region that is no power of two, or too small, is our bug', () => {
+test('a region size that is too small or not a power of two fails an assertion', () => {
   expect(() => new Slab((bytes) => new Uint8Array(bytes), 96 * 1024)).toThrow(/power of two/);
   expect(() => new Slab((bytes) => new Uint8Array(bytes), 32 * 1024)).toThrow(/out of range/);
 });

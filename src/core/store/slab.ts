@@ -1,22 +1,22 @@
 /**
- * The slab: memory for records, in units of 16 bytes (Bonwick, "The Slab Allocator", 1994).
+ * Allocates records in units of 16 bytes (Bonwick, "The Slab Allocator", 1994).
  *
- * 1. Up to 2 KiB there is a class for every number of units; up to 16 KiB a class for every number of
- *    slots a page can hold; above, a record has a run of blocks of its own.
- * 2. A page is a run of 64 KiB that serves one class. Its free slots form a list through the slots
- *    themselves. An empty page goes back to the blocks, whoever needs them next.
- * 3. A class takes from its fullest pages, so that the emptiest drain. Pages are held in four lists
- *    by how full they are; a full page is in none.
- * 4. When more than a sixteenth of the pages' room (and some slack) is free, records are moved out
- *    of the emptiest page of the class that wastes most, a few at a time, until the page is empty.
- *    The owner mends whatever points there.
+ * 1. Up to 2 KiB, each number of units has a size class. Up to 16 KiB, each number of slots per
+ *    page has one. A larger record gets its own run of blocks.
+ * 2. A page is a 64 KiB run for one class. Its free slots form an intrusive list. An empty page
+ *    returns to the block allocator.
+ * 3. A class allocates from its fullest pages, so the emptiest drain. Four lists group the pages by
+ *    fill level. A full page is in no list.
+ * 4. Compaction starts when over a sixteenth of the pages' space, and more than some slack, is
+ *    free. It empties the emptiest page of the most wasteful class, a few records at a time. The
+ *    caller updates the references.
  *
  *     slot in use   bit 31 of its first word is set (record.ts)
  *     slot free     first word 0, second word the next free slot's address or 0
  *
- * Nothing that apply decides depends on a figure of the slab. Rejected: a log with a cleaner (its
- * moves are paid on every overwrite, these only when sizes shift), and coarse size classes (up to a
- * quarter of each record lost).
+ * No result of apply depends on the slab's layout. A log with a cleaner would pay for moves on
+ * every overwrite, not only when sizes change. Coarse size classes would waste up to a quarter of
+ * each record.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, putU32 } from '../../base/bytes.ts';
@@ -25,22 +25,22 @@ import { BLOCK_UNITS, Blocks, grownInt32, UNIT_BYTES } from './blocks.ts';
 
 const PAGE_BLOCKS = 16;
 export const PAGE_UNITS = PAGE_BLOCKS * BLOCK_UNITS;
-/** Up to here every number of units has its class: classes 1…128. */
+/** Up to this size, each number of units has its own class: classes 1…128. */
 export const EXACT_UNITS_MAX = 128;
-/** Above, up to here, a class for every number of slots in a page, 31 down to 4. */
+/** Up to this size, each number of slots per page has its own class: 31 down to 4. */
 export const PAGED_UNITS_MAX = 1024;
 const SLOTS_MIN = PAGE_UNITS / PAGED_UNITS_MAX;
 const SLOTS_MAX = PAGE_UNITS / EXACT_UNITS_MAX - 1;
 const CLASSES = EXACT_UNITS_MAX + 1 + (SLOTS_MAX - SLOTS_MIN + 1);
-/** How full, in quarters; full pages are in no list. */
+/** Fill levels of a page, in quarters. Full pages are in no list. */
 const LEVELS = 4;
-/** Free room that is never compacted away, in units: it costs little and saves moves. */
+/** Free units that compaction tolerates. They cost little and save moves. */
 const SLACK_UNITS = 4 * PAGE_UNITS;
 const SPARSE_SHARE = 16;
 
 const CACHE_LINE = 64;
 
-/** Of the arrays by block, here and in Blocks. */
+/** Bytes per block in the metadata arrays of Slab and Blocks. */
 export const BOOKKEEPING_BYTES_PER_BLOCK = 18 + 13;
 
 /** Bit 31 of a slot's first word. */
@@ -58,8 +58,9 @@ export class Slab {
   readonly #levels = new Int32Array(CLASSES * LEVELS);
   /** Free slots of a class, over all of its pages. */
   readonly #freeSlots = new Int32Array(CLASSES);
-  // By block: what page it belongs to (blocks back to the first); then, by a page's first block:
-  // its class (0: a run of its own), slots in use, slots ever used, first free slot, list links.
+  // #pageOffset holds each block's distance from the start of its page. The other arrays are
+  // indexed by a page's first block: size class (0: a dedicated run), slots in use, slots ever
+  // used, first free slot, list links.
   #pageOffset = new Uint8Array(0);
   #class = new Uint8Array(0);
   #live = new Uint16Array(0);
@@ -67,10 +68,10 @@ export class Slab {
   #freeHead = new Uint32Array(0);
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
-  /** The page that is being emptied, or 0, and the slot it is up to. */
+  /** The page that compaction is emptying, or 0, and its next slot. */
   #victim = 0;
   #victimSlot = 0;
-  /** No page was worth emptying: asked again when a page more is free than was at the least since. */
+  /** After a failed search for a victim, wait until free space is a page above its lowest since. */
   #searchAtUnits = 0;
   usedUnits = 0;
   freeUnits = 0;
@@ -101,7 +102,7 @@ export class Slab {
     return this.blocks.offsetAt(address);
   }
 
-  /** Reads from where a small record at `address` stands, so that it is in the cache; 0: nothing. */
+  /** Prefetches a small record into the CPU cache. Ignores address 0. */
   touch(address: number): number {
     if (address === 0) return 0;
     const bytes = this.blocks.bytesAt(address);
@@ -115,12 +116,12 @@ export class Slab {
     return (this.usedUnits + this.freeUnits) * UNIT_BYTES;
   }
 
-  /** Bytes of the tables that say what each block is for. */
+  /** Bytes of block metadata. */
   get bookkeepingBytes(): number {
     return this.#class.length * BOOKKEEPING_BYTES_PER_BLOCK;
   }
 
-  /** The address of `units` units. Its first word is not zeroed. */
+  /** Allocates `units` units and returns their address. The first word is not zeroed. */
   take(units: number): number {
     assert(units > 0, 'internal', 'empty record');
     if (units > PAGED_UNITS_MAX) return this.#takeRun(Math.ceil(units / BLOCK_UNITS));
@@ -130,7 +131,7 @@ export class Slab {
     return this.#takeSlot(page, kind);
   }
 
-  /** Gives back what `take` gave. */
+  /** Frees an address that `allocate` returned. */
   give(address: number): void {
     const block = address >>> 8;
     const page = block - this.#pageOffset[block]!;
@@ -139,7 +140,7 @@ export class Slab {
     else this.#giveSlot(address, page, kind);
   }
 
-  /** Whether so much room is free that moving records is worth while. */
+  /** Whether enough space is free to make compaction worthwhile. */
   isSparse(): boolean {
     if (this.#victim !== 0) return true;
     const free = this.freeUnits;
@@ -149,9 +150,8 @@ export class Slab {
   }
 
   /**
-   * Copies one record elsewhere, and says so in `movedFrom` and `movedTo`. The caller mends what
-   * points to it, for which the old bytes are still there, then gives back `movedFrom`. False:
-   * nothing to move.
+   * Copies one record and sets `movedFrom` and `movedTo`. The old bytes stay valid while the caller
+   * updates its references. The caller then frees `movedFrom`. False: nothing to move.
    */
   moveOne(): boolean {
     if (this.#victim === 0 && !this.#chooseVictim()) return false;
@@ -251,7 +251,7 @@ export class Slab {
     this.#setLive(page, kind, this.#live[page]! - 1);
   }
 
-  /** Moves the page to the list of its new level; an empty one goes back to the blocks. */
+  /** Moves the page to the list for its new fill level, or frees it if it is empty. */
   #setLive(page: number, kind: number, live: number): void {
     const slots = this.#pageSlots[kind]!;
     const before = Math.floor((this.#live[page]! * LEVELS) / slots);
@@ -290,12 +290,12 @@ export class Slab {
     else this.#levels[kind * LEVELS + level] = next;
   }
 
-  /** The emptiest page of the class with most free room, if the others can take its records. */
+  /** Picks the emptiest page of the most wasteful class, if other pages can take its records. */
   #chooseVictim(): boolean {
     let worst = 0;
     let wasted = 0;
     for (let kind = 1; kind < CLASSES; kind++) {
-      // Less would not empty a page; a quarter more, and the next page is not due at once.
+      // Emptying a page needs a page of free slots. A quarter more avoids a new page right after.
       if (4 * this.#freeSlots[kind]! < 5 * this.#pageSlots[kind]!) continue;
       const units = this.#freeSlots[kind]! * this.#slotUnits[kind]!;
       if (units > wasted) {

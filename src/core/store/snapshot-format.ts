@@ -1,5 +1,5 @@
 /**
- * Snapshots as bytes. docs/formats/snapshot.md has the pictures.
+ * The snapshot encoding. docs/formats/snapshot.md has diagrams.
  *
  * A snapshot is a sequence of blocks: HEAD, then any number of RECORDS and SESSIONS in any order,
  * then END. A block is a 32-byte header and a body whose length is a multiple of 8:
@@ -11,7 +11,7 @@
  *    8  u32 group               32  body
  *   12  u32 number of the block, from 0
  *
- * Whatever is missing, twice, out of order or short shows in a number, a length or a CRC.
+ * Numbers, lengths and CRCs detect missing, duplicate, reordered and truncated blocks.
  */
 import { align8, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -28,7 +28,7 @@ import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 
 export const SNAPSHOT_VERSION = 1;
 export const BLOCK_HEADER_BYTES = 32;
-/** A block is sealed at a mebibyte and ends with a whole record of at most eight. */
+/** A block is sealed at 1 MiB, but its last record can add up to 8 MiB. */
 export const BLOCK_BODY_BYTES_MAX = 16 * 1024 * 1024;
 export const BLOCK_KIND = { HEAD: 1, RECORDS: 2, SESSIONS: 3, END: 4 } as const;
 
@@ -39,17 +39,17 @@ const SESSION_TIME_AT = HEAD_BYTES + SETTINGS_BYTES;
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =
-  /** It ended too early, or went on after its end. */
+  /** It ends too early, or has bytes after its end. */
   | 'TRUNCATED'
   /** A CRC, a number or a layout is wrong. */
   | 'DAMAGED'
-  /** Of another format version, or made under another bound of expiry per entry. */
+  /** It has another format version or another `expiredPerEntryMax`. */
   | 'INCOMPATIBLE'
-  /** Of a cluster with a feature level that this version does not know. */
+  /** Its feature level is unknown to this version. */
   | 'TOO_NEW'
-  /** Of another group. */
+  /** It belongs to another group. */
   | 'WRONG_GROUP'
-  /** Its content is not what its head says. */
+  /** Its content does not match its HEAD block. */
   | 'WRONG_CONTENT';
 
 export interface BlockHeader {
@@ -60,7 +60,7 @@ export interface BlockHeader {
   readonly bodyCrc: number;
 }
 
-/** What everything but records and sessions comes to. */
+/** All state except records and sessions. */
 export interface SnapshotHead {
   readonly meta: SnapshotMeta;
   readonly logTime: number;
@@ -78,7 +78,7 @@ export interface SnapshotHead {
   readonly settings: Settings;
 }
 
-/** Fills in the header of a block whose body stands at byte 32. */
+/** Fills in the header of a block whose body starts at byte 32. */
 export function sealBlock(
   bytes: Uint8Array,
   head: { kind: number; group: number; number: number },
@@ -111,7 +111,7 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
   };
 }
 
-/** Where the configuration begins. Below their level sessions go by log time, and there is no other. */
+/** The offset of the configuration. Below SESSIONS_LEVEL there is no session time field. */
 const configurationAt = ({ featureLevel }: Settings): number =>
   SESSION_TIME_AT + (featureLevel < SESSIONS_LEVEL ? 0 : 8);
 
@@ -139,7 +139,7 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   return bytes;
 }
 
-/** Whether the head in bytes [at, end) is of a level whose layout and rules are not known here. */
+/** Whether the head in bytes [at, end) has a feature level that this version does not know. */
 export function isHeadTooNew(bytes: Uint8Array, at: number, end: number): boolean {
   const settings = decodeSettings(bytes, at + HEAD_BYTES, end);
   return settings !== null && settings.featureLevel > FEATURE_LEVEL_MAX;
@@ -199,12 +199,12 @@ export function areSafe(bytes: Uint8Array, at: number, offsets: readonly number[
   return offsets.every((offset) => isSafeU64(bytes, at + offset));
 }
 
-/** A block under construction: room for the header, then the body. */
+/** A block under construction: space for the header, then the body. */
 export class BlockSink {
   readonly kind: number;
   bytes = new Uint8Array(0);
   used = BLOCK_HEADER_BYTES;
-  /** Of the block before: the next one is much like it. */
+  /** The size of the previous block, as an estimate for the next. */
   #usedBefore = 0;
 
   constructor(kind: number) {
@@ -215,7 +215,7 @@ export class BlockSink {
     return this.used - BLOCK_HEADER_BYTES;
   }
 
-  /** Where `count` more bytes go, a multiple of 8 after rounding up; the padding is zero. */
+  /** Reserves `count` bytes, zero-padded to a multiple of 8. Returns their offset. */
   reserve(count: number): number {
     const at = this.used;
     this.used += align8(count);
@@ -228,7 +228,7 @@ export class BlockSink {
     return at;
   }
 
-  /** The block, sealed; the sink is empty again and owns none of its bytes. */
+  /** Seals the block and resets the sink. The caller owns the returned bytes. */
   seal(group: number, number: number): Uint8Array {
     const block = this.bytes.subarray(0, this.used);
     sealBlock(block, { kind: this.kind, group, number });

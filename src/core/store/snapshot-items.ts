@@ -45,7 +45,7 @@ export function putRecord(sink: BlockSink, record: RecordView): void {
   copyBytes(bytes, at + fixed, record.bytes, record.keyAt, size);
 }
 
-/** Decodes the record at `at` into `record`. Where the next begins, or -1: malformed. */
+/** Decodes the record at `at` into `record`. Returns the next offset, or -1 if malformed. */
 export function readItem(bytes: Uint8Array, at: number, end: number, record: RecordView): number {
   if (end - at < 16 || !isSafeU64(bytes, at + 8)) return -1;
   const first = getU32(bytes, at);

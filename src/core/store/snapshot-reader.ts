@@ -1,11 +1,10 @@
 /**
- * Reads a snapshot that arrives in pieces of any size into a table and sessions of its own.
+ * Reads a snapshot, in chunks of any size, into a new table and new sessions.
  *
- * 1. Nothing of the present state is touched; whoever owns the reader swaps at the end, and only if
- *    everything was right: every CRC, every block's number, the counts, the logical bytes, and the
- *    digest, which is computed anew from the records and sessions that were read.
- * 2. The first fault stays; what comes later is ignored.
- * 3. A piece is kept only as far as a block is not whole yet.
+ * 1. The reader never touches the current state. The caller swaps at the end, if all checks pass:
+ *    CRCs, block numbers, counts, logical bytes and the recomputed digest.
+ * 2. After the first fault, the reader ignores further input.
+ * 3. It buffers only an incomplete block.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
@@ -50,7 +49,7 @@ export class SnapshotReader {
   readonly #checks: BlockChecks;
   readonly #source = newRecordView();
   readonly #target = newRecordView();
-  /** The beginning of a block that is not whole yet. */
+  /** The start of an incomplete block. */
   #partial = new Uint8Array(BLOCK_HEADER_BYTES);
   #partialBytes = 0;
   #blocks = 0;
@@ -71,7 +70,7 @@ export class SnapshotReader {
     this.#checks.forget();
   }
 
-  /** No more bytes come: sets the fault unless all of it was right. */
+  /** Ends the input. Sets `fault` unless the snapshot is complete and valid. */
   finish(): void {
     if (this.fault !== null) return;
     if (!this.#hasEnded || this.#partialBytes > 0) this.fault = 'TRUNCATED';
@@ -79,7 +78,7 @@ export class SnapshotReader {
     else this.sessions.sortByUse();
   }
 
-  /** Reads a block that lies wholly in `bytes`, or begins to collect it. */
+  /** Reads a block that is complete in `bytes`, or starts to buffer it. */
   #readWhole(bytes: Uint8Array, at: number): number {
     const left = bytes.length - at;
     if (left >= BLOCK_HEADER_BYTES) {
@@ -97,7 +96,7 @@ export class SnapshotReader {
     return bytes.length;
   }
 
-  /** Adds to the collected beginning of a block, and reads the block once it is whole. */
+  /** Appends to the buffered block, and reads it once it is complete. */
   #join(bytes: Uint8Array, at: number): number {
     if (this.#partialBytes < BLOCK_HEADER_BYTES) {
       return this.#collect(bytes, at, BLOCK_HEADER_BYTES);
@@ -161,7 +160,7 @@ export class SnapshotReader {
     }
   }
 
-  /** The head comes first, and only then. */
+  /** The first block must be HEAD, and no other may be. */
   #isExpected(kind: number): boolean {
     const isFirst = this.#blocks === 1;
     return kind === BLOCK_KIND.HEAD ? isFirst : !isFirst && kind <= BLOCK_KIND.END && kind > 0;
@@ -199,7 +198,7 @@ export class SnapshotReader {
     ahead.forget();
   }
 
-  /** As many records from `from` on as one look ahead takes, or as are well formed. */
+  /** Prefetches one batch of keys from `from`, up to the first malformed record. */
   #lookAhead(bytes: Uint8Array, from: number, end: number): void {
     const source = this.#source;
     const table = this.table!;
@@ -213,7 +212,7 @@ export class SnapshotReader {
     table.lookAhead(bytes, true);
   }
 
-  /** False: the key was there already. */
+  /** Returns false for a duplicate key. */
   #addRecord(): boolean {
     const source = this.#source;
     const target = this.#target;

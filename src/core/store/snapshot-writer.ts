@@ -1,21 +1,20 @@
 /**
- * Writes a snapshot: the state as of one index S, in slices, while entries go on being applied.
+ * Writes the state at one index S as a snapshot, in slices, while apply continues.
  *
- * 1. Settings, membership, counters, log time and digest are copied when it begins (the HEAD block).
- * 2. Then come the sessions, by id, and the records, in the order of h: the main run.
- * 3. The first change after S to a record or session that the main run has not reached hands its old
- *    form over (a pre-image), once, as a second run among the blocks. The content's digest is
- *    additive, so the order of the runs does not matter.
- * 4. A record whose revision is above S's is newer than the snapshot: it is never written, and its
- *    old form, if there was one, was handed over. A session opened later counts as handed over.
- * 5. FLUSH_ALL swaps the table: the old one is `source` until the end, and nothing changes it.
- * 6. What is pending is bounded; beyond it the snapshot is full and the caller drops it. Apply never
- *    waits for a snapshot.
- * 7. At the end the digest of what was written must be the digest of the state at S.
+ * 1. The HEAD block copies settings, membership, counters, log time and digest at the start.
+ * 2. The main scan then writes the sessions by id and the records in hash order.
+ * 3. The first change to a record or session ahead of the scan saves its old version (a pre-image)
+ *    among the blocks. The digest is additive, so the order does not matter.
+ * 4. The scan skips a record with a revision above that of S. Its pre-image, if any, is already
+ *    saved. A session opened after S counts as saved.
+ * 5. FLUSH_ALL swaps the table. The old one stays `source` until the end and no longer changes.
+ * 6. Pending bytes are bounded. Beyond the bound, the caller abandons the snapshot. Apply never
+ *    waits for it.
+ * 7. At the end, the digest of the written data must equal the digest of the state at S.
  *
- *        h  0 ───── written ─────┤next├───────── not yet ─────────▶
- *                 changes here            a change here first puts
- *                 do not matter           the old form into `pending`
+ *     hash  0 ───── written ─────┤next├───────── not yet ─────────▶
+ *                 changes here            a change here first
+ *                 do not matter           saves a pre-image
  */
 import { assert } from '../../base/assert.ts';
 import { concatBytes, putU32, putU64 } from '../../base/bytes.ts';
@@ -36,7 +35,7 @@ import { TableWalk } from './walk.ts';
 const BLOCK_TARGET_BYTES_MAX = 1024 * 1024;
 const BLOCK_TARGET_BYTES_MIN = 1024;
 const END_BYTES = 16;
-/** Records that are drawn near together. */
+/** Records to prefetch at once. */
 const NEAR_RECORDS = 32;
 
 export interface SnapshotSource {
@@ -49,7 +48,7 @@ export interface SnapshotSource {
 }
 
 export class SnapshotWriter {
-  /** The table as of S, or what has become of it. */
+  /** The table that was current at S. Later entries may have changed it. */
   readonly source: Table;
   readonly head: SnapshotHead;
   readonly #serial: number;
@@ -60,18 +59,18 @@ export class SnapshotWriter {
   readonly #walk: TableWalk;
   readonly #recordSink = new BlockSink(BLOCK_KIND.RECORDS);
   readonly #sessionSink = new BlockSink(BLOCK_KIND.SESSIONS);
-  /** Sealed blocks, the first of which is handed out up to `readyAt`. */
+  /** Sealed blocks. The caller has taken the first one up to `readyAt`. */
   readonly #ready: Uint8Array[] = [];
   #readyAt = 0;
   #readyBytes = 0;
   #blocks = 0;
   #sessionsReached = 0;
-  /** The main run has written every record below this h, or all of them. */
+  /** The main scan has written every record below this hash. */
   #nextHigh = 0;
   #nextLow = 0;
   #recordsOver = false;
   #isOver = false;
-  /** What was read ahead, so that reading is no dead code. */
+  /** Stores the prefetched bytes so that the compiler cannot remove the reads. */
   touched = 0;
   readonly #written = new Sum();
   #recordsWritten = 0;
@@ -92,7 +91,7 @@ export class SnapshotWriter {
     this.#seal(sink);
   }
 
-  /** Old forms and sealed blocks that wait to be taken. */
+  /** Bytes of pre-images and sealed blocks that the caller has not taken yet. */
   get pendingBytes(): number {
     return this.#readyBytes + this.#recordSink.bodyBytes + this.#sessionSink.bodyBytes;
   }
@@ -106,7 +105,7 @@ export class SnapshotWriter {
     return this.#isOver && this.#ready.length === 0;
   }
 
-  /** The record located in `table`, decoded in `record`, is about to change. */
+  /** Saves a pre-image if needed. Call it before the located record, `record`, changes. */
   saveRecord(record: RecordView, table: Table): void {
     if (record.revision > this.head.revision) return;
     if (this.#hasPassedHash(table.hashHigh, table.hashLow)) return;
@@ -116,7 +115,7 @@ export class SnapshotWriter {
     if (this.#recordSink.bodyBytes >= BLOCK_TARGET_BYTES_MAX) this.#seal(this.#recordSink);
   }
 
-  /** The session is about to change. */
+  /** Saves a pre-image if needed. Call it before the session changes. */
   saveSession(session: Session): void {
     if (session.handedTo === this.#serial) return;
     const reached = this.#sessionIds[this.#sessionsReached];
@@ -152,7 +151,7 @@ export class SnapshotWriter {
     return part;
   }
 
-  /** Seals one more block: old forms first, then the main run, then the end. */
+  /** Seals one more block: pre-images first, then the main scan, then END. */
   #writeBlock(bytesWanted: number): void {
     const target = Math.min(
       Math.max(bytesWanted - BLOCK_HEADER_BYTES, BLOCK_TARGET_BYTES_MIN),
@@ -216,7 +215,7 @@ export class SnapshotWriter {
     assert(
       this.#written.low === head.digestLow && this.#written.high === head.digestHigh,
       'state-machine-safety',
-      'a snapshot is not the state that it was begun from',
+      'snapshot digest differs from the state at its start',
     );
     assert(this.#recordsWritten === head.keys, 'internal', 'snapshot lost a record');
     assert(this.#sessionsWritten === head.sessions, 'internal', 'snapshot lost a session');
@@ -236,7 +235,7 @@ export class SnapshotWriter {
     this.#readyBytes += block.length;
   }
 
-  /** Whether the main run is past this h. */
+  /** Whether the main scan is past this hash. */
   #hasPassedHash(high: number, low: number): boolean {
     if (this.#recordsOver || high !== this.#nextHigh)
       return this.#recordsOver || high < this.#nextHigh;

@@ -1,4 +1,4 @@
-/** Snapshots: the state as of S while entries go on, and nothing less on the way back. */
+/** A snapshot captures the state at one index while apply continues, and restores all of it. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { concatBytes, putU32 } from '../../base/bytes.ts';
@@ -44,7 +44,7 @@ function entriesOf(plan: readonly PlanRow[], settings: Settings): Uint8Array[] {
 }
 
 describe('a snapshot begun at any point, sliced between the entries that follow', () => {
-  test('loads to exactly the state it was begun at, and goes on like the original', () => {
+  test('restores exactly the state at its start, and then behaves like the original', () => {
     fc.assert(
       fc.property(rows, fc.nat(99), fc.integer({ min: 40, max: 900 }), (plan, where, slice) => {
         const entries = entriesOf(plan, TIGHT);
@@ -81,7 +81,7 @@ describe('a snapshot begun at any point, sliced between the entries that follow'
     );
   });
 
-  test('writes the old form of what changes before it is reached, once', () => {
+  test('writes one pre-image of each record that changes ahead of the scan', () => {
     const replica = Replica.formed();
     replica.run(Array.from({ length: 40 }, (_, n) => put(`k${n}`, `old ${n}`)));
     const before = dump(replica.state);
@@ -96,7 +96,7 @@ describe('a snapshot begun at any point, sliced between the entries that follow'
     expect(dump(copy.state)).toEqual(before);
   });
 
-  test('writes the old forms of large values in blocks that can be read back', () => {
+  test('writes pre-images of large values in readable blocks', () => {
     const replica = Replica.formed({}, { preimageBytesMax: 64 * 1024 * 1024 });
     const keys = ['a', 'b', 'c', 'd', 'e'];
     for (const key of keys) replica.one(put(key, key.repeat(4 * 1024 * 1024)));
@@ -125,7 +125,7 @@ describe('a snapshot begun at any point, sliced between the entries that follow'
     expect(replica.get('k9').value).toBe('and again');
   });
 
-  test('has no part of sessions that are opened before theirs are written', () => {
+  test('omits sessions opened after its start', () => {
     const replica = Replica.formed();
     const open = { operation: OPERATION.OPEN_SESSION };
     replica.run([open, open, open]);
@@ -139,7 +139,7 @@ describe('a snapshot begun at any point, sliced between the entries that follow'
     expect(dump(copy.state)).toEqual(before);
   });
 
-  test('is given up when too much changes between two slices, and apply does not wait', () => {
+  test('is abandoned when too much changes between two slices, and apply does not wait', () => {
     const replica = Replica.formed({}, { preimageBytesMax: 4000 });
     replica.run(Array.from({ length: 100 }, (_, n) => put(`k${n}`, 'x'.repeat(100))));
     replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
@@ -175,7 +175,7 @@ describe('loading', () => {
   witness.one(put('mine', 'stays'));
   const untouched = dump(witness.state);
 
-  /** Why `bytes` are refused; the state they were meant to replace must be as it was. */
+  /** Returns why `bytes` are rejected, and checks that the current state is unchanged. */
   function refusal(bytes: Uint8Array): string | null {
     const { failed, loaded } = witness.load(bytes);
     expect(loaded).toBe(null);
@@ -185,7 +185,7 @@ describe('loading', () => {
     return failed;
   }
 
-  test('gives the same whatever the pieces are', () => {
+  test('gives the same state for any chunk size', () => {
     for (const piece of [1, 7, 31, 32, 33, 64, whole.length]) {
       const copy = new Replica();
       expect(copy.load(whole, piece).failed).toBe(null);
@@ -207,7 +207,7 @@ describe('loading', () => {
     }
   });
 
-  test('refuses blocks that are missing, doubled or swapped, and bytes behind the end', () => {
+  test('refuses missing, duplicate or swapped blocks, and bytes after the end', () => {
     const blocks = blocksOf(whole);
     expect(blocks.length).toBeGreaterThanOrEqual(4);
     blocks.forEach((block, at) => {
@@ -241,7 +241,7 @@ describe('loading', () => {
     expect(refusal(version.slice(0, first))).toBe('INCOMPATIBLE');
   });
 
-  test('never takes the applied index back, but to rebuild', () => {
+  test('never lowers the applied index, except in a rebuild', () => {
     const ahead = source.restored();
     ahead.one(put('d', '4'));
     expect(() => ahead.load(whole)).toThrow(/monotonic/);
@@ -251,7 +251,7 @@ describe('loading', () => {
     expect(dump(rebuilt.state)).toEqual(dump(source.state));
   });
 
-  test('frees what it replaces, and what it began and gave up', () => {
+  test('frees the replaced state and an aborted load', () => {
     const replica = Replica.formed();
     replica.run(Array.from({ length: 5 }, (_, n) => put(`k${n}`, 'gone')));
     replica.step({ kind: 'load-begin', rebuild: true });
@@ -264,7 +264,7 @@ describe('loading', () => {
     checkWholeStore(replica.state);
   });
 
-  test('a slice asked for after the state was replaced says that its snapshot is gone', () => {
+  test('a slice requested after the state was replaced reports the snapshot as abandoned', () => {
     const replica = Replica.formed();
     replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
     replica.load(whole);
@@ -273,13 +273,13 @@ describe('loading', () => {
   });
 });
 
-test('a snapshot names what is applied, or it is our bug', () => {
+test('snapshot metadata that differs from the applied state fails an assertion', () => {
   const replica = Replica.formed();
   const meta = { ...replica.meta(), index: 7 as ReturnType<Replica['meta']>['index'] };
   expect(() => replica.step({ kind: 'snapshot-begin', meta })).toThrow(/state-machine-safety/);
 });
 
-test('a scan goes on over a restore: every key comes exactly once', () => {
+test('a scan continues across a restore and returns every key exactly once', () => {
   const replica = Replica.formed();
   const keys = Array.from({ length: 300 }, (_, n) => `key ${n}`);
   for (const key of keys) replica.one(put(key, 'v'));
@@ -316,12 +316,12 @@ function blocksOf(bytes: Uint8Array): Uint8Array[] {
   return blocks;
 }
 
-/** Makes a changed header's own CRC right again. */
+/** Recomputes the CRC of a changed header. */
 function resealHeader(bytes: Uint8Array): void {
   putU32(bytes, 28, crc32c(bytes, 0, 28));
 }
 
-test('room for all keys is there before the first comes', () => {
+test('a load reserves capacity for all keys before it inserts the first', () => {
   const [written, read] = [Replica.formed(), Replica.formed()];
   const keys = Array.from({ length: 3_000 }, (_, at) => put(`key ${at}`, `${at}`));
   for (let at = 0; at < keys.length; at += 500) written.run(keys.slice(at, at + 500));

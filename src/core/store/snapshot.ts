@@ -1,9 +1,8 @@
 /**
- * Snapshots as the machine's events: beginning one, handing out slices, loading one.
+ * Handles the store's snapshot events: begin, take a slice, load.
  *
- * Loading goes on beside the present state and replaces it at once, at the end, or not at all. It
- * never takes the state back: a snapshot at or below the applied index may only be loaded to rebuild
- * a store whose state is known to be wrong.
+ * A load builds a second state and swaps it in atomically at the end. It never lowers the applied
+ * index, except to rebuild a store whose state is known to be wrong.
  */
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
@@ -34,7 +33,7 @@ export function takeSlice(state: StoreState, bytesMax: number, out: StoreOut): v
     out.snapshotAbandoned = true;
     return;
   }
-  assert(state.snapshot !== null, 'internal', 'a slice of no snapshot');
+  assert(state.snapshot !== null, 'internal', 'no snapshot in progress');
   out.snapshot = state.snapshot.take(bytesMax);
   out.snapshotDone = state.snapshot.isDone;
   if (out.snapshotDone) state.snapshot = null;
@@ -56,14 +55,14 @@ export function beginLoad(state: StoreState, rebuild: boolean): void {
 }
 
 export function continueLoad(state: StoreState, bytes: Uint8Array, out: StoreOut): void {
-  assert(state.loading !== null, 'internal', 'bytes of no snapshot');
+  assert(state.loading !== null, 'internal', 'load without load-begin');
   state.loading.push(bytes);
   out.failed = state.loading.fault;
 }
 
 export function endLoad(state: StoreState, out: StoreOut): void {
   const reader = state.loading;
-  assert(reader !== null, 'internal', 'the end of no snapshot');
+  assert(reader !== null, 'internal', 'load-end without load-begin');
   reader.finish();
   out.failed = reader.fault;
   if (reader.fault === null) replaceState(state, reader, out);
@@ -82,9 +81,9 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   assert(
     reader.rebuild || head.meta.index > state.appliedIndex,
     'monotonic',
-    'a snapshot would take the applied index back',
+    'a snapshot would not advance the applied index',
   );
-  // Whoever was taking slices learns with the next one that they belong together no longer.
+  // If a snapshot was running, its next slice reports it as abandoned.
   state.snapshotAbandoned = state.snapshot !== null;
   state.snapshot = null;
   state.loading = null;
@@ -107,12 +106,12 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
   assert(
     meta.index === state.appliedIndex && meta.term === state.appliedTerm,
     'state-machine-safety',
-    'a snapshot stands for what is applied',
+    'snapshot index or term differs from the applied one',
   );
   assert(
     equalBytes(encodeConfiguration(meta.configuration), encodeConfiguration(configuration)),
     'state-machine-safety',
-    'a snapshot names another configuration than the one applied',
+    'snapshot configuration differs from the applied one',
   );
   const digest = contentDigest(state);
   return {

@@ -1,8 +1,8 @@
 /**
- * The store's nouns: configuration, state, events, outbox.
+ * The store's types: configuration, state, events and outbox.
  *
- * What apply decides by stands in the first block of StoreState and is the same on every replica at
- * the same index. The second block is this node's own: it never reaches a result.
+ * The first group of fields in StoreState is replicated: it is equal on all replicas at the same
+ * index. The second group is local to this node and never affects a result.
  */
 
 import { Wyhash } from '../../base/hash.ts';
@@ -21,18 +21,18 @@ import { Table, tableHash } from './table.ts';
 
 export interface StoreConfig {
   readonly group: number;
-  /** The memory port: a zeroed region. Throws when there is none. */
+  /** Allocates a zeroed region from the memory port. Throws if memory runs out. */
   readonly allocate: (bytes: number) => Uint8Array;
-  /** Of the memory port too; nothing that apply decides depends on it. */
+  /** Native key lookup from the memory port. It never affects a result. */
   readonly scout: Scout | null;
   /** A power of two, 64 KiB to 1 GiB. */
   readonly regionBytes: number;
   /**
-   * Keys, and again sessions, that one entry removes because their time is over. The same on every
-   * replica: apply depends on it, so snapshots name it and refuse another.
+   * How many expired keys, and how many expired sessions, one entry removes at most. It must be
+   * equal on all replicas, so snapshots record it and a load rejects another value.
    */
   readonly expiredPerEntryMax: number;
-  /** Old forms that a snapshot may keep in memory until its next slice. */
+  /** Bytes of pre-images that a snapshot may buffer between slices. */
   readonly preimageBytesMax: number;
 }
 
@@ -45,7 +45,7 @@ export const STORE_DEFAULTS = {
 /** Reads as commands (command.ts), back to back from byte 0. */
 export interface ReadBatch {
   readonly bytes: Uint8Array;
-  /** How many of `bytes` count. */
+  /** The used length of `bytes`. */
   readonly used: number;
   readonly count: number;
   /** How many commands of the entry come before each read, ascending; unused outside an entry. */
@@ -57,18 +57,18 @@ export type StoreEvent =
   | { readonly kind: 'apply'; readonly entry: Uint8Array; readonly reads: ReadBatch | null }
   /** Reads between entries. `stampNow` is the stamp that would be written now; TTL counts from it. */
   | { readonly kind: 'read'; readonly batch: ReadBatch; readonly stampNow: number }
-  /** Begins a snapshot of the state as it is; one under way is abandoned. */
+  /** Starts a snapshot of the current state and abandons any running one. */
   | { readonly kind: 'snapshot-begin'; readonly meta: SnapshotMeta }
-  /** Asks for at most `bytesMax` more bytes of it. */
+  /** Requests at most `bytesMax` more bytes of the snapshot. */
   | { readonly kind: 'snapshot-slice'; readonly bytesMax: number }
   | { readonly kind: 'snapshot-abort' }
   /** Begins to load a snapshot beside the state. `rebuild`: the index may go back. */
   | { readonly kind: 'load-begin'; readonly rebuild: boolean }
   | { readonly kind: 'load'; readonly bytes: Uint8Array }
-  /** Puts what was loaded in place of the state, if all of it was right. */
+  /** Replaces the state with the loaded one, if that is valid. */
   | { readonly kind: 'load-end' }
   | { readonly kind: 'load-abort' }
-  /** Work that may wait; `budget` is about a number of records. */
+  /** Runs a slice of background work. `budget` is roughly a number of records. */
   | { readonly kind: 'background'; readonly budget: number };
 
 export interface StoreState {
@@ -96,26 +96,26 @@ export interface StoreState {
   snapshot: SnapshotWriter | null;
   /** Snapshots begun so far. */
   snapshotCount: number;
-  /** A snapshot ran out of room since the last slice was asked for. */
+  /** The snapshot was abandoned since the last slice. */
   snapshotAbandoned: boolean;
   loading: SnapshotReader | null;
-  /** Where the scrub goes on: upper half of h. */
+  /** The upper half of the hash at which the scrub resumes. */
   scrubHigh: number;
-  /** Slices that it still rests. */
+  /** Slices that the scrub still skips. */
   scrubRest: number;
-  /** The shard that is looked at next for being roomy. */
+  /** The next shard to consider for shrinking. */
   shrinkShard: number;
   readonly scratch: Scratch;
 }
 
-/** A table of which the shards before `shard`, and the slots from `slot` on, are freed. */
+/** A table being freed. Shards before `shard`, and slots from `slot` on, are already free. */
 export interface RetiredTable {
   readonly table: Table;
   shard: number;
   slot: number;
 }
 
-/** Reused objects: none of them means anything between two steps. */
+/** Reused objects. They hold no state between steps. */
 export interface Scratch {
   readonly command: CommandView;
   readonly read: CommandView;
@@ -146,19 +146,19 @@ export interface StoreOut {
   readonly writes: ResultLane;
   /** A row per read, in order. */
   readonly reads: ResultLane;
-  /** The snapshot's next bytes; frozen from now on. */
+  /** The snapshot's next bytes. They must not be modified. */
   snapshot: Uint8Array | null;
-  /** `snapshot` is the last of it. */
+  /** `snapshot` is the last slice. */
   snapshotDone: boolean;
-  /** The snapshot asked for is given up: too much changed between two slices. */
+  /** The snapshot was abandoned because too much changed between two slices. */
   snapshotAbandoned: boolean;
-  /** What the state now stands for. */
+  /** The snapshot that has just replaced the state. */
   loaded: SnapshotMeta | null;
   /** Why the snapshot that is being loaded is refused. */
   failed: SnapshotFault | null;
 }
 
-/** `room`: what is left free in front of what reads answer; `bytesMax`: of values, in each lane. */
+/** The first argument leaves space before each read result. `bytesMax` bounds a lane's values. */
 export function newStoreOut(room?: Room, bytesMax?: number): StoreOut {
   return {
     writes: new ResultLane(undefined, bytesMax),
@@ -181,7 +181,7 @@ export function clearStoreOut(out: StoreOut): void {
   out.failed = null;
 }
 
-/** The table seed before entry 1 names one; nothing is ever stored under it. */
+/** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
 export function initStore(config: StoreConfig): StoreState {
@@ -236,7 +236,7 @@ function newScratch(): Scratch {
   };
 }
 
-/** Keys held, those whose deadline has passed but which are not yet removed included. */
+/** The number of keys, including expired ones that are not yet removed. */
 export const liveKeys = (state: StoreState): number => state.table.keys;
 
 /** Σ(key + value + 64): what the quota bounds. */
@@ -245,7 +245,7 @@ export const logicalBytes = (state: StoreState): number => state.table.logicalBy
 /** The earliest deadline of a key: once the stamp is past it, an entry would remove something. */
 export const earliestDeadline = (state: StoreState): number => state.table.earliestDeadline();
 
-/** The content's digest: every record and every session, whatever order they came in. */
+/** The digest of all records and sessions. It does not depend on insertion order. */
 export function contentDigest(state: StoreState): { readonly high: number; readonly low: number } {
   const records = state.table.digest();
   return {

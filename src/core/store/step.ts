@@ -74,7 +74,7 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
   }
 }
 
-/** Keys expire by log time, which only entries advance: the machine itself waits for nothing. */
+/** Keys expire by log time, which only entries advance, so expiry needs no timer. */
 function deadline(state: StoreState): Millis {
   return hasReclaimable(state) ? (0 as Millis) : NEVER;
 }

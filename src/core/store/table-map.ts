@@ -1,12 +1,11 @@
 /**
- * A table as a scout sees it: the slots of its shards and the regions of its records, each as an array
- * and as the place where it begins.
+ * The table's layout for native key lookup: each shard's slots and each region, as an array and as
+ * a native address.
  *
- * 1. Slots are looked at anew before each use (`refresh`): a shard that was resized has others. Whoever
- *    reads them has done so when the call is over; between calls nobody knows a place but the map, which
- *    holds the array too.
- * 2. What was found of a shard holds for as long as no slot of it has shifted (`isAsFound`).
- * 3. `findInMap` is what a scout's `find` answers, one key at a time.
+ * 1. Call `refresh` before each lookup, because a resized shard has a new array. Native code keeps
+ *    no address between calls. This map keeps each array alive along with its address.
+ * 2. A lookup result is valid until a slot of its shard shifts (`isUnshifted`).
+ * 3. `findInMap` is the TypeScript equivalent of the native `find`, for one key.
  */
 import { type FoundKeys, NO_SLOT, type Scout, type ScoutedTable } from '../../base/scout.ts';
 import { type Blocks, UNIT_BYTES } from './blocks.ts';
@@ -53,18 +52,18 @@ export class TableMap implements ScoutedTable {
     }
   }
 
-  /** Whether every key of a shard is in the slot in which it was after `refresh`. */
+  /** Whether no key of the shard has changed slots since `refresh`. */
   isAsFound(shard: number): boolean {
     return this.#shards[shard]!.shifts === this.#shifts[shard];
   }
 }
 
-/** As Shard.home says it. */
+/** Same as Shard.home. */
 function homeIn({ capacities }: ScoutedTable, high: number): number {
   return Math.floor((((high << 6) >>> 0) * capacities[shardOf(high)]!) / TWO_32);
 }
 
-/** Finds a key for row `row` of `found`, where its hash is already. */
+/** Looks up a key and fills in row `row` of `found`, which already holds its hash. */
 export function findInMap(
   table: ScoutedTable,
   key: Uint8Array,

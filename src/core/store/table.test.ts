@@ -1,4 +1,4 @@
-/** Robin Hood order, probe paths and walks, under kind and adversarial hashes. */
+/** Robin Hood order, probe sequences and iteration, with normal and adversarial hashes. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
@@ -9,7 +9,7 @@ import { Slab } from './slab.ts';
 import { type KeyHash, Table, tableHash } from './table.ts';
 import { TableWalk } from './walk.ts';
 
-/** Takes h from the key's own first bytes: whoever writes the key aims at a slot. */
+/** Uses the key's first bytes as its hash, so a test can choose the slot. */
 class AimedHash implements KeyHash {
   high = 0;
   low = 0;
@@ -86,39 +86,36 @@ class Tabled {
 
 const HASHES: readonly [string, () => KeyHash][] = [
   ['wyhash', () => tableHash('00000000000000ff')],
-  ['an aimed hash with full ties', () => new AimedHash()],
+  ['a chosen hash with full collisions', () => new AimedHash()],
 ];
 
-test.each(HASHES)(
-  'under %s a table holds what a set holds, in the order of h and key',
-  (_, hash) => {
-    const key = fc.tuple(fc.nat(15), fc.nat(9)).map(([aim, n]) => String.fromCharCode(aim) + n);
-    const steps = fc.array(fc.tuple(fc.boolean(), key), { maxLength: 300, size: 'max' });
-    fc.assert(
-      fc.property(steps, (changes) => {
-        const tabled = new Tabled(hash());
-        const model = new Set<string>();
-        changes.forEach(([isPut, name], at) => {
-          if (isPut) tabled.put(name, at);
-          else tabled.remove(name);
-          if (isPut) model.add(name);
-          else model.delete(name);
-        });
-        tabled.checkPaths();
-        const sorted = [...model].sort((left, right) =>
-          tabled.order(left) < tabled.order(right) ? -1 : 1,
-        );
-        expect(tabled.walked()).toEqual(sorted);
-        for (const name of model) expect(tabled.has(name)).toBe(true);
-        expect(tabled.table.keys).toBe(model.size);
-        tabled.slab.check();
-      }),
-      { seed: 3, numRuns: 40 },
-    );
-  },
-);
+test.each(HASHES)('with %s a table matches a set, ordered by hash and key', (_, hash) => {
+  const key = fc.tuple(fc.nat(15), fc.nat(9)).map(([aim, n]) => String.fromCharCode(aim) + n);
+  const steps = fc.array(fc.tuple(fc.boolean(), key), { maxLength: 300, size: 'max' });
+  fc.assert(
+    fc.property(steps, (changes) => {
+      const tabled = new Tabled(hash());
+      const model = new Set<string>();
+      changes.forEach(([isPut, name], at) => {
+        if (isPut) tabled.put(name, at);
+        else tabled.remove(name);
+        if (isPut) model.add(name);
+        else model.delete(name);
+      });
+      tabled.checkPaths();
+      const sorted = [...model].sort((left, right) =>
+        tabled.order(left) < tabled.order(right) ? -1 : 1,
+      );
+      expect(tabled.walked()).toEqual(sorted);
+      for (const name of model) expect(tabled.has(name)).toBe(true);
+      expect(tabled.table.keys).toBe(model.size);
+      tabled.slab.check();
+    }),
+    { seed: 3, numRuns: 40 },
+  );
+});
 
-test('a walk from any h begins at the first record that is not below it', () => {
+test('iteration from any hash starts at the first record not below it', () => {
   const tabled = new Tabled(tableHash('1111111111111111'));
   for (let n = 0; n < 500; n++) tabled.put(`k${n}`, n);
   const all = tabled.walked();

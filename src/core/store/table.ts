@@ -1,14 +1,14 @@
 /**
- * The table: 64 shards over a shared slab, each {slots, expiry index, digest}.
+ * The hash table: 64 shards that share one slab. Each has slots, an expiry heap and a digest.
  *
- * 1. h = wyhash64(key, table seed); its top six bits choose the shard, and a shard is kept in the
- *    order (h, key bytes). So the whole table is in that order, on every replica alike, whatever
- *    was put, removed or resized in between.
- * 2. `locate` finds a key's place; `store` and `remove` act on the place located last. Nothing else
- *    changes the table, so counts, logical bytes, digests and expiry are kept in two functions.
- * 3. `logicalBytes` = Σ(key + value + 64): what the quota counts.
+ * 1. A key's hash is wyhash64(key, table seed). Its top six bits select the shard. Each shard is
+ *    ordered by (hash, key bytes), so the table has the same order on every replica, regardless of
+ *    its history.
+ * 2. `locate` finds a key's slot. `store` and `remove` act on the slot located last. All changes
+ *    update logical bytes, digests and expiry through the same two functions.
+ * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it.
  *
- * A digest element covers h, revision, deadline, both lengths and the value's CRC.
+ * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
  */
 import { assert } from '../../base/assert.ts';
 import { compareBytes, fromHex, getU32BE } from '../../base/bytes.ts';
@@ -24,17 +24,17 @@ import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
 const RECORD_ELEMENT = 1;
-/** What is reserved is not touched, and so costs no memory yet; but there is an end to everything. */
+/** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
 
-/** Hashes as the table does; a stand-in may be given where collisions are wanted. */
+/** The table's hash function. Tests replace it to force collisions. */
 export interface KeyHash {
   readonly high: number;
   readonly low: number;
   hash(bytes: Uint8Array, from: number, to: number): void;
 }
 
-/** The hash of a table seed: 16 hex digits, most significant first. */
+/** The hash function for a table seed of 16 hex digits, most significant first. */
 export function tableHash(seed: string): KeyHash {
   const bytes = fromHex(seed);
   assert(bytes.length === 8, 'internal', 'table seed is not 64 bits');
@@ -46,9 +46,9 @@ export class Table {
   readonly shards: readonly Shard[];
   keys = 0;
   logicalBytes = 0;
-  /** Records with a deadline: where there is none, nobody has to look for the first. */
+  /** The number of records with a deadline. At 0, expiry skips its search. */
   mortal = 0;
-  /** The place located last: its hash, its slot, and the record there or 0. */
+  /** The result of the last `locate`: hash, slot, and record address (0: absent). */
   hashHigh = 0;
   hashLow = 0;
   slot = 0;
@@ -64,7 +64,7 @@ export class Table {
     this.slab = slab;
     this.#hash = hash;
     const order = (left: number, right: number): number => this.#compareRecords(left, right);
-    // One allocation for all: small tables are made often, and arrays of their own cost more.
+    // One allocation for all shards: small tables are created often, and 64 arrays cost more.
     const slots = new Uint32Array(SHARDS * WORDS_MIN);
     this.shards = Array.from({ length: SHARDS }, (_, shard) => {
       const own = slots.subarray(shard * WORDS_MIN, (shard + 1) * WORDS_MIN);
@@ -78,7 +78,7 @@ export class Table {
     return this.logicalBytes - this.keys * KEY_OVERHEAD_BYTES;
   }
 
-  /** Finds the key that stands in bytes [from, to), or the place where it belongs. */
+  /** Finds the key in bytes [from, to), or the slot to insert it at. True: the key exists. */
   locate(bytes: Uint8Array, from: number, to: number): boolean {
     const row = this.ahead.rowOf(bytes, from);
     if (row < 0) {
@@ -92,14 +92,14 @@ export class Table {
     return this.#isKnown(row) ? this.#take(row) : this.#find(bytes, from, to);
   }
 
-  /** Whether the key of a row of `ahead` is still where a scout has found it. */
+  /** Whether the native lookup result in this row of `ahead` is still valid. */
   #isKnown(row: number): boolean {
     const { ahead } = this;
     if (!ahead.isFound || ahead.slot[row] === NO_SLOT) return false;
     return this.#map.isAsFound(shardOf(ahead.high[row]!));
   }
 
-  /** The slot is the key's; its record may have been written elsewhere since. */
+  /** Uses the prefetched slot. Reads the address again, because the record may have moved. */
   #take(row: number): boolean {
     this.slot = this.ahead.slot[row]!;
     this.address = 0;
@@ -108,7 +108,7 @@ export class Table {
     return true;
   }
 
-  /** Finds the key of a row of `ahead` for a read: `address` is its record's, and no more is located. */
+  /** Finds a prefetched key for a read. Only `address` is valid afterwards. */
   findRow(bytes: Uint8Array, row: number): boolean {
     const { ahead } = this;
     if (!this.#isKnown(row)) return this.locate(bytes, ahead.from[row]!, ahead.to[row]!);
@@ -137,8 +137,8 @@ export class Table {
   }
 
   /**
-   * Finds the keys in `ahead`, which are in `bytes`, all at once; and if they have values with them that
-   * will be stored, checksums these.
+   * Prefetches the keys in `ahead`, which point into `bytes`. With `isStoring`, native key lookup
+   * also checksums their values.
    */
   lookAhead(bytes: Uint8Array, isStoring: boolean): void {
     const { scout } = this.slab.blocks;
@@ -171,7 +171,7 @@ export class Table {
       high[row] = this.#hash.high;
       low[row] = this.#hash.low;
     }
-    // Nothing here waits for what is read: the next key's slot is under way before this one is in.
+    // These loads do not depend on each other, so their cache misses overlap.
     for (let row = 0; row < count; row++) {
       const shard = this.shards[shardOf(high[row]!)]!;
       touched ^= shard.slots[2 * shard.home(high[row]!)]!;
@@ -181,7 +181,7 @@ export class Table {
     this.ahead.touched = touched;
   }
 
-  /** The first address whose slot has this upper half of h, or one beyond it; 0: none. */
+  /** The address in the first probed slot whose upper hash half is at least `high`; 0: none. */
   #addressNear(high: number): number {
     const shard = this.shards[shardOf(high)]!;
     const { slots } = shard;
@@ -190,20 +190,20 @@ export class Table {
     return at < slots.length ? slots[at + 1]! : 0;
   }
 
-  /** Finds the place of the record at `address`, which must be in this table. */
+  /** Locates the record at `address`, which must be in this table. */
   locateRecord(address: number): boolean {
     const bytes = this.slab.bytesAt(address);
     const keyAt = recordKeyAt(bytes, this.slab.offsetAt(address));
     return this.locate(bytes, keyAt, keyAt + recordKeyBytes(bytes, this.slab.offsetAt(address)));
   }
 
-  /** Room for so many keys, before they come in the order of h. Some shards get more than others. */
+  /** Reserves capacity for keys that arrive in hash order, with a margin for uneven shards. */
   reserve(keys: number): void {
     const share = Math.ceil(Math.min(keys, KEYS_RESERVED_MAX) / SHARDS);
     for (const shard of this.shards) shard.reserve(share + (share >>> 4));
   }
 
-  /** Makes the record at `address`, complete and of the located key, that key's record. */
+  /** Inserts or replaces the located key's record with the fully written one at `address`. */
   store(address: number): void {
     const before = this.address;
     let shard = this.shards[shardOf(this.hashHigh)]!;
@@ -224,7 +224,7 @@ export class Table {
     this.#enter(shard, address);
   }
 
-  /** The located record is about to be written anew where it stands, with the same key. */
+  /** Call before overwriting the located record in place with the same key. */
   beginRewrite(): void {
     this.#leave(this.shards[shardOf(this.hashHigh)]!, this.address);
   }
@@ -244,7 +244,7 @@ export class Table {
     this.address = 0;
   }
 
-  /** The record moved within the slab. False: it is not this table's. */
+  /** Updates the references to a record that the slab moved. False: it is not in this table. */
   moved(from: number, to: number): boolean {
     if (!this.locateRecord(to) || this.address !== from) return false;
     const shard = this.shards[shardOf(this.hashHigh)]!;
@@ -255,14 +255,14 @@ export class Table {
     return true;
   }
 
-  /** The record's h, in `hashHigh` and `hashLow`; the located place is void afterwards. */
+  /** Puts the record's hash into `hashHigh` and `hashLow`. Invalidates the last `locate`. */
   hashRecord(address: number): void {
     this.#hashOf(address);
     this.hashHigh = this.#hash.high;
     this.hashLow = this.#hash.low;
   }
 
-  /** The digest element of a record whose h is in `hashHigh` and `hashLow`. */
+  /** The digest element of a record whose hash is in `hashHigh` and `hashLow`. */
   elementOf(address: number): Element {
     const record = this.#record;
     readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record);
@@ -279,7 +279,7 @@ export class Table {
     return element;
   }
 
-  /** Whether one record stands before another of its shard; for check(). */
+  /** Whether one record sorts before another of its shard; for check(). */
   comesBefore(left: number, right: number): boolean {
     return this.#compareRecords(left, right) < 0;
   }
@@ -303,8 +303,8 @@ export class Table {
   }
 
   /**
-   * The record whose deadline comes first, by (deadline, h): shards are in the order of h, so the
-   * first shard wins a tie. 0: none has a deadline.
+   * The record that expires first, by (deadline, hash); 0 if none has a deadline. Shards are in
+   * hash order, so the first shard wins a tie.
    */
   firstToExpire(): number {
     let first = 0;
@@ -345,7 +345,7 @@ export class Table {
     if (recordKeyBytes(region, at) !== to - from) return false;
     let keyAt = recordKeyAt(region, at);
     let source = from;
-    // Four a round: a key that comes this far is nearly always the right one.
+    // Compare four bytes per iteration. A key that gets this far almost always matches.
     for (; source + 4 <= to; source += 4, keyAt += 4) {
       const difference =
         (region[keyAt]! ^ bytes[source]!) |
@@ -358,7 +358,7 @@ export class Table {
     return true;
   }
 
-  /** Whether a record with the same upper half of h stands after the key looked for. Rare. */
+  /** Whether a record with the same upper hash half sorts after the key. Rarely called. */
   #isAfterPlace(address: number, bytes: Uint8Array, from: number, to: number): boolean {
     this.#hashOf(address);
     if (this.#hash.low !== this.hashLow) return this.#hash.low > this.hashLow;

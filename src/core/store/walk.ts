@@ -1,12 +1,12 @@
 /**
- * A walk through a table in the order of h, from any h on. Valid until the table changes; what must
- * outlive a change keeps h, not a place.
+ * Iterates over a table in hash order, from any hash. A change to the table invalidates the
+ * position. To resume after a change, keep the hash and seek again.
  */
 import { SHARDS, shardOf } from './shard.ts';
 import type { Table } from './table.ts';
 
 export class TableWalk {
-  /** The record the walk stands at; 0 when it is over. */
+  /** The current record; 0 at the end. */
   address = 0;
   readonly #table: Table;
   #shard = 0;
@@ -16,7 +16,7 @@ export class TableWalk {
     this.#table = table;
   }
 
-  /** Goes to the first record whose h is (high, low) or more. */
+  /** Moves to the first record whose hash is at least (high, low). */
   seek(high: number, low: number): void {
     this.#shard = shardOf(high);
     this.#slot = this.#table.shards[this.#shard]!.home(high);
@@ -30,8 +30,8 @@ export class TableWalk {
   }
 
   /**
-   * Reads from where the next `count` records stand, this one among them: they are in the cache then,
-   * all for one wait. What is read means nothing.
+   * Prefetches `count` records, starting with the current one, so that their cache misses overlap.
+   * The return value has no meaning.
    */
   touch(count: number): number {
     const [address, shard, slot] = [this.address, this.#shard, this.#slot];
@@ -46,7 +46,7 @@ export class TableWalk {
     return touched;
   }
 
-  /** Whether the record has another h than the one before it in this walk, `address` before. */
+  /** Whether the current record's hash differs from that of the record at address `before`. */
   isAtNewHash(before: number): boolean {
     this.#table.hashRecord(before);
     const high = this.#table.hashHigh;

@@ -1,8 +1,7 @@
 /**
- * Which commands make sense at all: operations, the flags they know, and operands where they belong.
+ * Validates a write command's operation, flags and operands.
  *
- * A flag or an operand that an operation does not know makes the command MALFORMED: ignoring it
- * would promise something that is not done.
+ * An unsupported flag or operand makes the command MALFORMED. Ignoring it would mislead the client.
  */
 import { COMMAND_FLAG, type CommandView } from '../command.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
@@ -10,7 +9,7 @@ import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 const { SESSION, DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
-/** Flags that make sense, by operation; UNKNOWN for what is no write of ours. */
+/** The flags that each operation allows; UNKNOWN if the operation is not a write. */
 const FLAGS_ALLOWED = flagsAllowed();
 
 function flagsAllowed(): Int16Array {
@@ -29,7 +28,7 @@ function flagsAllowed(): Int16Array {
   return table;
 }
 
-/** Whether the command's flags and operands are those of its operation. */
+/** Whether the command's flags and operands are valid for its operation. */
 export function isWellFormed({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
   const allowed = FLAGS_ALLOWED[operation]!;
   if (allowed === UNKNOWN || (flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;

@@ -1,9 +1,9 @@
 /**
- * The results that one session may still ask for again, by sequence.
+ * One session's cached results for retries, by sequence.
  *
- * 1. A ring that holds the sequences [floor, floor + size): sequence s stands at s mod size. It
- *    grows by doubling, up to the window of 1,024, as the session has more in flight.
- * 2. A result too large to keep leaves its status and revision behind; its value is `null`.
+ * 1. A ring buffer holds the sequences [floor, floor + size), with sequence s at s mod size. It
+ *    doubles as more requests are in flight, up to the window of 1,024.
+ * 2. A result too large to cache keeps its status and revision. Its value is `null`.
  */
 import { assert } from '../../base/assert.ts';
 import { SESSION_WINDOW } from '../types.ts';
@@ -49,12 +49,12 @@ export class ResultWindow {
     return held;
   }
 
-  /** Keeps a result. `floor` is the lowest sequence that may still be held. */
+  /** Caches a result. `floor` is the lowest sequence that may still be cached. */
   keep(floor: number, sequence: number, result: KeptResult): void {
     assert(sequence >= floor && sequence < floor + SESSION_WINDOW, 'sessions', 'beyond the window');
     while (sequence - floor >= this.size) this.#grow();
     const slot = sequence % this.size;
-    assert(this.#sequences[slot] === EMPTY, 'sessions', 'a result was kept twice');
+    assert(this.#sequences[slot] === EMPTY, 'sessions', 'a result was cached twice');
     this.#sequences[slot] = sequence;
     this.#statuses[slot] = result.status;
     this.#revisions[slot] = result.revision;
@@ -64,18 +64,19 @@ export class ResultWindow {
 
   drop(sequence: number): void {
     const slot = sequence % this.size;
-    assert(this.#sequences[slot] === sequence, 'sessions', 'dropped a result that is not held');
+    assert(this.#sequences[slot] === sequence, 'sessions', 'dropped a result that is not cached');
     this.#sequences[slot] = EMPTY;
     this.#values[slot] = null;
     this.count--;
   }
 
-  /** What is not held takes no memory. */
+  /** Checks the count, and that empty slots hold no value. */
   check(): void {
     let held = 0;
     for (let slot = 0; slot < this.size; slot++) {
       if (this.#sequences[slot] !== EMPTY) held++;
-      else assert(this.#values[slot] === null, 'memory-bound', 'a result is kept that was dropped');
+      else
+        assert(this.#values[slot] === null, 'memory-bound', 'a dropped result still has a value');
     }
     assert(held === this.count, 'sessions', 'results of a session miscounted');
   }

@@ -1,4 +1,4 @@
-/** Invariants of the write-ahead log. Costs a pass over what is live. */
+/** Invariants of the write-ahead log. A check costs one pass over the live records. */
 import { assert } from '../../base/assert.ts';
 import { comparePositions } from './flush.ts';
 import type { GroupLedger, Segment } from './ledger.ts';
@@ -12,7 +12,7 @@ export function check(state: WalState): void {
   if (state.phase === 'ready') for (const row of state.ledger.groups.values()) checkGroup(row);
 }
 
-/** durable ≤ done ≤ handed over, and nothing is reported that is not done. */
+/** durable ≤ done ≤ submitted, and only appended tickets are reported durable. */
 function checkPositions(state: WalState): void {
   const { durableEnd, doneEnd, end } = state;
   assert(comparePositions(durableEnd, doneEnd) <= 0, 'durable-quorum', 'synced before done');
@@ -41,11 +41,15 @@ function checkSegments(state: WalState): void {
     counts.delete(segment);
     sequence = segment.sequence;
   }
-  assert(counts.size === 0, 'durable-quorum', 'a live record is in a segment that was let go');
+  assert(counts.size === 0, 'durable-quorum', 'a retired segment has a live record');
   assert(sequence < (state.spare?.sequence ?? state.nextSequence), 'monotonic', 'spare too old');
   const firstSequence = state.segments[0]?.sequence ?? 0;
   const tailSequence = tailOf(state)?.sequence ?? 0;
-  assert(firstSequence === 0 || state.claimedFirstLive <= tailSequence, 'monotonic', 'claim ahead');
+  assert(
+    firstSequence === 0 || state.claimedFirstLive <= tailSequence,
+    'monotonic',
+    'first live > tail',
+  );
 }
 
 function countLive(state: WalState): Map<Segment, number> {
@@ -72,7 +76,7 @@ function checkQueue(state: WalState): void {
   assert(state.queuedBytes <= queueBoundBytes(state), 'queue-bound', 'WAL queue overrun');
 }
 
-/** What a recovery at this moment would give has no gap. */
+/** A recovery at this moment would find no gap in the group's log. */
 function checkGroup(row: GroupLedger): void {
   const lastIndex = row.lastIndex ?? row.highIndex;
   let expected = Math.max(row.lowIndex, 1);

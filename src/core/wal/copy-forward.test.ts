@@ -1,10 +1,10 @@
-/** What lives in old segments and is written again, so that they can go. */
+/** Live records of old segments are copied to the tail, so that the segments can be freed. */
 import { expect, test } from 'vitest';
 import { footprintBytes } from './state.ts';
 import { Bench, entry, hardState, snapshot, tinyConfig } from './testing/bench.ts';
 import { DROP_ALL } from './testing/crash-disk.ts';
 
-test('many small entries are carried along in several flushes, in their order', () => {
+test('many small entries are copied in order, over several flushes', () => {
   const bench = new Bench(tinyConfig({ segmentBytes: 2 ** 20 })).open();
   const entries = Array.from({ length: 1500 }, (_, at) => entry(7, at + 1, 1));
   bench.append(...entries);
@@ -25,7 +25,7 @@ test('many small entries are carried along in several flushes, in their order', 
 
 const SEGMENT_BYTES = 64 * 4096;
 
-/** Ten entries of group 0 that stay, and take so much of the first segment. */
+/** Ten live entries of group 0 that fill the given share of the first segment. */
 function pinned(percent: number): Bench {
   const bench = new Bench(tinyConfig({ segmentBytes: SEGMENT_BYTES })).open().rest();
   const bytes = 8 * Math.floor(((SEGMENT_BYTES * percent) / 1000 - 64) / 8);
@@ -46,7 +46,7 @@ function writeOn(bench: Bench, from: number, through: number): void {
 }
 
 for (const percent of [20, 30, 60]) {
-  test(`a group that keeps ${percent} % of a segment does not keep what others write behind it`, () => {
+  test(`a group that pins ${percent} % of a segment does not pin later segments of other groups`, () => {
     const bench = pinned(percent);
     writeOn(bench, 1, 1000);
     expect(footprintBytes(bench.state)).toBeLessThanOrEqual(5 * SEGMENT_BYTES);
@@ -55,7 +55,7 @@ for (const percent of [20, 30, 60]) {
   });
 }
 
-test('what is alive behind dead segments is not copied with what is in front of them', () => {
+test('live records after dead segments are not copied with the records before them', () => {
   const bench = pinned(2);
   for (let index = 1; index <= 1000; index++) bench.append(entry(1, index, 1, 3000));
   bench.settle();
@@ -67,7 +67,7 @@ test('what is alive behind dead segments is not copied with what is in front of 
   expect(bench.state.stats.copiedRecords).toBeLessThan(50);
 });
 
-test('after a restart a hard state keeps no segment, though nobody writes', () => {
+test('after a restart a hard state pins no segment, even without writes', () => {
   const bench = new Bench(tinyConfig({ segmentBytes: SEGMENT_BYTES })).open();
   bench.append(hardState(0, 1));
   for (let index = 1; index <= 300; index++) {

@@ -1,18 +1,15 @@
 /**
- * Copy forward: when old segments are kept alive by little, the little is written again at the
- * tail, so that the segments can go.
+ * Copies the few live records of old segments to the tail, so that the segments can be freed.
  *
- * 1. The oldest segments are copied, as far as at most a quarter of their bytes is alive; an idle
- *    group's hard state does not pin a segment for ever. One that holds more counts together with
- *    those behind it: they wait for it, dead or not. What pins more is the caller's: it sees
- *    `footprintBytes` and takes a snapshot.
- * 2. It must pay: fewer bytes are written than are freed, and no more than the caller wrote since
- *    the last time. So no record is copied round and round, and an idle log is silent.
- * 3. A copy says so, and repeats what is durable, from memory. It is made only while the group has
- *    no truncation, hard state or mark under way: those come first in the log, and the copy would
- *    undo them.
- * 4. Copies ride with the appended records of a flush, after them, in what room is left, and no more
- *    than a turn has time for.
+ * 1. The log copies its oldest segments if at most a quarter of their bytes is live. So an idle
+ *    group's hard state cannot pin a segment forever. A fuller segment counts together with the
+ *    later ones, which cannot be freed before it. If more is live, the caller must watch
+ *    `footprintBytes` and take a snapshot.
+ * 2. A round writes fewer bytes than it frees, and no more than the caller wrote since the last
+ *    round. So no record is copied endlessly, and an idle log writes nothing.
+ * 3. A copy is flagged and repeats durable state from memory. It waits while the group has a
+ *    truncation, hard state or snapshot mark in flight, because it would follow and undo them.
+ * 4. Copies fill the space after a flush's appended records, up to COPIES_PER_FLUSH.
  */
 import type { LogIndex } from '../../base/units.ts';
 import { ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
@@ -25,12 +22,12 @@ import { recordBytes } from './record.ts';
 import type { CopyCandidate, WalState } from './state.ts';
 
 const LIVE_SHARE_MAX = 4;
-/** Small records are many: what one flush has room for would hold up the turn. */
+/** Filling a whole flush with small records would make the turn too long. */
 const COPIES_PER_FLUSH = 1024;
 
 export const hasCopies = (state: WalState): boolean => state.copies.length > 0;
 
-/** Chooses what to copy next, unless the last choice is still under way. */
+/** Chooses the next records to copy, unless the previous round is still running. */
 export function chooseCopies(state: WalState): void {
   if (state.phase !== 'ready' || hasCopies(state) || state.copiesInFlight > 0) return;
   const through = copyThroughSequence(state);
@@ -44,12 +41,12 @@ function copyThroughSequence(state: WalState): number {
   let liveBytes = 0;
   let usableBytes = 0;
   let through = 0;
-  /** Those behind `through`. */
+  /** Totals of the segments after `through`. */
   const run = { bytes: 0, liveBytes: 0 };
   for (const segment of state.segments.slice(0, -1)) {
     if (segment.flushesInFlight > 0) break;
     if (liveBytes + segment.liveBytes > state.copyCreditBytes) break;
-    // Dead ones in front go anyway: they pay for nothing.
+    // Leading dead segments are freed anyway, so they do not count as a gain.
     if (liveBytes + segment.liveBytes === 0) continue;
     liveBytes += segment.liveBytes;
     usableBytes += segment.bytes - BLOCK_BYTES;
@@ -64,7 +61,7 @@ function copyThroughSequence(state: WalState): number {
   return through;
 }
 
-/** Lists all that lives in segments up to `through`. */
+/** Queues all live records of the segments up to `through` for copying. */
 export function listCopies(state: WalState, through: number): void {
   state.copyThrough = through;
   for (const row of sortedGroups(state.ledger)) {
@@ -81,11 +78,11 @@ export function listCopies(state: WalState, through: number): void {
       state.copies.push({ group, what: 'entry', index });
     }
   }
-  // The next one last: to take the first of a long array moves all others.
+  // Reversed for pop(), because shift() moves every item of a long array.
   state.copies.reverse();
 }
 
-/** Bytes of the next copy that can be made now; 0: none. Drops what needs no copy any more. */
+/** The size of the next copy that is possible now; 0: none. Drops obsolete candidates. */
 export function nextCopyBytes(state: WalState): number {
   while (state.copies.length > 0) {
     const row = state.ledger.groups.get(state.copies.at(-1)!.group)!;

@@ -1,4 +1,4 @@
-/** Whatever a crash leaves of the unsynced sectors and names, the log comes back as a prefix. */
+/** The log recovers a prefix, no matter which unsynced sectors and names survive a crash. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../base/prng.ts';
@@ -58,7 +58,7 @@ function reopenShakily(bench: Bench, prng: Prng): void {
 }
 
 describe('random scripts', () => {
-  test('everything reported durable comes back, and nothing that was not appended', () => {
+  test('recovers every record reported durable, and none that was not appended', () => {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 1, 2, 3]);
@@ -70,7 +70,7 @@ describe('random scripts', () => {
         }
         bench.rest();
       }),
-      // The example: a claim in a torn header, and files whose removal was half done.
+      // The example: a torn header declares segments dead, and their removal is half done.
       { seed: 20261122, numRuns: 120, examples: [[797547497]] },
     );
   });
@@ -92,7 +92,7 @@ describe('random scripts', () => {
   });
 });
 
-/** All ways, or many, in which a crash may decide about `sectors` and `names`. */
+/** All, or many, of the outcomes that a crash can have for `sectors` and `names`. */
 function* crashChoices(sectors: number, names: number, limit: number): Generator<CrashChoice> {
   const all = 3 ** sectors * 2 ** names;
   const prng = newPrng([sectors, names, 7, 7]);
@@ -154,7 +154,7 @@ describe('every crash point of a short script', () => {
   }
 });
 
-test('unsafe: what was written before a silence is synced by the end of it, each time', () => {
+test('unsafe: every idle period syncs the earlier writes', () => {
   const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().rest();
   for (let index = 1; index <= 2; index++) {
     bench.append(entry(0, index, 1));
@@ -164,7 +164,7 @@ test('unsafe: what was written before a silence is synced by the end of it, each
   expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
 });
 
-test('an entry of the greatest length comes back after the power was lost', () => {
+test('an entry of the maximum size survives a power loss', () => {
   const bench = new Bench(defaultWalConfig(STORE)).open().rest();
   bench.append(entry(0, 1, 1, ENTRY_BODY_BYTES_MAX));
   bench.settle();

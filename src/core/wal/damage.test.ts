@@ -1,4 +1,4 @@
-/** Damage is told from a torn tail and named; it is never cut off in silence. */
+/** Recovery distinguishes damage from a torn tail. It reports damage and never truncates it. */
 import { describe, expect, test } from 'vitest';
 import type { StoreId } from '../../base/units.ts';
 import { hasFlush, segmentFile } from './state.ts';
@@ -16,7 +16,7 @@ import { DROP_ALL, KEEP_ALL, SECTOR_BYTES } from './testing/crash-disk.ts';
 import { BLOCK, FIRST, model, oneEntryABlock, zero } from './testing/damage.ts';
 
 describe('a tail that was never synced', () => {
-  test('four bytes cut off the file: all but the last flush come back', () => {
+  test('with four bytes cut off the file, all but the last flush are recovered', () => {
     const bench = oneEntryABlock(3);
     bench.disk.cut(FIRST, 3 * BLOCK - 4);
     bench.disk.crash(DROP_ALL);
@@ -29,7 +29,7 @@ describe('a tail that was never synced', () => {
     expect(bench.durable).toBe(1);
   });
 
-  test('a last flush whose sectors are missing is cut off, and the log goes on', () => {
+  test('a last flush with missing sectors is truncated, and the log continues', () => {
     const bench = oneEntryABlock(3);
     bench.append(entry(0, 4, 1, 1200));
     bench.reopen({ sector: () => (bench.disk.writes++ % 2 === 0 ? 1 : 0), name: () => true });
@@ -40,7 +40,7 @@ describe('a tail that was never synced', () => {
     expect(bench.recovered!.verdict).toBe('clean');
   });
 
-  test('good flushes behind a torn one are cut off with it, and stay dead', () => {
+  test('valid flushes after a torn one are truncated too, and never return', () => {
     const bench = new Bench(tinyConfig({ flushesInFlightMax: 3 })).open().rest();
     for (const index of [1, 2, 3]) bench.append(entry(0, index, 1));
     let write = 0;
@@ -54,7 +54,7 @@ describe('a tail that was never synced', () => {
     );
   });
 
-  test('an empty, blank, cut or unknown file behind the tail is no reason to stop', () => {
+  test('an empty, zeroed, short or unknown file after the tail does not stop recovery', () => {
     for (const bytes of [0, 100, BLOCK, 4 * BLOCK]) {
       const bench = oneEntryABlock(3).rest();
       bench.disk.submit({
@@ -85,11 +85,11 @@ describe('a tail that was never synced', () => {
 });
 
 describe('damage', () => {
-  test('the last synced flush, behind which another one was cut short, is no torn tail', () => {
+  test('damage to the last synced flush is not a torn tail, even if a torn flush follows', () => {
     const bench = oneEntryABlock(3);
     bench.append(entry(0, 4, 1, 1200));
     bench.disk.rot(FIRST, zero(2 * BLOCK + SECTOR_BYTES));
-    // Of what was on its way the disk has the first sector: the header that vouches for the flush before.
+    // Only the first sector of the last flush reached the disk. It confirms the previous flush.
     let sectors = 0;
     bench.disk.crash({ sector: () => (sectors++ === 0 ? 1 : 0), name: () => true });
     bench.restart();
@@ -130,7 +130,7 @@ describe('damage', () => {
     expect(bench.repaired).toBe(null);
   });
 
-  test('the last acknowledged flush is covered once a mark is written, and not before', () => {
+  test('the last acknowledged flush is confirmed only once a sync marker is written', () => {
     const early = oneEntryABlock(3);
     early.disk.rot(FIRST, zero(2 * BLOCK));
     early.disk.crash(DROP_ALL);
@@ -143,7 +143,7 @@ describe('damage', () => {
     expect(late.recovered!.verdict).toBe('damaged');
   });
 
-  test('a flush longer than its file is torn, or damage where a later one vouches for it', () => {
+  test('a flush longer than its file is torn, or damaged if a later one confirms it', () => {
     const torn = oneEntryABlock(2);
     torn.append(entry(0, 3, 1, 2 * BLOCK));
     torn.settle();
@@ -196,7 +196,7 @@ describe('damage', () => {
     expect(foreign.recovered!.groups).toEqual([]);
   });
 
-  test('what a snapshot or a later record supersedes is not missing', () => {
+  test('a record superseded by a snapshot or a later record is not missing', () => {
     const bench = oneEntryABlock(3);
     bench.append(hardState(0, 2));
     bench.settle();
@@ -214,8 +214,8 @@ describe('damage', () => {
   });
 });
 
-describe('what cannot be named', () => {
-  test('a hard state lost behind one that survived leaves the group in doubt', () => {
+describe('unidentifiable losses', () => {
+  test('a hard state lost after one that survived leaves the group in doubt', () => {
     const bench = oneEntryABlock(1);
     bench.append(hardState(0, 2), entry(0, 2, 2, 1200), hardState(0, 3, 2));
     bench.rest();
@@ -237,7 +237,7 @@ describe('what cannot be named', () => {
     expect(bench.recovered!.damage).toMatchObject({ isRepairable: false, lostHardStates: [] });
   });
 
-  test('a group that is first heard of behind the damage may have voted in what is lost', () => {
+  test('a group that first appears after the damage may have lost a vote', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 64 * BLOCK })).open();
     bench.append(hardState(7, 5, 2));
     bench.settle();
@@ -249,7 +249,7 @@ describe('what cannot be named', () => {
     expect(bench.recovered!.damage).toMatchObject({ isRepairable: false, lostHardStates: [7] });
   });
 
-  test('a first segment that vanished took hard states with it', () => {
+  test('a missing first segment loses its hard states', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 3 * BLOCK })).open();
     bench.append(hardState(7, 5, 2), entry(0, 1, 1, 6000));
     bench.settle();
@@ -263,7 +263,7 @@ describe('what cannot be named', () => {
 });
 
 describe('reading', () => {
-  test('nothing is believed of the page cache: a failed sync leaves what no disk holds there', () => {
+  test('recovery bypasses the page cache, where a failed sync leaves unwritten data', () => {
     const bench = oneEntryABlock(5);
     bench.disk.crash(DROP_ALL);
     bench.disk.corruptRead = (_offset, bytes, fresh) => {
@@ -274,7 +274,7 @@ describe('reading', () => {
     expect(bench.recovered!.verdict).toBe('clean');
   });
 
-  test('a bad flush is read again before it is judged', () => {
+  test('a bad flush is read again before it is classified', () => {
     const bench = oneEntryABlock(5);
     bench.disk.crash(DROP_ALL);
     let misread = 0;
@@ -287,7 +287,7 @@ describe('reading', () => {
     expect(misread).toBeGreaterThan(1);
   });
 
-  test('each of two readings may find another flush bad: neither is judged', () => {
+  test('two reads that find different bad flushes report no damage', () => {
     const bench = oneEntryABlock(5);
     bench.disk.crash(DROP_ALL);
     const seen = [0, 0, 0, 0, 0];
@@ -302,7 +302,7 @@ describe('reading', () => {
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(5);
   });
 
-  test('a disk that answers each reading with something else stops the log', () => {
+  test('a disk that returns different bytes on every read stops the log', () => {
     const bench = oneEntryABlock(5);
     bench.disk.crash(DROP_ALL);
     let readings = 0;
@@ -314,7 +314,7 @@ describe('reading', () => {
     expect(bench.recovered).toBe(null);
   });
 
-  test('short reads are gone on with', () => {
+  test('recovery continues after a short read', () => {
     const bench = oneEntryABlock(5);
     bench.disk.crash(DROP_ALL);
     bench.disk.readBytesMax = 1000;
@@ -345,8 +345,8 @@ test('a truncation that is lost with its flush is never read as an older log', (
   expect(bench.recovered!.damage).toMatchObject({ isRepairable: false, lostLogs: [0] });
 });
 
-describe('a log that is known to have begun', () => {
-  test('has a mark that outlives a loss of power, and is sound with nothing else in it', () => {
+describe('a log that is known to have been written', () => {
+  test('has a sync marker that survives a power loss, and is valid with nothing else', () => {
     const bench = new Bench(tinyConfig()).open();
     bench.step({ kind: 'begin' });
     expect(hasFlush(bench.state)).toBe(false);

@@ -1,5 +1,5 @@
 /**
- * A flush as bytes: what the log writes and syncs at once. docs/formats/wal.md has worked bytes.
+ * The encoding of a flush, the unit of writing and syncing. docs/formats/wal.md has an example.
  *
  *   0  8 bytes "APEXWAL\n"
  *   8  u32 format version (1)
@@ -17,11 +17,11 @@
  * 108  u32 CRC32C of bytes 0…107
  * 112  payload: records back to back (record.ts), then zeros up to a multiple of 4096
  *
- * 1. Sequence, position and store id make a misdirected write or read show, whatever its CRC.
- * 2. The end of the previous flush chains the log together across segments: a blank block is the
- *    end of a segment only if the next segment says so.
- * 3. "Durable through" is what recovery tells damage from a torn tail by.
- * 4. Bodies of entries have a CRC which the leader made; a second pass over them would buy nothing.
+ * 1. Sequence, position and store id expose a misdirected write or read, even with a valid CRC.
+ * 2. The end of the previous flush links the log across segments. A blank block ends a segment only
+ *    if the next segment's first header points to it.
+ * 3. Recovery uses "durable through" to distinguish damage from a torn tail.
+ * 4. Entry bodies already have a CRC from the leader, so the flush CRC skips them.
  */
 import { getU32, getU64, isSafeU64, putHex, putU32, putU64 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -34,13 +34,13 @@ const MAGIC = [0x41, 0x50, 0x45, 0x58, 0x57, 0x41, 0x4c, 0x0a];
 const PAYLOAD_CRC_AT = 104;
 const HEADER_CRC_AT = 108;
 
-/** A place in the log. Sequences order segments; they are never used twice. */
+/** A position in the log. Sequences order the segments and are never reused. */
 export interface Position {
   readonly sequence: number;
   readonly offset: number;
 }
 
-/** Before the first segment of all. */
+/** The position before the first segment. */
 export const LOG_START: Position = { sequence: 0, offset: 0 };
 
 /** Negative, zero or positive, as `left` comes before, at or after `right`. */
@@ -67,7 +67,7 @@ export function flushBytes(payloadBytes: number): number {
   return Math.ceil((FLUSH_HEADER_BYTES + payloadBytes) / BLOCK_BYTES) * BLOCK_BYTES;
 }
 
-/** Seeds the CRCs of all records of one segment, so that no other segment's pass for its own. */
+/** Seeds the record CRCs of one segment, so that records of other segments fail the check. */
 export function segmentSalt(storeId: StoreId, sequence: number): number {
   const bytes = new Uint8Array(24);
   putHex(bytes, 0, storeId);
@@ -76,8 +76,8 @@ export function segmentSalt(storeId: StoreId, sequence: number): number {
 }
 
 /**
- * Writes the header at byte 0 of `bytes` but for its CRCs, and answers the CRC so far: the caller
- * runs it over the payload and then calls `sealFlushHeader`.
+ * Writes the header, without its CRCs, at byte 0 and returns the CRC so far. The caller continues
+ * it over the payload and then calls `sealFlushHeader`.
  */
 export function writeFlushHeader(
   bytes: Uint8Array,
@@ -106,13 +106,13 @@ export function sealFlushHeader(bytes: Uint8Array, payloadCrc: number): void {
   putU32(bytes, HEADER_CRC_AT, crc32c(bytes, 0, HEADER_CRC_AT));
 }
 
-/** The CRC of the header at `at` that the payload's CRC goes on from. */
+/** The CRC of the header at `at`, which seeds the payload's CRC. */
 export function payloadSeed(bytes: Uint8Array, at: number): number {
   return crc32c(bytes, at, at + PAYLOAD_CRC_AT);
 }
 
 /**
- * The flush header at `at` of segment `sequence` of this store, or null. Says nothing of the
+ * The flush header at `at` of segment `sequence` of this store, or null. Does not check the
  * payload, which may be torn, damaged or cut off by the end of the file.
  */
 export function readFlushHeader(
@@ -137,8 +137,8 @@ export function readFlushHeader(
 }
 
 /**
- * The format version of the flush at `at` of segment `sequence` of this store; 0: there is none. What
- * is looked at here stands at the same place in every version.
+ * The format version of the flush at `at` of segment `sequence` of this store; 0: no flush. The
+ * fields read here have the same offsets in every version.
  */
 export function readFlushVersion(
   bytes: Uint8Array,
@@ -165,8 +165,8 @@ function readPosition(bytes: Uint8Array, at: number): Position {
 }
 
 /**
- * Whether `bytes[from…to)` holds nothing but zeros. By words: at every start it goes over whole
- * segments of zeros, which by bytes took longer than to read them.
+ * Whether `bytes[from…to)` is all zeros. Compares words, because every start scans whole segments
+ * of zeros, and a byte loop is slower than the disk read.
  */
 export function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
   const head = from + (-(bytes.byteOffset + from) & 3);

@@ -63,19 +63,19 @@ function hexDump(bytes: Uint8Array): string {
   return `${lines.join('\n')}\n`;
 }
 
-test('a flush is these bytes', async () => {
+test('a flush matches the golden file', async () => {
   const bytes = segment(RECORDS, 4096).subarray(4096);
   await expect(hexDump(bytes)).toMatchFileSnapshot('testdata/flush.txt');
 });
 
-test('what is written is read', () => {
+test('records survive a round trip', () => {
   const bytes = segment(RECORDS, 4096);
   const header = readFlushHeader(bytes, 4096, STORE_BYTES, 5)!;
   expect(header).toMatchObject(headerOf(RECORDS, 4096));
   expect(readFlushRecords(bytes, header, segmentSalt(STORE, 5))).toEqual(RECORDS);
 });
 
-test('a header counts only at its own place, in its own segment, of its own store', () => {
+test('a header is valid only for its own position, segment and store', () => {
   const bytes = segment(RECORDS, 4096);
   const moved = new Uint8Array(12288);
   moved.set(bytes.subarray(4096), 8192);
@@ -85,7 +85,7 @@ test('a header counts only at its own place, in its own segment, of its own stor
   expect(readFlushHeader(bytes, 4096, stranger, 5)).toBe(null);
 });
 
-test('no flipped bit of header or payload goes unseen', () => {
+test('every flipped bit in the header or payload is detected', () => {
   const whole = segment(RECORDS, 0);
   const usedBytes = 112 + headerOf(RECORDS, 0).payloadBytes;
   for (let bit = 0; bit < usedBytes * 8; bit++) {
@@ -107,7 +107,7 @@ test('records are salvaged without the header, and only at their own position', 
   expect(salvageRecords(bytes, 0, bytes.length, segmentSalt(STORE, 6))).toEqual([]);
 });
 
-test('an entry that lost its body still says which one it was', () => {
+test('an entry with a damaged body can still be identified', () => {
   const bytes = segment([logged(entry(3, 8, 2, 64))], 0);
   bytes.fill(0, 112 + 16 + 48, 112 + 16 + 48 + 64);
   const [found] = salvageRecords(bytes, 112, bytes.length, segmentSalt(STORE, 5));
@@ -124,7 +124,7 @@ test('garbage is never a header, a record or an exception', () => {
   );
 });
 
-test('blank is what has no byte other than zero in it, wherever it begins and ends', () => {
+test('isBlank finds a nonzero byte in any range', () => {
   for (let offset = 0; offset < 5; offset++) {
     for (let size = 0; size < 14; size++) {
       const bytes = new Uint8Array(new ArrayBuffer(32), offset, 20).fill(0xff);

@@ -1,16 +1,16 @@
 /**
- * Recovery's judgement of whatever ended the replay: torn, or damaged.
+ * Classifies the bad flush that ended the replay as torn or damaged.
  *
- *   bad flush p;  a later header whose "durable through" lies past p   ─▶ p had been synced: damage
- *                 no such header                                       ─▶ p never was: torn
+ *   bad flush p;  a later header's "durable through" is past p   ─▶ p was synced: damaged
+ *                 no such header                                 ─▶ p was not synced: torn
  *
- * 1. On a power cut sectors reorder, so good flushes may follow a torn one: being followed proves
- *    nothing. Only what a later header vouches for is known to have been synced.
- * 2. A header vouches even if its own payload is torn: it was made after what it names was synced.
- * 3. Headers are looked for at every block behind p, in this and all later segments. Those of an
- *    earlier life of a file name another sequence and are not seen.
- * 4. Behind damage the replay goes on; each record that can still be told from garbage counts. The
- *    ordinals of headers say how many are lost without a trace.
+ * 1. A power loss can reorder sectors, so valid flushes may follow a torn one. A flush is known to
+ *    be synced only if a later header confirms it.
+ * 2. A header confirms a sync even if its own payload is torn, because it was built after the sync.
+ * 3. Recovery looks for headers in every block after p, in all remaining segments. Old headers in a
+ *    recycled file have another sequence, so it ignores them.
+ * 4. Replay continues past damage and uses each record with a valid CRC. The ordinals in the
+ *    headers show how many records are lost entirely.
  */
 import type { FlushHeader, Position } from './flush.ts';
 import {
@@ -34,8 +34,8 @@ interface Sighting {
 }
 
 /**
- * Replays what can be replayed behind `recovery.end`, leaves `end` where the log ends, answers 0.
- * Or, when the segment where the replay stood is dead, answers the sequence to start again from.
+ * Replays the usable records after `recovery.end`, moves `end` to the end of the log and returns 0.
+ * If the current segment turns out to be dead, returns the sequence to restart from.
  */
 export function judge(state: WalState, recovery: Recovery): number {
   const sightings = listSightings(recovery);
@@ -47,7 +47,7 @@ export function judge(state: WalState, recovery: Recovery): number {
       if (comparePositions(vouchedThrough[at]!, recovery.end) <= 0) break;
       salvageGap(state, recovery, sighting);
     }
-    // A witness vouches for the log and is no part of it (voucher.ts).
+    // A backup marker confirms the log but is not part of it (voucher.ts).
     if (!isNextPlace(recovery.end, sighting.header.position)) break;
     const isPassed = replaySighting(state, recovery, sighting, vouchedThrough[at + 1]!);
     if (!isPassed) break;
@@ -55,15 +55,16 @@ export function judge(state: WalState, recovery: Recovery): number {
   return 0;
 }
 
-/** Whether the log may go on at `place`: right behind its end, or at the start of a later segment. */
+/** Whether the log can continue at `place`: at its end, or at the start of a later segment. */
 function isNextPlace(end: Position, place: Position): boolean {
   if (place.sequence > end.sequence) return place.offset === 0;
   return comparePositions(place, end) === 0;
 }
 
 /**
- * The least claim that calls the segment at hand dead; 0: none does. Neither the greatest nor that of a
- * torn flush: they may be cut off, and the log that is left must hold all that its own claims call live.
+ * The lowest `firstLive` that declares the current segment dead; 0: none. A higher one, or one from
+ * a torn flush, may be truncated later. The remaining log must hold every segment that its own
+ * headers declare live.
  */
 function nextLiveSequence(
   recovery: Recovery,
@@ -81,7 +82,7 @@ function nextLiveSequence(
   return liveFrom;
 }
 
-/** All flush headers behind the end of the replay, in order. */
+/** All flush headers after the end of the replay, in order. */
 function listSightings(recovery: Recovery): Sighting[] {
   const sightings: Sighting[] = [];
   for (const [index, loaded] of recovery.loaded.entries()) {
@@ -96,7 +97,7 @@ function listSightings(recovery: Recovery): Sighting[] {
   return sightings;
 }
 
-/** Entry i: the furthest that sightings i and later vouch for; one entry more, for "none". */
+/** Item i is the furthest position that headers i and later confirm. The last item is "none". */
 function vouchedFrom(sightings: readonly Sighting[]): Position[] {
   const vouched: Position[] = new Array(sightings.length + 1).fill(LOG_START);
   for (let at = sightings.length - 1; at >= 0; at--) {
@@ -140,7 +141,7 @@ interface Salvage {
   readonly found: readonly LoggedRecord[];
 }
 
-/** The header at `recovery.end` is gone, and maybe more up to `sighting`. */
+/** Salvages records from `recovery.end`, whose header is lost, up to the next valid header. */
 function salvageGap(state: WalState, recovery: Recovery, sighting: Sighting): void {
   const { position, previousEnd, ordinal, groupCount } = sighting.header;
   const salvages: Salvage[] = [];
@@ -157,14 +158,14 @@ function salvageGap(state: WalState, recovery: Recovery, sighting: Sighting): vo
   noteDamage(recovery, recovery.end, position.sequence);
   const lostCount = recovery.ordinal < 0 ? 1 : ordinal - recovery.ordinal - foundCount;
   replaySalvaged(state, recovery, salvages, lostCount);
-  // What was lost belongs to the log, whether the flush behind it does or not.
+  // The lost range belongs to the log, even if the flush after it does not.
   recovery.isAtStart = false;
   recovery.end = previousEnd;
   recovery.ordinal = ordinal;
   recovery.groupCount = Math.max(recovery.groupCount, groupCount);
 }
 
-/** Replays what was salvaged. If more is lost, it is in doubt whether that is the newest. */
+/** Replays the salvaged records. If others are lost, every group's newest state is in doubt. */
 function replaySalvaged(
   state: WalState,
   recovery: Recovery,

@@ -1,19 +1,18 @@
 /**
- * The ledger: what the log holds, as replaying it would find, group by group.
+ * The ledger: an in-memory index of the log's live records, by group.
  *
- * One function, `applyRecord`, says what a record means. It runs when a flush has become durable
- * and again, over the same records, when the log is recovered; so what the machine believes to be
- * on disk is what a crash at this moment would leave.
+ * `applyRecord` alone defines what a record means. It runs when a flush becomes durable, and again
+ * during recovery. So the ledger matches what recovery would find after a crash.
  *
- * 1. An entry stands at the last index + 1. One that does not is a violation, never an overwrite.
- * 2. A truncate voids entries from an index on. A snapshot mark past the last index voids all.
- * 3. A copy repeats a record of an older segment: it moves what is there or fills in what the
- *    removed segment held. It never truncates, and never extends the log.
- * 4. The last index is unknown until a record that is no copy tells it: the segments before may
- *    be gone, and copies come late.
- * 5. Each live thing knows the segment of its newest copy; a segment without any can go.
- * 6. After a loss of unknown records, a group's hard state is in doubt until a later one, and its
- *    log until a snapshot mark that leaves no entry.
+ * 1. An entry must have the last index + 1. Any other index is a violation, never an overwrite.
+ * 2. A truncate removes entries from an index on. A snapshot mark past the last index removes all.
+ * 3. A copy repeats a record of an older segment. It moves the record, or restores it if that
+ *    segment is gone. It never truncates or extends the log.
+ * 4. The last index is unknown until a record other than a copy sets it. Earlier segments may be
+ *    gone, and copies come late.
+ * 5. Each live record points to the segment of its newest copy. A segment with none can be freed.
+ * 6. After unknown records are lost, a group's hard state is in doubt until a later one appears.
+ *    Its log is in doubt until a snapshot mark covers all entries.
  */
 import { assert } from '../../base/assert.ts';
 import { compareBytes } from '../../base/bytes.ts';
@@ -62,19 +61,19 @@ export interface GroupLedger {
   readonly entries: Map<LogIndex, LiveEntry>;
   isHardStateInDoubt: boolean;
   isLogInDoubt: boolean;
-  /** What the caller appended, durable or not. */
+  /** The state after all appended records, durable or not. */
   appendedLastIndex: LogIndex;
   appendedHardState: HardState;
   appendedSnapshotIndex: LogIndex;
-  /** Records that are not entries, appended but not yet durable: no copy is made meanwhile. */
+  /** Appended records, other than entries, that are not yet durable. They block copying. */
   unsettledCount: number;
-  /** Asked for by `release`; takes effect up to the durable snapshot mark. */
+  /** Set by `release`. Takes effect up to the durable snapshot mark. */
   releasedIndex: LogIndex;
 }
 
 export interface Ledger {
   readonly groups: Map<GroupId, GroupLedger>;
-  /** Records were lost of which nothing is known (rule 6). */
+  /** Records were lost that cannot be identified (rule 6). */
   hasUnknownLoss: boolean;
 }
 
@@ -94,7 +93,7 @@ export function newSegment(sequence: number, file: string, bytes: number): Segme
   };
 }
 
-/** The group's row; made at first sight. */
+/** The group's row, created on first use. */
 export function groupOf(ledger: Ledger, group: GroupId): GroupLedger {
   const known = ledger.groups.get(group);
   if (known !== undefined) return known;
@@ -126,7 +125,7 @@ export function sortedGroups(ledger: Ledger): GroupLedger[] {
   return [...ledger.groups.values()].sort((left, right) => left.group - right.group);
 }
 
-/** Takes in the next record of the log. False: it contradicts what came before it. */
+/** Applies the next record of the log. False: it contradicts earlier records. */
 export function applyRecord(ledger: Ledger, logged: LoggedRecord, segment: Segment): boolean {
   const { record } = logged;
   const row = groupOf(ledger, record.group);
@@ -184,7 +183,7 @@ function liveEntry(logged: LoggedRecord, record: EntryRecord, segment: Segment):
   };
 }
 
-/** The header holds group, term, index, stamp and the body's CRC: it stands for the whole. */
+/** Compares only the headers, which hold group, term, index, stamp and the body's CRC. */
 export function isSameEntry(left: Uint8Array, right: Uint8Array): boolean {
   const leftHead = left.subarray(0, ENTRY_HEADER_BYTES);
   return compareBytes(leftHead, right.subarray(0, ENTRY_HEADER_BYTES)) === 0;
@@ -241,7 +240,7 @@ function moveSmall(source: Segment | null, target: Segment, kind: keyof typeof S
   target.liveBytes += SMALL_BYTES[kind];
 }
 
-/** Puts an entry in its place, instead of an older copy if there is one. */
+/** Adds an entry, replacing any older copy. */
 export function placeEntry(row: GroupLedger, index: LogIndex, entry: LiveEntry): void {
   dropEntry(row, index);
   row.lowIndex = row.entries.size === 0 ? index : logIndex(Math.min(row.lowIndex, index));
@@ -272,7 +271,7 @@ export function lastKnownIndex(row: GroupLedger): LogIndex {
   return Math.max(last, row.snapshotIndex) as LogIndex;
 }
 
-/** From here on, nothing that `ledger` says of any group's newest state is certain (rule 6). */
+/** Marks every group's newest state as in doubt (rule 6). */
 export function noteUnknownLoss(ledger: Ledger): void {
   ledger.hasUnknownLoss = true;
   for (const row of sortedGroups(ledger)) {

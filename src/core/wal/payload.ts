@@ -1,9 +1,9 @@
 /**
- * From records to the parts of one gather write, and back.
+ * Encodes records as the parts of one gather write, and decodes them.
  *
- * 1. Entries are handed over as they are: their bytes are never copied on the way to the disk.
- * 2. A flush counts as read only if every byte that matters is as it was written: the chained CRC,
- *    each record's, each entry body's, the count and the length.
+ * 1. Entry bytes go to the disk without being copied.
+ * 2. A flush is valid only if the chained CRC, each record's CRC, each entry body's CRC, the count
+ *    and the length all match.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -22,10 +22,10 @@ import {
 import type { LoggedRecord } from './record.ts';
 import { encodedBytes, RECORD_HEADER_BYTES, readRecord, writeRecord } from './record.ts';
 
-/** What fills flushes up; never written. */
+/** Zeros that pad a flush. Never modified. */
 const PADDING = new Uint8Array(BLOCK_BYTES);
 
-/** The parts of a flush, back to back a multiple of 4096 bytes long. */
+/** The parts of a flush. Their total length is a multiple of 4096. */
 export function encodeFlush(
   storeId: StoreId,
   header: Omit<FlushHeader, 'payloadCrc'>,
@@ -59,10 +59,7 @@ export function encodeFlush(
   return parts;
 }
 
-/**
- * The records of the flush whose header stands at its position in `bytes`, or null when anything
- * of it is not as it was written.
- */
+/** The records of the flush with this header, or null if any check fails. */
 export function readFlushRecords(
   bytes: Uint8Array,
   header: FlushHeader,
@@ -88,8 +85,8 @@ export function readFlushRecords(
 }
 
 /**
- * Whatever records can be told from garbage in bytes [from, to) of a segment, in order. Records
- * start at multiples of 8; one whose entry lost its body comes as not `intact`.
+ * Finds all valid records in bytes [from, to) of a segment, in order. Records start at multiples of
+ * 8. An entry with a damaged body is returned as not `intact`.
  */
 export function salvageRecords(
   bytes: Uint8Array,

@@ -1,8 +1,8 @@
 /**
- * What the caller asks of a log that is open: append, release, change durability.
+ * Requests to an open log: append, release, change durability.
  *
- * Records are checked here against all that was appended before, durable or not: a record that
- * recovery would stumble over never reaches the disk.
+ * Each record is checked against all earlier ones, durable or not. So a record that recovery would
+ * reject never reaches the disk.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32 } from '../../base/bytes.ts';
@@ -29,7 +29,7 @@ export function append(
   }
   assert(state.phase === 'ready', 'effect-order', 'append to a log that is not ready');
   assert(event.ticket > state.lastTicket, 'monotonic', 'tickets must increase');
-  assert(event.records.length > 0, 'internal', 'an append holds a record');
+  assert(event.records.length > 0, 'internal', 'an append without records');
   state.lastTicket = event.ticket;
   event.records.forEach((record, at) => {
     const row = groupOf(state.ledger, record.group);
@@ -61,7 +61,7 @@ function noteAppended(row: GroupLedger, record: WalRecord): void {
       assert(
         record.from > row.appendedSnapshotIndex,
         'committed-immutable',
-        'truncation of what a snapshot holds',
+        'truncation of entries that a snapshot covers',
       );
       row.appendedLastIndex = (record.from - 1) as LogIndex;
       row.unsettledCount++;
@@ -80,12 +80,12 @@ function noteAppended(row: GroupLedger, record: WalRecord): void {
   }
 }
 
-/** Recovery goes by the bytes: they must say what the record says. */
+/** Recovery uses the entry's bytes, so they must match the record's fields. */
 function assertEntryBytes(record: Extract<WalRecord, { kind: 'entry' }>): void {
   const { bytes } = record;
-  assert(bytes.length % 8 === 0, 'internal', 'an entry is a multiple of 8 bytes');
+  assert(bytes.length % 8 === 0, 'internal', 'entry size is not a multiple of 8');
   const isNamed = entryIndex(bytes) === record.index && entryTerm(bytes) === record.term;
-  assert(isNamed && getU32(bytes, 4) === record.group, 'log-matching', 'entry under a wrong name');
+  assert(isNamed && getU32(bytes, 4) === record.group, 'log-matching', 'entry header mismatch');
 }
 
 function assertSuccessor(before: HardState, after: HardState): void {
@@ -108,7 +108,10 @@ export function obeyDurability(state: WalState, durability: Durability): void {
   state.durability = durability;
 }
 
-/** What may be promised of all that the log reports: `unsafe` until no unsynced flush is left of then. */
+/**
+ * The durability that the log guarantees now. It stays `unsafe` until all unsafe flushes are
+ * synced.
+ */
 export function keptDurability({ durability, durableEnd, unsafeEnd }: WalState): Durability {
   return comparePositions(durableEnd, unsafeEnd) < 0 ? 'unsafe' : durability;
 }

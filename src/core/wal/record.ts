@@ -1,5 +1,5 @@
 /**
- * A record as bytes, inside a flush's payload. docs/formats/wal.md has worked bytes.
+ * The encoding of a record in a flush's payload. docs/formats/wal.md has an example.
  *
  *   0  u8  kind: entry 1, truncate 2, hard-state 3, snapshot 4
  *   1  u8  flags: COPIED 1
@@ -14,8 +14,8 @@
  *      hard-state  u64 term, u32 node voted for, u32 zero, 16 bytes its store (zeros: no vote)
  *      snapshot    u64 index, u64 term, u64 last index of the log when the mark was appended
  *
- * A record can be told from garbage on its own, without the header of its flush: so a flush that
- * lost a sector still says what it held (salvage.ts).
+ * A record can be validated without its flush header. So recovery can salvage records from a flush
+ * that lost a sector (payload.ts).
  */
 import { fromHex, getU32, getU64, isSafeU64, putU32, putU64, toHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -29,7 +29,7 @@ const KIND = { entry: 1, truncate: 2, 'hard-state': 3, snapshot: 4 } as const;
 const BODY_BYTES = { truncate: 16, 'hard-state': 32, snapshot: 24 } as const;
 const COPIED = 1;
 
-/** A record on its way into the log, or out of it. */
+/** A record with its log metadata, to be written or just read. */
 export interface LoggedRecord {
   readonly record: WalRecord;
   /** Copied forward: it repeats what an older segment holds, and never truncates. */
@@ -49,12 +49,12 @@ export function recordBytes(record: WalRecord): number {
   return RECORD_HEADER_BYTES + body;
 }
 
-/** The bytes of a record that the log itself must encode: all but an entry's. */
+/** The bytes that the log itself encodes: the whole record, or only the header for an entry. */
 export function encodedBytes(logged: LoggedRecord): number {
   return logged.record.kind === 'entry' ? RECORD_HEADER_BYTES : logged.bytes;
 }
 
-/** Writes all but an entry's bytes at `at`; `seed` is the segment's salt XOR the position. */
+/** Writes the record, without entry bytes, at `at`. `seed` is the salt XOR the position. */
 export function writeRecord(
   bytes: Uint8Array,
   at: number,
@@ -93,8 +93,8 @@ function recordCrc(bytes: Uint8Array, at: number, end: number, seed: number): nu
 }
 
 /**
- * The record at `at`, or null when no whole record header, entry header or small body with a
- * right CRC is there before `end`. An entry with a lost body is a record that is not `intact`.
+ * Decodes the record at `at`. Returns null if its header, entry header or fixed-size body fails its
+ * CRC or extends past `end`. An entry with a damaged body is returned as not `intact`.
  */
 export function readRecord(
   bytes: Uint8Array,

@@ -1,14 +1,13 @@
 /**
- * Recovery, the writing half: cut off the torn tail, make sure of what was read, report.
+ * The second half of recovery: truncate the torn tail, sync the replayed data, report.
  *
- * 1. What lies behind the end is zeroed and synced before anything is appended: no later crash
- *    can bring it back to life. Zeroing may itself be cut short: what it leaves is still torn, at
- *    the same place.
- * 2. What was replayed may have been read from the page cache of a process that died before its
- *    sync. So all that no header vouches for is synced before the log is reported.
- * 3. Later segments that hold anything, and dead files, are removed; a blank one is the spare.
- * 4. What is cut off a damaged log may be all that vouches for it: first something else does (voucher.ts).
- * 5. All of this runs one operation after another, and ends with a sync of the directory.
+ * 1. Bytes after the end are zeroed and synced before any append, so no later crash can revive
+ *    them. If a crash interrupts the zeroing, the log is still torn at the same position.
+ * 2. Replayed data may come from the page cache of a process that died before its sync. So recovery
+ *    syncs everything that no header confirms before it reports.
+ * 3. Dead files and nonblank later segments are removed. A blank segment becomes the spare.
+ * 4. The torn tail may hold the only proof of damage. A sync marker replaces it first (voucher.ts).
+ * 5. The operations run one at a time and end with a directory sync.
  */
 import type { GroupId } from '../../base/units.ts';
 import { logIndex } from '../../base/units.ts';
@@ -24,10 +23,10 @@ import { planVoucher } from './voucher.ts';
 
 const ZERO_BYTES_MAX = 1024 * 1024;
 
-/** The replay is over: plans what must be done on disk, and starts it. */
+/** Plans the disk operations that follow the replay, and starts the first. */
 export function planEnd(state: WalState, recovery: Recovery, out: WalOut): void {
   if (isLost(state, recovery)) {
-    // The wrong identity may lie beside a sound log. A successor clears it, under a name of its own.
+    // The log may be valid and the identity file wrong. Only a replacement store clears it.
     finishRecovery(state, recovery, out);
     return;
   }
@@ -46,7 +45,7 @@ export function planEnd(state: WalState, recovery: Recovery, out: WalOut): void 
 const isLost = ({ config }: WalState, recovery: Recovery): boolean =>
   config.hasBegun && recovery.isAtStart;
 
-/** Zeroes every block behind the end that is not blank. */
+/** Zeroes every nonblank block after the end. */
 function planTail(state: WalState, recovery: Recovery, segment: Segment, bytes: Uint8Array): void {
   const { file } = segment;
   for (let at = recovery.end.offset; at < bytes.length; ) {
@@ -60,7 +59,7 @@ function planTail(state: WalState, recovery: Recovery, segment: Segment, bytes: 
   }
 }
 
-/** Where the run of blocks from `at` that are not blank ends; bounded, for one write. */
+/** The end of the run of nonblank blocks at `at`, limited to one write. */
 function dirtyEnd(bytes: Uint8Array, at: number): number {
   let end = at;
   while (end < bytes.length && end - at < ZERO_BYTES_MAX) {
@@ -87,7 +86,7 @@ function planLater(state: WalState, recovery: Recovery, segment: Segment, bytes:
   else recovery.deadFiles.push(segment.file);
 }
 
-/** The segments up to the end: synced where nothing vouches for them, and kept. */
+/** Keeps a live segment up to the end of the log, and syncs it unless a header confirms it. */
 function planKept(state: WalState, recovery: Recovery, segment: Segment): void {
   const { end, durableThrough, firstLive } = recovery;
   if (segment.sequence > end.sequence) return;
@@ -118,7 +117,7 @@ function finishRecovery(state: WalState, recovery: Recovery, out: WalOut): void 
   state.ordinal = Math.max(0, recovery.ordinal);
   state.claimedFirstLive = recovery.firstLive;
   state.isLastFlushUncovered = !recovery.isAtStart;
-  // What the last life wrote is forgotten: a hard state must not pin a segment until somebody writes.
+  // A restart loses the credit. Grant some, so a hard state cannot pin an idle log's segment.
   state.copyCreditBytes = BLOCK_BYTES;
   state.phase = damage === null ? 'ready' : 'damaged';
   state.damage = damage;
@@ -128,10 +127,10 @@ function finishRecovery(state: WalState, recovery: Recovery, out: WalOut): void 
   out.recovered = { verdict, groups, damage } satisfies WalRecovery;
 }
 
-/** Forgets what the snapshots stand for, and finds out what is missing of the rest. */
+/** Drops the entries that snapshots cover, then lists what is missing. Null: no damage. */
 function resolve(state: WalState, recovery: Recovery): WalDamage | null {
   if (isLost(state, recovery)) {
-    // All that the store promised is gone, and nothing is left that could name it.
+    // All records are gone, and no header is left to identify them.
     const positions = [recovery.end];
     return { isRepairable: false, missing: [], lostHardStates: [], lostLogs: [], positions };
   }
@@ -151,7 +150,7 @@ function resolve(state: WalState, recovery: Recovery): WalDamage | null {
   }
   const isSound = missing.length === 0 && lostHardStates.length === 0 && lostLogs.length === 0;
   if (isSound && recovery.damagedAt.length === 0) return null;
-  // A group of which no record is left cannot be named, but headers count them.
+  // A group that lost all its records has no known id, but headers count the groups.
   const isGroupLost = state.ledger.hasUnknownLoss && recovery.groupCount > state.ledger.groups.size;
   const isRepairable = lostHardStates.length === 0 && lostLogs.length === 0 && !isGroupLost;
   const positions = recovery.damagedAt;
@@ -178,7 +177,7 @@ function missingEntry(row: GroupLedger, index: number, head: Uint8Array): Missin
   return { group: row.group, index: logIndex(index), term: header.term, bodyCrc: header.bodyCrc };
 }
 
-/** What the log holds, for its user. */
+/** The log's content for the caller. */
 export function recoveredGroups(state: WalState): RecoveredGroup[] {
   return sortedGroups(state.ledger).map((row) => {
     const entries: Uint8Array[] = [];

@@ -1,18 +1,18 @@
 /**
- * Recovery, the reading half: list, read the segments in order, replay what is whole.
+ * The first half of recovery: list the segments, read them in order, replay the valid flushes.
  *
- *   list ─▶ read a segment ─▶ replay its flushes ─▶ bad flush: does the next segment go on? ─▶ …
- *                                                └▶ no: read the rest past the cache, then judge
+ *   list ─▶ read a segment ─▶ replay it ─▶ bad flush: does the next segment continue? ─▶ …
+ *                                       └▶ no: read the rest again, then classify it
  *
- * 1. Reads are bounded, and go on after a short one. A read error stops the node: an unreadable
- *    flush is not a torn one. All go past the page cache: a process that died as its sync failed leaves
- *    pages there that count as clean, that no disk holds, and that no later sync writes.
- * 2. The end of the log looks like a bad flush too. So whatever ends the replay is read again, with
- *    all that comes behind it, until two readings agree, before it is judged (judgement.ts). A
- *    sector that was read from elsewhere must neither cut the log off nor condemn it.
- * 3. A flush of a later version is neither torn nor damaged: the node stops, and nothing is touched.
- * 4. Files below the lowest live sequence that any flush header names are dead, in whatever state
- *    a crash left them. When a bad flush turns out to lie in one, replay starts again without them.
+ * 1. Reads are bounded and continue after a short read. A read error stops the node, because an
+ *    unreadable flush is not a torn one. All reads bypass the page cache: a failed sync leaves
+ *    pages there that count as clean but never reach the disk.
+ * 2. The end of the log also looks like a bad flush. Recovery rereads everything from there until
+ *    two reads agree, then classifies it (judgement.ts). A misdirected read must neither truncate
+ *    the log nor mark it damaged.
+ * 3. A flush of a later version is neither torn nor damaged. The node stops and changes nothing.
+ * 4. Files below the `firstLive` of any flush header are dead, whatever a crash left in them. If a
+ *    bad flush is in a dead file, replay restarts without the dead files.
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
@@ -28,17 +28,17 @@ import { newRecovery, replayNext, submitRecovery } from './replay.ts';
 import type { WalOut, WalState } from './state.ts';
 import { fail, MAKING_FILE, sequenceOf } from './state.ts';
 
-/** Of one that answers differently each time, nothing is to be believed. */
+/** Recovery fails if no two consecutive reads agree within this many. */
 const READINGS_MAX = 16;
 
 export function openLog(state: WalState, out: WalOut): void {
-  assert(state.phase === 'closed', 'internal', 'a log is opened once');
+  assert(state.phase === 'closed', 'internal', 'log opened twice');
   state.phase = 'recovering';
   state.recovery = newRecovery(state, [], []);
   submitRecovery(state, out, { kind: 'list' });
 }
 
-/** An operation of recovery is over. */
+/** Handles a completed disk operation of recovery. */
 export function onRecovery(
   state: WalState,
   operation: DiskOperation,
@@ -51,7 +51,7 @@ export function onRecovery(
     return;
   }
   const recovery = state.recovery;
-  assert(recovery !== null, 'internal', 'no recovery is under way');
+  assert(recovery !== null, 'internal', 'no recovery in progress');
   if (operation.kind === 'list') onListed(state, completion.files, out);
   else if (operation.kind === 'read') onRead(state, recovery, completion.bytes, out);
   else runPlan(state, recovery, out);
@@ -109,17 +109,17 @@ function readFrom(
 
 function onRead(state: WalState, recovery: Recovery, found: Uint8Array, out: WalOut): void {
   const { reading } = recovery;
-  assert(reading !== null, 'internal', 'no read is under way');
+  assert(reading !== null, 'internal', 'no read in progress');
   const { bytes } = reading.target;
   assert(found.length <= bytes.length - reading.at, 'internal', 'read more than asked for');
   bytes.set(found, reading.at);
-  // The file ends before the size it was listed with: what is missing counts as blank.
+  // The file is shorter than listed. Treat the missing bytes as zeros.
   if (found.length === 0) bytes.fill(0, reading.at);
   reading.at = found.length === 0 ? bytes.length : reading.at + found.length;
   readFrom(state, recovery, reading, out);
 }
 
-/** A segment, or what is left of it behind `end`, is in memory. */
+/** Continues once a segment, or its part after `end`, is in memory. */
 function onLoaded(state: WalState, recovery: Recovery, out: WalOut): void {
   const { suspicion } = recovery;
   const isNextUnread = recovery.nextFile < recovery.files.length;
@@ -129,7 +129,7 @@ function onLoaded(state: WalState, recovery: Recovery, out: WalOut): void {
   }
   const crc = suspicion === null ? 0 : crcBehindEnd(recovery);
   while (replayNext(state, recovery)) {
-    // Each turn replays one flush and moves `end`.
+    // Each iteration replays one flush and advances `end`.
   }
   if (suspicion !== null) {
     if (crc === suspicion.crc) concludeReplay(state, recovery, out);
@@ -141,11 +141,11 @@ function onLoaded(state: WalState, recovery: Recovery, out: WalOut): void {
   }
 }
 
-/** Reads everything behind `end` again (rule 2). */
+/** Reads everything after `end` again (rule 2). */
 function suspect(state: WalState, recovery: Recovery, out: WalOut): void {
   const readings = (recovery.suspicion?.readings ?? 0) + 1;
   if (readings > READINGS_MAX) {
-    fail(state, out, 'the disk answers each reading of the log with something else');
+    fail(state, out, 'the disk returns different bytes on every read of the log');
     return;
   }
   recovery.suspicion = { crc: crcBehindEnd(recovery), readings };
@@ -155,7 +155,7 @@ function suspect(state: WalState, recovery: Recovery, out: WalOut): void {
   readFrom(state, recovery, { target: head, at: recovery.end.offset }, out);
 }
 
-/** Of all that is in memory and not replayed. */
+/** The CRC of all loaded bytes that are not replayed yet. */
 function crcBehindEnd({ loaded, end }: Recovery): number {
   let crc = 0;
   for (const [index, { bytes }] of loaded.entries()) {
@@ -164,7 +164,7 @@ function crcBehindEnd({ loaded, end }: Recovery): number {
   return crc;
 }
 
-/** Whether the log goes on in a format that this version does not know (rule 3). */
+/** Whether the log continues in a format that this version does not know (rule 3). */
 function isTooNew({ loaded, end, storeIdBytes }: Recovery): boolean {
   return loaded.some(({ bytes, segment }, index) => {
     for (let at = index === 0 ? end.offset : 0; at < bytes.length; at += BLOCK_BYTES) {
@@ -176,7 +176,7 @@ function isTooNew({ loaded, end, storeIdBytes }: Recovery): boolean {
 
 function concludeReplay(state: WalState, recovery: Recovery, out: WalOut): void {
   if (isTooNew(recovery)) {
-    fail(state, out, failure('DATA_DIR_TOO_NEW', 'the log goes on in a later format'));
+    fail(state, out, failure('DATA_DIR_TOO_NEW', 'the log continues in a newer format'));
     return;
   }
   const liveFrom = judge(state, recovery);

@@ -1,4 +1,4 @@
-/** A damaged log is made whole from what peers hold, or says that it cannot be. */
+/** A damaged log is repaired with entries from peers, or reports that it cannot be. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextBetween, type Prng } from '../../base/prng.ts';
@@ -14,7 +14,7 @@ import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from './testing/
 import { nextRecords, releaseSome } from './testing/script.ts';
 
 describe('repair', () => {
-  test('missing entries from a peer make the log whole', () => {
+  test('missing entries from a peer repair the log', () => {
     const bench = oneEntryABlock(5);
     bench.append(hardState(0, 9, 2));
     bench.rest();
@@ -41,7 +41,7 @@ describe('repair', () => {
   });
 });
 
-test('a log called repaired is not damaged at the next start', () => {
+test('a repaired log is not damaged at the next start', () => {
   const bench = oneEntryABlock(3).rest();
   bench.disk.rot(FIRST, zero(BLOCK + SECTOR_BYTES));
   bench.disk.crash(DROP_ALL);
@@ -59,7 +59,7 @@ function never(): never {
   throw new Error('not an entry');
 }
 
-/** A log at rest after a random life. */
+/** An idle log after a random history. */
 function livedBench(prng: Prng): Bench {
   const config = tinyConfig({
     segmentBytes: BLOCK * nextBetween(prng, 2, 12),
@@ -85,8 +85,8 @@ function rotSomewhere(bench: Bench, prng: Prng): void {
   } else bench.disk.rot(name, zero(at - (at % SECTOR_BYTES)));
 }
 
-describe('random damage in a log at rest', () => {
-  test('is harmless, or reported; and a repair, cut short or not, gives back all', () => {
+describe('random damage in an idle log', () => {
+  test('is harmless or reported, and a repair restores everything even if interrupted', () => {
     const verdicts = { harmless: 0, repaired: 0, lost: 0 };
     fc.assert(
       fc.property(fc.nat(), (seed) => {

@@ -1,14 +1,14 @@
 /**
- * Repair: a damaged log is made whole without a leader.
+ * Repairs a damaged log without a leader.
  *
- *   recovered: damaged, missing [...] ─▶ repair(entries) … ─▶ healing ─▶ repaired
+ *   recovered: damaged, missing [...] ─▶ repair(entries) … ─▶ repairing ─▶ repaired
  *
- * 1. Headers say what is missing; bytes with the same header and the right body are what was
- *    there, whichever peer they come from.
- * 2. Then all that lives in the damaged segments and those before is copied forward into a segment
- *    behind them, and a mark calls them dead. Until that mark is durable a crash finds the same
- *    damage again, with less missing.
- * 3. What cannot be named cannot be asked for: such a store is formatted anew (the caller's deed).
+ * 1. Entry headers identify the missing entries. Any peer may supply an entry with the same header
+ *    and a valid body.
+ * 2. The log then copies all live records, up to the last damaged segment, into a later segment. A
+ *    sync marker declares the old segments dead. Until it is durable, recovery finds the same
+ *    damage again, with fewer missing entries.
+ * 3. The log cannot request records that it cannot identify. The caller reformats such a store.
  */
 import type { GroupId } from '../../base/units.ts';
 import { isEntryBodyIntact, readEntryHeader } from '../entry.ts';
@@ -18,7 +18,7 @@ import { isSameEntry, placeEntry } from './ledger.ts';
 import { recoveredGroups } from './recovery-end.ts';
 import type { WalOut, WalState } from './state.ts';
 
-/** Takes in entries from a peer; when none is missing any more, starts to write the log anew. */
+/** Accepts entries from a peer. Once none is missing, starts to rewrite the log. */
 export function repair(state: WalState, entries: readonly Uint8Array[]): void {
   const { damage } = state;
   if (state.phase !== 'damaged' || damage === null || !damage.isRepairable) return;
@@ -44,7 +44,7 @@ function isStillMissing(state: WalState, missing: MissingEntry): boolean {
   return state.ledger.groups.get(missing.group)?.entries.get(missing.index)?.intact === false;
 }
 
-/** What a peer misses, if this log holds it: also while it is damaged itself. Null: it does not. */
+/** Returns an entry that a peer is missing, or null. Works even while this log is damaged. */
 export function heldEntry(state: WalState, wanted: MissingEntry): Uint8Array | null {
   const entry = state.ledger.groups.get(wanted.group)?.entries.get(wanted.index);
   if (state.recovery !== null || entry === undefined || !entry.intact) return null;
@@ -53,7 +53,7 @@ export function heldEntry(state: WalState, wanted: MissingEntry): Uint8Array | n
   return isIt ? entry.bytes : null;
 }
 
-/** The log is whole once a durable header calls everything damaged dead. */
+/** The repair ends once a durable header declares all damaged segments dead. */
 export function finishRepair(state: WalState, out: WalOut): void {
   if (state.phase !== 'healing' || state.claimedFirstLive <= state.damagedThrough) return;
   state.phase = 'ready';

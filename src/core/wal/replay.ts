@@ -1,8 +1,8 @@
 /**
- * The replay: from the bytes of segments, flush by flush, into the ledger.
+ * Replays segments into the ledger, flush by flush.
  *
- * A flush is the next one of the log if its header says that the log ended where the replay stands,
- * and counted as many records. So neither a blank nor a bad flush between two good ones is skipped.
+ * A flush continues the log only if its `previousEnd` and `ordinal` match the replay so far. So
+ * replay never skips a blank or bad flush between two valid ones.
  */
 import { fromHex } from '../../base/bytes.ts';
 import type { DiskOperation } from '../disk.ts';
@@ -21,7 +21,7 @@ export interface LoadedSegment {
   readonly bytes: Uint8Array;
 }
 
-/** What lay behind `end` when it was read for the last time. */
+/** The CRC of the bytes after `end` at the last read, and the number of reads. */
 export interface Suspicion {
   readonly crc: number;
   readonly readings: number;
@@ -31,31 +31,31 @@ export interface Recovery {
   readonly storeIdBytes: Uint8Array;
   /** Segments that are not known to be dead, in order. */
   files: Segment[];
-  /** Files that hold nothing we need. */
+  /** Files to remove. */
   readonly deadFiles: string[];
-  /** The segment that holds the end of the replay, then those behind it that were read. */
+  /** The segment that holds `end`, then the later segments read so far. */
   readonly loaded: LoadedSegment[];
   nextFile: number;
-  /** Where the segment being read goes on. */
+  /** The segment being read, and the next offset. */
   reading: { readonly target: LoadedSegment; at: number } | null;
-  /** Everything behind `end` is being read again: what it came to last time; null: not yet. */
+  /** Set while recovery rereads the bytes after `end`. */
   suspicion: Suspicion | null;
-  /** No flush has been replayed: the first one may go on from a segment that is gone. */
+  /** No flush has been replayed yet. The first one may continue a removed segment. */
   isAtStart: boolean;
   /** End of the replay. */
   end: Position;
   /** Records up to `end`; -1 while unknown. */
   ordinal: number;
-  /** What the newest headers say. */
+  /** Values from the newest headers. */
   durableThrough: Position;
   firstLive: number;
   groupCount: number;
   /** Bad flushes that had been synced. */
   readonly damagedAt: Position[];
   damagedThrough: number;
-  /** Something unsynced was cut off. */
+  /** Recovery truncated unsynced data. */
   isTorn: boolean;
-  /** What is left to do on disk, one after another. */
+  /** The remaining disk operations, in order. */
   readonly plan: DiskOperation[];
 }
 
@@ -86,7 +86,7 @@ export function submitRecovery(state: WalState, out: WalOut, operation: DiskOper
   submit(state, out, operation, { kind: 'recovery', operation });
 }
 
-/** Replays the flush at `end`, or the first one of the next segment if it goes on from there. */
+/** Replays the flush at `end`, or the next segment's first flush if that continues the log. */
 export function replayNext(state: WalState, recovery: Recovery): boolean {
   const [head, next] = recovery.loaded;
   if (replayAt(state, recovery, head!, recovery.end.offset)) return true;
@@ -113,7 +113,7 @@ export function goesOn(recovery: Recovery, header: FlushHeader): boolean {
   return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;
 }
 
-/** Moves the end of the replay behind the flush. */
+/** Advances the end of the replay past the flush. */
 export function passFlush(recovery: Recovery, header: FlushHeader): void {
   const { sequence, offset } = header.position;
   recovery.isAtStart = false;
@@ -124,7 +124,7 @@ export function passFlush(recovery: Recovery, header: FlushHeader): void {
   recovery.groupCount = Math.max(recovery.groupCount, header.groupCount);
 }
 
-/** A record that contradicts the log is damage that no CRC saw: the group is lost. */
+/** A record that contradicts the log is damage that no CRC caught. Its group counts as lost. */
 export function replayRecords(
   state: WalState,
   recovery: Recovery,

@@ -1,17 +1,17 @@
 /**
- * Segments: making the next one ahead of need, and letting go of the dead.
+ * Preallocates the next segment and frees dead ones.
  *
  *   dead file or none ─ rename ─▶ wal-next.tmp ─ extend ─ sync ─ rename ─ sync directory ─▶ spare
  *
- * 1. A segment gets its name only when its size is synced, and is used only when its name is.
- *    A crash anywhere before leaves a temporary file, which the next making takes up.
- * 2. A dead segment is let go of only when a durable flush header says that it is dead: recovery
- *    then ignores its file, whatever of the renaming or removing reached the disk.
- * 3. A dead file keeps its bytes, and only what it lacks is filled with zeros. Its blocks are allocated
- *    already: no room is asked of a full disk, no file-system journal waits behind a sync. Flushes and
- *    records of its earlier life name, or are seeded with, another sequence: they count as garbage.
- * 4. When the disk has no room for a segment, the log waits and asks again; the caller sees it
- *    coming by `writableBytes`.
+ * 1. A segment is renamed only after its size is synced, and used only after its name is synced. An
+ *    earlier crash leaves a temporary file, which the next preallocation can reuse.
+ * 2. A segment is freed only after a durable flush header declares it dead. Recovery then ignores
+ *    its file, whether or not the rename or removal reached the disk.
+ * 3. A recycled file keeps its bytes, and only its extension is zeroed. Its blocks are already
+ *    allocated, so it needs no free disk space and its syncs do not wait for the journal. Its old
+ *    flushes and records belong to another sequence, so they fail validation.
+ * 4. If the disk has no space for a segment, the log waits and retries. `writableBytes` warns the
+ *    caller in advance.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -34,15 +34,17 @@ export function firstLiveSequence(state: WalState): number {
   return tailOf(state)?.sequence ?? 0;
 }
 
-/** Whether segments are dead, and wait for a flush that says so. */
+/** Whether dead segments wait for a flush header to declare them dead. */
 export const hasUntoldDead = (state: WalState): boolean =>
   state.segments.length > 0 && firstLiveSequence(state) > state.segments[0]!.sequence;
 
-/** Whether the next flushes let segments go: what lives in them is copied, or nothing does any more. */
+/** Whether the next flushes will free segments, because these are dead or being copied. */
 export const isLettingGo = (state: WalState): boolean =>
   state.copies.length > 0 || state.copiesInFlight > 0 || hasUntoldDead(state);
 
-/** Room for a flush in the tail; its last block is kept for a mark, which may free segments. */
+/**
+ * Free space in the tail. The last block is reserved for a sync marker, which can free segments.
+ */
 export function tailRoomBytes(state: WalState, isMark: boolean): number {
   const tail = tailOf(state);
   if (tail === null || tail.sequence <= state.damagedThrough) return 0;
@@ -50,8 +52,8 @@ export function tailRoomBytes(state: WalState, isMark: boolean): number {
 }
 
 /**
- * Bytes that can be appended and are sure to be written, whatever the disk has left. The tail and the
- * spare do not add up: what has no room in the one goes whole into the other.
+ * Bytes that the log can still write even if the disk is full. The tail and the spare do not add
+ * up, because a flush that does not fit the tail goes entirely into the spare.
  */
 export function writableBytes(state: WalState): number {
   const spareBytes = state.spare === null ? 0 : state.spare.bytes - BLOCK_BYTES;
@@ -60,12 +62,12 @@ export function writableBytes(state: WalState): number {
   return Math.max(tailRoomBytes(state, false), spareBytes) - waitingBytes;
 }
 
-/** The size of a segment that has room for a flush with this payload. */
+/** The size of a segment that fits a flush with this payload. */
 function segmentBytesFor(state: WalState, payloadBytes: number): number {
   return Math.max(state.config.segmentBytes, flushBytes(payloadBytes) + BLOCK_BYTES);
 }
 
-/** Makes the spare the tail if it has room for `payloadBytes`; else sees to one that has. */
+/** Makes the spare the tail if it fits `payloadBytes`. Otherwise preallocates one that does. */
 export function rollOver(state: WalState, payloadBytes: number, out: WalOut): boolean {
   const { spare } = state;
   const neededBytes = segmentBytesFor(state, payloadBytes);
@@ -81,7 +83,7 @@ export function rollOver(state: WalState, payloadBytes: number, out: WalOut): bo
   return true;
 }
 
-/** Keeps a segment ahead, if the configuration wants one. */
+/** Keeps a spare segment ready, if configured. */
 export function keepSpare(state: WalState, out: WalOut): void {
   if (state.config.zeroedAheadMax === 0 || state.spare !== null) return;
   makeSegment(state, state.config.segmentBytes, out);
@@ -98,7 +100,7 @@ function makeSegment(state: WalState, bytes: number, out: WalOut): void {
   submit(state, out, makingOperation(state.making), { kind: 'making' });
 }
 
-/** A dead file that is no larger than what is to be made of it, or null. */
+/** Takes a dead file of at most `bytes` for recycling, or returns null. */
 function takeRetired(state: WalState, bytes: number): string | null {
   const at = state.retired.findIndex((file) => file.bytes <= bytes);
   return at < 0 ? null : state.retired.splice(at, 1)[0]!.file;
@@ -128,7 +130,7 @@ const NEXT_STEP = {
   rename: 'sync-directory',
 } as const;
 
-/** One step of the making is done: takes the next one. */
+/** Handles a completed preallocation step and submits the next. */
 export function onMakingStep(
   state: WalState,
   completion: DiskCompletion,
@@ -136,7 +138,7 @@ export function onMakingStep(
   out: WalOut,
 ): void {
   const { making } = state;
-  assert(making !== null, 'internal', 'no segment is being made');
+  assert(making !== null, 'internal', 'no preallocation in progress');
   const { step } = making;
   if (step === 'remove') {
     state.making = null;
@@ -163,19 +165,19 @@ function finishMaking(state: WalState, making: Making): void {
   state.stats.segmentsMade++;
 }
 
-/** Moves the segments that a durable header calls dead to `retired`. */
+/** Moves the segments that a durable header declares dead to `retired`. */
 export function retireSegments(state: WalState): void {
   while (state.segments.length > 1) {
     const oldest = state.segments[0]!;
     if (oldest.sequence >= state.claimedFirstLive) return;
     const isDead = oldest.liveCount === 0 && oldest.flushesInFlight === 0;
-    assert(isDead, 'durable-quorum', 'a segment with live records was let go');
+    assert(isDead, 'durable-quorum', 'retired a segment with live records');
     state.segments.shift();
     state.retired.push({ file: oldest.file, bytes: oldest.bytes });
   }
 }
 
-/** Removes the dead files that no making took. */
+/** Removes the dead files that were not recycled. */
 export function removeRetired(state: WalState, out: WalOut): void {
   for (const { file } of state.retired) {
     submit(state, out, { kind: 'remove', file }, { kind: 'removal' });

@@ -1,13 +1,13 @@
 /**
- * Nouns of the write-ahead log.
+ * The write-ahead log's types and state.
  *
  *   append → queue → flush in flight → done → (in order) applied to the ledger, reported durable
  *
  *   segments:  [ 7: live ][ 8: live ][ 9: tail ]  [ 10: spare ]   retired: 6
  *                                     ^ end
  *
- * Files are named after their sequence, which is never used twice. A segment is created under
- * another name, at its full size, synced, renamed, and its directory synced, before anything is written.
+ * A file is named after its sequence, which is never reused. Before the first write, the log
+ * creates it at full size under a temporary name, syncs it, renames it and syncs the directory.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -27,27 +27,27 @@ import type { Recovery } from './replay.ts';
 
 export interface WalConfig {
   readonly storeId: StoreId;
-  /** There has been a flush: a log without one is a lost one. */
+  /** The store has written a flush before, so an empty log means data loss. */
   readonly hasBegun: boolean;
-  /** Size of a segment: two blocks of 4096 or more. A flush with no room in it gets a larger one. */
+  /** At least two blocks of 4096 bytes. A flush that does not fit gets a larger segment. */
   readonly segmentBytes: number;
   readonly flushesInFlightMax: number;
-  /** A silent log covers its last flush with a mark after this long. */
+  /** An idle log confirms its last flush with a sync marker after this long. */
   readonly idleMarkMs: number;
   readonly durability: Durability;
-  /** 1: the next segment is made while this one fills. 0: only when it is needed. */
+  /** 1: preallocate the next segment while this one fills. 0: create it on demand. */
   readonly zeroedAheadMax: 0 | 1;
-  /** Payload of one flush; a single larger record still passes. */
+  /** The payload limit of a flush. A single record may exceed it. */
   readonly flushBytesMax: number;
-  /** Bytes of records that may wait; `queueRoomBytes` says what is left. */
+  /** The limit for queued record bytes. `queueFreeBytes` returns the remainder. */
   readonly queueBytesMax: number;
-  /** What may come on top without asking: votes, truncations, marks, headers of records. */
+  /** Extra queue capacity for votes, truncations, snapshot marks and record headers. */
   readonly queueHeadroomBytes: number;
-  /** One read of recovery. */
+  /** The size limit of one read during recovery. */
   readonly readBytesMax: number;
 }
 
-/** How much at once; what a node may be started with, besides its segments. */
+/** The size limits that a node can configure, besides the segment size. */
 export type WalSizes = Pick<
   WalConfig,
   'zeroedAheadMax' | 'flushBytesMax' | 'queueBytesMax' | 'queueHeadroomBytes' | 'readBytesMax'
@@ -79,49 +79,49 @@ export type WalEvent =
   /** Starts recovery; once. */
   | { readonly kind: 'open' }
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
-  /** Tickets strictly increase. Legal only while `isWalReady`. The bytes of entries are frozen. */
+  /** Tickets strictly increase. Requires `isWalReady`. Entry bytes must not change afterwards. */
   | {
       readonly kind: 'append';
       readonly ticket: Ticket;
       readonly records: readonly WalRecord[];
     }
   | { readonly kind: 'tick' }
-  /** A log without a flush gets a mark; `hasFlush` says when it is durable. */
+  /** Writes a sync marker if the log is empty. `hasFlush` is true once it is durable. */
   | { readonly kind: 'begin' }
   | { readonly kind: 'durability'; readonly durability: Durability }
-  /** Entries at or below `index` are not needed, as far as a durable snapshot mark says so too. */
+  /** Frees entries up to `index`, as far as a durable snapshot mark covers them. */
   | { readonly kind: 'release'; readonly group: GroupId; readonly index: LogIndex }
-  /** Entries from a peer for what `recovered.damage` named. Others are ignored. */
+  /** Supplies the missing entries listed in `recovered.damage`. Others are ignored. */
   | { readonly kind: 'repair'; readonly entries: readonly Uint8Array[] };
 
 export interface WalDamage {
-  /** False: something is lost that no peer can name; the store must be formatted anew. */
+  /** False: lost records cannot be identified, so the store must be reformatted. */
   readonly isRepairable: boolean;
-  /** Ask any peer for these and hand them in with `repair`; empty: `repair` with none will do. */
+  /** Fetch these from any peer and pass them to `repair`. If empty, send an empty `repair`. */
   readonly missing: readonly MissingEntry[];
   /** Groups whose newest hard state may be lost. */
   readonly lostHardStates: readonly GroupId[];
-  /** Groups of whose log some records are lost beyond naming. */
+  /** Groups that may have lost unidentifiable log records. */
   readonly lostLogs: readonly GroupId[];
-  /** Where the bad flushes stand. */
+  /** The positions of the bad flushes. */
   readonly positions: readonly Position[];
 }
 
 export interface WalRecovery {
   /** clean: the log ends where it was last written. torn: an unsynced tail was cut off. */
   readonly verdict: 'clean' | 'torn' | 'damaged';
-  /** Sorted by group. Empty when damaged: nothing may be built on it. */
+  /** Sorted by group. Empty if the log is damaged, because the caller must not use it then. */
   readonly groups: readonly RecoveredGroup[];
   readonly damage: WalDamage | null;
 }
 
-/** The outbox. Lanes in the order in which the driver must honour them. */
+/** The outbox. The driver must handle the fields in this order. */
 export interface WalOut {
-  /** The log is dead: nothing is durable from now on. Repeated for every later append. */
+  /** The log has failed and makes nothing durable any more. Repeated for every later append. */
   failed: Failure | null;
   submissions: DiskSubmission[];
   recovered: WalRecovery | null;
-  /** The damaged log is whole again, and appends are welcome. */
+  /** The log is repaired and accepts appends. */
   repaired: readonly RecoveredGroup[] | null;
   /** All tickets up to this one are durable; 0: nothing new. */
   durable: Ticket;
@@ -139,27 +139,27 @@ export function clearWalOut(out: WalOut): void {
   out.durable = ZERO_TICKET;
 }
 
-/** Written, not yet done, or done but waiting for an earlier one. */
+/** A flush that is in flight, or done but waiting for an earlier one. */
 export interface Flush {
   readonly segment: Segment;
   readonly end: Position;
   readonly records: readonly LoggedRecord[];
   readonly isSynced: boolean;
-  /** What its header claims to be the lowest live sequence. */
+  /** The lowest live sequence according to its header. */
   readonly firstLive: number;
   isDone: boolean;
 }
 
-/** A segment being made, one step after another. */
+/** The progress of a segment's preallocation. */
 export interface Making {
   step: 'rename-source' | 'create' | 'sync' | 'rename' | 'sync-directory' | 'remove';
   readonly sequence: number;
   readonly bytes: number;
-  /** The file to make it of; null: a new one. */
+  /** The file to recycle; null: create a new one. */
   readonly source: string | null;
 }
 
-/** What an outstanding disk ticket is about. */
+/** The purpose of an outstanding disk ticket. */
 export type Pending =
   | { readonly kind: 'flush'; readonly flush: Flush }
   | { readonly kind: 'barrier'; readonly end: Position }
@@ -167,7 +167,7 @@ export type Pending =
   | { readonly kind: 'removal' }
   | { readonly kind: 'recovery'; readonly operation: DiskOperation };
 
-/** A live thing that waits to be copied forward. */
+/** A live record that waits to be copied forward. */
 export interface CopyCandidate {
   readonly group: GroupId;
   readonly what: 'hard-state' | 'snapshot' | 'entry';
@@ -182,7 +182,7 @@ export interface WalStats {
   copiedRecords: number;
   writtenBytes: number;
   segmentsMade: number;
-  /** Entries of a flush, copies left out. */
+  /** Entries per flush, without copies. */
   readonly flushEntries: Distribution;
 }
 
@@ -195,16 +195,16 @@ export interface WalState {
   durability: Durability;
   recovery: Recovery | null;
   ledger: Ledger;
-  /** What can be lost in `damaged` and is being written anew in `healing`. */
+  /** The damage found, in the phases `damaged` and `repairing`. */
   damage: WalDamage | null;
   /** The highest sequence that holds damage; 0: none. */
   damagedThrough: number;
 
-  /** In the order of the log; the last one takes the flushes. */
+  /** In log order. New flushes go to the last one. */
   readonly segments: Segment[];
   spare: Segment | null;
   making: Making | null;
-  /** When to try again to make a segment, after the disk was full. */
+  /** When to retry the preallocation after the disk was full. */
   retryAt: Millis;
   /** Files of dead segments. */
   readonly retired: { readonly file: string; readonly bytes: number }[];
@@ -216,12 +216,12 @@ export interface WalState {
   lastTicket: Ticket;
   /** In the order of the log. */
   readonly flushes: Flush[];
-  /** End of what was handed to the disk. */
+  /** The end of the submitted flushes. */
   end: Position;
   /** End of the flushes that are done, and of those known synced. */
   doneEnd: Position;
   durableEnd: Position;
-  /** End of what had been handed to the disk when the log was `unsafe` last. */
+  /** The end of the flushes submitted with `unsafe` durability. */
   unsafeEnd: Position;
   /** With `unsafe`: the segment that holds flushes done but not synced. */
   unsyncedSegment: Segment | null;
@@ -230,24 +230,24 @@ export interface WalState {
   /** Records logged by this store so far. */
   ordinal: number;
 
-  /** The lowest live sequence that a durable flush header names: below it files may go. */
+  /** The lowest live sequence in a durable flush header. Files below it can be freed. */
   claimedFirstLive: number;
-  /** The last durable flush has something in it that no later header covers. */
+  /** The last flush has records that no later header confirms as synced. */
   isLastFlushUncovered: boolean;
   markAt: Millis;
-  /** The mark is due, and waits for a segment or a sync that is under way. */
+  /** A sync marker is due but waits for a segment or a sync. */
   isMarkWaiting: boolean;
-  /** The next one last. */
+  /** In reverse order: the next copy is last. */
   readonly copies: CopyCandidate[];
   copiesInFlight: number;
-  /** Copies stand for segments up to this one; the tail must lie past it. */
+  /** The copies empty the segments up to this sequence. The tail must be past it. */
   copyThrough: number;
-  /** Bytes of the caller's records since the last choice of copies. */
+  /** Bytes that the caller has written since the last round of copies. */
   copyCreditBytes: number;
 
   nextDiskTicket: number;
   readonly pending: Map<number, Pending>;
-  /** One block of zeros; written, never changed. */
+  /** One block of zeros. Never modified. */
   readonly zeros: Uint8Array;
   readonly stats: WalStats;
 }
@@ -255,7 +255,7 @@ export interface WalState {
 export function initialState(config: WalConfig): WalState {
   const { segmentBytes } = config;
   const isWhole = segmentBytes % BLOCK_BYTES === 0 && segmentBytes >= 2 * BLOCK_BYTES;
-  assert(isWhole, 'internal', 'a segment is two blocks or more');
+  assert(isWhole, 'internal', 'a segment needs two or more whole blocks');
   return {
     config,
     phase: 'closed',
@@ -307,7 +307,7 @@ export function initialState(config: WalConfig): WalState {
   };
 }
 
-/** Hands `operation` to the disk under a ticket of ours. */
+/** Submits `operation` to the disk with a new ticket. */
 export function submit(
   state: WalState,
   out: WalOut,
@@ -319,7 +319,7 @@ export function submit(
   out.submissions.push({ ticket, operation });
 }
 
-/** Sticky: what the disk holds is unknown, and no later success can mend that. */
+/** Failure is permanent: the disk's content is unknown, and a later success proves nothing. */
 export function fail(state: WalState, out: WalOut, why: string | Failure): void {
   if (state.phase !== 'failed') {
     state.phase = 'failed';
@@ -333,14 +333,14 @@ export function fail(state: WalState, out: WalOut, why: string | Failure): void 
 }
 
 const SEGMENT_NAME = /^wal-([0-9a-f]{16})\.segment$/;
-/** The one segment in the making. */
+/** The temporary name of the segment being preallocated. */
 export const MAKING_FILE = 'wal-next.tmp';
 
 export function segmentFile(sequence: number): string {
   return `wal-${sequence.toString(16).padStart(16, '0')}.segment`;
 }
 
-/** The sequence that a file's name tells; 0: not a segment. */
+/** Parses the sequence from a file name; 0: not a segment. */
 export function sequenceOf(file: string): number {
   const match = SEGMENT_NAME.exec(file);
   return match === null ? 0 : Number.parseInt(match[1]!, 16);
@@ -354,8 +354,8 @@ export const isWalReady = (state: WalState): boolean => state.phase === 'ready';
 export const hasFlush = (state: WalState): boolean => state.claimedFirstLive > 0;
 
 /**
- * Bytes of records that may still be appended now. Ask before entries are appended, counting what
- * was promised since the last append; records of other kinds pass.
+ * Free queue capacity. Check it before appending entries, and subtract the bytes accepted since the
+ * last append. Other kinds of records need no check.
  */
 export function queueRoomBytes(state: WalState): number {
   return Math.max(0, state.config.queueBytesMax - state.queuedBytes);
@@ -369,8 +369,8 @@ export function liveBytes(state: WalState): number {
 }
 
 /**
- * Bytes of segments that hold something, or lie between such, and of what waits for them: what
- * only a release makes less. The rest of the tail is not in it, nor a segment that is not in use.
+ * Bytes of the segments in use, plus queued bytes. Only a release reduces it. It excludes the free
+ * part of the tail and unused segments.
  */
 export function usedBytes(state: WalState): number {
   const tail = tailOf(state);
@@ -388,11 +388,11 @@ export function footprintBytes(state: WalState): number {
   return bytes;
 }
 
-/** The most that `queuedBytes` may come to. */
+/** The hard limit for `queuedBytes`. */
 export const queueBoundBytes = ({ config }: WalState): number =>
   config.queueBytesMax + config.queueHeadroomBytes;
 
-/** Bytes that the log has made ahead, at the end of its tail and in its spare. */
+/** Preallocated bytes: the free part of the tail, plus the spare. */
 export function reservedBytes(state: WalState): number {
   const tail = tailOf(state);
   return (tail === null ? 0 : tail.bytes - tail.usedBytes) + (state.spare?.bytes ?? 0);

@@ -1,14 +1,14 @@
 /**
- * The write-ahead log of one node, shared by its groups. One door; the work is in the topic files:
+ * The entry point of a node's write-ahead log, which all its groups share.
  *
- *   flush.ts record.ts payload.ts   bytes                    docs/formats/wal.md
- *   ledger.ts                       what the log holds
+ *   flush.ts record.ts payload.ts   encoding (docs/formats/wal.md)
+ *   ledger.ts                       the index of live records
  *   queue.ts writer.ts              append → flush → durable
- *   segments.ts copy-forward.ts     files come and go
- *   recovery.ts replay.ts judgement.ts recovery-end.ts voucher.ts repair.ts   after a crash
+ *   segments.ts copy-forward.ts     creating and freeing files
+ *   recovery/                       reading, truncating and repairing the log at start
  *
- * It does not read entries' commands, does not take snapshots, and knows no other machine: it talks
- * to the disk in values (../disk.ts) under tickets of its own.
+ * The log does not decode commands, take snapshots or know other machines. It describes disk
+ * operations as values (../disk.ts) with its own tickets.
  */
 
 import { unreachable } from '../../base/assert.ts';
@@ -94,7 +94,7 @@ function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, 
       onMakingStep(state, completion, now, out);
       return;
     case 'removal':
-      if (completion.code === 'EIO') fail(state, out, 'EIO in the removal of a dead segment');
+      if (completion.code === 'EIO') fail(state, out, 'EIO while removing a dead segment');
       return;
     case 'recovery':
       onRecovery(state, pending.operation, completion, out);

@@ -34,7 +34,7 @@ function isLeftAlone(bench: Bench): boolean {
 
 describe('a log of a later version', () => {
   for (const from of [0, 3]) {
-    test(`stops the node from its flush ${from} on, and is no torn tail`, () => {
+    test(`stops the node at flush ${from}, and is not treated as a torn tail`, () => {
       const bench = oneEntryABlock(5).rest();
       modernize(bench, from);
       expect(isLeftAlone(bench)).toBe(true);
@@ -47,7 +47,7 @@ describe('a log of a later version', () => {
 describe('a log under the identity of another store', () => {
   const STRANGER = 'f'.repeat(32) as StoreId;
 
-  test('is damage, and is left alone, if that store has had a log', () => {
+  test('counts as damaged and stays unchanged if that store has written a log', () => {
     const bench = oneEntryABlock(5).rest();
     const { config } = bench;
     bench.config = { ...config, hasBegun: true, storeId: STRANGER };
@@ -58,7 +58,7 @@ describe('a log under the identity of another store', () => {
     expect(bench.appended).toHaveLength(5);
   });
 
-  test('is cleared by a store that has had none: it takes the place of the old one', () => {
+  test('is cleared by a replacement store that has written no log', () => {
     const bench = oneEntryABlock(5).rest();
     modernize(bench, 3);
     bench.config = { ...bench.config, storeId: STRANGER };

@@ -9,8 +9,8 @@ import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from './testing/
 import { nextRecords, randomCrash, releaseSome } from './testing/script.ts';
 
 /**
- * Three flushes were synced, and the third one is spoilt. Of the fourth one, larger than a block, the
- * disk has the first sector only: the header that vouches for the third.
+ * Three flushes were synced, and the third is corrupt. The fourth is larger than a block, and only
+ * its first sector reached the disk. That header confirms the third flush.
  */
 function barelyVouched(spoiltSector: number): Bench {
   const bench = oneEntryABlock(3);
@@ -23,7 +23,7 @@ function barelyVouched(spoiltSector: number): Bench {
 }
 
 for (const [part, spoiltSector] of Object.entries({ header: 0, body: 1 })) {
-  test(`damage that only a torn flush vouches for is found at each start: a ${part}`, () => {
+  test(`damage that only a torn flush confirms is found at each start: a ${part}`, () => {
     const bench = barelyVouched(spoiltSector);
     bench.restart();
     const { damage } = bench.recovered!;
@@ -36,7 +36,7 @@ for (const [part, spoiltSector] of Object.entries({ header: 0, body: 1 })) {
   });
 }
 
-test('a power cut while the mark is written over that flush leaves a witness', () => {
+test('a power loss while the sync marker overwrites that flush leaves the backup marker', () => {
   const whole = barelyVouched(1);
   const bench = whole.fork();
   whole.restart();
@@ -52,7 +52,7 @@ test('a power cut while the mark is written over that flush leaves a witness', (
   expect(bench.state.end).toEqual(whole.state.end);
 });
 
-/** A log with flushes on their way, one bad sector, and a power cut. */
+/** A log with flushes in flight, one bad sector, and a power loss. */
 function struckBench(prng: Prng): Bench {
   const config = tinyConfig({
     segmentBytes: BLOCK * nextBetween(prng, 2, 12),
@@ -68,7 +68,7 @@ function struckBench(prng: Prng): Bench {
   for (let left = nextBetween(prng, 1, 3); left > 0; left--) {
     bench.append(...nextRecords(bench, prng, 2));
   }
-  // One of the last that were synced: a later header in the log itself vouches for older ones.
+  // Pick a recently synced flush, because headers inside the log confirm the older ones.
   const { sequence, offset } = bench.state.durableEnd;
   const sector = nextBetween(prng, 1, Math.min(24, offset / SECTOR_BYTES));
   bench.disk.rot(segmentFile(sequence), zero(offset - sector * SECTOR_BYTES));
@@ -79,7 +79,7 @@ function struckBench(prng: Prng): Bench {
   return bench;
 }
 
-/** Some of what the log wants to write is done, and then the power goes again. */
+/** Completes some of the log's writes, then cuts the power again. */
 function stumble(bench: Bench, prng: Prng): void {
   const isReading = ({
     submission: { operation },
@@ -93,7 +93,7 @@ function stumble(bench: Bench, prng: Prng): void {
   bench.disk.crash(randomCrash(prng));
 }
 
-/** Whether `found` is what the log held after some record, and all that was durable is in it. */
+/** Whether `found` is a prefix of the log that includes all durable records. */
 function isWhole(bench: Bench, found: string): boolean {
   const all = bench.appended;
   for (let length = bench.durableLength(); length <= all.length; length++) {
@@ -104,7 +104,7 @@ function isWhole(bench: Bench, found: string): boolean {
   return false;
 }
 
-test('damage under a torn tail survives starts that are cut short, and is repaired', () => {
+test('damage before a torn tail survives interrupted starts, and is repaired', () => {
   const verdicts = { harmless: 0, repaired: 0, lost: 0 };
   fc.assert(
     fc.property(fc.nat(), (seed) => {

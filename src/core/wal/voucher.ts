@@ -1,17 +1,17 @@
 /**
- * What keeps a damaged log damaged until it is repaired.
+ * Preserves the proof of damage until the log is repaired.
  *
- * That a bad flush had been synced is known from a later header, and that header may be all that
- * arrived of a torn flush. Were it just cut off with the tail, the next start would take the damage for
- * a torn tail too, and cut off what had been acknowledged. So a mark takes its place first:
+ * Only a later header proves that a bad flush was synced, and that header may belong to a torn
+ * flush. If recovery just truncated it, the next start would mistake the damage for a torn tail and
+ * drop acknowledged writes. So a sync marker replaces the torn flush first:
  *
- *   │ damage │ torn │      │         │   the torn flush's header vouches for the damage
- *   │ damage │ torn │      │ witness │   1. a witness, in the last block: no other flush uses it
- *   │ damage │ mark │      │ witness │   2. the same again, where the log goes on
- *   │ damage │ mark │      │         │   3. the tail is cleared as ever (recovery-end.ts)
+ *   │ damage │ torn   │      │        │   the torn flush's header confirms the sync
+ *   │ damage │ torn   │      │ backup │   1. write a backup marker to the reserved last block
+ *   │ damage │ marker │      │ backup │   2. write the marker where the log continues
+ *   │ damage │ marker │      │        │   3. clear the tail as usual (recovery-end.ts)
  *
- * A power cut may leave garbage of whatever is being written. Hence the witness: there is always another
- * header that vouches. All of it is written over blocks that the files have: a full disk has room for it.
+ * A power loss can garble the block being written. The backup ensures that one confirming header
+ * always survives. All writes go to allocated blocks, so they work on a full disk.
  */
 import type { FlushHeader, Position } from './flush.ts';
 import { BLOCK_BYTES, comparePositions, readFlushHeader } from './flush.ts';
@@ -20,7 +20,7 @@ import type { LoadedSegment, Recovery } from './replay.ts';
 import { passFlush } from './replay.ts';
 import type { WalState } from './state.ts';
 
-/** Sees to it that a header which stays vouches for all the damage that was found. */
+/** Ensures that a surviving header confirms every damaged flush as synced. */
 export function planVoucher(state: WalState, recovery: Recovery): void {
   const lastDamage = recovery.damagedAt.at(-1);
   if (lastDamage === undefined) return;
@@ -35,18 +35,18 @@ export function planVoucher(state: WalState, recovery: Recovery): void {
   const { bytes, segment } = target;
   const offset = offsetIn(target, recovery.end);
   const lastBlock = bytes.length - (bytes.length % BLOCK_BYTES) - BLOCK_BYTES;
-  // A header there is the last of its segment, and vouches for as much as any.
+  // A header there is the segment's last, so it already serves as the backup.
   const isVouched =
     readFlushHeader(bytes, lastBlock, recovery.storeIdBytes, segment.sequence) !== null;
   if (lastBlock > offset && !isVouched) planMark(state, recovery, target, lastBlock);
   passFlush(recovery, planMark(state, recovery, target, offset));
 }
 
-/** Where the log can go on in a segment. */
+/** The offset at which the log can continue in a segment. */
 const offsetIn = ({ segment }: LoadedSegment, end: Position): number =>
   segment.sequence === end.sequence ? end.offset : 0;
 
-/** Nothing is vouched for that may not be on the disk. */
+/** Syncs the data before a marker confirms it. */
 function planSyncs({ files, durableThrough, end, plan }: Recovery): void {
   for (const { sequence, file } of files) {
     if (sequence < durableThrough.sequence || sequence > end.sequence) continue;

@@ -1,4 +1,4 @@
-/** What the log promises its caller while it runs. */
+/** The guarantees of a running log. */
 import { describe, expect, test } from 'vitest';
 import { groupId, millis, NEVER, ticket } from '../../base/units.ts';
 import { keptDurability } from './queue.ts';
@@ -17,7 +17,7 @@ import {
 import { DROP_ALL, KEEP_ALL } from './testing/crash-disk.ts';
 
 describe('durable', () => {
-  test('an append is released by the flush that contains it, not by one already in flight', () => {
+  test('an append is durable with the flush that contains it, not one already in flight', () => {
     const bench = new Bench(tinyConfig()).open();
     bench.append(entry(0, 1, 1));
     bench.append(entry(0, 2, 1));
@@ -27,7 +27,7 @@ describe('durable', () => {
     expect(bench.durable).toBe(2);
   });
 
-  test('what gathers during a flush leaves in one flush', () => {
+  test('records queued during a flush share the next flush', () => {
     const bench = new Bench(tinyConfig()).open().rest();
     const before = bench.state.stats.flushes;
     for (let index = 1; index <= 9; index++) bench.append(entry(0, index, 1));
@@ -57,7 +57,7 @@ describe('durable', () => {
     expect(bench.durable).toBe(1);
   });
 
-  test('strict: one entry a flush', () => {
+  test('strict: one entry per flush', () => {
     const bench = new Bench(tinyConfig({ durability: 'strict' })).open().rest();
     const before = bench.state.stats.flushes;
     bench.append(hardState(0, 1), entry(0, 1, 1), entry(0, 2, 1), entry(0, 3, 1));
@@ -68,7 +68,7 @@ describe('durable', () => {
   test.each([
     ['strict', tinyConfig({ durability: 'strict' })],
     ['whatever its size', tinyConfig({ flushBytesMax: 100 })],
-  ])('%s: a founder writes the first entries of all its groups in one flush', (_, config) => {
+  ])('%s: an initial member writes the first entries of all groups in one flush', (_, config) => {
     const bench = new Bench(config).open().rest();
     const before = bench.state.stats.flushes;
     bench.append(hardState(0, 1), entry(0, 1, 1), hardState(1, 1), entry(1, 1, 1));
@@ -106,7 +106,7 @@ describe('durable', () => {
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(5);
   });
 
-  test('a durability changed by an event holds from the next flush on', () => {
+  test('a durability change applies from the next flush', () => {
     const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().rest();
     bench.append(entry(0, 1, 1));
     bench.settle();
@@ -144,7 +144,7 @@ describe('failure', () => {
     expect(bench.disk.inFlight).toHaveLength(0);
   });
 
-  test('a disk too full for a segment is asked again later; the log waits', () => {
+  test('the log waits and retries when the disk has no space for a segment', () => {
     const bench = new Bench(tinyConfig());
     bench.disk.failNext = { kind: 'create', code: 'ENOSPC' };
     bench.open();
@@ -158,7 +158,7 @@ describe('failure', () => {
     bench.reopen(DROP_ALL);
   });
 
-  test('an error in making a segment stops the log', () => {
+  test('an error while preallocating a segment stops the log', () => {
     const bench = new Bench(tinyConfig());
     bench.disk.failNext = { kind: 'sync', code: 'EIO' };
     bench.open();
@@ -167,7 +167,7 @@ describe('failure', () => {
 });
 
 describe('idle', () => {
-  test('a silent log writes one mark within a second and then nothing', () => {
+  test('an idle log writes one sync marker within a second, then nothing', () => {
     const bench = new Bench(tinyConfig()).open().rest();
     expect(wal.deadline(bench.state)).toBe(NEVER);
     bench.now = 5000;
@@ -182,7 +182,7 @@ describe('idle', () => {
     expect(wal.deadline(bench.state)).toBe(NEVER);
   });
 
-  test('a mark that waits for a segment wants no tick', () => {
+  test('a sync marker that waits for a segment needs no tick', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
     bench.rest();
@@ -197,7 +197,7 @@ describe('idle', () => {
     bench.rest();
   });
 
-  test('a log that has no room for what waits vouches for what it holds, all the same', () => {
+  test('a log with no space for queued records still confirms its last flush', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
     bench.settle();
@@ -219,7 +219,7 @@ describe('idle', () => {
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
   });
 
-  test('a mark has room in a segment that is full', () => {
+  test('a sync marker fits in a full segment', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
     bench.rest();
@@ -246,7 +246,7 @@ describe('segments', () => {
     expect(bench.disk.list()).toHaveLength(2);
   });
 
-  test('no file gets its name before its zeros are synced, nor a write before its name is', () => {
+  test('a segment is synced before its rename, and its name before the first write', () => {
     const bench = new Bench(tinyConfig({ zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
     const seen: string[] = [];
@@ -257,7 +257,7 @@ describe('segments', () => {
     expect(seen).toEqual(['create', 'sync', 'rename', 'sync-directory', 'write']);
   });
 
-  test('a segment is not called dead while a flush in it is under way', () => {
+  test('a segment is not declared dead while it has a flush in flight', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, flushesInFlightMax: 2 })).open();
     bench.append(entry(0, 1, 1));
     while (bench.state.spare === null) bench.complete(1);
@@ -288,7 +288,7 @@ describe('segments', () => {
     bench.reopen(DROP_ALL);
   });
 
-  test("an idle group's hard state is carried along, as it is in memory", () => {
+  test("an idle group's hard state is copied forward from memory", () => {
     const bench = new Bench(tinyConfig()).open();
     bench.append(hardState(7, 5, 3));
     for (let index = 1; index <= 60; index++) {
@@ -306,7 +306,7 @@ describe('segments', () => {
     expect(group.hardState).toMatchObject({ term: 5, votedFor: { id: 3 } });
   });
 
-  test('entries wait for the durable mark before a release takes effect', () => {
+  test('a release takes effect only once the snapshot mark is durable', () => {
     const bench = new Bench(tinyConfig()).open();
     bench.append(entry(0, 1, 1), entry(0, 2, 1));
     bench.settle();
@@ -317,7 +317,7 @@ describe('segments', () => {
     expect(bench.state.ledger.groups.get(groupId(0))!.entries.size).toBe(0);
   });
 
-  test('with a full disk the log goes on in the segments that die', () => {
+  test('on a full disk the log continues in recycled segments', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
     bench.settle();
@@ -365,8 +365,8 @@ describe('the caller', () => {
   });
 });
 
-describe('what a record means', () => {
-  test('a snapshot mark past the last index voids the log; the next entry follows it', () => {
+describe('record semantics', () => {
+  test('a snapshot mark past the last index empties the log; the next entry follows it', () => {
     const bench = new Bench(tinyConfig()).open();
     bench.append(entry(0, 1, 1), entry(0, 2, 1), snapshot(0, 50, 3), entry(0, 51, 3));
     bench.settle();
@@ -375,7 +375,7 @@ describe('what a record means', () => {
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(1);
   });
 
-  test('a truncation is a record: a rewritten index comes back in its new term', () => {
+  test('after a truncation, a rewritten index is recovered with its new term', () => {
     const bench = new Bench(tinyConfig()).open();
     bench.append(entry(0, 1, 1), entry(0, 2, 1), entry(0, 3, 1));
     bench.append(truncate(0, 2, 4), entry(0, 2, 4));

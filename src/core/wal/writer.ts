@@ -1,16 +1,15 @@
 /**
- * The writer: from queued records to flushes, and from completions to "durable".
+ * Turns queued records into flushes, and reports them durable when the flushes complete.
  *
- * 1. Group commit: while as many flushes are in flight as may be, records gather into the next.
- *    A record is released by the flush that contains it, by no other.
+ * 1. Group commit: at the limit of flushes in flight, records collect for the next flush. Only the
+ *    flush that contains a record makes it durable.
  * 2. Durability is a prefix: a flush that completes before an earlier one waits for it.
- * 3. `unsafe` leaves out the sync of flushes that hold nothing but new entries. A synced flush
- *    vouches for all before it, so it waits until those are done, and their file is synced first
- *    when it is another one.
- * 4. `strict`: one entry a flush. But the first entries of all groups share one, whatever its size: a
- *    founder that wrote some of them and died would found the others never.
- * 5. A mark is a flush without records. It covers the last flush for recovery's judgement, and
- *    carries the news of dead segments; then the log stays silent.
+ * 3. `unsafe` skips the sync of flushes that hold only new entries. A synced flush confirms all
+ *    earlier ones, so it waits for them. If they are in another file, that file is synced first.
+ * 4. `strict` writes one entry per flush. But the first entries of all groups share one flush of
+ *    any size. An initial member that crashed between them would never bootstrap the other groups.
+ * 5. A sync marker is a flush without records. It confirms to recovery that the last flush was
+ *    synced, and declares dead segments. After it, an idle log writes nothing.
  */
 import { assert } from '../../base/assert.ts';
 import type { GroupId, Millis, Ticket } from '../../base/units.ts';
@@ -26,7 +25,7 @@ import { firstLiveSequence, hasUntoldDead, rollOver, tailRoomBytes } from './seg
 import type { Flush, WalOut, WalState } from './state.ts';
 import { fail, submit, tailOf } from './state.ts';
 
-/** Starts as many flushes as may be in flight and have something to hold. */
+/** Starts flushes until nothing is left to write or the in-flight limit is reached. */
 export function startFlushes(state: WalState, now: Millis, out: WalOut): void {
   if (state.phase !== 'ready' && state.phase !== 'healing') return;
   const { flushesInFlightMax } = state.config;
@@ -59,9 +58,8 @@ function startFlush(state: WalState, now: Millis, out: WalOut): boolean {
 }
 
 /**
- * What waits for a segment may wait for long: until there is room on the disk. Meanwhile the last
- * flush must be vouched for, and only a mark can free the segments that would make the room. It has
- * the block that is kept for it.
+ * Writes a sync marker to the reserved block while records wait for a segment. On a full disk that
+ * wait can be long. The last flush still needs confirming, and only a marker can free segments.
  */
 function startMark(state: WalState, now: Millis, out: WalOut): boolean {
   if (state.flushes.length > 0 || now < state.markAt) return false;
@@ -72,7 +70,7 @@ function startMark(state: WalState, now: Millis, out: WalOut): boolean {
   return true;
 }
 
-/** Whatever holds the mark up ends with an event: until then no tick is wanted for it. */
+/** An event ends every wait of a sync marker, so the marker needs no tick meanwhile. */
 function waitToMark(state: WalState, now: Millis): false {
   state.isMarkWaiting = now >= state.markAt;
   return false;
@@ -83,7 +81,7 @@ function payloadRoomBytes(state: WalState): number {
   return Math.min(roomBytes, state.config.flushBytesMax);
 }
 
-/** Of the next flush: its first record, or all up to the last of the first entries of groups (rule 4). */
+/** The next flush's minimum payload: one record, or all groups' first entries (rule 4). */
 function leastBytes({ queue }: WalState): number {
   let least = queue[0]!.bytes;
   let bytes = 0;
@@ -95,7 +93,7 @@ function leastBytes({ queue }: WalState): number {
   return least;
 }
 
-/** The records of the next flush, still in the queue: the least, and what has room behind them. */
+/** Selects the next flush's records without dequeuing them: the minimum, plus all that fit. */
 function gatherRecords(state: WalState, firstBytes: number): LoggedRecord[] {
   const bytesMax = Math.max(firstBytes, payloadRoomBytes(state));
   const records: LoggedRecord[] = [];
@@ -116,15 +114,15 @@ function gatherRecords(state: WalState, firstBytes: number): LoggedRecord[] {
   return records;
 }
 
-/** Term and vote, truncations, snapshot marks and marks are synced whatever the durability. */
+/** Hard states, truncations, snapshot marks and sync markers are synced in every mode. */
 function needsSync(state: WalState, records: readonly LoggedRecord[]): boolean {
   if (state.durability !== 'unsafe' || records.length === 0 || hasCopies(state)) return true;
   return records.some((logged) => logged.record.kind !== 'entry');
 }
 
 /**
- * Whether a flush may follow what is unsynced (rule 3). If not, sees to it that it can: waits for
- * the flushes in flight, or has their segment synced.
+ * Whether a flush may follow the unsynced ones (rule 3). If not, the log waits for the flushes in
+ * flight, or this submits a sync of their segment.
  */
 function isOrderedBehind(state: WalState, isSynced: boolean, out: WalOut): boolean {
   if (state.isBarrierInFlight) return false;
@@ -206,7 +204,7 @@ function countFlush(
   if (entries > 0) stats.flushEntries.note(entries);
 }
 
-/** A flush's write (and sync) is over. */
+/** Handles the completion of a flush. */
 export function onFlush(
   state: WalState,
   flush: Flush,
@@ -221,7 +219,7 @@ export function onFlush(
   while (state.flushes[0]?.isDone === true) settleFlush(state, state.flushes.shift()!, out);
 }
 
-/** All before `flush` is done and so is it: what it holds is now part of the log. */
+/** Applies a flush to the ledger once it and all earlier ones are done. */
 function settleFlush(state: WalState, flush: Flush, out: WalOut): void {
   const { segment } = flush;
   segment.flushesInFlight--;
@@ -252,7 +250,7 @@ function settleRecord(state: WalState, logged: LoggedRecord, segment: Segment): 
   if (logged.record.kind === 'snapshot') releaseSettled(state, logged.record.group);
 }
 
-/** Entries go once the release was asked for and the mark that stands for them is durable. */
+/** Frees the entries that the caller has released and a durable snapshot mark covers. */
 export function releaseSettled(state: WalState, group: GroupId): void {
   const row = groupOf(state.ledger, group);
   releaseEntries(row, logIndex(Math.min(row.releasedIndex, row.snapshotIndex)));
@@ -265,8 +263,8 @@ function reportDurable(state: WalState, ticket: Ticket, out: WalOut): void {
 }
 
 /**
- * The next mark is due a while after the last flush, if it has something to tell. That segments are
- * dead is told at once: whoever writes may be waiting for them to go.
+ * Schedules a sync marker, if needed, `idleMarkMs` after the last flush. With dead segments it is
+ * due at once, because writes may be waiting for their space.
  */
 function armMark(state: WalState, now: Millis): void {
   if (state.flushes.length > 0) {
@@ -281,7 +279,7 @@ function armMark(state: WalState, now: Millis): void {
   }
 }
 
-/** A mark at once, though there may be nothing to cover. */
+/** Makes a sync marker due now, even if there is nothing to confirm. */
 export function callMark(state: WalState, now: Millis): void {
   state.isLastFlushUncovered = true;
   state.markAt = now;

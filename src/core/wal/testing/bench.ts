@@ -1,8 +1,8 @@
 /**
- * A log on a crash disk, with an oracle: what was appended, and what was said to be durable.
+ * A log on a crash disk, with an oracle that tracks appended and durable records.
  *
- * After any crash the log must give back the state after some prefix of the records appended, one
- * that holds everything reported durable; nothing else.
+ * After any crash, the log must recover a prefix of the appended records. That prefix must include
+ * every record reported durable.
  */
 import { assert } from '../../../base/assert.ts';
 import { toHex } from '../../../base/bytes.ts';
@@ -106,20 +106,20 @@ export class Bench {
     this.complete(this.disk.inFlight.indexOf(writes[nth]!));
   }
 
-  /** Completes everything in flight, in order, until nothing is. */
+  /** Completes operations in order until none is in flight. */
   settle(): this {
     for (let turn = 0; this.disk.inFlight.length > 0; turn++) {
-      assert(turn < 10_000, 'liveness', 'the log never falls silent');
+      assert(turn < 10_000, 'liveness', 'the log never becomes idle');
       this.complete();
     }
     return this;
   }
 
-  /** Lets time pass until nothing more is wanted. */
+  /** Advances time until the log has no deadline. */
   rest(): this {
     this.settle();
     for (let turn = 0; wal.deadline(this.state) !== Number.POSITIVE_INFINITY; turn++) {
-      assert(turn < 100, 'liveness', 'the log never falls silent');
+      assert(turn < 100, 'liveness', 'the log never becomes idle');
       this.now = Math.max(this.now, wal.deadline(this.state));
       this.step({ kind: 'tick' });
       this.settle();
@@ -138,7 +138,7 @@ export class Bench {
     this.step({ kind: 'release', group: groupId(group), index: logIndex(index) });
   }
 
-  /** Crashes, opens the log again with a new machine, and judges what came back. */
+  /** Crashes, reopens the log with a new machine, and checks the recovered state. */
   reopen(choice: CrashChoice): this {
     this.disk.crash(choice);
     this.restart();
@@ -154,7 +154,7 @@ export class Bench {
     this.open();
   }
 
-  /** The process died, not the machine: the cache may hold what no disk does. */
+  /** Restarts only the process. The page cache may still hold unsynced data. */
   reopenProcess(): this {
     this.disk.dieProcess();
     this.restart();
@@ -162,10 +162,10 @@ export class Bench {
     return this;
   }
 
-  /** Finds the prefix that came back; from here on it counts as durable. */
+  /** Finds the recovered prefix, which counts as durable from now on. */
   judge(): void {
     assert(this.recovered !== null, 'availability', 'the log did not open');
-    assert(this.recovered.verdict !== 'damaged', 'availability', 'called damaged after a crash');
+    assert(this.recovered.verdict !== 'damaged', 'availability', 'damage reported after a crash');
     const found = describe(this.recovered.groups);
     for (let length = this.durableLength(); length <= this.appended.length; length++) {
       const expected = replayModel(this.appended.slice(0, length).map((it) => it.record));
@@ -178,7 +178,7 @@ export class Bench {
     assert(false, 'durable-quorum', `recovered\n${found}\nappended\n${wanted}`);
   }
 
-  /** The same log at this moment, on a disk of its own, to be crashed. */
+  /** Copies the log and its disk, so that a test can crash the copy. */
   fork(): Bench {
     const copy = new Bench(this.config, this.disk.clone());
     copy.appended = [...this.appended];
@@ -206,7 +206,7 @@ interface ModelGroup {
   entries: Map<number, Uint8Array>;
 }
 
-/** What the records mean, said a second time and more simply. */
+/** A simple reference model of replay. */
 export function replayModel(records: readonly WalRecord[]): RecoveredGroup[] {
   const groups = new Map<GroupId, ModelGroup>();
   for (const record of records) {
@@ -242,7 +242,7 @@ function newModelGroup(): ModelGroup {
   };
 }
 
-/** One line a group. A group without anything says nothing. */
+/** One line per nonempty group. */
 export function describe(groups: readonly RecoveredGroup[]): string {
   const isEmpty = (it: RecoveredGroup): boolean =>
     it.hardState.term === 0 && it.snapshotIndex === 0 && it.entries.length === 0;

@@ -1,11 +1,11 @@
 /**
- * A disk small enough to crash in every way: for tests of machines that write files.
+ * A test disk, small enough to enumerate the outcomes of a crash.
  *
- * 1. A write is seen by reads at once and is durable sector by sector (512 bytes) when a sync that
- *    covers it completes. A crash leaves of every unsynced sector any version it had, or garbage.
- * 2. A sync covers what had completed when it was submitted, and its own write; nothing else.
- * 3. Names are durable by `sync-directory`; a crash keeps any subset of the changes before it.
- * 4. `dieProcess` loses what was in flight but not the cache: bytes read later may be unsynced.
+ * 1. Reads see a write at once. Its 512-byte sectors are durable once a covering sync completes.
+ *    After a crash, an unsynced sector holds any of its versions, or garbage.
+ * 2. A sync covers only its own write and the writes that completed before its submission.
+ * 3. `sync-directory` makes names durable. A crash keeps any subset of unsynced name changes.
+ * 4. `killProcess` drops the operations in flight but keeps the cache, with its unsynced bytes.
  */
 import type {
   DiskCode,
@@ -39,11 +39,11 @@ interface NameChange {
 interface InFlight {
   readonly submission: DiskSubmission;
   readonly write: number;
-  /** What had completed when it was submitted. */
+  /** The writes that had completed at its submission. */
   readonly covers: ReadonlySet<number>;
 }
 
-/** What a crash makes of one unsynced sector or name. */
+/** Decides the outcome of a crash for each unsynced sector and name. */
 export interface CrashChoice {
   /** 0: the durable version; i: the i-th version since; -1: garbage. */
   sector(versions: number): number;
@@ -60,11 +60,11 @@ export class CrashDisk {
   inFlight: InFlight[] = [];
   done = new Set<number>();
   writes = 0;
-  /** Answers the next operation of this kind with this code, without doing it. */
+  /** Fails the next operation of this kind with this code. */
   failNext: { readonly kind: DiskOperation['kind']; readonly code: DiskCode } | null = null;
   /** Reads return at most this much. */
   readBytesMax = Number.POSITIVE_INFINITY;
-  /** Changes what a read finds. */
+  /** Corrupts the result of a read. */
   corruptRead: ((offset: number, bytes: Uint8Array, fresh: boolean) => void) | null = null;
   /** Operations done, by kind. */
   counts: Record<string, number> = {};
@@ -106,12 +106,12 @@ export class CrashDisk {
     return [...this.names].map(([name, inode]) => ({ name, bytes: inode.cache.length }));
   }
 
-  /** The bytes of a file as reads see them; changing them is bit rot when `rot` is used. */
+  /** The bytes of a file as reads see them. Use `rot` to corrupt them. */
   bytes(file: string): Uint8Array {
     return this.names.get(file)!.cache;
   }
 
-  /** Changes durable bytes behind everyone's back. */
+  /** Simulates bit rot in durable bytes. */
   rot(file: string, change: (bytes: Uint8Array) => void): void {
     const inode = this.names.get(file)!;
     change(inode.cache);
@@ -137,7 +137,7 @@ export class CrashDisk {
     this.failNext = null;
   }
 
-  /** The process dies and the machine lives on: the cache stays. */
+  /** Kills the process. The page cache survives. */
   dieProcess(): void {
     this.inFlight = [];
     for (const inode of this.names.values()) {
@@ -149,7 +149,7 @@ export class CrashDisk {
     this.failNext = null;
   }
 
-  /** How many sectors a crash would have to decide about. */
+  /** The number of unsynced sectors. */
   undecidedSectors(): number {
     let count = 0;
     for (const inode of this.names.values()) count += inode.pending.size;
@@ -266,7 +266,7 @@ function resize(inode: Inode, bytes: number): void {
   inode.durable = grow(inode.durable);
 }
 
-/** Writes whole sectors; those that stay as they are durably need no decision. */
+/** Records a new version of each sector that the write changes. */
 function put(inode: Inode, offset: number, bytes: Uint8Array, write: number): void {
   inode.cache.set(bytes, offset);
   const first = Math.floor(offset / SECTOR_BYTES);

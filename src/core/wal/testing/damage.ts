@@ -27,7 +27,7 @@ export const zero =
     file.fill(0, from, from + bytes);
   };
 
-/** Hands in every entry that was ever appended, as helpful peers would. */
+/** Supplies every entry ever appended, as peers would. */
 export function supplyAll(bench: Bench): void {
   const entries = bench.appended.flatMap(({ record }) =>
     record.kind === 'entry' ? [record.bytes] : [],

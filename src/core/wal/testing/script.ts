@@ -13,7 +13,7 @@ interface Caller {
   snapshotIndex: number;
 }
 
-/** What a caller knows of each group from what it appended so far. */
+/** The group's state according to the records appended so far. */
 function callerOf(bench: Bench, group: number): Caller {
   const caller: Caller = { term: 0, votedTerm: 0, lastIndex: 0, snapshotIndex: 0 };
   for (const { record } of bench.appended) {
@@ -57,13 +57,13 @@ export function nextRecords(bench: Bench, prng: Prng, groups: number): WalRecord
   );
 }
 
-/** Releases what the newest mark of some group stands for. */
+/** Releases the entries that a random group's newest snapshot mark covers. */
 export function releaseSome(bench: Bench, prng: Prng, groups: number): void {
   const group = nextBelow(prng, groups);
   bench.release(group, callerOf(bench, group).snapshotIndex);
 }
 
-/** A crash that decides each sector by itself. */
+/** A crash with an independent random outcome for each sector. */
 export function randomCrash(prng: Prng): CrashChoice {
   const isHarsh = nextChance(prng, 1, 2);
   return {

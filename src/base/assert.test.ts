@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { assert, InvariantViolation, unreachable } from './assert.ts';
 
-test('a broken invariant throws with the name of the checker whose property it states', () => {
+test('a failed assertion throws with the name of its checker', () => {
   try {
     assert(1 + 1 === 3, 'log-matching', 'sums differ');
     expect.unreachable();
@@ -16,6 +16,6 @@ test('an invariant that holds does nothing', () => {
   expect(() => assert(true, 'internal', 'never')).not.toThrow();
 });
 
-test('a value outside its union is our bug', () => {
+test('a value outside its union fails an assertion', () => {
   expect(() => unreachable('surprise' as never)).toThrow('unreachable: surprise');
 });

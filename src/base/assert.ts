@@ -1,10 +1,10 @@
 /**
- * Assertions state our own bugs. They stay on in production and stop the process.
+ * Assertions catch our own bugs. They stay on in production and stop the process.
  *
- * An assertion names the checker whose property it states, so that a death in the simulator is
- * counted for that checker; `'internal'` is for what no checker describes.
- * What a peer, a user or the machine does wrong is never an assertion: it is a value with a code
- * (errors.ts) or an event.
+ * Each assertion names the checker for its property, so the simulator can count a failure for that
+ * checker. Use `'internal'` if no checker covers it.
+ * Never assert on a fault of a peer, a user or the host. Report it as an error code (errors.ts) or
+ * an event.
  */
 
 export const CHECKERS = [
@@ -35,7 +35,7 @@ export const CHECKERS = [
 
 export type CheckerName = (typeof CHECKERS)[number];
 
-/** Thrown by a broken invariant; whoever drives a machine stops the node when it sees one. */
+/** Thrown when an invariant is violated. The machine's driver then stops the node. */
 export class InvariantViolation extends Error {
   readonly checker: CheckerName | 'internal';
   constructor(checker: CheckerName | 'internal', message: string) {
@@ -54,7 +54,7 @@ export function assert(
   if (!condition) throw new InvariantViolation(checker, message);
 }
 
-/** Closes a `switch` over a union. */
+/** Makes a `switch` over a union exhaustive. */
 export function unreachable(value: never): never {
   throw new InvariantViolation('internal', `unreachable: ${String(value)}`);
 }

@@ -45,7 +45,7 @@ describe('integers in bytes', () => {
     );
   });
 
-  test('come back at their edges, and touch no byte beside their own', () => {
+  test('round-trip at their limits and leave neighbouring bytes alone', () => {
     const bytes = new Uint8Array(10).fill(0xaa);
     putU32(bytes, 3, 0xffffffff);
     expect(getU32(bytes, 3)).toBe(0xffffffff);
@@ -57,7 +57,7 @@ describe('integers in bytes', () => {
     expect(getU32BE(bytes, 3)).toBe(0x80000001);
   });
 
-  test('of 2^53 and above are told apart before they are read, and never written', () => {
+  test('of 2^53 and above are detected before reading and never written', () => {
     expect(isSafeU64(fromHex('ffffffffffff1f00'), 0)).toBe(true);
     expect(isSafeU64(fromHex('0000000000002000'), 0)).toBe(false);
     expect(isSafeU64(fromHex('ffffffffffffffff'), 0)).toBe(false);
@@ -74,7 +74,7 @@ describe('integers in bytes', () => {
 });
 
 describe('byte strings', () => {
-  test('sort byte-wise, unsigned, a prefix before what it begins', () => {
+  test('sort byte-wise and unsigned, with a prefix first', () => {
     const sorted = ['', '00', '0000', '7f', '80', 'ff', 'ff00'].map(fromHex);
     sorted.forEach((left, at) => {
       sorted.forEach((right, other) => {
@@ -89,7 +89,7 @@ describe('byte strings', () => {
     expect(concatBytes([]).length).toBe(0);
   });
 
-  test('come back from hex; what is no lower-case hex is our bug', () => {
+  test('round-trip through hex, which must be lower-case', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(equalBytes(fromHex(toHex(bytes)), bytes)).toBe(true);

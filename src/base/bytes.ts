@@ -25,12 +25,12 @@ export function getU64(bytes: Uint8Array, at: number): number {
   return joinU64(getU32(bytes, at + 4), getU32(bytes, at));
 }
 
-/** `high` × 2^32 + `low`. Small ones stay integers for the engine: a sum with a double in it is a double. */
+/** `high` × 2^32 + `low`. Skips the sum for small values, because V8 would make it a double. */
 export function joinU64(high: number, low: number): number {
   return high === 0 ? low : high * TWO_32 + low;
 }
 
-/** Whether the u64 at `at` fits a number exactly; ask before trusting bytes from outside. */
+/** Whether the u64 at `at` fits a number exactly. Check this before using untrusted bytes. */
 export function isSafeU64(bytes: Uint8Array, at: number): boolean {
   return getU32(bytes, at + 4) < 0x20_0000;
 }
@@ -90,7 +90,7 @@ export function align8(size: number): number {
   return size < 0x4000_0000 ? (size + 7) & ~7 : Math.ceil(size / 8) * 8;
 }
 
-/** Byte-wise order: negative, zero or positive; a prefix sorts before what it begins. */
+/** Byte-wise order: negative, zero or positive. A prefix sorts first. */
 export function compareBytes(left: Uint8Array, right: Uint8Array): number {
   const shared = Math.min(left.length, right.length);
   for (let at = 0; at < shared; at++) {
@@ -125,7 +125,7 @@ export function toHex(bytes: Uint8Array): string {
   return text;
 }
 
-/** `text` must be an even number of lower-case hex digits; anything else is our bug. */
+/** Asserts that `text` is an even number of lower-case hex digits. */
 export function fromHex(text: string): Uint8Array {
   assert(text.length % 2 === 0, 'internal', 'odd hex');
   const bytes = new Uint8Array(text.length / 2);
@@ -133,7 +133,7 @@ export function fromHex(text: string): Uint8Array {
   return bytes;
 }
 
-/** Writes what `fromHex` would answer to bytes from `at` on. */
+/** Like `fromHex`, but writes into `bytes` at `at`. */
 export function putHex(bytes: Uint8Array, at: number, text: string): void {
   const size = text.length >>> 1;
   for (let n = 0; n < size; n++) {
@@ -144,7 +144,7 @@ export function putHex(bytes: Uint8Array, at: number, text: string): void {
   }
 }
 
-/** -1 for what is no digit. */
+/** Returns -1 if `code` is not a hex digit. */
 function digitOf(code: number): number {
   if (code >= 0x30 && code <= 0x39) return code - 0x30;
   return code >= 0x61 && code <= 0x66 ? code - 0x57 : -1;

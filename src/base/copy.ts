@@ -1,8 +1,8 @@
 /**
- * Copying a few bytes without an object.
+ * Copies a few bytes without allocating.
  *
- * `set(subarray)` makes a view per call; below some sixty bytes moving them by hand is faster and
- * feeds no garbage collector, above it the engine's memmove wins by far.
+ * `set(subarray)` allocates a view per call. Below about 60 bytes a loop is faster and creates no
+ * garbage. Above that, the engine's memmove is much faster.
  */
 const BY_HAND_BYTES_MAX = 64;
 
@@ -21,7 +21,7 @@ export function copyBytes(
   let to = targetAt;
   let from = sourceAt;
   const end = sourceAt + length;
-  // Four a round: the loop's own work is otherwise as much as the copying.
+  // Unrolled by four, or the loop overhead would cost as much as the copy.
   for (; from + 4 <= end; from += 4, to += 4) {
     target[to] = source[from]!;
     target[to + 1] = source[from + 1]!;

@@ -43,7 +43,7 @@ describe('crc32c', () => {
     }
   });
 
-  test('chains: the CRC of a whole is the CRC of its end, seeded with that of its beginning', () => {
+  test('chains: seeding with the CRC of a prefix gives the CRC of the whole', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(300), (bytes, cut) => {
         const middle = Math.min(cut, bytes.length);
@@ -54,7 +54,7 @@ describe('crc32c', () => {
     );
   });
 
-  test('every flip of one bit shows', () => {
+  test('detects every single-bit flip', () => {
     const bytes = Uint8Array.from({ length: 48 }, (_, at) => at * 5);
     const whole = crc32c(bytes, 0, 48);
     for (let bit = 0; bit < 48 * 8; bit++) {
@@ -64,18 +64,18 @@ describe('crc32c', () => {
     }
   });
 
-  test('a range outside the array is our bug, not a CRC of undefined', () => {
+  test('a range outside the array fails an assertion', () => {
     expect(() => crc32c(new Uint8Array(8), 0, 9)).toThrow('out of bounds');
     expect(() => crc32c(new Uint8Array(8), -1, 4)).toThrow('out of bounds');
     expect(() => crc32c(new Uint8Array(8), 5, 4)).toThrow('out of bounds');
   });
 });
 
-describe('done by other means', () => {
+describe('an accelerated implementation', () => {
   const bytes = Uint8Array.from({ length: 2_000 }, (_, at) => at * 11);
   afterEach(() => hastenCrc32c(null));
 
-  test('long runs are, short ones are not, and the numbers are the same', () => {
+  test('is used for long inputs only and gives the same results', () => {
     const asked: number[] = [];
     const lengths = [0, 20, 255, 256, 1_999];
     const own = lengths.map((length) => crc32c(bytes, 1, 1 + length, 5));
@@ -89,14 +89,14 @@ describe('done by other means', () => {
     expect(() => crc32c(bytes, 1, 2_001)).toThrow('out of bounds');
   });
 
-  test('whatever gives other numbers than ours is refused, and ours are given on', () => {
+  test('is rejected if its results differ, and the portable one stays in use', () => {
     const own = crc32c(bytes, 0, 2_000);
     expect(() => hastenCrc32c(() => 7)).toThrow('another CRC-32C');
     expect(crc32c(bytes, 0, 2_000)).toBe(own);
   });
 });
 
-/** As the polynomial says, a bit at a time. */
+/** Bit by bit, from the polynomial. */
 function bitByBit(bytes: Uint8Array, from: number, to: number, seed: number): number {
   let crc = ~seed;
   for (const byte of bytes.subarray(from, to)) {

@@ -1,5 +1,5 @@
 /**
- * CRC-32C (Castagnoli; RFC 3720, section 12.1): the checksum of every format of ours.
+ * CRC-32C (Castagnoli; RFC 3720, section 12.1): the checksum of all our formats.
  *
  * 1. Reflected polynomial 0x82f63b78, initial value and final XOR 0xffffffff.
  * 2. Slicing-by-16 (Kounavis and Berry, "A Systematic Approach to Building High Performance,
@@ -7,20 +7,20 @@
  *    so that the look-ups of a round do not wait for each other.
  * 3. The tables are constants: filled while the module loads, never written again.
  *
- * The bytes must be checkable wherever a machine runs, so this page is complete by itself. A process
- * may have longer runs of bytes done by the processor's own instruction (`hastenCrc32c`), which gives
- * the same numbers four times as fast. It finds accidents, not attackers.
+ * Checksums must work wherever a machine runs, so this file is self-contained. A process can use
+ * the CPU's CRC instruction for long inputs (`accelerateCrc32c`), which is four times as fast. A
+ * CRC detects accidental damage, not tampering.
  */
 import { assert } from './assert.ts';
 
 const POLYNOMIAL = 0x82f6_3b78;
 const SLICES = 16;
-/** From here on words are read through a view, which is a third faster once there is one. */
+/** From this length on, read words through a DataView: a third faster, once it is allocated. */
 const LONG_BYTES = 512;
-/** From here on a call across the border costs less than it gives. */
+/** From this length on, a native call saves more than it costs. */
 const HASTENED_BYTES = 256;
 
-/** `crc32c` by other means. */
+/** An alternative implementation of `crc32c`. */
 export type Crc32c = (bytes: Uint8Array, from: number, to: number, seed: number) => number;
 
 let hastened: Crc32c | null = null;
@@ -56,19 +56,19 @@ export function crc32c(bytes: Uint8Array, from: number, to: number, seed = 0): n
 }
 
 /**
- * Has long runs of bytes done by `other` from now on, in the whole process; null: no more. What does
- * not give our numbers is our own bug.
+ * Uses `other` for long inputs in the whole process; null turns that off. Asserts that `other`
+ * gives the same results.
  */
 export function hastenCrc32c(other: Crc32c | null): void {
   hastened = null;
   if (other === null) return;
   const probe = Uint8Array.from({ length: 1_024 }, (_, at) => (at * 31) ^ (at >>> 3));
   const isSame = other(probe, 1, 1_000, 7) === crc32c(probe, 1, 1_000, 7);
-  assert(isSame, 'internal', 'another CRC-32C than ours');
+  assert(isSame, 'internal', 'the accelerated CRC-32C gives a different result');
   hastened = other;
 }
 
-/** By bytes: no view to be made. */
+/** Reads single bytes, so it allocates no view. */
 function crcOfShort(bytes: Uint8Array, from: number, to: number, before: number): number {
   // A local: the optimiser then keeps the table's base address in a register.
   const table = TABLE;
@@ -98,7 +98,7 @@ function crcOfShort(bytes: Uint8Array, from: number, to: number, before: number)
   return crc;
 }
 
-/** By words; [from, to) is whole rounds. */
+/** Reads words. The length must be a multiple of SLICES. */
 function crcOfLong(bytes: Uint8Array, from: number, to: number, before: number): number {
   const table = TABLE;
   const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

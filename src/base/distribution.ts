@@ -1,14 +1,15 @@
 /**
- * How often values fell between which edges: what a histogram of an operator is made of.
+ * Bucket counts for a metrics histogram.
  *
- * Counting costs a search and an addition; nothing is allocated. It decides nothing.
+ * Recording a value costs a search and an addition, and allocates nothing. No decision depends on
+ * the counts.
  */
 import { assert } from './assert.ts';
 
 export class Distribution {
   /** Ascending; a value belongs to the first edge that is not below it. */
   readonly edges: readonly number[];
-  /** By edge, and one more for what is above all of them. */
+  /** One count per edge, plus one for values above the last edge. */
   readonly counts: Float64Array;
   sum = 0;
 

@@ -26,7 +26,7 @@ describe('the table of errors', () => {
     }
   });
 
-  test('an unknown outcome is never told to a script as a plain failure of the request', () => {
+  test('an unknown outcome never gets the exit status of a definite failure', () => {
     // Exit status 6 means "may have happened"; the one exception stops the node itself.
     for (const code of ERROR_CODES) {
       const { outcome, exit } = errorRow(code);
@@ -35,7 +35,7 @@ describe('the table of errors', () => {
     }
   });
 
-  test('knows its own codes and no others, not even the names that every object has', () => {
+  test('recognises only its own codes, not the properties of Object.prototype', () => {
     expect(ERROR_CODES.every(isErrorCode)).toBe(true);
     for (const other of ['', 'not_leader', 'NOPE', 'constructor', '__proto__', 'toString']) {
       expect(isErrorCode(other)).toBe(false);

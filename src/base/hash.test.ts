@@ -8,7 +8,7 @@ const MASK = (1n << 64n) - 1n;
 /** One of the functions that are called "wyhash final 4". */
 interface Variant {
   readonly secret: readonly [bigint, bigint, bigint, bigint];
-  /** Whether an input, or a rest, of exactly 48 bytes takes the wide loop. */
+  /** Whether an input or remainder of exactly 48 bytes takes the wide loop. */
   readonly wideAt48: boolean;
 }
 
@@ -50,7 +50,7 @@ function shortFactors(bytes: Uint8Array): readonly [bigint, bigint] {
   ];
 }
 
-/** wyhash by the book, in BigInt. */
+/** Reference wyhash, in BigInt. */
 function reference(variant: Variant, bytes: Uint8Array, seed: bigint): bigint {
   const [s0, s1, s2, s3] = variant.secret;
   const size = bytes.length;
@@ -123,18 +123,21 @@ const ramp = (size: number): Uint8Array => Uint8Array.from({ length: size }, (_,
 
 describe('wyhash', () => {
   test.each(STRINGS.map((row, seed) => [...row, seed] as const))(
-    'of "%s" is the author’s',
+    'of "%s" matches the published vector',
     (text, expected, seed) => {
       expect(hashHex(asciiBytes(text), BigInt(seed))).toBe(expected);
     },
   );
 
-  test.each(RAMPS)('of %i rising bytes with seed %i is the author’s', (size, seed, expected) => {
-    expect(hashHex(ramp(size), seed)).toBe(expected);
-  });
+  test.each(RAMPS)(
+    'of %i ascending bytes with seed %i matches the C implementation',
+    (size, seed, expected) => {
+      expect(hashHex(ramp(size), seed)).toBe(expected);
+    },
+  );
 
-  test('the variants 4.0 and 4.1, as published, are other functions than ours', () => {
-    // First that the reference here is right about them, then that ours differs.
+  test('the published variants 4.0 and 4.1 differ from ours', () => {
+    // First check the reference against them, then check that ours differs.
     expect(hex16(reference(FINAL_4_1, asciiBytes('abc'), 2n))).toBe('32dd92e4b2915153');
     expect(hex16(reference(FINAL_4_1, ramp(48), 0n))).toBe('154594babbc34a73');
     expect(hex16(reference(FINAL_4_0, ramp(48), 0n))).toBe('ce6cc055c4aa2354');
@@ -147,7 +150,7 @@ describe('wyhash', () => {
     }
   });
 
-  test('with our secret, the loop from exactly 48 bytes on decides: "more than 48" differs', () => {
+  test('the wide loop starts at exactly 48 bytes: "more than 48" gives another hash', () => {
     const later: Variant = { ...OURS, wideAt48: false };
     for (const size of [48, 96, 144]) {
       expect(hashHex(ramp(size), 3n)).not.toBe(hex16(reference(later, ramp(size), 3n)));
@@ -201,7 +204,7 @@ describe('wyhash', () => {
     expect(hashToHex(0x1, 0xffffffff)).toBe('00000001ffffffff');
   });
 
-  test('a range outside the array, or a seed that is none, is our bug', () => {
+  test('a range outside the array or an invalid seed fails an assertion', () => {
     expect(() => new Wyhash(0, 0).hash(new Uint8Array(4), 0, 5)).toThrow('out of bounds');
     expect(() => wyhashFromHex('123')).toThrow('seed');
     expect(() => wyhashFromHex('ABCDEF0123456789')).toThrow('seed');

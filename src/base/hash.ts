@@ -2,7 +2,7 @@
  * wyhash, final version 4.2 (Wang Yi): 64 bits of hash for the table, the ring and digests.
  *
  * 1. "wyhash final 4" names several functions. This one has the secret 2d358dcc… and takes its wide
- *    loop from 48 bytes on; the tests hold it apart from its relatives. It decides where keys live,
+ *    loop from 48 bytes on; the tests distinguish it from the others. It decides where keys live,
  *    on disk and on every node, so it can never change.
  * 2. No BigInt: a 64-bit word is two 32-bit halves. Inside they are signed, because V8 keeps a
  *    signed 32-bit field as an integer and would box an unsigned one.
@@ -15,8 +15,8 @@
  *
  *    where × is the full 128-bit product and mix(x, y) = its low half ^ its high half.
  *
- * It is no cryptographic hash: a secret random seed keeps strangers from aiming at buckets, nothing
- * more. Doubles (a × b in 53-bit pieces) and carries by comparison were measured and are slower.
+ * It is not a cryptographic hash. A secret random seed only keeps clients from forcing collisions.
+ * Doubles (a × b in 53-bit pieces) and carries by comparison were measured and are slower.
  */
 import { assert } from './assert.ts';
 
@@ -53,7 +53,7 @@ export class Wyhash {
   #p2 = 0;
   #p3 = 0;
 
-  /** A hash of its own for every seed of two 32-bit halves. */
+  /** Each seed, given as two 32-bit halves, selects a different hash function. */
   constructor(seedHigh: number, seedLow: number) {
     this.seedHigh = seedHigh;
     this.seedLow = seedLow;
@@ -86,7 +86,7 @@ export class Wyhash {
       this.#bHigh ^ this.#stateHigh,
       this.#bLow ^ this.#stateLow,
     );
-    // No array of ours reaches 2^32 bytes: the upper half of the length is zero.
+    // Our arrays are shorter than 2^32 bytes, so the upper half of the length is zero.
     this.#multiply(
       this.#p1 ^ S0_HIGH,
       this.#p0 ^ S0_LOW ^ length,
@@ -231,7 +231,7 @@ export function hashToHex(high: number, low: number): string {
   return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
 }
 
-/** A hash whose seed is sixteen lower-case hex digits; anything else is our bug. */
+/** Asserts that `seed` is sixteen lower-case hex digits. */
 export function wyhashFromHex(seed: string): Wyhash {
   assert(/^[0-9a-f]{16}$/.test(seed), 'internal', 'not a 64-bit seed');
   return new Wyhash(Number.parseInt(seed.slice(0, 8), 16), Number.parseInt(seed.slice(8), 16));

@@ -5,7 +5,7 @@ import { Heap } from './heap.ts';
 const byNumber = (left: number, right: number): number => left - right;
 
 describe('a heap', () => {
-  test('gives back what was pushed, least first, however pushes and pops alternate', () => {
+  test('pops the smallest item first, however pushes and pops alternate', () => {
     fc.assert(
       fc.property(fc.array(fc.option(fc.integer({ min: -20, max: 20 }))), (actions) => {
         const heap = new Heap<number>(byNumber);
@@ -26,7 +26,7 @@ describe('a heap', () => {
     );
   });
 
-  test('comes out in one order whatever the order of pushes, under a total order', () => {
+  test('pops in the same order for any push order, given a total order', () => {
     const rows = [0, 1, 2, 3, 4, 5].map((sequence) => ({ time: sequence >> 1, sequence }));
     const drain = (items: readonly (typeof rows)[number][]): number[] => {
       const heap = new Heap<(typeof rows)[number]>(
@@ -43,7 +43,7 @@ describe('a heap', () => {
     );
   });
 
-  test('is empty after clear, and answers null', () => {
+  test('is empty after clear and returns null', () => {
     const heap = new Heap<number>(byNumber);
     heap.push(1);
     heap.push(2);

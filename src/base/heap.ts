@@ -5,18 +5,17 @@
  *         1     2         the children of slot i are in slots 2i + 1 and 2i + 2
  *        3 4   5 6
  *
- * The comparator must be a total order in which no two items that are in the heap together are
- * equal (add a sequence number): then what comes out depends on what went in and on nothing else,
- * least of all on the order of pushes.
+ * The comparator must be a total order with no ties among the items in the heap (add a sequence
+ * number). Then the pop order does not depend on the push order.
  *
- * It deliberately cannot remove from the middle: an owner whose items go stale marks them, and
- * drops them when they surface.
+ * There is no removal from the middle. The caller marks stale items and drops them when they reach
+ * the top.
  */
 export class Heap<Item> {
   readonly #compare: (left: Item, right: Item) => number;
   readonly #items: Item[] = [];
 
-  /** `compare` answers negative when `left` is to come out before `right`. */
+  /** `compare` returns a negative number if `left` must pop before `right`. */
   constructor(compare: (left: Item, right: Item) => number) {
     this.#compare = compare;
   }
@@ -25,7 +24,7 @@ export class Heap<Item> {
     return this.#items.length;
   }
 
-  /** The item that comes out next, or null. */
+  /** Returns the smallest item, or null. */
   peek(): Item | null {
     return this.#items.length === 0 ? null : this.#items[0]!;
   }
@@ -43,7 +42,7 @@ export class Heap<Item> {
     items[slot] = item;
   }
 
-  /** Takes the least item out, or answers null. */
+  /** Removes and returns the smallest item, or null. */
   pop(): Item | null {
     const items = this.#items;
     if (items.length === 0) return null;
@@ -57,7 +56,7 @@ export class Heap<Item> {
     this.#items.length = 0;
   }
 
-  /** Puts `item` where the root was and moves smaller children up until it has its place. */
+  /** Puts `item` at the root and sifts it down. */
   #sink(item: Item): void {
     const items = this.#items;
     let slot = 0;

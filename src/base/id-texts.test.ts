@@ -5,7 +5,7 @@ import { ID_BYTES, IdTexts } from './id-texts.ts';
 const idOf = (seed: number): Uint8Array =>
   Uint8Array.from({ length: ID_BYTES }, (_, at) => (seed * 31 + at * 17 + (seed >> 3)) & 255);
 
-test('answers what toHex answers, asked once or again, for more ids than it has slots', () => {
+test('matches toHex on hits and misses, with more ids than slots', () => {
   const texts = new IdTexts();
   for (let round = 0; round < 2; round++) {
     for (let seed = 0; seed < 300; seed++) {

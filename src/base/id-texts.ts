@@ -1,8 +1,7 @@
 /**
- * Hex texts of 16-byte ids that come again and again: those of the peers, in every frame.
+ * Caches the hex strings of 16-byte ids. The ids of peers recur in every frame.
  *
- * A memo of bounded size, by content: an id that shares its slot with another takes its place. It
- * never changes what is answered, only what it costs.
+ * The cache is bounded and direct-mapped: an id evicts the one in its slot. It affects only speed.
  */
 import { toHex } from './bytes.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { clearList } from './lists.ts';
 
-test('a list that is cleared is empty, and the same list', () => {
+test('clearList empties a list in place', () => {
   const list = [1, 2, 3];
   const same = list;
   clearList(list);

@@ -1,11 +1,11 @@
 /**
- * Buckets of a logarithmic histogram, as in HDR histograms: `sub` of them to a power of two.
+ * Buckets of a logarithmic histogram, as in HDR histograms: `sub` buckets per power of two.
  *
- * Integers only. Values below `2 * sub` have a bucket each; above, a bucket is at most 1/sub of what
- * it holds wide.
+ * Integers only. Each value below `2 * sub` has its own bucket. Above that, a bucket's width is at
+ * most 1/sub of its values.
  */
 
-/** `value` is halved until it lies below `2 * sub`. */
+/** Halves `value` until it is below `2 * sub`. */
 export function bucketOf(value: number, sub: number): number {
   let halvings = 0;
   let rest = value;

@@ -12,7 +12,7 @@ import {
 
 const MASK = 0xffff_ffffn;
 
-/** xoshiro128** by the book, in BigInt. */
+/** Reference xoshiro128**, in BigInt. */
 function* reference(seed: Prng): Generator<number> {
   const rotate = (word: bigint, bits: bigint): bigint =>
     ((word << bits) | (word >> (32n - bits))) & MASK;
@@ -33,7 +33,7 @@ const words = (prng: Prng, count: number): number[] =>
   Array.from({ length: count }, () => nextWord(prng));
 
 describe('the generator', () => {
-  test('begins, from state 1 2 3 4, as xoshiro128** is published to', () => {
+  test('matches the published xoshiro128** output from state 1 2 3 4', () => {
     expect(words({ a: 1, b: 2, c: 3, d: 4 }, 6)).toEqual([
       11520, 0, 5927040, 70819200, 2031721883, 1637235492,
     ]);
@@ -51,20 +51,20 @@ describe('the generator', () => {
     );
   });
 
-  test('keeps a state that survives JSON: the copy goes on with the same words', () => {
+  test('continues the same sequence after a JSON round trip', () => {
     const prng = newPrng([1, 2, 3]);
     words(prng, 10);
     const copy = JSON.parse(JSON.stringify(prng)) as Prng;
     expect(words(copy, 50)).toEqual(words(prng, 50));
   });
 
-  test('has a sequence of its own for every seed, whatever its length', () => {
+  test('gives a different sequence for each seed, of any length', () => {
     const seeds = [[], [0], [1], [0, 0], [1, 0], [0, 1], [0, 0, 0, 0], [0, 0, 0, 0, 1], [-1]];
     const beginnings = seeds.map((seed) => words(newPrng(seed), 4).join());
     expect(new Set(beginnings).size).toBe(seeds.length);
   });
 
-  test('starts the same sequence for the same seed, for ever', () => {
+  test('gives a fixed sequence for a fixed seed', () => {
     expect(words(newPrng([0x12345678, 0x9abcdef0]), 3)).toEqual([
       4157381721, 3750710397, 1113766350,
     ]);
@@ -120,7 +120,7 @@ describe('choices', () => {
     expect(nextBetween(prng, 9, 9)).toBe(9);
   });
 
-  test('by chance hold never at 0, always at 1, and one time in four at 1/4', () => {
+  test('by chance are never true at 0, always at 1, and one time in four at 1/4', () => {
     const prng = newPrng([46]);
     const counts = { never: 0, always: 0, quarter: 0 };
     for (let draw = 0; draw < 10_000; draw++) {
@@ -134,7 +134,7 @@ describe('choices', () => {
     expect(counts.quarter).toBeLessThan(2_650);
   });
 
-  test('outside their domain are our bugs', () => {
+  test('outside their domain fail an assertion', () => {
     const prng = newPrng([47]);
     for (const bound of [0, -1, 1.5, 2 ** 32 + 1, Number.NaN]) {
       expect(() => nextBelow(prng, bound)).toThrow('bound');

@@ -7,12 +7,11 @@
  * 3. Choices below a bound are unbiased: words that would favour some outcomes are thrown away, so
  *    a call may take more than one word from the sequence.
  *
- * It deliberately is not for secrets: four outputs reveal the state. What must be unguessable comes
- * from the entropy port.
+ * Do not use it for secrets: four outputs reveal the state. Use the entropy port instead.
  */
 import { assert } from './assert.ts';
 
-/** Four signed 32-bit words, never all zero: those the engine keeps as integers. */
+/** Four 32-bit words, never all zero. They are signed so that V8 stores them as integers. */
 export interface Prng {
   a: number;
   b: number;
@@ -33,8 +32,9 @@ function mix(word: number): number {
 }
 
 /**
- * A generator from any number of 32-bit words, each of which matters. Lists of one length, at most
- * four, never share a state (`mix` is a bijection), but for the one that stands in for all zeros.
+ * Seeds a generator from any number of 32-bit words. Every word affects the state. Seeds of the
+ * same length, up to four, give different states (`mix` is a bijection), except for the state that
+ * replaces all zeros.
  */
 export function newPrng(seedWords: readonly number[]): Prng {
   const state: [number, number, number, number] = [1, 2, 3, 4];
@@ -66,14 +66,14 @@ export function nextWord(prng: Prng): number {
 /** An integer in 0…bound - 1, each equally likely. `bound` is a whole number in 1…2^32. */
 export function nextBelow(prng: Prng, bound: number): number {
   assert(Number.isInteger(bound) && bound >= 1 && bound <= TWO_32, 'internal', 'bad bound');
-  // Words from the largest multiple of `bound` on are drawn again: of their remainders there would
-  // be more than of others. It lies among the last `bound` words, so few draws need to know it.
+  // Reject words at or above the largest multiple of `bound`: they would bias the remainder. That
+  // multiple is among the last `bound` words, so few draws need to compute it.
   let word = nextWord(prng);
   if (word >= TWO_32 - bound) {
     const limit = TWO_32 - (TWO_32 % bound);
     while (word >= limit) word = nextWord(prng);
   }
-  // Of integers, for the engine: the remainder of two doubles is a call.
+  // Use integer operands: in V8 the remainder of two doubles is a function call.
   return bound === TWO_32 ? word : (word >>> 0) % (bound >>> 0);
 }
 

@@ -1,43 +1,43 @@
 /**
- * What a scout is told of a table: its shards' slots and its regions, and where each begins, as
- * `placeOf` said. The layouts are those of core/store/shard.ts and record.ts.
+ * The table as the native key lookup sees it: shard slots, regions, and their addresses from
+ * `placeOf`. The layouts are those of core/store/shard.ts and record.ts.
  */
 export interface ScoutedTable {
-  /** By shard: its slots, how many of them are homes, and how many there are. */
+  /** Per shard: its slots, the number of home slots, and the total number of slots. */
   readonly slots: readonly Uint32Array[];
   readonly slotPlaces: Float64Array;
   readonly capacities: Float64Array;
   readonly lengths: Float64Array;
-  /** An address is a region's number above `unitShift` bits of a unit in it. */
+  /** A record address has the region number in its high bits and a unit in the low `unitShift`. */
   readonly regions: readonly Uint8Array[];
   readonly regionPlaces: Float64Array;
   readonly unitShift: number;
 }
 
-/** What is found of each key, by row: Uint32Arrays of as many rows as are looked for, and more. */
+/** Lookup results, one row per key. The arrays may be longer than the number of keys. */
 export interface FoundKeys {
   /** The halves of the key's hash. */
   readonly high: Uint32Array;
   readonly low: Uint32Array;
   /**
-   * Its slot within its shard, or the one at which it would be put in; NO_SLOT: that is not known,
-   * since another key has the same upper half.
+   * The key's slot in its shard, or the slot where it would be inserted. NO_SLOT: unknown, because
+   * another key has the same upper hash half.
    */
   readonly slot: Uint32Array;
-  /** Of its record; 0: it is not there. */
+  /** The address of the key's record; 0 if the key is absent. */
   readonly address: Uint32Array;
 }
 
 export const NO_SLOT = 0xffff_ffff;
 
 /**
- * Goes ahead of look-ups, many keys at a time: finds them, and checksums the values that will be stored
- * under them. It changes nothing that anybody finds, only how soon.
+ * Looks up a batch of keys ahead of their use, and checksums the values to be stored under them. It
+ * affects only speed, never results.
  */
 export interface Scout {
   /**
-   * Finds the first `count` keys of `bytes`, [from, to) each, in `table`, whose hash is wyhash64 under
-   * a seed of two halves.
+   * Looks up the first `count` keys in `table`. Each key is a range [from, to) of `bytes`. The
+   * table's hash is wyhash64 with the given seed.
    */
   find(
     bytes: Uint8Array,
@@ -57,6 +57,8 @@ export interface Scout {
     to: Uint32Array,
     crcs: Uint32Array,
   ): void;
-  /** Where `memory` begins, for `find` and nobody else: no decision may depend on it. 0: nowhere. */
+  /**
+   * The address of `memory`, or 0 if it has none. For `find` only: no decision may depend on it.
+   */
   placeOf(memory: Uint8Array | Uint32Array): number;
 }

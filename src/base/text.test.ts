@@ -47,11 +47,11 @@ describe('UTF-8', () => {
     ['an overlong slash', 'c0af', 2],
     ['a surrogate', 'eda080', 3],
     ['beyond U+10FFFF', 'f4908080', 4],
-    ['a cut sequence', 'e282', 1],
-    ['a cut sequence, then a letter', 'f09f98', 1],
+    ['a truncated sequence', 'e282', 1],
+    ['a truncated sequence, then a letter', 'f09f98', 1],
     ['a lone tail', '80', 1],
     ['fe and ff', 'feff', 2],
-  ])('that is bad — %s — is refused, and read as U+FFFD', (_name, hex, replacements) => {
+  ])('that is invalid (%s) is rejected, and decodes as U+FFFD', (_name, hex, replacements) => {
     const bytes = fromHex(hex);
     expect(isUtf8(bytes)).toBe(false);
     expect(decodeUtf8(bytes)).toBe('\ufffd'.repeat(replacements));
@@ -69,7 +69,7 @@ describe('UTF-8', () => {
     );
   });
 
-  test('is judged and replaced as the platform does, for any bytes', () => {
+  test('validates and replaces as the platform does, for any bytes', () => {
     const lenient = new TextDecoder('utf-8', { ignoreBOM: true });
     const strict = new TextDecoder('utf-8', { ignoreBOM: true, fatal: true });
     const isFine = (bytes: Uint8Array): boolean => {
@@ -89,7 +89,7 @@ describe('UTF-8', () => {
     );
   });
 
-  test('keeps to its range: a sequence that ends beyond it is cut', () => {
+  test('stays within its range: a sequence that ends beyond it is truncated', () => {
     const bytes = fromHex('41e282ac42');
     expect(decodeUtf8(bytes, 1, 4)).toBe('€');
     expect(decodeUtf8(bytes, 1, 3)).toBe('\ufffd');
@@ -98,12 +98,12 @@ describe('UTF-8', () => {
 });
 
 describe('ASCII', () => {
-  test('is bytes below 128, and nothing else is taken for it', () => {
+  test('accepts only bytes below 128', () => {
     expect(toHex(asciiBytes('OK\r\n'))).toBe('4f4b0d0a');
     expect(() => asciiBytes('é')).toThrow('not ASCII');
   });
 
-  test('compares without case, but only letters have one', () => {
+  test('ignores case for letters only', () => {
     const bytes = asciiBytes('xGeTx[{');
     expect(equalsIgnoringCase(bytes, 1, 4, 'GET')).toBe(true);
     expect(equalsIgnoringCase(bytes, 1, 4, 'SET')).toBe(false);
@@ -119,7 +119,7 @@ describe('decimal i64', () => {
     return parseI64(bytes, 1, bytes.length - 1);
   };
 
-  test('comes back from its own format, for any value', () => {
+  test('round-trips for any value', () => {
     const value = fc.oneof(
       fc.bigInt({ min: I64_MIN, max: I64_MAX }),
       fc.bigInt({ min: -1000n, max: 1000n }),
@@ -133,7 +133,7 @@ describe('decimal i64', () => {
     );
   });
 
-  test('is taken only in the form that formatting gives', () => {
+  test('is accepted only in canonical form', () => {
     const text = fc.string({ unit: fc.constantFrom('-', '+', ' ', '0', '1', '9', 'a') });
     fc.assert(
       fc.property(text, (candidate) => {

@@ -1,5 +1,5 @@
 /**
- * Text as bytes and back, where no TextEncoder is in scope.
+ * Text encoding and decoding for code that has no TextEncoder.
  *
  * 1. UTF-8 as in RFC 3629: no overlong forms, no surrogates, nothing above U+10FFFF.
  * 2. Bad input never throws. Decoding gives one U+FFFD for each maximal part of an ill-formed
@@ -48,7 +48,7 @@ function putCodePoint(bytes: Uint8Array, at: number, point: number): number {
   return at + tail + 1;
 }
 
-/** The text of bytes [from, to), with U+FFFD in place of what is not UTF-8. */
+/** Decodes bytes [from, to), replacing invalid UTF-8 with U+FFFD. */
 export function decodeUtf8(bytes: Uint8Array, from = 0, to = bytes.length): string {
   let text = '';
   let at = from;
@@ -65,14 +65,14 @@ export function decodeUtf8(bytes: Uint8Array, from = 0, to = bytes.length): stri
   return text;
 }
 
-/** Of bytes [at, at + 8). */
+/** Whether bytes [at, at + 8) are all ASCII. */
 function areAscii(bytes: Uint8Array, at: number): boolean {
   let seen = 0;
   for (let next = at; next < at + 8; next++) seen |= bytes[next]!;
   return seen < 0x80;
 }
 
-/** Bytes [at, at + 8) as Latin-1: one text instead of eight that hang together. */
+/** Bytes [at, at + 8) as Latin-1: one flat string instead of a rope of eight. */
 export function eightLetters(bytes: Uint8Array, at: number): string {
   return String.fromCharCode(
     bytes[at]!,
@@ -122,7 +122,7 @@ function codePointAt(bytes: Uint8Array, at: number, size: number): number {
   return point;
 }
 
-/** `text` must be ASCII: it is ours. */
+/** Asserts that `text` is ASCII. Not for untrusted input. */
 export function asciiBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   let seen = 0;
@@ -135,7 +135,7 @@ export function asciiBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** Whether bytes [from, to) are the ASCII letters of `upper`, in either case. `upper` is ours. */
+/** Whether bytes [from, to) equal `upper`, ignoring case. `upper` must be upper-case ASCII. */
 export function equalsIgnoringCase(
   bytes: Uint8Array,
   from: number,
@@ -149,14 +149,14 @@ export function equalsIgnoringCase(
   return true;
 }
 
-/** An ASCII letter's capital; any other byte as it is. */
+/** Upper-cases an ASCII letter. Returns any other byte unchanged. */
 export function toUpperAscii(byte: number): number {
   return byte >= 0x61 && byte <= 0x7a ? byte - 0x20 : byte;
 }
 
 export const I64_MIN = -(2n ** 63n);
 export const I64_MAX = 2n ** 63n - 1n;
-/** Digits that a number holds exactly, whatever they are. */
+/** Any integer with this many digits fits a number exactly. */
 const EXACT_DIGITS = 15;
 /** Digits of the largest i64. */
 const I64_DIGITS_MAX = 19;
@@ -181,7 +181,7 @@ export function parseI64(bytes: Uint8Array, from: number, to: number): bigint | 
   return value < I64_MIN || value > I64_MAX ? null : value;
 }
 
-/** The number that at most fifteen digits spell; -1 if one of them is no digit. */
+/** Parses at most fifteen digits. Returns -1 if a byte is not a digit. */
 function readDigits(bytes: Uint8Array, from: number, to: number): number {
   let value = 0;
   for (let at = from; at < to; at++) {

@@ -1,5 +1,5 @@
 /**
- * Branded look-alikes: a term is never passed where an index belongs.
+ * Branded types, so that a term cannot be passed as an index.
  *
  * All of them are non-negative integers; indices, terms and revisions stay at or below 2^53 - 1.
  */
@@ -12,13 +12,13 @@ export type Millis = Unit<'Millis'>;
 export type Term = Unit<'Term'>;
 /** A position in one group's log. 0 is the position before the first entry. */
 export type LogIndex = Unit<'LogIndex'>;
-/** A node's number, 1…65535. 0 means "nobody". */
+/** A node id, 1…65535. 0 means no node. */
 export type NodeId = Unit<'NodeId'>;
 /** A Raft group, 0…G-1. */
 export type GroupId = Unit<'GroupId'>;
 /** A per-group counter that apply advances for every command that changed state. */
 export type Revision = Unit<'Revision'>;
-/** Orders what one node hands to its disk; completions are prefixes in this order. */
+/** Numbers a node's disk writes. A completion covers its ticket and all earlier ones. */
 export type Ticket = Unit<'Ticket'>;
 
 export const NEVER = Number.POSITIVE_INFINITY as Millis;
@@ -36,9 +36,9 @@ export const revision = (value: number): Revision => value as Revision;
 export const ticket = (value: number): Ticket => value as Ticket;
 
 /**
- * A store's 128-bit random name, as 32 lower-case hex digits; a data directory keeps one for life.
- * A voter is a node id together with its store.
+ * A store's 128-bit random id, as 32 lower-case hex digits. It never changes. A voter is a node id
+ * together with its store id.
  */
 export type StoreId = string & { readonly [unit]: 'StoreId' };
-/** A cluster's 128-bit random name, as 32 lower-case hex digits. */
+/** A cluster's 128-bit random id, as 32 lower-case hex digits. */
 export type ClusterId = string & { readonly [unit]: 'ClusterId' };

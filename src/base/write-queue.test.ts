@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { concatBytes } from './bytes.ts';
 import { PIECE_BYTES, WriteQueue } from './write-queue.ts';
 
-/** Takes what it was given in one go, when the test says so. */
+/** Completes all pending writes when the test asks it to. */
 class SlowSink {
   destroyed = false;
   writableLength = 0;
@@ -37,7 +37,7 @@ test('a sink gets a piece at a time, and all of it in order', () => {
   expect(Buffer.compare(concatBytes(sink.got), bytes)).toBe(0);
 });
 
-test('of a sink that failed nothing is waited for', () => {
+test('a failed sink has no unsent bytes', () => {
   const sink = new SlowSink();
   const queue = new WriteQueue(sink, () => {});
   queue.send(numbered(2 * PIECE_BYTES));

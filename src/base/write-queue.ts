@@ -1,16 +1,16 @@
 /**
- * Bytes on their way into a stream that tells only of whole writes that they are done: it gets a piece at a
- * time, so that whoever waits sees how far it is.
+ * Feeds a stream in pieces. The stream reports only completed writes, so small writes let the
+ * caller see progress.
  */
 
-/** What is used of a socket. */
+/** The part of a socket that the queue uses. */
 export interface ByteSink {
   readonly destroyed: boolean;
   readonly writableLength: number;
   write(bytes: Uint8Array, done: () => void): unknown;
 }
 
-/** A reader that takes less than this in the time that it is given counts as one that takes nothing. */
+/** A reader that takes less than this within its timeout counts as stalled. */
 export const PIECE_BYTES = 256 * 1024;
 
 export class WriteQueue {
@@ -18,7 +18,7 @@ export class WriteQueue {
   readonly #onTaken: () => void;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** One function for all writes. */
+  /** One callback shared by all writes. */
   readonly #done = (): void => {
     this.#fill();
     this.#onTaken();
@@ -30,7 +30,7 @@ export class WriteQueue {
     this.#onTaken = onTaken;
   }
 
-  /** Of these the sink knows nothing yet. */
+  /** Bytes not yet passed to the sink. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
@@ -39,7 +39,7 @@ export class WriteQueue {
     return this.#sink.destroyed ? 0 : this.#waitingBytes + this.#sink.writableLength;
   }
 
-  /** `bytes` are read until they have left. */
+  /** The caller must not change `bytes` until they are sent. */
   send(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     this.#waiting.push(bytes);

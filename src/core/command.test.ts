@@ -43,7 +43,7 @@ function encode({ session, deadline, ...others }: AnyCommand): Uint8Array {
   });
 }
 
-describe('a command in bytes', () => {
+describe('an encoded command', () => {
   test('PUT color blue', () => {
     const bytes = encodeCommand({
       operation: OPERATION.PUT,
@@ -105,7 +105,7 @@ describe('a command in bytes', () => {
     expect(swap(null)).toBe(hex(head, '01000000 05000000 6b ffffffff 62 0000'));
   });
 
-  test('comes back, at any offset, with others behind it', () => {
+  test('round-trips at any offset, with others after it', () => {
     fc.assert(
       fc.property(anyCommand, fc.nat(9), (command, at) => {
         const encoded = encode(command);
@@ -133,7 +133,7 @@ describe('a command in bytes', () => {
     );
   });
 
-  test('walks: commands back to back are found one after the other, to the last byte', () => {
+  test('in a batch is found by walking the sizes, up to the last byte', () => {
     fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 6 }), (commands) => {
         const bytes = concatBytes(commands.map(encode));
@@ -152,7 +152,7 @@ describe('a command in bytes', () => {
     );
   });
 
-  /** What every accepted command keeps to, wherever its bytes come from. */
+  /** Properties of every accepted command, for any input. */
   function expectInBounds(bytes: Uint8Array, view: CommandView): void {
     expect(view.size).toBeLessThanOrEqual(bytes.length);
     expect(view.size).toBe(commandSize(view.flags, view.keyBytes, view.valueBytes));
@@ -164,7 +164,7 @@ describe('a command in bytes', () => {
     }
   }
 
-  test('that was altered never throws: it is refused, or its parts lie within it', () => {
+  test('that was altered never throws: it is rejected, or its parts are in bounds', () => {
     fc.assert(
       fc.property(anyCommand, fc.nat(), fc.nat(255), (command, at, byte) => {
         const bytes = encode(command);
@@ -177,8 +177,8 @@ describe('a command in bytes', () => {
     );
   });
 
-  test('that is noise never throws', () => {
-    // Small numbers are likely, so that some of the noise passes for a size.
+  test('of random bytes never throws', () => {
+    // Favour small numbers, so that some random bytes form a valid size.
     const byte = fc.oneof(fc.nat(255), fc.constantFrom(0, 0, 0, 1, 8, 16, 24, 32));
     fc.assert(
       fc.property(fc.array(byte, { maxLength: 64 }), (noise) => {
@@ -190,27 +190,27 @@ describe('a command in bytes', () => {
     );
   });
 
-  test('that is cut anywhere is refused', () => {
+  test('that is truncated anywhere is rejected', () => {
     const bytes = encodeCommand({ operation: 1, session: 1, deadline: 5, key: asciiBytes('key') });
     for (let end = 0; end < bytes.length; end++) expect(read(bytes.subarray(0, end))).toBeNull();
     expect(read(bytes)).not.toBeNull();
   });
 
   test.each([
-    ['a size that is no multiple of 8', '11000000 01000000 00000000 00000000 00'],
+    ['a size that is not a multiple of 8', '11000000 01000000 00000000 00000000 00'],
     ['a size too small for itself', '08000000 01000000 00000000 00000000'],
     ['a session that does not fit', '10000000 01010000 00000000 00000000'],
     ['a deadline that does not fit', '10000000 01020000 00000000 00000000'],
     ['a session of 2^53', hex('28000000 01010000', '0000000000002000', '00'.repeat(24))],
     ['a deadline of 2^53', hex('18000000 01020000', '0000000000002000', '00'.repeat(8))],
-    ['a key longer than it', '18000000 01000000 09000000 00000000 0000000000000000'],
+    ['a key longer than the command', '18000000 01000000 09000000 00000000 0000000000000000'],
     ['lengths that wrap at 2^32', '10000000 01000000 00000080 00000080'],
     ['eight bytes too many', '18000000 01000000 00000000 00000000 0000000000000000'],
   ])('with %s is refused', (_name, text) => {
     expect(read(fromHex(hex(text)))).toBeNull();
   });
 
-  test('without session, deadline and flags is the same by the short way, over whatever was there', () => {
+  test('without session, deadline and flags is the same on the fast path, in a dirty buffer', () => {
     for (let keyBytes = 0; keyBytes < 20; keyBytes++) {
       const [key, value] = [new Uint8Array(keyBytes).fill(1), new Uint8Array(3 * keyBytes).fill(2)];
       const whole = encodeCommand({ operation: OPERATION.PUT, key, value });

@@ -1,5 +1,5 @@
 /**
- * A command as bytes: what an entry's body consists of. docs/formats/entry.md has the picture.
+ * The encoding of a command in an entry's body. See docs/formats/entry.md.
  *
  *   0  u32 size of the whole command, padding included; a multiple of 8
  *   4  u8  operation
@@ -13,9 +13,9 @@
  *   PUT, APPEND: the bytes. INCREMENT: a decimal i64 in ASCII. SETTINGS: settings.ts.
  *   COMPARE_AND_SWAP: u32 length of the expected value (ABSENT: the key must not exist),
  *   the expected value, the new value.
- *   OPEN_SESSION: empty key and value; the answer has the session's id in place of a revision.
+ *   OPEN_SESSION: empty key and value; the reply has the session's id in place of a revision.
  *
- * Decoding trusts nothing: `readCommand` answers false for anything malformed.
+ * `readCommand` validates its input and returns false if it is malformed.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
 
@@ -25,13 +25,13 @@ export const COMMAND_FLAG = {
   IF_ABSENT: 4,
   IF_PRESENT: 8,
   KEEP_DEADLINE: 16,
-  /** Answer with the value the key held before. */
+  /** Return the key's previous value. */
   RETURN_OLD: 32,
 } as const;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Of a command without session and deadline: what comes before its key. */
+/** Bytes before the key in a command without session and deadline. */
 const PLAIN_HEAD_BYTES = 16;
 
 /** In COMPARE_AND_SWAP: expects that the key does not exist. */
@@ -76,8 +76,8 @@ export function commandSize(flags: number, keyBytes: number, valueBytes: number)
 }
 
 /**
- * Writes everything but key and value at `at`, which must have `view.size` bytes of room, sets
- * `view.keyAt` and `view.valueAt`, and zeroes the padding. The caller copies key and value there.
+ * Writes everything but key and value at `at`, where `view.size` bytes must be free. Zeroes the
+ * padding. The caller copies key and value to `view.keyAt` and `view.valueAt`.
  * `view.size`, `keyAt` and `valueAt` are outputs; the other fields are inputs.
  */
 export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandView): void {
@@ -106,8 +106,8 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
 }
 
 /**
- * The same for a command without session, deadline or flags: answers where the key goes, behind which
- * comes the value.
+ * Like `writeCommandHead`, for a command without session, deadline or flags. Returns the offset of
+ * the key. The value follows the key.
  */
 export function writePlainCommandHead(
   bytes: Uint8Array,

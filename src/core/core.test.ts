@@ -10,7 +10,7 @@ interface Said {
   lines: string[];
 }
 
-/** A machine small enough to see through: it adds, and its sum may never be negative. */
+/** A minimal machine: it adds, and its sum must not be negative. */
 const tally: Core<number, Tally, number, Said> = {
   init: (start) => ({ sum: start, steps: 0 }),
   step: (state, event, now, out) => {
@@ -37,7 +37,7 @@ function transcript(events: readonly number[]): { said: string[]; state: Tally }
 }
 
 describe('replay', () => {
-  test('hands every step’s own outbox to the observer, in order, with the state after it', () => {
+  test('passes each step’s outbox and resulting state to the observer, in order', () => {
     const { said, state } = transcript([1, -2, 3]);
     expect(said).toEqual(['1 → 0: 101 (1)', '-2 → 1: 99 (2)', '3 → 2: 102 (3)']);
     expect(state).toEqual({ sum: 102, steps: 3 });
@@ -51,7 +51,7 @@ describe('replay', () => {
     expect(() => transcript([-50, -51, 1000])).toThrow('negative');
   });
 
-  test('of nothing is a fresh machine', () => {
+  test('of no events gives a fresh machine', () => {
     const { said, state } = transcript([]);
     expect(said).toEqual([]);
     expect(tally.deadline(state)).toBe(NEVER);

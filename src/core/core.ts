@@ -3,14 +3,14 @@
  *
  * 1. `step` is deterministic: output and next state depend on (state, event, now) only.
  * 2. State has one owner and is mutated in place; purity is proved by replay, not by copying.
- * 3. A machine asks for time by one number, `deadline`; there are no timers to cancel.
- * 4. Nothing here knows I/O, a clock, randomness, `async` or another machine.
+ * 3. A machine requests ticks through one number, `deadline`; there are no timers to cancel.
+ * 4. A machine never uses I/O, a clock, randomness, `async` or another machine.
  */
 import type { Millis } from '../base/units.ts';
 
 export interface Core<Config, State, Event, Out> {
   init(config: Config): State;
-  /** The only door. Fills `out`; the caller drains it before the next step. */
+  /** The only entry point. Fills `out`; the caller drains it before the next step. */
   step(state: State, event: Event, now: Millis, out: Out): void;
   /** When the machine next wants a tick; `NEVER` if it does not. */
   deadline(state: State): Millis;
@@ -25,8 +25,8 @@ export interface Recorded<Event> {
 }
 
 /**
- * Runs `events` through a fresh machine and hands every step's outbox to `observe`.
- * Same events, same transcript: whatever differs between two replays is impurity.
+ * Runs `events` through a fresh machine and passes each step's outbox to `observe`. If two replays
+ * of the same events differ, the machine is not pure.
  */
 export function replay<Config, State, Event, Out>(
   core: Core<Config, State, Event, Out>,

@@ -1,17 +1,17 @@
 /**
- * Disk vocabulary: what a machine may ask of one node's data directory, and what comes back.
+ * The operations that a machine can request on a node's data directory, and their results.
  *
- * 1. Every submission carries a ticket of the asker's choice; one completion answers it.
- * 2. Completions may come in any order. Whoever needs an order waits for the completion.
- * 3. A write is durable once a sync of its file that was submitted after the write completed
- *    (or that is part of it, `sync: true`) has completed. A name (create, rename, remove) is
- *    durable once a `sync-directory` submitted after its completion has completed.
- * 4. A failed sync says nothing about what the disk holds; nobody retries it.
- * 5. What a read finds after the process (not the machine) died may be in the cache only: sync it
- *    before relying on it.
- * 6. `create` on an existing file keeps its bytes and extends it with zeros. A file is bound when
- *    the operation is submitted; one that does not exist answers ENOENT.
- * 7. Buffers handed over are frozen until the completion.
+ * 1. The requester gives each submission a ticket and gets one completion for it.
+ * 2. Completions may arrive in any order. To order two operations, wait for the first to complete.
+ * 3. A write is durable once a sync of its file completes. The sync must be submitted after the
+ *    write completed, or be part of it (`sync: true`). A create, rename or remove is durable once a
+ *    `sync-directory` submitted after its completion completes.
+ * 4. After a failed sync the state of the disk is unknown. Never retry it.
+ * 5. After a process crash, a read may return data that is only in the page cache. Sync it before
+ *    relying on it.
+ * 6. `create` on an existing file keeps its bytes and extends it with zeros. A file name is
+ *    resolved when the operation is submitted. A missing file gives ENOENT.
+ * 7. Submitted buffers must not change until the completion.
  */
 export type DiskOperation =
   /** Creates `file`, or opens the existing one, and extends it with zeros to `bytes`. Not yet synced. */
@@ -24,7 +24,7 @@ export type DiskOperation =
       readonly parts: readonly Uint8Array[];
       readonly sync: boolean;
     }
-  /** Reads up to `length` bytes; fewer only at the end of the file. `fresh`: past the page cache. */
+  /** Reads `length` bytes, or fewer at the end of the file. `fresh` bypasses the page cache. */
   | {
       readonly kind: 'read';
       readonly file: string;
@@ -55,7 +55,7 @@ export interface DiskCompletion {
   readonly files: readonly DiskFile[];
 }
 
-/** How a machine names a submission in its outbox. */
+/** A disk operation in a machine's outbox. */
 export interface DiskSubmission {
   readonly ticket: number;
   readonly operation: DiskOperation;

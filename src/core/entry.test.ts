@@ -49,7 +49,7 @@ const anyBody = fc
   .uint8Array({ maxLength: 80 })
   .map((bytes) => bytes.slice(0, bytes.length - (bytes.length % 8)));
 
-describe('an entry in bytes', () => {
+describe('an encoded entry', () => {
   test('of one PUT', () => {
     expect(toHex(encodeEntry(HEAD, PUT))).toBe(
       hex(
@@ -75,7 +75,7 @@ describe('an entry in bytes', () => {
     );
   });
 
-  test('comes back, at any offset, and its accessors agree with its header', () => {
+  test('round-trips at any offset, and its accessors agree with its header', () => {
     fc.assert(
       fc.property(anyHead, anyBody, fc.nat(9), (head, body, at) => {
         const entry = encodeEntry(head, body);
@@ -93,14 +93,14 @@ describe('an entry in bytes', () => {
     );
   });
 
-  test('is the same whether its body is copied in or already stands there', () => {
+  test('is the same whether its body is copied in or already in place', () => {
     const bytes = new Uint8Array(ENTRY_HEADER_BYTES + PUT.length).fill(0xee);
     bytes.set(PUT, ENTRY_HEADER_BYTES);
     sealEntry(bytes, HEAD);
     expect(toHex(bytes)).toBe(toHex(encodeEntry(HEAD, PUT)));
   });
 
-  test('shows every flipped bit: in the header by its CRC, in the body by the other', () => {
+  test('reveals every flipped bit through the header CRC or the body CRC', () => {
     const bytes = encodeEntry(HEAD, PUT);
     for (let bit = 0; bit < bytes.length * 8; bit++) {
       bytes[bit >>> 3]! ^= 1 << (bit & 7);
@@ -111,7 +111,7 @@ describe('an entry in bytes', () => {
     }
   });
 
-  test('whose header is cut is refused, also in the middle of more bytes', () => {
+  test('with a truncated header is rejected, also inside a larger buffer', () => {
     const bytes = encodeEntry(HEAD, PUT);
     for (let end = 0; end < ENTRY_HEADER_BYTES; end++) {
       expect(readEntryHeader(bytes, 0, end)).toBeNull();
@@ -119,7 +119,7 @@ describe('an entry in bytes', () => {
     expect(readEntryHeader(bytes, 0, ENTRY_HEADER_BYTES)).not.toBeNull();
   });
 
-  /** Damage with a header CRC that fits it: what a liar or a later version would send. */
+  /** Invalid fields with a valid header CRC, as a faulty peer or a later version might send. */
   function resealed(damage: (bytes: Uint8Array) => void): Uint8Array {
     const bytes = encodeEntry(HEAD, PUT);
     damage(bytes);
@@ -135,12 +135,12 @@ describe('an entry in bytes', () => {
     ['a stamp of 2^53', (bytes: Uint8Array) => putU32(bytes, 28, 0x200000)],
     ['a body of an odd size', (bytes: Uint8Array) => putU32(bytes, 36, 33)],
     ['a body beyond the limit', (bytes: Uint8Array) => putU32(bytes, 36, ENTRY_BODY_BYTES_MAX + 8)],
-  ])('with %s is refused though its CRC is right', (_name, damage) => {
+  ])('with %s is rejected despite a valid CRC', (_name, damage) => {
     const bytes = resealed(damage);
     expect(readEntryHeader(bytes, 0, bytes.length)).toBeNull();
   });
 
-  test('with any header under a right CRC never throws, and promises only what it can keep', () => {
+  test('with any header and a valid CRC never throws, and yields only valid fields', () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 44, maxLength: 44 }), fc.nat(7), (noise, kept) => {
         const bytes = resealed((entry) => entry.set(noise.subarray(0, 44 >>> kept), kept));
@@ -156,7 +156,7 @@ describe('an entry in bytes', () => {
     );
   });
 
-  test('that is noise never throws and is never taken for one', () => {
+  test('of random bytes never throws and is never accepted', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(20), (noise, at) => {
         const from = Math.min(at, noise.length);
@@ -166,7 +166,7 @@ describe('an entry in bytes', () => {
     );
   });
 
-  test('of zeros, which is what a fresh disk block holds, is no entry', () => {
+  test('of zeros, like a fresh disk block, is rejected', () => {
     expect(readEntryHeader(new Uint8Array(4096), 0, 4096)).toBeNull();
   });
 });

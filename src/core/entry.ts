@@ -1,5 +1,5 @@
 /**
- * A log entry as bytes: one group's commands of one turn. docs/formats/entry.md has the picture.
+ * The encoding of a log entry: one group's commands of one turn. See docs/formats/entry.md.
  *
  *   0  u8  format version (1)
  *   1  u8  kind: COMMANDS, CONFIGURATION, FORMATION
@@ -14,7 +14,7 @@
  *  44  u32 CRC32C of bytes 0…43
  *  48  body: commands back to back (command.ts), or a configuration (members.ts), or a formation (settings.ts)
  *
- * The same bytes travel between peers and lie in the WAL. The leader makes both CRCs once;
+ * The same bytes are sent to peers and stored in the WAL. The leader computes both CRCs once;
  * they are checked on receipt, on recovery and on apply. An entry with no command is a no-op.
  */
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
@@ -40,7 +40,7 @@ export interface EntryHeader {
   readonly headerCrc: number;
 }
 
-/** An entry around `body`, whose length must be a multiple of 8. Copies `body` once. */
+/** Builds an entry with one copy of `body`, whose length must be a multiple of 8. */
 export function encodeEntry(
   head: Pick<EntryHeader, 'kind' | 'group' | 'term' | 'index' | 'stamp' | 'count'>,
   body: Uint8Array,
@@ -51,7 +51,7 @@ export function encodeEntry(
   return bytes;
 }
 
-/** Fills in the header of an entry whose body already stands at byte 48. */
+/** Fills in the header of an entry whose body is already at byte 48. */
 export function sealEntry(
   bytes: Uint8Array,
   head: Pick<EntryHeader, 'kind' | 'group' | 'term' | 'index' | 'stamp' | 'count'>,
@@ -71,8 +71,8 @@ export function sealEntry(
 }
 
 /**
- * The header at `at`, or null when the bytes are not a whole, known header with a right CRC.
- * Says nothing of the body: see `isEntryBodyIntact`.
+ * Returns the header at `at`, or null if it is incomplete, unknown or fails its CRC. Does not check
+ * the body: see `isEntryBodyIntact`.
  */
 export function readEntryHeader(bytes: Uint8Array, at: number, end: number): EntryHeader | null {
   if (end - at < ENTRY_HEADER_BYTES) return null;
@@ -97,7 +97,7 @@ export function readEntryHeader(bytes: Uint8Array, at: number, end: number): Ent
   };
 }
 
-/** Whether the body of the entry at `at` lies within `end` and has the CRC that `header` names. */
+/** Whether the body of the entry at `at` ends within `end` and matches the CRC in `header`. */
 export function isEntryBodyIntact(
   bytes: Uint8Array,
   at: number,

@@ -52,7 +52,7 @@ const anyConfiguration = fc
     ),
   );
 
-describe('a configuration in bytes', () => {
+describe('an encoded configuration', () => {
   test('of two voters, given out of order', () => {
     const bytes = encodeConfiguration(configuration([member(2, '22'), member(1, '11')]));
     expect(toHex(bytes)).toBe(
@@ -64,7 +64,7 @@ describe('a configuration in bytes', () => {
     );
   });
 
-  test('in a joint state: node 2 comes back with another store, node 9 learns', () => {
+  test('in a joint state: node 2 has a new store, node 9 is a learner', () => {
     const joint = configuration(
       [member(1, '11'), member(2, '33')],
       [member(1, '11'), member(2, '22')],
@@ -83,7 +83,7 @@ describe('a configuration in bytes', () => {
     expect(decode(encodeConfiguration(joint))).toEqual(joint);
   });
 
-  test('comes back sorted, at any offset, and has one encoding only', () => {
+  test('round-trips sorted, at any offset, and has only one encoding', () => {
     fc.assert(
       fc.property(anyConfiguration, fc.nat(9), (before, at) => {
         const bytes = encodeConfiguration(before);
@@ -101,7 +101,7 @@ describe('a configuration in bytes', () => {
     );
   });
 
-  test('that was altered, cut or lengthened is refused, or is the one encoding of another', () => {
+  test('that was altered or resized is rejected, or is the canonical encoding of another', () => {
     const alteration = fc.record({ at: fc.nat(), byte: fc.nat(255), cut: fc.integer() });
     fc.assert(
       fc.property(anyConfiguration, alteration, (before, { at, byte, cut }) => {
@@ -117,7 +117,7 @@ describe('a configuration in bytes', () => {
     );
   });
 
-  test('that is noise never throws', () => {
+  test('of random bytes never throws', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => {
         const found = decode(noise);
@@ -136,7 +136,7 @@ describe('a configuration in bytes', () => {
     ['voters out of order', `0200 0000 0000 0000 ${m2} ${m1}`],
     ['a voter twice', `0200 0000 0000 0000 ${m1} ${m1}`],
     ['two stores of one id among the voters', `0200 0000 0000 0000 ${m1} ${m1other}`],
-    ['a voter that also learns', `0100 0000 0100 0000 ${m1} ${m1}`],
+    ['a voter that is also a learner', `0100 0000 0100 0000 ${m1} ${m1}`],
     ['node 0', `0100 0000 0000 0000 ${m1.replace('01', '00')}`],
     ['a member’s padding that is not zero', `0100 0000 0000 0000 ${m1.replace('0000', '0001')}`],
     ['a head’s padding that is not zero', `0100 0000 0000 0100 ${m1}`],
@@ -151,7 +151,7 @@ describe('a configuration in bytes', () => {
     expect(() => encodeConfiguration(tooMany)).toThrow('ill-formed');
   });
 
-  test('that breaks a rule is never written: it would be ours', () => {
+  test('that breaks a rule fails an assertion when written', () => {
     const one = member(1, '11');
     expect(() => encodeConfiguration(configuration([]))).toThrow('ill-formed');
     expect(() => encodeConfiguration(configuration([one, one]))).toThrow('ill-formed');
@@ -163,8 +163,8 @@ describe('a configuration in bytes', () => {
   });
 });
 
-describe('one member in bytes', () => {
-  test('comes back; node 0, padding or a cut is refused', () => {
+describe('an encoded member', () => {
+  test('round-trips; node 0, non-zero padding and truncation are rejected', () => {
     const bytes = new Uint8Array(26);
     putMember(bytes, 1, member(65535, 'ab'));
     expect(readMember(bytes, 1, 25)).toEqual(member(65535, 'ab'));

@@ -12,10 +12,10 @@
  *    padding is zero. Replicas can compare the bytes.
  * 2. An id appears once among the voters and once among the outgoing ones: a node votes once in
  *    each majority. Between the two its store may differ: that is a replacement. Learners may share
- *    an id with anyone of another store, but none of them is a voter.
- * 3. There is a voter; a decision of nobody would be no decision.
+ *    an id with a member that has another store, but a learner is never also a voter.
+ * 3. There is at least one voter.
  *
- * Decoding trusts nothing and answers null; encoding asserts, since what it gets is ours.
+ * Decoders return null for invalid input. Encoders assert, because their input is trusted.
  */
 import { assert } from '../base/assert.ts';
 import { getU16, getU32, putHex, putU16, putU32, toHex } from '../base/bytes.ts';
@@ -23,7 +23,7 @@ import type { NodeId, StoreId } from '../base/units.ts';
 import type { Configuration, Member } from './types.ts';
 
 export const MEMBER_BYTES = 24;
-/** Of each list. A vote of more nodes than this would not be fast enough to be of use. */
+/** Per list. A larger group would be too slow to be useful. */
 export const MEMBERS_MAX = 64;
 const HEAD_BYTES = 8;
 const STORE_BYTES = 16;
@@ -54,7 +54,7 @@ export function isVoter(configuration: Configuration, member: Member): boolean {
   );
 }
 
-/** Everyone who gets the log, each once, sorted. */
+/** All members that receive the log, sorted and without duplicates. */
 export function allMembers(configuration: Configuration): Member[] {
   const { voters, outgoing, learners } = configuration;
   const sorted = [...voters, ...outgoing, ...learners].sort(compareMembers);
@@ -80,7 +80,7 @@ export function readMember(bytes: Uint8Array, at: number, end: number): Member |
   return { id: id as NodeId, store: store as StoreId };
 }
 
-/** The one encoding of `configuration`, whose lists may come in any order. */
+/** The canonical encoding of `configuration`, whose lists may be in any order. */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const voters = [...configuration.voters].sort(compareMembers);
   const outgoing = [...configuration.outgoing].sort(compareMembers);

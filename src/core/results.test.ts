@@ -11,7 +11,7 @@ const anyRow = fc.record({
 });
 
 describe('a lane of results', () => {
-  test('gives back its rows in order, however many and however long', () => {
+  test('returns its rows in order, for any count and length', () => {
     fc.assert(
       fc.property(fc.array(anyRow, { maxLength: 200 }), fc.nat(5), (rows, at) => {
         const lane = new ResultLane();
@@ -32,7 +32,7 @@ describe('a lane of results', () => {
     );
   });
 
-  test('holds one value larger than all its room', () => {
+  test('holds one value larger than its buffer', () => {
     const lane = new ResultLane();
     lane.push(1, 1, Uint8Array.of(7), 0, 1);
     lane.push(1, 2, new Uint8Array(100_000).fill(9), 0, 100_000);
@@ -49,7 +49,7 @@ describe('a lane of results', () => {
     expect(toHex(lane.value(0))).toBe('010203');
   });
 
-  test('is empty after clear, shows nothing of before, and keeps its room', () => {
+  test('is empty after clear, exposes no old rows, and keeps its buffer', () => {
     const lane = new ResultLane();
     for (let row = 0; row < 100; row++) lane.push(1, row, Uint8Array.of(row), 0, 1);
     const room = lane.status.length;
@@ -62,7 +62,7 @@ describe('a lane of results', () => {
     expect(lane.status.length).toBe(room);
   });
 
-  test('reuses its room: batch after batch, cleared between, never grows it', () => {
+  test('reuses its buffer across batches without growing', () => {
     const lane = new ResultLane();
     const value = new Uint8Array(1000);
     for (let batch = 0; batch < 100; batch++) {
@@ -72,7 +72,7 @@ describe('a lane of results', () => {
     expect(lane.values.length).toBe(new ResultLane().values.length);
   });
 
-  test('leaves the room it was told to, and less where there is no value', () => {
+  test('leaves the configured headroom, and less for a row without a value', () => {
     const lane = new ResultLane({ value: 20, bare: 16 });
     lane.push(1, 1, Uint8Array.of(7, 8), 0, 2);
     lane.push(2, 0, NOTHING, 0, 0);
@@ -82,7 +82,7 @@ describe('a lane of results', () => {
     expect(toHex(lane.value(2))).toBe('09');
   });
 
-  test('writes over nothing that it has shown, and over everything else', () => {
+  test('overwrites only bytes that it has not shared', () => {
     const lane = new ResultLane({ value: 4, bare: 4 });
     lane.push(1, 1, Uint8Array.of(1, 1), 0, 2);
     const shown = lane.show(4, 6, true);
@@ -99,7 +99,7 @@ describe('a lane of results', () => {
     expect(toHex(shown)).toBe('0101');
   });
 
-  test('writes over what was copied, in the memory that it has', () => {
+  test('reuses its buffer if the reader copied the bytes', () => {
     const lane = new ResultLane({ value: 4, bare: 4 });
     lane.push(1, 1, Uint8Array.of(1, 1), 0, 2);
     const shown = lane.show(4, 6, false);
@@ -110,7 +110,7 @@ describe('a lane of results', () => {
     expect(toHex(shown)).toBe('0202');
   });
 
-  test('lets go of what a large turn needed, once a small one has come', () => {
+  test('frees the buffer of a large turn after a small one', () => {
     const lane = new ResultLane({ value: 4, bare: 4 });
     const large = new Uint8Array(3_000_000).fill(1);
     for (let turn = 0; turn < 2; turn++) {
@@ -127,7 +127,7 @@ describe('a lane of results', () => {
     expect(lane.value(0)).toEqual(large);
   });
 
-  describe('that has a bound', () => {
+  describe('with a byte limit', () => {
     const BOUND = 10_000;
     const filled = (): ResultLane => {
       const lane = new ResultLane(undefined, BOUND);
@@ -137,7 +137,7 @@ describe('a lane of results', () => {
       return lane;
     };
 
-    test('holds no more, and says which rows are short', () => {
+    test('stays within it and marks the short rows', () => {
       const lane = filled();
       const short = Array.from({ length: lane.count }, (_, row) => lane.isShort(row));
       expect(short.slice(0, 2)).toEqual([false, false]);
@@ -150,7 +150,7 @@ describe('a lane of results', () => {
       expect(lane.valueBytes[9]).toBe(5_000);
     });
 
-    test('has room for what has no value, and again for all when it was cleared', () => {
+    test('always accepts rows without a value, and accepts values again after clear', () => {
       const lane = filled();
       lane.push(7, 1, NOTHING, 0, 0);
       expect(lane.isShort(10)).toBe(false);
@@ -168,7 +168,7 @@ describe('a lane of results', () => {
       expect(lane.isShort(1)).toBe(true);
     });
 
-    test('shows what was pushed last, if it is no longer than a result that is kept', () => {
+    test('exposes the last row if it fits the limit for session results', () => {
       const lane = new ResultLane(undefined, BOUND);
       let row = -1;
       do {

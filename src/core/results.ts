@@ -1,56 +1,60 @@
 /**
- * Results of a batch, one row a command, in typed arrays: no object per operation.
+ * Results of a batch in typed arrays: one row per command, no object per operation.
  *
- * The store pushes, the protocol's writer reads; the node matches rows to requests by position.
- * 1. Rows live until `clear`. What was shown is frozen then: nothing is written over it.
- * 2. A lane may leave room in front of each answer, so that whoever frames it copies no value:
+ * The store pushes rows and the protocol writer reads them. The node matches rows to requests by
+ * position.
+ * 1. Rows live until `clear`. Bytes shared through `show` are not overwritten, even after that.
+ * 2. A lane may leave headroom before each result, so the writer can frame it without a copy. A row
+ *    without a value gets less headroom (`bare`):
  *
- *      values  │ room │ value of row 0 │ room │ value of row 1 │ bare │ …    bare: no value, less room
+ *      values  │ headroom │ value of row 0 │ headroom │ value of row 1 │ bare │ …
  *
- * 3. A lane holds so many bytes of values and no more, whatever a few small requests ask for: a row
- *    whose value finds no place is *short*. It has its status, revision and length; whoever answers
- *    says so. What apply keeps of a result does not depend on that: the newest row, if it is no longer
- *    than such a result may be, can be read all the same.
- * 4. What one turn with large values needed is let go by the next that needs far less.
+ * 3. A lane limits its value bytes, because a few small requests can ask for a lot. A row whose
+ *    value does not fit is *short*: it keeps its status, revision and length, and the reply reports
+ *    that. The results that apply stores do not depend on the limit: the newest row stays readable
+ *    if it is no longer than a stored result may be.
+ * 4. A buffer that grew for a large turn is freed by the next turn that needs far less.
  */
 import { assert } from '../base/assert.ts';
 import { SESSION_RESULT_BYTES_MAX } from './types.ts';
 
 const VALUES_FIRST = 4096;
-/** Of a lane that shows what it holds: some turns' worth, since what was shown is not used again. */
+/**
+ * Buffer size of a lane that shares its bytes. It lasts several turns: shared bytes are not reused.
+ */
 const SHOWN_BYTES = 256 * 1024;
 
-/** Bytes left free in front of an answer with a value, and of one without. */
+/** Bytes left free before a result with a value, and before one without. */
 export interface Room {
   readonly value: number;
   readonly bare: number;
 }
 
 const NO_ROOM: Room = { value: 0, bare: 0 };
-/** Where no value stands. */
+/** The offset of a row whose value did not fit. */
 const SHORT = 0xffff_ffff;
 
-/** Of a lane that nobody has given a bound: less than places can name. */
+/** The default limit. It keeps offsets within 32 bits. */
 const UNBOUNDED = 0x8000_0000;
 
 export class ResultLane {
   readonly room: Room;
-  /** Bytes of values that a turn may have here; a first one is always held. */
+  /** Limit on value bytes per turn. The first value is always stored. */
   readonly bytesMax: number;
   count = 0;
   /** STATUS of each row (types.ts). */
   status = new Uint8Array(64);
   /** The revision after the command; 0 where there is none. */
   revision = new Float64Array(64);
-  /** Where the row's value stands in `values`. */
+  /** The offset of the row's value in `values`. */
   valueAt = new Uint32Array(64);
   valueBytes = new Uint32Array(64);
   values = new Uint8Array(VALUES_FIRST);
-  /** Where the rows' part of `values` begins; what stands before was shown. */
+  /** Start of the current rows in `values`. Earlier bytes are shared. */
   #base = 0;
   #used = 0;
   #isShown = false;
-  /** Of a short row that was pushed last. */
+  /** The value of the last row, if that row is short. */
   readonly #newest = new Uint8Array(SESSION_RESULT_BYTES_MAX);
 
   constructor(room = NO_ROOM, bytesMax = UNBOUNDED) {
@@ -66,7 +70,7 @@ export class ResultLane {
     this.#isShown = false;
   }
 
-  /** Whether a turn that had values could have had them in a quarter of the room. */
+  /** Whether a turn with values used less than a quarter of the buffer. */
   #isTooLarge(used: number): boolean {
     return used > 0 && this.values.length > Math.max(SHOWN_BYTES, 4 * used);
   }
@@ -76,7 +80,7 @@ export class ResultLane {
     this.#base = 0;
   }
 
-  /** Bytes of `values` to send; `isKept`: frozen from now on. */
+  /** Returns bytes of `values` to send. With `isKept` they are never overwritten. */
   show(from: number, to: number, isKept: boolean): Uint8Array {
     this.#isShown ||= isKept;
     return this.values.subarray(from, to);
@@ -107,7 +111,7 @@ export class ResultLane {
     return this.valueAt[row] === SHORT;
   }
 
-  /** The row has no value any more, and `status` says so. */
+  /** Drops the row's value and sets its status. */
   drop(row: number, status: number): void {
     this.status[row] = status;
     this.valueBytes[row] = 0;
@@ -139,7 +143,7 @@ export class ResultLane {
     this.valueBytes = valueBytes;
   }
 
-  /** False: there is no room for a value of `bytes`. What has none always finds some. */
+  /** Returns false if a value of `bytes` does not fit. A row without a value always fits. */
   #makeRoom(room: number, bytes: number): boolean {
     const used = this.#used - this.#base;
     if (bytes > 0 && used > 0 && used + room + bytes > this.bytesMax) return false;
@@ -147,7 +151,7 @@ export class ResultLane {
     return true;
   }
 
-  /** The rows move to the front of a larger buffer; what was shown keeps the old one. */
+  /** Moves the rows to the front of a larger buffer. Shared views keep the old one. */
   #growValues(more: number): void {
     const used = this.#used - this.#base;
     const least = this.room === NO_ROOM ? 0 : SHOWN_BYTES;

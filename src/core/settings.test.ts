@@ -69,7 +69,7 @@ const anyChange: fc.Arbitrary<SettingChange> = fc.oneof(
 );
 const anyChanges = fc.uniqueArray(anyChange, { minLength: 1, selector: ({ name }) => name });
 
-describe('a formation in bytes', () => {
+describe('an encoded formation', () => {
   test('is the settings, then the configuration', () => {
     const bytes = encodeFormation({ settings: SETTINGS, configuration: VOTERS });
     expect(toHex(bytes)).toBe(
@@ -88,7 +88,7 @@ describe('a formation in bytes', () => {
     );
   });
 
-  test('comes back, whatever the settings, at any offset', () => {
+  test('round-trips for any settings, at any offset', () => {
     fc.assert(
       fc.property(anySettings, fc.nat(9), (settings, at) => {
         const formation: Formation = { settings, configuration: VOTERS };
@@ -101,7 +101,7 @@ describe('a formation in bytes', () => {
     );
   });
 
-  test('that was altered or cut is refused, or is the one encoding of another', () => {
+  test('that was altered or truncated is rejected, or is the canonical encoding of another', () => {
     const bytes = encodeFormation({ settings: SETTINGS, configuration: VOTERS });
     for (let at = 0; at < bytes.length; at++) {
       expect(decodeFormation(bytes, 0, at)).toBeNull();
@@ -114,7 +114,7 @@ describe('a formation in bytes', () => {
     }
   });
 
-  test('has voters only: nobody learns and nothing is in transition before the first entry', () => {
+  test('has only voters: no learners and no joint state', () => {
     const settings = encodeSettings(SETTINGS);
     const m1 = hex('0100000000000000', '11'.repeat(16));
     const m2 = hex('0200000000000000', '22'.repeat(16));
@@ -131,12 +131,12 @@ describe('a formation in bytes', () => {
     ['257 groups', (bytes: Uint8Array) => putU32(bytes, 24, 257)],
     ['an unknown durability', (bytes: Uint8Array) => putU32(bytes, 28, 3)],
     ['padding that is not zero', (bytes: Uint8Array) => putU32(bytes, 28, 0x101)],
-    ['a quota of nothing', (bytes: Uint8Array) => putU64(bytes, 32, 0)],
+    ['a quota of zero', (bytes: Uint8Array) => putU64(bytes, 32, 0)],
     ['a quota of 2^53', (bytes: Uint8Array) => putU32(bytes, 36, 0x200000)],
     ['no session', (bytes: Uint8Array) => putU32(bytes, 40, 0)],
     ['a feature level of 65,536', (bytes: Uint8Array) => putU32(bytes, 44, 65536)],
     ['sessions that end at once', (bytes: Uint8Array) => putU64(bytes, 48, 0)],
-    ['no room for one result', (bytes: Uint8Array) => putU64(bytes, 56, 4095)],
+    ['no capacity for one result', (bytes: Uint8Array) => putU64(bytes, 56, 4095)],
   ])('with %s is refused', (_name, damage) => {
     const bytes = encodeSettings(SETTINGS);
     damage(bytes);
@@ -158,7 +158,7 @@ describe('settings', () => {
     expect(() => encodeSettings(noCluster)).toThrow('not checked');
   });
 
-  test('change in what the changes name and in nothing else', () => {
+  test('change only in the named fields', () => {
     fc.assert(
       fc.property(anySettings, anyChanges, (before, changes) => {
         if (checkChanges(before, changes) !== null) return;
@@ -176,7 +176,7 @@ describe('settings', () => {
     );
   });
 
-  test('never lose a feature level, and keep within bounds', () => {
+  test('never lower the feature level, and stay within bounds', () => {
     const level3 = { ...SETTINGS, featureLevel: 3 };
     expect(checkChanges(level3, [{ name: 'featureLevel', value: 3 }])).toBeNull();
     const lower: SettingChange[] = [{ name: 'featureLevel', value: 2 }];
@@ -190,8 +190,8 @@ describe('settings', () => {
   });
 });
 
-describe('changes in bytes', () => {
-  test('are sixteen each, in the order of their fields', () => {
+describe('encoded changes', () => {
+  test('take sixteen bytes each, in field order', () => {
     const changes: SettingChange[] = [
       { name: 'quotaBytes', value: 2 ** 33 },
       { name: 'durability', value: DURABILITIES.indexOf('strict') },
@@ -201,7 +201,7 @@ describe('changes in bytes', () => {
     );
   });
 
-  test('come back, sorted', () => {
+  test('round-trip, sorted', () => {
     fc.assert(
       fc.property(anyChanges, (changes) => {
         const bytes = encodeChanges(changes);
@@ -212,7 +212,7 @@ describe('changes in bytes', () => {
     );
   });
 
-  test('that were altered are refused, or are the one encoding of others', () => {
+  test('that were altered are rejected, or are the canonical encoding of others', () => {
     fc.assert(
       fc.property(anyChanges, fc.nat(), fc.nat(255), (changes, at, byte) => {
         const bytes = encodeChanges(changes);
@@ -228,8 +228,8 @@ describe('changes in bytes', () => {
   const idle = '0400000000000000 0100000000000000';
   test.each([
     ['none', ''],
-    ['a cut one', quota.slice(0, -2)],
-    ['one of no known field', quota.replace('02', '07')],
+    ['a truncated change', quota.slice(0, -2)],
+    ['an unknown field', quota.replace('02', '07')],
     ['one of field 0', quota.replace('02', '00')],
     ['padding that is not zero', '0200010000000000 0000000001000000'],
     ['more padding that is not zero', '0200000000000001 0000000001000000'],

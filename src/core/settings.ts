@@ -13,16 +13,16 @@
  *   56  u64 session result bytes at most
  *
  * 1. A formation is the body of entry 1; a list of changes is the value of a SETTINGS command.
- * 2. Cluster id, table seed and group count are for life: they decide where keys lie. The feature
- *    level only rises, because data may already depend on it. A log is applied by the rules of its
- *    level, so replicas agree whoever wrote it and whenever it is replayed.
- * 3. Bounds are checked before a change is proposed, to explain, and again when it is applied,
- *    because apply reads the entry and the state and trusts neither proposer nor flags.
- * 4. A quota may be asked for up to QUOTA_BYTES_MAX only. Logs of earlier versions hold larger ones,
- *    which are read and applied as ever; node/room.ts keeps their states within the same bound.
+ * 2. Cluster id, table seed and group count never change, because they determine key placement. The
+ *    feature level only increases, because data may already depend on it. A log is applied by the
+ *    rules of its level, so replicas agree no matter which version wrote it or when it is replayed.
+ * 3. Bounds are checked before a change is proposed, to give a clear error. Apply checks them
+ *    again, because it reads only the entry and the state, and trusts neither proposer nor flags.
+ * 4. A requested quota is at most QUOTA_BYTES_MAX. Logs of earlier versions may have larger ones,
+ *    which are still applied. node/room.ts keeps their states within the same bound.
  *
- * Decoding answers null; what a user got wrong is a Failure; human sizes and durations are the
- * command line's business.
+ * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
+ * sizes and durations.
  */
 import { assert } from '../base/assert.ts';
 import {
@@ -51,10 +51,10 @@ import {
 export const SETTINGS_BYTES = 64;
 const CHANGE_BYTES = 16;
 
-/** A durability's byte is its place here, weakest first: a higher one promises more. */
+/** Weakest first. A durability level is encoded as its index here. */
 export const DURABILITIES = ['unsafe', 'durable', 'strict'] as const satisfies Durability[];
 
-/** The number of a setting that may change, in a change's bytes. */
+/** Field numbers of the settings that can change. */
 export const SETTING_FIELD = {
   durability: 1,
   quotaBytes: 2,
@@ -65,25 +65,30 @@ export const SETTING_FIELD = {
 } as const;
 export type SettingName = keyof typeof SETTING_FIELD;
 
-/** `value` of durability is its place in DURABILITIES. */
+/** For durability, `value` is an index into DURABILITIES. */
 export interface SettingChange {
   readonly name: SettingName;
   readonly value: number;
 }
 
-/** What entry 1 holds: how a cluster begins. */
+/** The content of entry 1: the initial settings and members. */
 export interface Formation {
   readonly settings: Settings;
   readonly configuration: Configuration;
 }
 
-/** From this level on sessions have drawn ids (session-ids.ts) and a time of their own (apply.ts). */
+/**
+ * From this level on, sessions have pseudo-random ids (session-ids.ts) and their own clock
+ * (apply.ts).
+ */
 export const SESSIONS_LEVEL = 2;
 
-/** Whatever asks for a higher one needs a later version than this: see node/feature-level.ts. */
+/** A higher level needs a later version: see node/feature-level.ts. */
 export const FEATURE_LEVEL_MAX = 2;
 
-/** First values where no flag gives another; a cluster's own ids are drawn when it forms. */
+/**
+ * Initial values unless a flag overrides them. Formation generates the cluster id and table seed.
+ */
 export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   groupCount: 1,
   durability: 'durable',
@@ -95,8 +100,8 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
 };
 
 /**
- * A store has addresses for 64 GiB. While a snapshot is loaded there are two states, and where values
- * change their sizes one takes more than it holds.
+ * A store can address 64 GiB. Two states coexist while a snapshot loads, and a state whose values
+ * change size uses more memory than its data.
  */
 export const QUOTA_BYTES_MAX = 16 * 1024 * 1024 * 1024;
 
@@ -121,12 +126,12 @@ const BOUNDS = {
 
 const CHANGEABLE = Object.keys(SETTING_FIELD) as readonly SettingName[];
 
-/** A setting as the number that its bytes hold. */
+/** A setting as its encoded number. */
 export function settingValue(settings: Settings, name: SettingName): number {
   return name === 'durability' ? DURABILITIES.indexOf(settings.durability) : settings[name];
 }
 
-/** What is wrong with `settings`, or null. */
+/** Returns the first problem with `settings`, or null. */
 export function checkSettings(settings: Settings): Failure | null {
   if (!/^[0-9a-f]{32}$/.test(settings.clusterId)) return badSetting('clusterId: not 32 hex digits');
   if (!/^[0-9a-f]{16}$/.test(settings.tableSeed)) return badSetting('tableSeed: not 16 hex digits');
@@ -154,15 +159,13 @@ export function checkChanges(
   return null;
 }
 
-/** Why nobody may ask for a quota of so many bytes, or null. */
+/** Returns a failure if the quota is too large to request, or null. */
 export function checkQuota(quotaBytes: number): Failure | null {
   if (quotaBytes <= QUOTA_BYTES_MAX) return null;
-  return badSetting(
-    `a quota of ${quotaBytes} bytes is more than 16GiB, which a group has room for`,
-  );
+  return badSetting(`a quota of ${quotaBytes} bytes is more than 16GiB, the capacity of a group`);
 }
 
-/** `settings` after `changes`, which `checkChanges` has found good. */
+/** Returns `settings` with `changes` applied. They must have passed `checkChanges`. */
 export function changeSettings(settings: Settings, changes: readonly SettingChange[]): Settings {
   assert(checkChanges(settings, changes) === null, 'internal', 'settings change not checked');
   const values = new Map(changes.map(({ name, value }) => [name, value]));

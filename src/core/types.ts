@@ -1,7 +1,7 @@
 /**
- * Nouns that cross machines. Each is a plain value; none has behaviour.
+ * Plain data types shared between machines.
  *
- * Entries and commands cross as bytes: entry.ts and command.ts hold their layouts.
+ * Entries and commands are passed as bytes. See entry.ts and command.ts for their layouts.
  */
 import type { ClusterId, GroupId, LogIndex, NodeId, StoreId, Term } from '../base/units.ts';
 
@@ -12,8 +12,8 @@ export interface Member {
 }
 
 /**
- * Who counts. `outgoing` is not empty exactly in the joint state, where decisions need a majority
- * of `voters` and a majority of `outgoing`. All lists are sorted by id, then store.
+ * A group's membership. `outgoing` is non-empty only in the joint state, where decisions need a
+ * majority of `voters` and a majority of `outgoing`. All lists are sorted by id, then store.
  */
 export interface Configuration {
   readonly voters: readonly Member[];
@@ -21,13 +21,13 @@ export interface Configuration {
   readonly learners: readonly Member[];
 }
 
-/** What Raft must never forget about a term. Durable before any message names it. */
+/** Raft's persistent term and vote. Durable before any message carries them. */
 export interface HardState {
   readonly term: Term;
   readonly votedFor: Member | null;
 }
 
-/** What a snapshot stands for: the state after applying `index`. */
+/** Describes a snapshot: the state after applying `index`. */
 export interface SnapshotMeta {
   readonly group: GroupId;
   readonly index: LogIndex;
@@ -39,8 +39,8 @@ export interface SnapshotMeta {
 export type Durability = 'unsafe' | 'durable' | 'strict';
 
 /**
- * Replicated settings: what apply decides by. Set by entry 1, changed only by entries.
- * A command-line flag gives the first value and is never obeyed later.
+ * Replicated settings, which control apply. Entry 1 sets them and only entries change them. A
+ * command-line flag gives the initial value and is ignored afterwards.
  */
 export interface Settings {
   readonly clusterId: ClusterId;
@@ -48,7 +48,7 @@ export interface Settings {
   readonly durability: Durability;
   /** Bound of Σ(key + value + 64) in a group; a command that would raise it past this is refused. */
   readonly quotaBytes: number;
-  /** Seeds the table's hash, so that nobody outside can aim at a bucket. 64 bits as 16 hex digits. */
+  /** Seeds the table's hash, so that clients cannot force collisions. 64 bits as 16 hex digits. */
   readonly tableSeed: string;
   readonly sessionsMax: number;
   /** A session unused for this long, in log time, ends. */
@@ -58,7 +58,7 @@ export interface Settings {
   readonly featureLevel: number;
 }
 
-/** One WAL record, in the order in which it must come back. */
+/** One WAL record. Recovery must return records in write order. */
 export type WalRecord =
   | {
       readonly kind: 'entry';
@@ -68,7 +68,7 @@ export type WalRecord =
       /** Header and body as in entry.ts. */
       readonly bytes: Uint8Array;
     }
-  /** Entries of `group` from `from` on are void. `term` is the term that voids them. */
+  /** Removes the entries of `group` from `from` on. `term` is the term of the truncation. */
   | {
       readonly kind: 'truncate';
       readonly group: GroupId;
@@ -93,7 +93,7 @@ export interface MissingEntry {
   readonly bodyCrc: number;
 }
 
-/** What the WAL gives back for one group after recovery. */
+/** The recovered WAL state of one group. */
 export interface RecoveredGroup {
   readonly group: GroupId;
   readonly hardState: HardState;
@@ -142,11 +142,11 @@ export const STATUS = {
   /** The sequence is below the session's floor: it was acknowledged before and is never re-applied. */
   SEQUENCE_BELOW_FLOOR: 20,
   SEQUENCE_BEYOND_WINDOW: 21,
-  /** Applied, now or earlier; its result was too large to keep, or to pass on. */
+  /** Applied, now or earlier, but its result was too large to keep or forward. */
   APPLIED_RESULT_DROPPED: 22,
   SESSIONS_FULL: 23,
   VALUE_TOO_LARGE: 24,
-  /** The bytes of the command make no sense to this version; refused by every replica alike. */
+  /** The command is not valid in this version. Every replica refuses it. */
   MALFORMED: 25,
   /** CONDITION_FAILED, now or earlier; the current value was too large to keep. */
   CONDITION_FAILED_VALUE_DROPPED: 26,
@@ -155,9 +155,9 @@ export type Status = (typeof STATUS)[keyof typeof STATUS];
 
 export const KEY_BYTES_MAX = 64 * 1024;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
-/** One entry's body: one largest command fits, and so does a turn's batch. */
+/** Limit on an entry's body. It fits the largest command, or a turn's batch. */
 export const ENTRY_BODY_BYTES_MAX = 16 * 1024 * 1024;
-/** What a key costs against the quota beyond its key and value. */
+/** Bytes charged to the quota per key, in addition to the key and value. */
 export const KEY_OVERHEAD_BYTES = 64;
 export const SESSION_WINDOW = 1024;
 export const SESSION_RESULT_BYTES_MAX = 4 * 1024;

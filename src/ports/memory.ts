@@ -4,6 +4,6 @@ import type { Scout } from '../base/scout.ts';
 export interface MemoryPort {
   /** A zeroed region of `bytes` bytes, at most 1 GiB. Throws when there is no memory. */
   allocate(bytes: number): Uint8Array;
-  /** Null: whoever wants memory near reads it itself. */
+  /** The native key lookup. If null, the caller prefetches memory by reading it. */
   readonly scout: Scout | null;
 }

@@ -1,9 +1,9 @@
 /**
  * The net port.
  *
- * Clients are byte streams. Peers are frames: each is handed over whole or not at all, and may be
- * lost, repeated or overtaken; Raft and SWIM need no more (TCP gives more, the simulator less).
- * A frame names its sender, its store and its cluster itself (core/protocol, peer frames).
+ * Client connections are byte streams. Peers exchange frames. A frame is delivered whole or not at
+ * all, and may be lost, duplicated or reordered. Raft and SWIM need no more (TCP guarantees more
+ * than the simulator). Each frame names its sender, store and cluster (core/protocol, peer frames).
  *
  * Types only.
  */
@@ -18,8 +18,8 @@ export interface NetPort {
   /** A SWIM datagram to a node's gossip port. */
   sendGossip(target: NodeId, datagram: Uint8Array): void;
   /**
-   * Whether bytes given to `send` are read until they have left, and so are frozen until then; else
-   * `send` has copied them.
+   * True if `send` keeps a reference to the bytes, which must not change until they are sent. False
+   * if `send` copies them.
    */
   readonly keepsBytes: boolean;
   /** Appends to the connection's outgoing stream. */
@@ -35,7 +35,7 @@ export interface NetPort {
 
 export type NetEvent =
   | { readonly kind: 'connected'; readonly connection: ConnectionId; readonly address: string }
-  /** The bytes are the port's: good until the turn that they came in for is over. */
+  /** The port owns the bytes. They are valid until the end of the turn that receives them. */
   | { readonly kind: 'received'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /**
    * The client has sent its FIN: nothing more comes, but it may still read. The connection stays
@@ -44,7 +44,7 @@ export type NetEvent =
   | { readonly kind: 'half-closed'; readonly connection: ConnectionId }
   /** The connection is gone; nothing more comes, nothing more can be sent. */
   | { readonly kind: 'closed'; readonly connection: ConnectionId }
-  /** What was unsent has been taken. */
+  /** All unsent bytes have been sent. */
   | { readonly kind: 'drained'; readonly connection: ConnectionId }
   | { readonly kind: 'peer-frame'; readonly bytes: Uint8Array }
   /** The link to a peer came up or went down; a link may flap without any frame lost. */

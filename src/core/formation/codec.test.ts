@@ -18,7 +18,7 @@ const statuses: fc.Arbitrary<Status> = fc.record({
 });
 
 describe('a status', () => {
-  test('is read as it was written', () => {
+  test('round-trips', () => {
     const check = (status: Status): void => {
       const bytes = encodeStatus(status);
       expect(bytes.length % 8).toBe(0);
@@ -40,7 +40,7 @@ describe('a status', () => {
     ['too short', WHOLE.slice(0, 24)],
     ['a word too long', `${WHOLE}0000000000000000`],
     ['no ids', '341200000900000001000000' + '00000000'],
-    ['ids that do not rise', WHOLE.replace('010002000300', '010003000200')],
+    ['ids out of order', WHOLE.replace('010002000300', '010003000200')],
     ['an id twice', WHOLE.replace('010002000300', '010001000300')],
     ['id zero', WHOLE.replace('010002000300', '000002000300')],
     ['a flag of 2', WHOLE.replace('0100030001', '0200030001')],
@@ -48,7 +48,7 @@ describe('a status', () => {
     expect(decodeStatus(fromHex(hex))).toBe(null);
   });
 
-  test('of noise is refused or read, and never throws', () => {
+  test('of random bytes never throws', () => {
     const check = (bytes: Uint8Array): void => {
       const status = decodeStatus(bytes);
       if (status !== null) expect(encodeStatus(status).length).toBe(bytes.length);

@@ -20,7 +20,7 @@ export function encodeStatus(status: Status): Uint8Array {
   return bytes;
 }
 
-/** Null: malformed. Ids must be rising, so that equal lists have equal bytes. */
+/** Returns null if malformed. Ids must ascend, so that equal lists have equal bytes. */
 export function decodeStatus(bytes: Uint8Array): Status | null {
   if (bytes.length < 16) return null;
   const count = getU16(bytes, 10);

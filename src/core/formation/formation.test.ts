@@ -6,9 +6,9 @@ import { formation } from './step.ts';
 
 const ANNOUNCE_MS = 100;
 
-const memberOf = (id: number, life = 1): Member => ({
+const memberOf = (id: number, generation = 1): Member => ({
   id: id as NodeId,
-  store: `${id}${life}`.padEnd(32, '0') as StoreId,
+  store: `${id}${generation}`.padEnd(32, '0') as StoreId,
 });
 
 interface Node {
@@ -19,7 +19,7 @@ interface Node {
   seekers: Member[];
 }
 
-/** Formation machines that hear each other at once, unless a test keeps them apart. */
+/** Formation machines with instant delivery, unless a test partitions them. */
 class Bench {
   readonly nodes = new Map<number, Node>();
   readonly queue: { from: Member; to: number; status: Status }[] = [];
@@ -31,9 +31,9 @@ class Bench {
   add(
     id: number,
     ids: readonly number[],
-    options: { life?: number; isEmpty?: boolean } = {},
+    options: { generation?: number; isEmpty?: boolean } = {},
   ): Node {
-    const member = memberOf(id, options.life ?? 1);
+    const member = memberOf(id, options.generation ?? 1);
     const config = {
       self: member,
       ids: ids as NodeId[],
@@ -72,7 +72,7 @@ class Bench {
     }
   }
 
-  /** Everyone announces once and hears the others. */
+  /** Every node announces once and receives the other announcements. */
   round(): void {
     this.now += ANNOUNCE_MS;
     for (const [id, { state }] of this.nodes) {
@@ -93,7 +93,7 @@ class Bench {
 const idOf = ({ member }: Node): number => member.id;
 
 describe('an empty node forms a cluster only if every peer says "empty, same list"', () => {
-  test('three of three: the lowest id forms it of exactly these members', () => {
+  test('three of three: the lowest id forms it with exactly these members', () => {
     const bench = new Bench();
     for (const id of [1, 2, 3]) bench.add(id, [3, 1, 2]);
     bench.rounds(2);
@@ -117,7 +117,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
     }
   });
 
-  test('one is silent: nobody forms anything, for ever', () => {
+  test('one is silent: no cluster ever forms', () => {
     for (const silent of [1, 2, 3]) {
       const bench = new Bench();
       for (const id of [1, 2, 3]) bench.add(id, [1, 2, 3]);
@@ -130,7 +130,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
     }
   });
 
-  test('one is not empty: it is a cluster already, or was', () => {
+  test('one is not empty: a cluster exists or existed', () => {
     for (const filled of [1, 2, 3]) {
       const bench = new Bench();
       for (const id of [1, 2, 3]) bench.add(id, [1, 2, 3], { isEmpty: id !== filled });
@@ -139,7 +139,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
     }
   });
 
-  test('lists differ: by a member more, a member less, another member', () => {
+  test('lists differ by an extra, a missing or a different member', () => {
     for (const other of [
       [1, 2, 3, 4],
       [2, 3],
@@ -154,7 +154,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
     }
   });
 
-  test('of a list that somebody answers for whom nobody named, that answer is nothing', () => {
+  test('a status from an unlisted node is ignored', () => {
     const bench = new Bench();
     bench.add(1, [1, 2]);
     bench.add(9, [1, 2, 9]);
@@ -171,7 +171,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
     expect(bench.sent).toBe(0);
   });
 
-  test('a node that holds something forms nothing, alone or not', () => {
+  test('a node with data never forms a cluster, alone or not', () => {
     const bench = new Bench();
     bench.add(7, [7], { isEmpty: false });
     bench.rounds(3);
@@ -179,7 +179,7 @@ describe('an empty node forms a cluster only if every peer says "empty, same lis
   });
 });
 
-describe('an answer counts for this life only', () => {
+describe('a reply counts only for this process run', () => {
   const status = (part: Partial<Status>): Status => ({
     nonce: 50,
     echo: 1,
@@ -189,7 +189,7 @@ describe('an answer counts for this life only', () => {
     ...part,
   });
 
-  test('a word said to a former life of ours does not', () => {
+  test('a reply to an earlier run is ignored', () => {
     const bench = new Bench();
     bench.add(1, [1, 2]);
     for (const echo of [0, 2, 99]) {
@@ -200,7 +200,7 @@ describe('an answer counts for this life only', () => {
     expect(bench.formed()).toEqual([1]);
   });
 
-  test('an old one is asked for again', () => {
+  test('a stale reply is requested again', () => {
     const bench = new Bench();
     bench.add(1, [1, 2, 3]);
     const ids = [1, 2, 3] as NodeId[];
@@ -212,7 +212,7 @@ describe('an answer counts for this life only', () => {
     expect(bench.formed()).toEqual([1]);
   });
 
-  test('the newest word of a peer counts: its store now, and whether it is empty now', () => {
+  test('the latest status of a peer gives its store and whether it is empty', () => {
     const bench = new Bench();
     bench.add(1, [1, 2, 3]);
     const ids = [1, 2, 3] as NodeId[];
@@ -224,7 +224,7 @@ describe('an answer counts for this life only', () => {
     expect(bench.nodes.get(1)!.formed).toEqual([memberOf(1), memberOf(2, 2), memberOf(3)]);
   });
 
-  test('a peer that restarted is heard anew', () => {
+  test('a restarted peer is heard again', () => {
     const bench = new Bench();
     for (const id of [1, 2, 3]) bench.add(id, [1, 2, 3]);
     bench.deaf.add(1);
@@ -235,7 +235,7 @@ describe('an answer counts for this life only', () => {
     expect(bench.formed()).toEqual([1]);
   });
 
-  test('one’s own words that come back are nothing', () => {
+  test('a node ignores its own messages', () => {
     const bench = new Bench();
     bench.add(1, [1, 2]);
     bench.step(1, { kind: 'status', from: memberOf(1), status: status({}) });
@@ -244,12 +244,12 @@ describe('an answer counts for this life only', () => {
 });
 
 describe('talk', () => {
-  test('two empty nodes that know each other do not answer answers for ever', () => {
+  test('two empty nodes that know each other do not reply to replies forever', () => {
     const bench = new Bench();
     bench.add(1, [1, 2, 3]);
     bench.add(2, [1, 2, 3]);
     bench.rounds(20);
-    // Two announcements a round and node, and at most one answer each until they know each other.
+    // Two announcements per round and node, and at most one reply each until they know each other.
     expect(bench.sent).toBeLessThanOrEqual(20 * 2 * 2 + 4);
   });
 
@@ -262,7 +262,7 @@ describe('talk', () => {
     expect(out.seekers).toEqual([memberOf(9)]);
   });
 
-  test('a node falls silent when it has a seat, and speaks again when it has lost it', () => {
+  test('a node stops announcing when it is a member, and resumes when it no longer is', () => {
     const bench = new Bench();
     bench.add(2, [1, 2]);
     const { state } = bench.nodes.get(2)!;
@@ -280,19 +280,19 @@ describe('talk', () => {
     expect(state.isEmpty).toBe(false);
   });
 
-  test('who lost its disk is heard as a seeker, and never forms a second cluster', () => {
+  test('a node that lost its disk asks to join, and never forms a second cluster', () => {
     const bench = new Bench();
     for (const id of [2, 3]) {
       bench.add(id, [1, 2, 3], { isEmpty: false });
       bench.step(id, { kind: 'seat', isSeated: true });
     }
-    bench.add(1, [1, 2, 3], { life: 2 });
+    bench.add(1, [1, 2, 3], { generation: 2 });
     bench.rounds(30);
     expect(bench.formed()).toEqual([]);
     expect(bench.nodes.get(2)!.seekers[0]).toEqual(memberOf(1, 2));
   });
 
-  test('a word once said is not taken back: after "filled" a node is never empty again', () => {
+  test('after "filled" a node never reports empty again', () => {
     const bench = new Bench();
     bench.add(2, [1, 2]);
     bench.step(2, { kind: 'filled' });

@@ -1,9 +1,9 @@
 /**
- * Forming a cluster out of empty stores (docs/architecture.md, "Identity").
+ * Bootstraps a cluster from empty stores (docs/architecture.md, "Identity").
  *
- * An empty node tells its peers that it is empty and which ids its list has. If every peer of the
- * list answers "empty, same list", the lowest id forms the cluster. An answer counts only if it
- * echoes this boot's nonce: a word said to a former life, or still on its way since then, does not.
+ * An empty node tells its peers that it is empty and which ids are in its list. If every listed
+ * peer replies "empty, same list", the lowest id forms the cluster. A reply counts only if it
+ * echoes this boot's nonce, so delayed replies to an earlier process run are ignored.
  */
 import type { Millis, NodeId } from '../../base/units.ts';
 import type { Member } from '../types.ts';
@@ -19,15 +19,15 @@ export interface FormationConfig {
   readonly isEmpty: boolean;
 }
 
-/** What a node says of itself. */
+/** The status that a node announces. */
 export interface Status {
   readonly nonce: number;
   /** The receiver's nonce as the sender last heard it; 0 if never. */
   readonly echo: number;
   readonly isEmpty: boolean;
-  /** The sender has no seat in the cluster's configuration as far as it knows, and wants one. */
+  /** The sender is not a member as far as it knows, and wants to join. */
   readonly isSeeking: boolean;
-  /** Sorted. Of the address list; where there is a cluster already, of its members. */
+  /** Sorted ids of the address list, or of the members if a cluster already exists. */
   readonly ids: readonly NodeId[];
 }
 
@@ -43,7 +43,7 @@ export interface FormationState {
   readonly ids: readonly NodeId[];
   isEmpty: boolean;
   isSeeking: boolean;
-  /** The newest word of each peer, by id. */
+  /** The latest status of each peer, by id. */
   heard: Map<NodeId, Heard>;
   nextAnnounce: Millis;
 }
@@ -51,17 +51,17 @@ export interface FormationState {
 export type FormationEvent =
   | { readonly kind: 'tick' }
   | { readonly kind: 'status'; readonly from: Member; readonly status: Status }
-  /** The store holds something now: the word "empty" is never said again. */
+  /** The store has data now. The node never reports "empty" again. */
   | { readonly kind: 'filled' }
-  /** Whether the configurations that we know of name our store. */
+  /** Whether the known configurations include our store. */
   | { readonly kind: 'seat'; readonly isSeated: boolean };
 
 export class FormationOut {
-  /** Statuses to send: to a member, or to whoever has that id (`store` null). */
+  /** Statuses to send, addressed by node id. */
   statuses: { to: NodeId; status: Status }[] = [];
-  /** Not empty: form a cluster of exactly these members, sorted by id. */
+  /** If not empty: form a cluster of exactly these members, sorted by id. */
   form: Member[] = [];
-  /** Peers that were just heard to want a seat: a leader may take one for a replacement. */
+  /** Peers that just asked to join. A leader may add one as a replacement. */
   seekers: Member[] = [];
 
   clear(): void {

@@ -1,4 +1,4 @@
-/** Formation as a pure machine: who may write entry 1. See state.ts for the rule. */
+/** Formation as a pure machine: decides which node writes entry 1. See state.ts for the rule. */
 import { unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../base/units.ts';
 import type { Core } from '../core.ts';
@@ -74,7 +74,7 @@ function receive(
   const isListed = state.ids.includes(from.id);
   if (isListed) state.heard.set(from.id, { member: from, status, at: now });
   if (status.isSeeking) out.seekers.push(from);
-  // Who is empty and has not heard this life of ours yet asks for an answer by being so.
+  // An empty peer that has not seen this run's nonce needs a reply.
   const isAsking = status.isEmpty && status.echo !== state.config.nonce;
   if (isAsking || !state.isEmpty) reply(state, from.id, status, out);
   decide(state, now, out);
@@ -86,7 +86,7 @@ function reply(state: FormationState, to: NodeId, asked: Status, out: FormationO
   out.statuses.push({ to, status });
 }
 
-/** An answer older than this many announcements is asked for again before it counts. */
+/** A reply expires after this many announcements and must be requested again. */
 const FRESH_ANNOUNCEMENTS = 4;
 
 function decide(state: FormationState, now: Millis, out: FormationOut): void {

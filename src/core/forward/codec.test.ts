@@ -32,7 +32,7 @@ describe('a forwarded request', () => {
     count: u32,
   });
 
-  test('is read as it was written', () => {
+  test('round-trips', () => {
     const check = (request: ForwardRequest): void => {
       const head = encodeRequestHead(request);
       expect(head.length).toBe(REQUEST_HEAD_BYTES);
@@ -48,7 +48,7 @@ describe('a forwarded request', () => {
     expect(toHex(encodeRequestHead(request))).toBe(words.join(''));
   });
 
-  test('with a number beyond 2^53 - 1 is none', () => {
+  test('with a number beyond 2^53 - 1 is rejected', () => {
     for (let word = 0; word < 4; word++) {
       const head = new Uint8Array(REQUEST_HEAD_BYTES);
       putU32(head, word * 8 + 4, 0x20_0000);
@@ -57,7 +57,7 @@ describe('a forwarded request', () => {
   });
 });
 
-describe('an answer', () => {
+describe('a reply', () => {
   const rows = fc.array(
     fc.record({
       kind: fc.constantFrom(...Object.values(ROW_KIND)),
@@ -68,7 +68,7 @@ describe('an answer', () => {
     { maxLength: 6 },
   );
 
-  test('is read as it was written, row by row', () => {
+  test('round-trips row by row', () => {
     const check = (
       reply: Omit<ForwardReply, 'count'>,
       written: typeof rows extends fc.Arbitrary<infer R> ? R : never,
@@ -104,7 +104,7 @@ describe('an answer', () => {
     expect(toHex(bytes)).toBe(`${head}0001000003000000${'09'.padEnd(16, '0')}6162630000000000`);
   });
 
-  test('a row is refused that does not end, is of no kind, or has too large a revision', () => {
+  test('a row is rejected if it is truncated, of unknown kind, or has too large a revision', () => {
     const row = { kind: ROW_KIND.REFUSED, status: 0, revision: 1 };
     const bytes = new Uint8Array(replyRowBytes(5));
     expect(writeReplyRow(bytes, 0, row, new Uint8Array(5))).toBe(24);
@@ -122,7 +122,7 @@ describe('an answer', () => {
     expect(readReplyRow(long, 0, long.length, newRow())).toBe(-1);
   });
 
-  test('noise never throws', () => {
+  test('random bytes never throw', () => {
     const check = (bytes: Uint8Array): void => {
       readRequestHead(bytes, 0, bytes.length);
       readReplyHead(bytes, 0, bytes.length);
@@ -132,7 +132,7 @@ describe('an answer', () => {
     fc.assert(fc.property(fc.uint8Array({ maxLength: 120 }), check), { seed: 3, numRuns: 2000 });
   });
 
-  test('requests and answers have types of their own', () => {
+  test('requests and replies have distinct types', () => {
     expect(FORWARD_TYPE.REQUEST).not.toBe(FORWARD_TYPE.REPLY);
   });
 });

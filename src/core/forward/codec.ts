@@ -1,18 +1,19 @@
 /**
- * Requests that a follower passes on to the leader, and the leader's answers: bodies of messages on
+ * Requests that a follower forwards to the leader, and the leader's replies: bodies of messages on
  * the FORWARD channel. Little-endian, 8-byte aligned.
  *
  *   request   0 u64 nonce · 8 u64 term · 16 u64 sequence · 24 u64 lowest unanswered sequence
  *            32 u32 command count · 36 u32 zero · 40 the commands (command.ts), in order
  *   reply     0 u64 nonce · 8 u64 term · 16 u64 sequence · 24 u32 row count · 28 u32 zero
  *            32 rows: u8 kind · u8 status · u16 zero · u32 bytes · u64 revision · bytes, padded to 8
- *   question  how far the leader is: a request's head with the question's number as its sequence
- *   progress  its answer, a head of the same shape: the last sequence that was taken up, the lowest one
+ *   question  asks for progress: a request's head with the question's number as its sequence
+ *   progress  its answer, a head of the same shape: the last sequence that was accepted, the lowest
+ *   one
  *             that the leader has not answered, and for the count the question's number.
  *             With nonce 0 it carries the leader's address instead (leader-address.ts); with nonce 1
  *             it asks the follower to pause its writers for `count` ms. Older versions ignore both
  *
- * A stream is (sender's store, nonce of its boot, group, term of the leader it speaks to); its
+ * A stream is (sender's store, nonce of its boot, group, term of the target leader); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.
  * A row's kind: 0 a result with its value, 1 refused with an error code in its bytes, 2 unknown.
  */
@@ -20,9 +21,9 @@ import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/by
 
 export const FORWARD_TYPE = { REQUEST: 1, REPLY: 2, QUESTION: 3, PROGRESS: 4 } as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
-/** No stream has it: a boot's nonce is at least 1. */
+/** No stream has this nonce, because a boot's nonce is at least 1. */
 export const PAUSE_NONCE = 1;
-/** Commands in one request: as many answers with a number or a code fit into one frame. */
+/** Commands per request. This many replies with a number or an error code fit in one frame. */
 export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;
 export const REPLY_HEAD_BYTES = 32;
@@ -87,7 +88,7 @@ export function writeReplyHead(bytes: Uint8Array, reply: ForwardReply): void {
 
 export const replyRowBytes = (valueBytes: number): number => align8(ROW_HEAD_BYTES + valueBytes);
 
-/** Writes a row at `at`; answers where the next one begins. */
+/** Writes a row at `at`. Returns the offset of the next row. */
 export function writeReplyRow(
   bytes: Uint8Array,
   at: number,
@@ -112,7 +113,7 @@ export function readReplyHead(bytes: Uint8Array, at: number, end: number): Forwa
   };
 }
 
-/** Reads the row at `at`; answers where the next one begins, or -1 for a malformed one. */
+/** Reads the row at `at`. Returns the offset of the next row, or -1 if it is malformed. */
 export function readReplyRow(bytes: Uint8Array, at: number, end: number, row: ReplyRow): number {
   if (end - at < ROW_HEAD_BYTES || !isSafeU64(bytes, at + 8)) return -1;
   row.kind = bytes[at]!;

@@ -59,42 +59,42 @@ class Bench {
     return this.step({ kind: 'doubt', chain, leader: leader === null ? null : member(leader) });
   }
 
-  /** Where a majority last had our chain, and where somebody has another one. */
+  /** The confirmed index and the disputed index. */
   standing(): [number, number] {
     const { confirmed, disputedIndex } = this.state;
     return [confirmed?.index ?? 0, disputedIndex];
   }
 }
 
-const told = ({ messages }: HashesOut): string[] =>
+const sentMessages = ({ messages }: HashesOut): string[] =>
   messages.map(({ to, type, chain }) => `${type} to ${to.id}: ${chain.low} at ${chain.index}`);
 
 describe('a leader', () => {
-  test('asks every member about what it has applied, and about nothing judged again', () => {
+  test('asks every member about its applied index, and does not repeat a decided check', () => {
     const bench = new Bench();
-    expect(told(bench.ask(at(7, 5)))).toEqual(['1 to 2: 5 at 7', '1 to 3: 5 at 7']);
+    expect(sentMessages(bench.ask(at(7, 5)))).toEqual(['1 to 2: 5 at 7', '1 to 3: 5 at 7']);
     bench.answer(2, at(7, 5));
     expect(bench.ask(at(7, 5)).messages).toEqual([]);
     expect(bench.ask(at(8, 6)).messages.length).toBe(2);
   });
 
-  test('asks those again who were silent, until there is a majority', () => {
+  test('asks silent members again until there is a majority', () => {
     const bench = new Bench(voting(1, 2, 3, 4));
     bench.ask(at(7, 5));
     bench.answer(2, at(7, 5));
-    expect(told(bench.ask(at(7, 5)))).toEqual(['1 to 3: 5 at 7', '1 to 4: 5 at 7']);
+    expect(sentMessages(bench.ask(at(7, 5)))).toEqual(['1 to 3: 5 at 7', '1 to 4: 5 at 7']);
     bench.answer(3, at(7, 5));
     expect(bench.ask(at(7, 5)).messages).toEqual([]);
   });
 
-  test('whose chain has changed at the same index asks anew', () => {
+  test('starts a new check if its chain changed at the same index', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     bench.answer(2, at(7, 5));
-    expect(told(bench.ask(at(7, 6)))).toEqual(['1 to 2: 6 at 7', '1 to 3: 6 at 7']);
+    expect(sentMessages(bench.ask(at(7, 6)))).toEqual(['1 to 2: 6 at 7', '1 to 3: 6 at 7']);
   });
 
-  test('asks at once when somebody wants to be judged beyond the last question', () => {
+  test('asks at once when a replica reports an index beyond the last check', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     const { configuration } = bench;
@@ -104,28 +104,32 @@ describe('a leader', () => {
     expect(bench.step(tick).messages.length).toBe(2);
   });
 
-  test('does not ask while its chain is no witness', () => {
+  test('does not ask while its chain is not comparable', () => {
     expect(new Bench().ask(null).messages).toEqual([]);
   });
 
-  test('tells everyone who answered what the majority has, once, and late ones too', () => {
+  test('sends the verdict once to every responder, including late ones', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     for (const id of [2, 3]) {
       const out = bench.answer(id, at(7, 5));
-      expect([told(out), out.minority, out.mismatches]).toEqual([[`3 to ${id}: 5 at 7`], null, 0]);
+      expect([sentMessages(out), out.minority, out.mismatches]).toEqual([
+        [`3 to ${id}: 5 at 7`],
+        null,
+        0,
+      ]);
       expect(bench.answer(id, at(7, 5)).messages).toEqual([]);
     }
   });
 
-  test('tells nobody anything before there is a majority', () => {
+  test('sends no verdict before there is a majority', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     expect(bench.answer(2, at(7, 9)).messages).toEqual([]);
-    expect(told(bench.answer(3, at(7, 5)))).toEqual(['3 to 2: 5 at 7', '3 to 3: 5 at 7']);
+    expect(sentMessages(bench.answer(3, at(7, 5)))).toEqual(['3 to 2: 5 at 7', '3 to 3: 5 at 7']);
   });
 
-  test('is confirmed by a majority, and disputed from the first other answer until then', () => {
+  test('is disputed from the first differing response until a majority confirms it', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     expect(bench.standing()).toEqual([0, 0]);
@@ -139,14 +143,14 @@ describe('a leader', () => {
     expect(bench.standing()).toEqual([8, 0]);
   });
 
-  test('that is the only voter is its own majority, and judges its learners', () => {
+  test('that is the only voter is its own majority, and checks its learners', () => {
     const bench = new Bench({ ...voting(1), learners: [member(2)] });
-    expect(told(bench.ask(at(7, 5)))).toEqual(['1 to 2: 5 at 7']);
+    expect(sentMessages(bench.ask(at(7, 5)))).toEqual(['1 to 2: 5 at 7']);
     expect(bench.standing()).toEqual([7, 0]);
-    expect(told(bench.answer(2, at(7, 9)))).toEqual(['3 to 2: 5 at 7']);
+    expect(sentMessages(bench.answer(2, at(7, 9)))).toEqual(['3 to 2: 5 at 7']);
   });
 
-  test('yields to a majority that has another state than its own', () => {
+  test('yields to a majority with a different state', () => {
     const bench = new Bench();
     bench.ask(at(7, 5));
     expect(bench.answer(2, at(7, 9)).minority).toBe(null);
@@ -155,7 +159,7 @@ describe('a leader', () => {
     expect(out.mismatches).toBe(1);
   });
 
-  test('takes two of five for no majority, whoever is silent', () => {
+  test('does not count two of five as a majority when others are silent', () => {
     const bench = new Bench(voting(1, 2, 3, 4, 5));
     bench.ask(at(7, 5));
     bench.answer(2, at(7, 5));
@@ -170,7 +174,7 @@ describe('a leader', () => {
     expect(bench.answer(2, at(7, 5)).messages).toEqual([]);
     expect(bench.answer(5, at(7, 5)).messages).toEqual([]);
     expect(bench.standing()).toEqual([0, 7]);
-    expect(told(bench.answer(6, at(7, 5)))[0]).toBe('3 to 4: 5 at 7');
+    expect(sentMessages(bench.answer(6, at(7, 5)))[0]).toBe('3 to 4: 5 at 7');
     expect(bench.standing()).toEqual([7, 0]);
   });
 
@@ -186,7 +190,7 @@ describe('a leader', () => {
     expect(bench.state.tiedIndex).toBe(0);
   });
 
-  test('counts nobody twice, and no answer to an older question', () => {
+  test('ignores duplicate responses and responses to an older check', () => {
     const bench = new Bench(voting(1, 2, 3, 4, 5));
     bench.ask(at(7, 5));
     bench.answer(2, at(7, 9));
@@ -195,7 +199,7 @@ describe('a leader', () => {
     expect(bench.state.inquest!.testimonies.length).toBe(2);
   });
 
-  test('deposed forgets what it asked', () => {
+  test('drops its check when it steps down', () => {
     const bench = new Bench(voting(1, 2));
     bench.ask(at(7, 5));
     bench.answer(2, at(7, 9));
@@ -206,27 +210,29 @@ describe('a leader', () => {
 });
 
 describe('a replica', () => {
-  test('answers at once where it stands at the index', () => {
+  test('responds at once if it is at the index', () => {
     const out = new Bench().hear(HASH_TYPE.CHAIN, 2, at(7, 5), at(7, 9));
-    expect(told(out)).toEqual(['2 to 2: 9 at 7']);
+    expect(sentMessages(out)).toEqual(['2 to 2: 9 at 7']);
     expect(out.minority).toBe(null);
   });
 
-  test('that is behind answers when it gets there, once', () => {
+  test('that is behind responds once, when it reaches the index', () => {
     const bench = new Bench();
     expect(bench.hear(HASH_TYPE.CHAIN, 2, at(7, 5), at(6, 4)).messages).toEqual([]);
     expect(bench.step({ kind: 'applied', chain: at(6, 4) }).messages).toEqual([]);
-    expect(told(bench.step({ kind: 'applied', chain: at(7, 5) }))).toEqual(['2 to 2: 5 at 7']);
+    expect(sentMessages(bench.step({ kind: 'applied', chain: at(7, 5) }))).toEqual([
+      '2 to 2: 5 at 7',
+    ]);
     expect(bench.step({ kind: 'applied', chain: at(7, 5) }).messages).toEqual([]);
   });
 
-  test('that has passed the index, or is no witness, is silent', () => {
+  test('is silent if it has passed the index or its chain is not comparable', () => {
     const bench = new Bench();
     expect(bench.hear(HASH_TYPE.CHAIN, 2, at(7, 5), at(8, 4)).messages).toEqual([]);
     expect(bench.hear(HASH_TYPE.CHAIN, 2, at(9, 5), null).messages).toEqual([]);
   });
 
-  test('is in the minority by a verdict on what it answered, and by no other', () => {
+  test('is put in the minority only by a verdict on its own response', () => {
     const bench = new Bench();
     bench.hear(HASH_TYPE.CHAIN, 2, at(7, 5), at(7, 9));
     expect(bench.hear(HASH_TYPE.VERDICT, 2, at(6, 5)).minority).toBe(null);
@@ -243,7 +249,7 @@ describe('a replica', () => {
     expect(bench.standing()).toEqual([7, 0]);
   });
 
-  test('is disputed by a leader with another chain, until a majority has its own', () => {
+  test('is disputed by a leader with a different chain, until a majority confirms it', () => {
     const bench = new Bench();
     bench.hear(HASH_TYPE.CHAIN, 2, at(7, 9), at(7, 5));
     expect(bench.standing()).toEqual([0, 7]);
@@ -251,13 +257,13 @@ describe('a replica', () => {
     expect(bench.standing()).toEqual([7, 0]);
   });
 
-  test('that doubts its state tells its leader where it stands, unasked', () => {
+  test('that doubts its state sends its chain to the leader without a request', () => {
     const bench = new Bench();
-    expect(told(bench.doubt(at(7, 5), 2))).toEqual(['2 to 2: 5 at 7']);
+    expect(sentMessages(bench.doubt(at(7, 5), 2))).toEqual(['2 to 2: 5 at 7']);
     expect(bench.doubt(at(7, 5), null).messages).toEqual([]);
   });
 
-  test('with another state is confirmed as far as that goes, and heeds no verdict on the old one', () => {
+  test('treats an installed state as confirmed, and ignores verdicts on the old one', () => {
     const bench = new Bench();
     bench.hear(HASH_TYPE.CHAIN, 2, at(9, 5), at(9, 7));
     bench.step({ kind: 'installed', chain: at(8, 4) });
@@ -265,7 +271,7 @@ describe('a replica', () => {
     expect(bench.hear(HASH_TYPE.VERDICT, 2, at(9, 5)).minority).toBe(null);
   });
 
-  test('is confirmed in all that came before, but not in what has changed since', () => {
+  test('is confirmed for all earlier indices, but not for later changes', () => {
     const { state } = new Bench();
     state.confirmed = at(7, 5);
     const chains = [at(6, 1), at(7, 5), at(7, 6), at(8, 7)];
@@ -282,7 +288,7 @@ describe('a chain on the wire', () => {
     expect(decodeChain(encodeChain(chain))).toEqual(chain);
   });
 
-  test('is refused if it is cut or out of range', () => {
+  test('is rejected if it is truncated or out of range', () => {
     expect(decodeChain(new Uint8Array(15))).toBe(null);
     expect(decodeChain(new Uint8Array(16).fill(0xff))).toBe(null);
   });

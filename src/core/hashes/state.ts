@@ -1,10 +1,10 @@
 /**
- * Nouns of comparing state hashes: the leader tells its chain at an applied index, each replica
- * answers with its own at the same index, and the majority of all voters is right.
+ * Types for comparing state hashes. The leader sends its hash chain at an applied index, and each
+ * replica responds with its own at that index. The majority of all voters decides.
  *
- *   leader: CHAIN(index) ─▶ replicas: ANSWER(index) ─▶ leader: majority? ─▶ VERDICT to those
+ *   leader: CHAIN(index) ─▶ replicas: ANSWER(index) ─▶ leader: majority? ─▶ VERDICT to responders
  *
- * An *inquest* is one such question. A chain stands for the whole history up to its index.
+ * A *hash check* is one such round. A chain covers the whole history up to its index.
  */
 import type { LogIndex, Millis } from '../../base/units.ts';
 import type { Configuration, Member } from '../types.ts';
@@ -17,31 +17,29 @@ export interface ChainAt {
 
 export interface HashesConfig {
   readonly self: Member;
-  /** Between two inquests of a leader. */
+  /** Interval between a leader's hash checks. */
   readonly askMs: number;
 }
 
 export interface Testimony {
   readonly member: Member;
   readonly chain: ChainAt;
-  /** It has heard the verdict. */
+  /** Whether the verdict was sent to this member. */
   isTold: boolean;
 }
 
 export type HashesEvent =
-  /** Only while we lead. `applied`: null while our own chain is no witness. */
+  /** Leader only. `applied` is null while our chain is not comparable. */
   | {
       readonly kind: 'tick';
       readonly applied: ChainAt | null;
       readonly configuration: Configuration;
     }
-  /** We lead no more. */
+  /** This node stepped down. */
   | { readonly kind: 'deposed' }
   /** The entry that `awaited` names was applied. */
   | { readonly kind: 'applied'; readonly chain: ChainAt }
-  /**
-   * We want to know soon whether a majority has our state. `leader`: null if it is us, or unknown.
-   */
+  /** Requests an early check of our state. `leader` is null if it is this node or unknown. */
   | { readonly kind: 'doubt'; readonly chain: ChainAt; readonly leader: Member | null }
   /** Our state was replaced by one that a majority had. */
   | { readonly kind: 'installed'; readonly chain: ChainAt }
@@ -50,7 +48,7 @@ export type HashesEvent =
       readonly from: Member;
       readonly type: number;
       readonly chain: ChainAt;
-      /** Our own, now; null while it is no witness. */
+      /** Our current chain; null while it is not comparable. */
       readonly applied: ChainAt | null;
       readonly configuration: Configuration;
     };
@@ -63,9 +61,9 @@ export interface OutgoingChain {
 
 export interface HashesOut {
   messages: OutgoingChain[];
-  /** Our state is not the majority's at this chain's index. */
+  /** Set if our state differs from the majority's at this chain's index. */
   minority: ChainAt | null;
-  /** Chains that were seen to differ from the majority's, or from each other. */
+  /** Number of chains found to differ from the majority's, or from each other. */
   mismatches: number;
 }
 
@@ -76,24 +74,26 @@ export function newHashesOut(): HashesOut {
 export interface HashesState {
   readonly config: HashesConfig;
   askAt: Millis;
-  /** What the leader that we are asked last, and what it was told; ourselves included. */
+  /** As leader: the latest hash check and its responses, including our own. */
   inquest: { readonly chain: ChainAt; readonly testimonies: Testimony[]; isJudged: boolean } | null;
-  /** Of the leader that asked us: its chain, where ours is wanted. */
+  /** The leader's pending request. We respond when we reach the index of its chain. */
   awaited: { readonly chain: ChainAt; readonly from: Member } | null;
-  /** What we answered last. */
+  /** Our last response. */
   answered: ChainAt | null;
   /** The index at which voters differ and none has a majority; 0: none. */
   tiedIndex: LogIndex;
   /** Our newest chain that a majority is known to have had. */
   confirmed: ChainAt | null;
-  /** Somebody had another chain than we, and no majority has had ours since; 0: nobody. */
+  /**
+   * The index at which a peer's chain differed from ours, until a majority confirms ours; else 0.
+   */
   disputedIndex: LogIndex;
 }
 
 export const sameChain = (left: ChainAt, right: ChainAt): boolean =>
   left.low === right.low && left.high === right.high;
 
-/** Whether a majority had our state as of `chain`. What is confirmed later speaks for all before. */
+/** Whether a majority had our state as of `chain`. A confirmation covers all earlier indices. */
 export function isConfirmed({ confirmed }: HashesState, chain: ChainAt): boolean {
   if (confirmed === null || confirmed.index < chain.index) return false;
   return confirmed.index > chain.index || sameChain(confirmed, chain);

@@ -1,16 +1,15 @@
 /**
- * State hashes as a pure machine (docs/protocol/state-hash.md).
+ * State hash comparison as a pure machine (docs/protocol/state-hash.md).
  *
- * 1. Chains are compared at one index only: a replica answers when it has applied exactly that, and
- *    is silent about an index it has passed.
- * 2. The majority of *all* voters decides, not of those who answered; in a joint configuration both
- *    majorities. Whoever differs from it, the leader itself included, is wrong.
- * 3. When all voters have answered and no chain has a majority, nobody can say who is right: a tie.
- *    It lasts until an inquest finds a majority.
- * 4. The leader's word is not enough: it may be the one that is wrong.
- * 5. Everyone who answered hears the verdict, so that a replica knows how far its state is confirmed,
- *    and not only that it is wrong.
- * 6. An answer beyond what was asked about is a wish to be judged: the next question comes at once.
+ * 1. Chains are compared only at the same index. A replica responds when it has applied exactly
+ *    that index. It does not respond if it has passed it.
+ * 2. The majority of *all* voters decides, not of the responders. A joint configuration needs both
+ *    majorities. Any replica that differs from the majority is wrong, even the leader.
+ * 3. If all voters respond and no chain has a majority, the result is a tie. It lasts until a hash
+ *    check finds a majority.
+ * 4. The leader's chain alone proves nothing: the leader may be the faulty replica.
+ * 5. Every responder gets the verdict, so a correct replica learns how far its state is confirmed.
+ * 6. A response beyond the checked index requests a new check, which starts at once.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import type { Millis } from '../../base/units.ts';
@@ -42,7 +41,7 @@ export const hashes: Core<HashesConfig, HashesState, HashesEvent, HashesOut> = {
     disputedIndex: ZERO_INDEX,
   }),
   step,
-  /** Whoever leads ticks by its own clock. */
+  /** The leader's driver schedules the ticks. */
   deadline: () => NEVER,
   check: checkHashes,
 };
@@ -88,7 +87,8 @@ function ask(
   if (applied === null) return;
   const { inquest, config } = state;
   const isAsked = inquest?.chain.index === applied.index && sameChain(inquest.chain, applied);
-  // Nothing new was applied: the last answers still stand. Who was silent may not have been asked.
+  // Nothing new was applied, so the responses remain valid. Silent members may have missed the
+  // request.
   if (isAsked && inquest.isJudged) return;
   if (!isAsked) {
     const testimonies = [{ member: config.self, chain: applied, isTold: false }];
@@ -124,7 +124,7 @@ function receive(state: HashesState, event: MessageEvent, now: Millis, out: Hash
 const isBeyond = ({ inquest }: HashesState, { index }: ChainAt): boolean =>
   inquest !== null && index > inquest.chain.index;
 
-/** Our chain where it was asked for; passed by, as by a snapshot, it is not told any more. */
+/** Responds at the requested index. Drops the request if we passed it, as after a snapshot. */
 function answerAwaited(state: HashesState, chain: ChainAt, out: HashesOut): void {
   const { awaited } = state;
   if (awaited === null || chain.index < awaited.chain.index) return;
@@ -139,12 +139,12 @@ function answer(state: HashesState, to: Member, chain: ChainAt, out: HashesOut):
   out.messages.push({ to, type: HASH_TYPE.ANSWER, chain });
 }
 
-/** Somebody has another chain than ours: one of us is wrong. */
+/** A peer's chain differs from ours, so one of the two is wrong. */
 function dispute(state: HashesState, ours: ChainAt): void {
   if (!isConfirmed(state, ours)) state.disputedIndex = ours.index;
 }
 
-/** What the majority's chain says of ours at the same index. */
+/** Compares our chain with the majority's at the same index. */
 function heed(state: HashesState, ours: ChainAt, majority: ChainAt, out: HashesOut): void {
   if (!sameChain(ours, majority)) {
     out.minority = majority;
@@ -206,10 +206,10 @@ function isTied(state: HashesState, { voters, outgoing }: Configuration): boolea
   return [...voters, ...outgoing].every((voter) => chainOf(state, voter) !== null);
 }
 
-/** Everyone who answered is told, once; those who answer later are told then. */
+/** Sends the verdict to each responder once. Late responders get it when they respond. */
 function judge(state: HashesState, majority: ChainAt, out: HashesOut): void {
   const { inquest, config } = state;
-  assert(inquest !== null, 'internal', 'a verdict without an inquest');
+  assert(inquest !== null, 'internal', 'a verdict without a hash check');
   state.tiedIndex = ZERO_INDEX;
   inquest.isJudged = true;
   for (const testimony of inquest.testimonies) {

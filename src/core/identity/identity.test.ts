@@ -34,7 +34,7 @@ class Bench {
     for (const submission of this.out.submissions) this.disk.submit(submission);
   }
 
-  /** Completes up to `limit` operations; then whoever crashes the disk may. */
+  /** Completes up to `limit` operations, so that the caller can crash the disk there. */
   run(limit = 100): this {
     for (let left = limit; left > 0 && this.disk.inFlight.length > 0; left--) {
       this.step({ kind: 'disk', completion: this.disk.complete() });
@@ -75,7 +75,7 @@ describe('formatting', () => {
     }
   });
 
-  test('files that are no data do not matter', () => {
+  test('files other than data files are ignored', () => {
     const bench = new Bench();
     bench.disk.put('lock', new Uint8Array(0));
     expect(bench.open().out.identity).not.toBe(null);
@@ -96,7 +96,7 @@ describe('formatting', () => {
     }
   });
 
-  test('an identity read from the cache of a dead process is made durable first', () => {
+  test('an identity that a crashed process left in the page cache is synced first', () => {
     const bench = new Bench();
     bench.step({ kind: 'open', storeWords: [1, 2, 3, 4] });
     bench.run(4);
@@ -134,14 +134,14 @@ describe('opening', () => {
     );
   });
 
-  test('a file of another length is not ours', () => {
+  test('a file of the wrong length is rejected', () => {
     for (const bytes of [new Uint8Array(0), whole.slice(0, 511), new Uint8Array(513)]) {
       const bench = new Bench(withFile(bytes)).open();
       expect(bench.out.failed?.code).toBe('DATA_DIR_FOREIGN');
     }
   });
 
-  test('a bad read is repeated past the cache', () => {
+  test('a bad read is retried, bypassing the cache', () => {
     const bench = new Bench(withFile(whole));
     bench.disk.corruptRead = (bytes) => bytes.fill(0);
     expect(bench.open().out.identity?.clusterId).toBe(CLUSTER);
@@ -154,7 +154,7 @@ describe('opening', () => {
     expect(new Bench(withFile(bytes)).open().out.failed?.code).toBe('DATA_DIR_TOO_NEW');
   });
 
-  test('an error of the disk stops the node', () => {
+  test('a disk error stops the node', () => {
     const bench = new Bench(withFile(whole));
     bench.disk.failNext = { kind: 'read', code: 'EIO' };
     expect(bench.open().out.failed?.code).toBe('DISK_FAILED');
@@ -163,7 +163,7 @@ describe('opening', () => {
 });
 
 describe('adopting a cluster', () => {
-  test('is for life: the same id is fine, another one is refused', () => {
+  test('is permanent: the same id is accepted, another is refused', () => {
     const bench = new Bench().open().adopt(CLUSTER);
     expect(bench.out.identity).toBe(null);
     bench.adopt(OTHER);
@@ -193,7 +193,7 @@ describe('adopting a cluster', () => {
   });
 });
 
-test('the file of an earlier version is told that the log has begun, and keeps its id', () => {
+test('the file of an earlier version gains the log flag and keeps its id', () => {
   const disk = new SmallDisk();
   const member = { nodeId: 3 as NodeId, storeId: STORE_ID as never, clusterId: CLUSTER };
   disk.put(IDENTITY_FILE, encodeIdentity({ ...member, hasLog: false }));
@@ -205,13 +205,13 @@ test('the file of an earlier version is told that the log has begun, and keeps i
   expect(new Bench(disk).open().out.identity).toEqual({ ...member, hasLog: true });
 });
 
-describe('giving a store up', () => {
+describe('discarding a store', () => {
   const reformat = (bench: Bench): Bench => {
     bench.step({ kind: 'reformat', storeWords: [9, 9, 9, 9] });
     return bench;
   };
 
-  test('gives the directory another store, in no cluster, whatever files lie in it', () => {
+  test('gives the directory a new store id and no cluster, whatever files it contains', () => {
     const bench = new Bench().open().adopt(CLUSTER).run();
     bench.disk.put('wal-0000000000000001.segment', new Uint8Array(8));
     reformat(bench).run();
@@ -220,7 +220,7 @@ describe('giving a store up', () => {
     expect(new Bench(bench.disk).open(7).out.identity).toEqual(bench.out.identity);
   });
 
-  test('cut short at any point leaves the old store or the new one', () => {
+  test('interrupted at any point leaves the old store or the new one', () => {
     for (const crash of [DROP_ALL, KEEP_ALL, GARBLE]) {
       for (let steps = 0; steps <= 4; steps++) {
         const bench = reformat(new Bench().open().adopt(CLUSTER).run()).run(steps);

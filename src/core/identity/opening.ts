@@ -1,16 +1,16 @@
 /**
- * From a directory to an identity, and from one cluster id to none other.
+ * Reads or creates the identity of a data directory, and binds it to one cluster.
  *
  *   list ─▶ no file, no data ─▶ draft ─▶ sync ─▶ rename ─▶ sync directory ─▶ identity
- *        └▶ file ─▶ read ─▶ (bad: read past the cache) ─▶ sync, sync directory ─▶ identity
+ *        └▶ file ─▶ read ─▶ (bad: reread, uncached) ─▶ sync, sync directory ─▶ identity
  *
- * 1. A directory is formatted once. Data without an identity is not ours to format.
- * 2. The file is replaced as a whole: a crash leaves the old one or the new one.
- * 3. What was read may be unsynced, left by a process that died; it is synced before it counts.
- * 4. A cluster id is adopted once; another one later is refused, whoever asks. The log has begun by
- *    then, and the file says so: an earlier version's is written again with the same id.
- * 5. A store that is given up changes its name first, in one step: every file of the log names the
- *    old store, so none of them is read as the new one's, wherever a crash cuts in.
+ * 1. A directory is formatted once. One that has data but no identity is never formatted.
+ * 2. The file is replaced atomically: a crash leaves the old one or the new one.
+ * 3. A crashed process may have left the file unsynced, so it is synced before use.
+ * 4. A store adopts one cluster id and refuses any other. The log exists by then, and the file
+ *    records that. A file of an earlier version is rewritten with the same id.
+ * 5. Discarding a store changes its id first, atomically. Every log file carries the old store id,
+ *    so the new store never reads one as its own, even after a crash.
  */
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
@@ -84,7 +84,7 @@ function storeIdOf(words: readonly number[]): StoreId {
 
 function readFile(state: IdentityState, out: IdentityOut): void {
   const file = IDENTITY_FILE;
-  // One byte more than it has: a longer file is not ours.
+  // Read one extra byte to detect a file that is too long.
   const length = IDENTITY_BYTES + 1;
   submit(state, { kind: 'read', file, offset: 0, length, fresh: state.isReadAgain }, out);
 }
@@ -102,7 +102,7 @@ function onRead(state: IdentityState, bytes: Uint8Array, out: IdentityOut): void
     readFile(state, out);
   } else if (reading.identity.nodeId !== state.config.nodeId) {
     const { nodeId } = reading.identity;
-    fail(state, 'DATA_DIR_FOREIGN', `the data is that of node ${nodeId}`, out);
+    fail(state, 'DATA_DIR_FOREIGN', `the data belongs to node ${nodeId}`, out);
   } else {
     state.draft = reading.identity;
     state.plan.push({ kind: 'sync', file: IDENTITY_FILE }, { kind: 'sync-directory' });
@@ -162,10 +162,10 @@ export function reformat(
     return;
   }
   const { identity } = state;
-  assert(identity !== null && state.draft === null, 'effect-order', 'nothing to give up yet');
+  assert(identity !== null && state.draft === null, 'effect-order', 'no store to discard yet');
   assert(storeWords.length === 4, 'internal', 'a store id takes four words');
   const storeId = storeIdOf(storeWords);
-  assert(storeId !== identity.storeId, 'internal', 'a new store with the old name');
+  assert(storeId !== identity.storeId, 'internal', 'a new store with the old id');
   state.identity = null;
   replaceFile(state, { nodeId: identity.nodeId, storeId, clusterId: null, hasLog: false }, out);
 }

@@ -1,4 +1,4 @@
-/** Nouns of the identity of a data directory. */
+/** Types for the identity of a data directory. */
 
 import type { Failure } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
@@ -8,41 +8,41 @@ import type { DiskCompletion, DiskOperation, DiskSubmission } from '../disk.ts';
 export const IDENTITY_FILE = 'identity';
 export const IDENTITY_DRAFT = 'identity.tmp';
 
-/** Who a data directory is. */
+/** The node, store and cluster that a data directory belongs to. */
 export interface Identity {
   readonly nodeId: NodeId;
   readonly storeId: StoreId;
-  /** The one cluster this store belongs to, for life; null before it joined one. */
+  /** Null until the store joins a cluster. Never changes afterwards. */
   readonly clusterId: ClusterId | null;
   /**
-   * The log had a flush before the cluster's id was written: without one it is lost. False before
-   * that, and where an earlier version wrote the id.
+   * The log had a flush before the cluster id was written, so a log without one has been lost.
+   * False before that, and if an earlier version wrote the id.
    */
   readonly hasLog: boolean;
 }
 
 export interface IdentityConfig {
-  /** Who the command line says this node is. */
+  /** The node id from the command line. */
   readonly nodeId: NodeId;
-  /** Files whose names begin so are data: a directory that has some is never formatted. */
+  /** Name prefixes of data files. A directory with data files is never formatted. */
   readonly dataPrefixes: readonly string[];
 }
 
 export type IdentityEvent =
-  /** Once. `storeWords`: four random words of 32 bits, the store's name if it is formatted now. */
+  /** Sent once. `storeWords`: four random 32-bit words, the store id if the directory is new. */
   | { readonly kind: 'open'; readonly storeWords: readonly number[] }
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
-  /** Joins a cluster, for life. Legal once the identity is known, and the log has a flush. */
+  /** Joins a cluster permanently. Requires a known identity and a log with a flush. */
   | { readonly kind: 'adopt'; readonly clusterId: ClusterId }
   /**
-   * Gives the store up: the directory gets another store's identity, in no cluster. What lies in
-   * it counts for nothing from the moment this is durable. Legal once the identity is known.
+   * Discards the store: the directory gets a new store id and no cluster. Its files are invalid as
+   * soon as this is durable. Requires a known identity.
    */
   | { readonly kind: 'reformat'; readonly storeWords: readonly number[] };
 
 export interface IdentityOut {
   submissions: DiskSubmission[];
-  /** Durable. Comes once for `open`, and again when a cluster is adopted or the store given up. */
+  /** The durable identity. Set once after `open`, and again after `adopt` or `reformat`. */
   identity: Identity | null;
   /** The store belongs to another cluster; nothing was changed. */
   refused: Failure | null;
@@ -66,16 +66,16 @@ export interface IdentityState {
   phase: 'closed' | 'opening' | 'open' | 'failed';
   failure: Failure | null;
   storeWords: readonly number[];
-  /** What is durable. */
+  /** The durable identity. */
   identity: Identity | null;
-  /** What is being made durable. */
+  /** The identity that is being made durable. */
   draft: Identity | null;
-  /** The file was found bad once: it is read again, past the cache, before it is judged. */
+  /** The first read was bad. The file is reread, bypassing the cache, before it is rejected. */
   isReadAgain: boolean;
-  /** What is left to do, one after another. */
+  /** Remaining operations, run in order. */
   readonly plan: DiskOperation[];
   nextDiskTicket: number;
-  /** The one operation under way. */
+  /** The operation in flight. */
   pending: DiskSubmission | null;
 }
 

@@ -1,8 +1,8 @@
 /**
- * The identity of a data directory: which node, which store, which cluster. It decides nothing
- * else; who may vote is configuration's business (architecture, Identity).
+ * The identity of a data directory: its node, store and cluster. The configuration, not this
+ * machine, decides which stores vote (docs/architecture.md, "Identity").
  *
- *   format.ts   bytes          opening.ts   everything that happens
+ *   format.ts   file format          opening.ts   all transitions
  */
 import { unreachable } from '../../base/assert.ts';
 import type { Millis } from '../../base/units.ts';

@@ -18,11 +18,11 @@ const wanted = [
 ];
 
 describe('bodies on the REPAIR channel', () => {
-  test('say again what they were made of', () => {
+  test('round-trip', () => {
     expect(decodeWant(encodeWant(wanted))).toEqual(wanted);
     expect(decodeWant(encodeWant([]))).toEqual([]);
-    const leave = { nonce: 0xdead_beef, groupCount: 4 };
-    expect(decodeLeave(encodeLeave(leave))).toEqual(leave);
+    const approval = { nonce: 0xdead_beef, groupCount: 4 };
+    expect(decodeLeave(encodeLeave(approval))).toEqual(approval);
     expect(decodeIndex(encodeIndex(logIndex(99)))).toBe(99);
   });
 
@@ -35,7 +35,7 @@ describe('bodies on the REPAIR channel', () => {
     expect(toHex(encodeIndex(logIndex(300)))).toBe(shown('snapshot'));
   });
 
-  test('that are cut, too long or out of range are refused', () => {
+  test('that are truncated, too long or out of range are rejected', () => {
     const bytes = encodeWant(wanted);
     for (let end = 0; end < bytes.length; end++) {
       expect(decodeWant(bytes.subarray(0, end))).toBe(null);

@@ -1,16 +1,16 @@
 /**
- * What a node with damage and its peers say to each other: bodies of messages on the REPAIR
- * channel. Little-endian; docs/protocol/repair.md has the rules and worked bytes.
+ * Messages between a damaged node and its peers, on the REPAIR channel. Little-endian.
+ * docs/protocol/repair.md has the rules and examples.
  *
- *   1 WANT      0 u32 count · 4 u32 zero · 8 rows of 24 bytes:
- *               u32 group · u32 CRC of the body · u64 index · u64 term
- *   2 ENTRY     an entry as in entry.ts
- *   3 PLEA      0 u32 nonce of this boot · 4 u32 zero
- *   4 LEAVE     0 u32 nonce of the plea · 4 u32 groups of the cluster; the message names the group
- *   5 SNAPSHOT  0 u64 least index that helps; the message names the group
- *   6 SHORT     0 u64 1: no entry is taken any more; else 0
+ *   1 WANT              0 u32 count · 4 u32 zero · 8 rows of 24 bytes:
+ *                       u32 group · u32 CRC of the body · u64 index · u64 term
+ *   2 ENTRY             an entry as in entry.ts
+ *   3 DISCARD_REQUEST   0 u32 nonce of this boot · 4 u32 zero
+ *   4 DISCARD_APPROVAL  0 u32 nonce of the request · 4 u32 group count of the cluster
+ *   5 SNAPSHOT          0 u64 lowest useful index
+ *   6 SHORT             0 u64 1 if the sender accepts no more entries, else 0
  *
- * Decoding trusts nothing and answers null.
+ * For types 4 and 5 the message head names the group. Decoders return null for invalid input.
  */
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
@@ -52,7 +52,7 @@ export function decodeWant(bytes: Uint8Array): MissingEntry[] | null {
   return wanted;
 }
 
-/** A plea carries 0 as its second word. */
+/** A discard request or approval. In a request, `groupCount` is 0. */
 export interface Leave {
   readonly nonce: number;
   readonly groupCount: number;
@@ -84,5 +84,5 @@ export function encodeShort(isExhausted: boolean): Uint8Array {
   return encodeIndex((isExhausted ? 1 : 0) as LogIndex);
 }
 
-/** Whether a short member takes no entry any more. */
+/** Whether a member that is low on disk space has stopped accepting entries. */
 export const decodeShort = (bytes: Uint8Array): boolean => decodeIndex(bytes) === 1;

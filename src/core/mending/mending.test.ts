@@ -38,55 +38,55 @@ class Bench {
     return out;
   }
 
-  /** The next round of questions. */
+  /** Runs the next round of requests. */
   round(): MendingOut {
     this.now = Math.max(this.now, mending.deadline(this.state));
     return this.step({ kind: 'tick' });
   }
 
-  leave(group: number, groupCount: number, nonce = 77): boolean {
+  approve(group: number, groupCount: number, nonce = 77): boolean {
     return this.step({ kind: 'leave', group: groupId(group), nonce, groupCount }).isExpendable;
   }
 }
 
-describe('entries that headers name', () => {
-  test('are asked of one peer after another', () => {
+describe('missing entries with known headers', () => {
+  test('are requested from one peer after another', () => {
     const bench = new Bench();
     const asked = [1, 2, 3].map(() => bench.round().ask);
     expect(asked.map((ask) => ask!.peer)).toEqual([2, 3, 2]);
     expect(asked[0]!.wanted).toEqual(missing(2));
   });
 
-  test('are asked for in bounded numbers', () => {
+  test('are requested in bounded batches', () => {
     const bench = new Bench({ missing: missing(WANTED_MAX + 5) });
     expect(bench.round().ask!.wanted.length).toBe(WANTED_MAX);
   });
 
-  test('when all have come, nothing is asked any more', () => {
+  test('are no longer requested once all have arrived', () => {
     const bench = new Bench();
     bench.round();
     bench.step({ kind: 'supplied', missing: [] });
     expect(mending.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
-    expect(bench.leave(0, 1)).toBe(false);
+    expect(bench.approve(0, 1)).toBe(false);
   });
 
-  test('that do not come in some rounds make the node plead as well', () => {
+  test('that do not arrive for several rounds also trigger a discard request', () => {
     const bench = new Bench();
-    const pleas = [1, 2, 3, 4].map(() => bench.round().plead.length);
-    expect(pleas).toEqual([0, 0, 0, 2]);
+    const requests = [1, 2, 3, 4].map(() => bench.round().plead.length);
+    expect(requests).toEqual([0, 0, 0, 2]);
   });
 
-  test('that come put the plea off', () => {
+  test('that arrive postpone the discard request', () => {
     const bench = new Bench();
     for (let left = 3; left > 0; left--) bench.round();
     bench.step({ kind: 'supplied', missing: missing(1) });
     expect(bench.round().plead).toEqual([]);
-    expect(bench.leave(0, 1)).toBe(false);
+    expect(bench.approve(0, 1)).toBe(false);
   });
 });
 
-describe('a store that lost more than can be named', () => {
-  const pleading = (): Bench => {
+describe('a store that cannot identify all that it lost', () => {
+  const requestingDiscard = (): Bench => {
     const bench = new Bench({ isRepairable: false, missing: [] });
     const { ask, plead } = bench.round();
     expect(ask).toBe(null);
@@ -94,38 +94,38 @@ describe('a store that lost more than can be named', () => {
     return bench;
   };
 
-  test('is expendable when every group can do without it', () => {
-    const bench = pleading();
-    expect(bench.leave(1, 2)).toBe(false);
-    expect(bench.leave(1, 2)).toBe(false);
-    expect(bench.leave(0, 2)).toBe(true);
+  test('may be discarded when every group approves', () => {
+    const bench = requestingDiscard();
+    expect(bench.approve(1, 2)).toBe(false);
+    expect(bench.approve(1, 2)).toBe(false);
+    expect(bench.approve(0, 2)).toBe(true);
   });
 
-  test('is not expendable by leave that is old, or was given to an earlier boot', () => {
-    const bench = pleading();
-    expect(bench.leave(0, 1, 76)).toBe(false);
-    expect(bench.leave(1, 2)).toBe(false);
+  test('ignores an approval that is stale or meant for an earlier boot', () => {
+    const bench = requestingDiscard();
+    expect(bench.approve(0, 1, 76)).toBe(false);
+    expect(bench.approve(1, 2)).toBe(false);
     bench.now += 801;
-    expect(bench.leave(0, 2)).toBe(false);
-    expect(bench.leave(1, 2)).toBe(true);
+    expect(bench.approve(0, 2)).toBe(false);
+    expect(bench.approve(1, 2)).toBe(true);
   });
 
-  test('is expendable once', () => {
-    const bench = pleading();
-    expect(bench.leave(0, 1)).toBe(true);
-    expect(bench.leave(0, 1)).toBe(false);
+  test('is reported as discardable only once', () => {
+    const bench = requestingDiscard();
+    expect(bench.approve(0, 1)).toBe(true);
+    expect(bench.approve(0, 1)).toBe(false);
     expect(mending.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
   });
 });
 
-describe('a node that nothing helps', () => {
-  test('without a peer fails at once, and says what is lost', () => {
+describe('a node that cannot be repaired', () => {
+  test('fails at once if it has no peer, and reports what is lost', () => {
     const { failed } = new Bench({ peers: [] }).round();
     expect(failed?.code).toBe('WAL_DAMAGED');
     expect(failed?.detail).toMatch(/2 entries; there is no peer/);
   });
 
-  test('fails when its patience is over, counted from the last entry that came', () => {
+  test('fails after its timeout, counted from the last entry received', () => {
     const bench = new Bench({ patienceMs: 1_000 });
     bench.round();
     bench.now = 900;

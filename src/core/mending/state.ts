@@ -1,34 +1,34 @@
 /**
- * Nouns of mending: what a node does whose log is damaged, before it takes part in anything.
+ * Types for log repair, which a node with a damaged log runs before it rejoins its groups.
  *
- *   damaged ─▶ ask peers for the entries that are named ─▶ whole again
- *          └▶ (some cannot be had, or named) plead ─▶ every group's leader gives leave ─▶ start over
+ *   damaged ─▶ request the missing entries from peers ─▶ repaired
+ *          └▶ (unavailable or unknown) discard request ─▶ every group's leader approves ─▶ start empty
  */
 import type { Failure } from '../../base/errors.ts';
 import type { GroupId, Millis, NodeId } from '../../base/units.ts';
 import type { MissingEntry } from '../types.ts';
 
 export interface MendingConfig {
-  /** Whom to ask; sorted. None: nothing but the disk can help. */
+  /** Peers to ask, sorted. Without peers the node has only its own disk. */
   readonly peers: readonly NodeId[];
-  /** Of this boot: leave that was given to an earlier one does not count. */
+  /** This boot's nonce. An approval for an earlier boot does not count. */
   readonly nonce: number;
-  /** Between two rounds of questions. */
+  /** Interval between rounds of requests. */
   readonly askMs: number;
-  /** Rounds without a single entry, after which leave to start over is asked for as well. */
+  /** After this many rounds without an entry, the node also sends discard requests. */
   readonly fruitlessRoundsMax: number;
-  /** Without anything that helps for so long the node gives up. */
+  /** The node fails after this long without progress. */
   readonly patienceMs: number;
   readonly missing: readonly MissingEntry[];
-  /** False: something is lost that nobody can name. */
+  /** False if the node cannot identify everything that it lost. */
   readonly isRepairable: boolean;
 }
 
 export type MendingEvent =
   | { readonly kind: 'tick' }
-  /** What is still missing after entries came in. */
+  /** Entries arrived. `missing` lists the remaining ones. */
   | { readonly kind: 'supplied'; readonly missing: readonly MissingEntry[] }
-  /** A leader says that its group can do without this store. */
+  /** A leader approves the discard: its group does not need this store. */
   | {
       readonly kind: 'leave';
       readonly group: GroupId;
@@ -39,9 +39,9 @@ export type MendingEvent =
 export interface MendingOut {
   /** Entries to ask one peer for. */
   ask: { readonly peer: NodeId; readonly wanted: readonly MissingEntry[] } | null;
-  /** Peers to ask for leave. */
+  /** Peers to send a discard request to. */
   plead: readonly NodeId[];
-  /** The whole cluster does without this store: it may be given up. */
+  /** Every group approved: the store may be discarded. */
   isExpendable: boolean;
   failed: Failure | null;
 }
@@ -54,10 +54,10 @@ export interface MendingState {
   readonly config: MendingConfig;
   missing: readonly MissingEntry[];
   askAt: Millis;
-  /** Rounds asked so far, and those since an entry last came. */
+  /** Rounds so far, and rounds since the last entry arrived. */
   rounds: number;
   fruitlessRounds: number;
-  /** When each group's leader last gave leave. */
+  /** When each group's leader last approved the discard. */
   readonly leaves: Map<GroupId, Millis>;
   groupCount: number;
   giveUpAt: Millis;

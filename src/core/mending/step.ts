@@ -1,13 +1,13 @@
 /**
- * Mending as a pure machine (docs/protocol/repair.md).
+ * Log repair as a pure machine (docs/protocol/repair.md).
  *
- * 1. Entries are asked of one peer at a time, in turn: whoever holds the same header holds the same
- *    entry, leader or not.
- * 2. Leave to start over is asked for when something is lost that no header names, or when entries
- *    do not come: they may be compacted everywhere, or may never have been committed.
- * 3. The store is expendable when every group's leader said so lately. Less is not enough: each
- *    speaks for its own group only, and the store is given up with all of them.
- * 4. What does not help within its patience fails the node: it names the code and the way out.
+ * 1. The node requests entries from one peer at a time, round-robin. Any peer with the same header
+ *    has the same entry, leader or not.
+ * 2. It asks to discard its store if no header identifies the lost data, or if entries do not
+ *    arrive. They may be compacted everywhere, or may never have been committed.
+ * 3. It may discard the store once every group's leader has approved recently. All are needed: a
+ *    leader decides only for its own group, and the store holds all groups.
+ * 4. Without progress before the timeout, the node fails with an error code and a remedy.
  */
 import { unreachable } from '../../base/assert.ts';
 import { failure } from '../../base/errors.ts';
@@ -18,7 +18,7 @@ import { checkMending } from './check.ts';
 import { WANTED_MAX } from './codec.ts';
 import type { MendingConfig, MendingEvent, MendingOut, MendingState } from './state.ts';
 
-/** Leave older than this many rounds is asked for again before it counts. */
+/** An approval expires after this many rounds and must be requested again. */
 const FRESH_ROUNDS = 8;
 
 export const mending: Core<MendingConfig, MendingState, MendingEvent, MendingOut> = {
@@ -40,7 +40,7 @@ export const mending: Core<MendingConfig, MendingState, MendingEvent, MendingOut
   check: checkMending,
 };
 
-/** Nothing is to be asked: the log is being written anew, or all is decided. */
+/** There is nothing to request: the log is being rewritten, or repair has ended. */
 function isResting({ config, missing, isOver }: MendingState): boolean {
   return isOver || (config.isRepairable && missing.length === 0);
 }
@@ -108,8 +108,9 @@ function takeLeave(
 function giveUp(state: MendingState, out: MendingOut): void {
   const { config, missing } = state;
   state.isOver = true;
-  const lost = config.isRepairable ? `${missing.length} entries` : 'more than can be named';
+  const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown amount of data';
   const why = config.peers.length === 0 ? 'there is no peer' : 'no peer could supply or replace it';
-  const remedy = 'empty the directory only if the other nodes serve: they replace this store';
+  const remedy =
+    'empty the directory only if the other nodes are serving: they will replace this store';
   out.failed = failure('WAL_DAMAGED', `lost: ${lost}; ${why}; ${remedy}`);
 }

@@ -1,4 +1,4 @@
-/** What must hold in every state of one Raft machine, whatever happened to it. */
+/** Invariants of one Raft machine. */
 import { assert } from '../../base/assert.ts';
 import { includesMember } from '../members.ts';
 import { lastIndex, termAt } from './log.ts';
@@ -10,7 +10,7 @@ export function checkRaft(state: RaftState): void {
   const isCampaigning = state.role === 'candidate' || state.role === 'pre-candidate';
   assert(isCampaigning === (state.candidate !== null), 'internal', 'candidate state');
   const isStandingBack = state.role === 'follower' || !state.isQuarantined;
-  assert(isStandingBack, 'state-machine-safety', 'a member without a sound state seeks office');
+  assert(isStandingBack, 'state-machine-safety', 'a quarantined member is not a follower');
   assert(state.durableTicket <= state.lastTicket, 'durable-quorum', 'durable before written');
   if (state.leading !== null) checkLeader(state, state.leading);
 }
@@ -42,7 +42,7 @@ function checkLeader(state: RaftState, leading: LeaderState): void {
       includesMember(configuration.voters, progress.member) ||
       includesMember(configuration.outgoing, progress.member) ||
       includesMember(configuration.learners, progress.member);
-    assert(isMember, 'internal', 'progress of a stranger');
+    assert(isMember, 'internal', 'progress of a non-member');
     assert(matchIndex < nextIndex, 'monotonic', 'next at or below match');
     assert(nextIndex <= lastIndex(state.log) + 1, 'index-order', 'next beyond the log');
     assert(progress.inflightBytes >= 0, 'queue-bound', 'negative in-flight bytes');

@@ -1,4 +1,4 @@
-/** Raft messages as bytes, and the worked bytes of docs/formats/raft-message.md. */
+/** The Raft message codec, and the examples in docs/formats/raft-message.md. */
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -27,7 +27,7 @@ const word = fc.integer({ min: 0, max: U64_MAX }) as fc.Arbitrary<never>;
 const envelope = { from: fc.constant(from), to: fc.constant(to), term: word };
 const log = { lastIndex: word, lastTerm: word };
 
-/** Entries that follow each other, in terms that do not fall. */
+/** Consecutive entries with non-decreasing terms. */
 const appends: fc.Arbitrary<Append> = fc
   .record({
     previousIndex: fc.integer({ min: 0, max: 2 ** 40 }),
@@ -90,7 +90,7 @@ const messages: fc.Arbitrary<Message> = fc.oneof(
 );
 
 describe('encoding', () => {
-  test('what was written is what is read, and messageBytes tells its size', () => {
+  test('messages round-trip, and messageBytes gives their size', () => {
     const check = (message: Message): void => {
       const bytes = bytesOf(message);
       expect(bytes.length).toBe(messageBytes(message));
@@ -100,7 +100,7 @@ describe('encoding', () => {
     fc.assert(fc.property(messages, check), { seed: 11, numRuns: 1000 });
   });
 
-  test('a message that is longer or shorter by a word is none', () => {
+  test('a message that is eight bytes too long or too short is rejected', () => {
     const check = (message: Message): void => {
       const bytes = bytesOf(message);
       const type = MESSAGE_TYPE[message.type];
@@ -110,7 +110,7 @@ describe('encoding', () => {
     fc.assert(fc.property(messages, check), { seed: 12, numRuns: 300 });
   });
 
-  test('100,000 bodies of noise, and of messages with a few bytes changed, never throw', () => {
+  test('100,000 random and mutated bodies never throw', () => {
     const prng = newPrng([2024]);
     const samples = fc.sample(messages, { seed: 13, numRuns: 200 }).map(bytesOf);
     let read = 0;
@@ -128,12 +128,12 @@ describe('encoding', () => {
   });
 });
 
-describe('what entries keep alive', () => {
+describe('decoded entries', () => {
   const entries = [madeEntry(5, 2), madeEntry(6, 2), madeEntry(7, 3)];
   const append = { ...fc.sample(appends, { seed: 15, numRuns: 1 })[0]!, term: term(3) };
   const body = bytesOf({ ...append, previousIndex: 4 as LogIndex, previousTerm: term(2), entries });
 
-  /** The entries, read from a frame that carries `otherBytes` of something else behind them. */
+  /** Decodes the entries from a frame that has `otherBytes` of other data after them. */
   function readBeside(otherBytes: number): readonly Uint8Array[] {
     const frame = concatBytes([body, new Uint8Array(otherBytes)]);
     const range = { at: 0, end: body.length };
@@ -142,18 +142,18 @@ describe('what entries keep alive', () => {
     return message.entries;
   }
 
-  test('not a frame that is mostly something else, and no buffer each', () => {
+  test('are copied into one buffer if the frame is mostly other data', () => {
     const buffers = new Set(readBeside(1_000_000).map(({ buffer }) => buffer));
     expect([...buffers].map(({ byteLength }) => byteLength)).toEqual([body.length - 56]);
   });
 
-  test('a frame that is mostly theirs: they are not copied', () => {
+  test('are not copied if they fill most of the frame', () => {
     const buffers = new Set(readBeside(8).map(({ buffer }) => buffer));
     expect([...buffers].map(({ byteLength }) => byteLength)).toEqual([body.length + 8]);
   });
 });
 
-describe('what is refused', () => {
+describe('the decoder rejects', () => {
   const append = (part: Partial<Append>): Append => ({
     type: 'append',
     from,
@@ -170,14 +170,14 @@ describe('what is refused', () => {
   });
   const read = (message: Append, group = 0) => decode(MESSAGE_TYPE.append, bytesOf(message), group);
 
-  test('entries that do not follow each other, or the one they stand behind', () => {
+  test('entries that are not consecutive, or do not follow previousIndex', () => {
     expect(read(append({ entries: [madeEntry(5, 2), madeEntry(6, 3)] }))).not.toBe(null);
     expect(read(append({ entries: [madeEntry(6, 2)] }))).toBe(null);
     expect(read(append({ entries: [madeEntry(5, 2), madeEntry(7, 2)] }))).toBe(null);
     expect(read(append({ entries: [madeEntry(5, 3), madeEntry(6, 2)] }))).toBe(null);
   });
 
-  test('terms that fall behind the entry before, or rise above the sender’s', () => {
+  test('terms below the previous entry’s or above the sender’s', () => {
     expect(read(append({ entries: [madeEntry(5, 1)] }))).toBe(null);
     expect(read(append({ entries: [madeEntry(5, 4)] }))).toBe(null);
   });
@@ -207,7 +207,7 @@ describe('what is refused', () => {
     }
   });
 
-  test('numbers beyond 2^53 - 1, wherever they stand, and unknown durabilities and types', () => {
+  test('numbers beyond 2^53 - 1 in any field, and unknown durabilities and types', () => {
     const reply = fc.sample(messages, { seed: 14, numRuns: 100 });
     for (const type of ['pre-vote', 'vote', 'append-reply', 'timeout-now'] as const) {
       const message = reply.find((candidate) => candidate.type === type)!;
@@ -237,7 +237,7 @@ describe('docs/formats/raft-message.md', () => {
   );
   const blocks = [...page.matchAll(/```raft (\S+)\n([^`]*)```/g)];
 
-  /** The messages that the page spells out. */
+  /** The example messages of the document. */
   const WORKED: Record<Message['type'], Message> = {
     'pre-vote': {
       type: 'pre-vote',
@@ -303,7 +303,7 @@ describe('docs/formats/raft-message.md', () => {
     'timeout-now': { type: 'timeout-now', from, to, term: term(4) },
   };
 
-  test('spells out every type of message', () => {
+  test('shows every message type', () => {
     expect(blocks.map(([, type]) => type)).toEqual(Object.keys(WORKED));
   });
 

@@ -13,8 +13,8 @@
  *                   u64 rejected index, hint index, hint term, wall
  *   timeout-now  nothing more
  *
- * Decoding trusts nothing: lengths, ranges, both CRCs of every entry, and that entries follow each
- * other. Null means: drop the message.
+ * The decoder checks lengths, ranges, both CRCs of every entry, and that entries are consecutive.
+ * If it returns null, the caller drops the message.
  */
 import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
@@ -38,7 +38,7 @@ const DURABILITY: readonly Durability[] = ['unsafe', 'durable', 'strict'];
 const FIXED_WORDS = { 1: 4, 2: 3, 3: 4, 4: 3, 6: 8, 7: 1 } as const;
 const APPEND_HEAD_BYTES = 56;
 
-/** The body as parts to be laid back to back: a head, and an append's entries as they are. */
+/** Returns the body as parts to concatenate: a head, then an append's entries, not copied. */
 export function encodeMessage(message: Message): Uint8Array[] {
   if (message.type !== 'append') {
     const bytes = new Uint8Array(FIXED_WORDS[MESSAGE_TYPE[message.type]] * 8);
@@ -169,7 +169,10 @@ function readFixed(
   }
 }
 
-/** Field by field: to spread the envelope takes three times as long, and these are most of all. */
+/**
+ * Copies field by field: spreading the envelope is three times slower, and this is the most common
+ * message.
+ */
 function readAppendReply(envelope: Envelope, bytes: Uint8Array, at: number): AppendReply | null {
   const durability = DURABILITY[getU32(bytes, at + 20)];
   if (durability === undefined || !isSafeU64(bytes, at + 8)) return null;
@@ -230,8 +233,9 @@ function readEntries(
   bytes: Uint8Array,
   { at, end }: { readonly at: number; readonly end: number },
 ): Uint8Array[] | null {
-  // They stay in the log for long, and a view keeps all of its buffer alive: this frame and those that came with
-  // it, megabytes of something else. One copy for all: one for each would cost more than to read them.
+  // Entries stay in the log for a long time, and a view keeps its whole buffer alive, which may be
+  // megabytes of other frames. Copy them all at once: a copy per entry would cost more than
+  // decoding.
   if (expected.count > 0 && (end - at) * 2 < bytes.buffer.byteLength) {
     return readEntries(expected, bytes.slice(at, end), { at: 0, end: end - at });
   }

@@ -1,9 +1,9 @@
 /**
- * What is committed, and what may be applied.
+ * Advances the commit index and the applied index.
  *
- * 1. A leader commits an index when a quorum holds it durably and it is of its own term (§3.6.2);
- *    its own log counts like every other, up to what its disk has confirmed.
- * 2. Only what is durable here is applied here, so no state is ever ahead of its own log.
+ * 1. A leader commits an entry of its own term once it is durable on a quorum (§3.6.2). The
+ *    leader's log counts like any other, up to its durable index.
+ * 2. A node applies only entries that are durable locally, so its state is never ahead of its log.
  */
 import { assert } from '../../base/assert.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
@@ -16,7 +16,7 @@ import { quorumIndex } from './quorum.ts';
 import { confirmReads } from './reads.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
 
-/** Whether what a log holds counts, if it keeps as much as is told. */
+/** Whether a log with durability `kept` counts towards a quorum. */
 export function doesCount({ durability }: RaftState, kept: Durability): boolean {
   return kept !== 'unsafe' || durability === 'unsafe';
 }
@@ -25,18 +25,21 @@ function ownMatch(state: RaftState): LogIndex {
   return doesCount(state, state.kept) ? state.durableIndex : ZERO_INDEX;
 }
 
-/** What `member` is known to hold durably. */
+/** The highest index known to be durable on `member`. */
 export function matchOf(state: RaftState, leading: LeaderState, member: Member): LogIndex {
   if (sameMember(member, state.config.self)) return ownMatch(state);
   return findProgress(leading, member)?.matchIndex ?? (0 as LogIndex);
 }
 
-/** What a quorum is known to hold durably, as we understand it now. */
+/** The highest index known to be durable on a quorum, at the current durability level. */
 function heldIndex(state: RaftState, leading: LeaderState): LogIndex {
   return quorumIndex(currentConfiguration(state), (member) => matchOf(state, leading, member));
 }
 
-/** Whether a quorum holds all that is committed, by a promise that may be stronger than it was then. */
+/**
+ * Whether a quorum has all committed entries at the current durability, which may have been raised
+ * since.
+ */
 export function isCommitHeld(state: RaftState): boolean {
   return state.leading !== null && heldIndex(state, state.leading) >= state.commitIndex;
 }
@@ -52,7 +55,7 @@ export function advanceCommit(state: RaftState, out: RaftOut): void {
   confirmReads(state, out);
 }
 
-/** Marks everything through `index` committed; it may be a repetition. */
+/** Marks all entries through `index` as committed. Idempotent. */
 export function commitThrough(state: RaftState, out: RaftOut, index: LogIndex): void {
   assert(index <= lastIndex(state.log), 'index-order', 'committed beyond the log');
   if (index > state.commitIndex) state.commitIndex = index;

@@ -1,8 +1,7 @@
 /**
- * Which configuration is in force: the newest in the log, committed or not (thesis §4.1).
+ * Tracks the active configuration: the newest in the log, committed or not (thesis §4.1).
  *
- * Truncating its entry brings the one before back into force; compaction keeps the newest at or
- * below the base.
+ * Truncating its entry restores the previous one. Compaction keeps the newest at or below the base.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
@@ -12,7 +11,7 @@ import { decodeFormation } from '../settings.ts';
 import type { Configuration } from '../types.ts';
 import type { RaftState } from './state.ts';
 
-/** The configuration that an entry brings; null for an entry that brings none. */
+/** The configuration in an entry, or null if it has none. */
 export function configurationOf(entry: Uint8Array): Configuration | null {
   const kind = entryKind(entry);
   if (kind === ENTRY_KIND.COMMANDS) return null;
@@ -24,14 +23,14 @@ export function configurationOf(entry: Uint8Array): Configuration | null {
   return configuration;
 }
 
-/** Puts the configuration of the entry just appended into force. */
+/** Activates the configuration of the entry just appended. */
 export function adoptConfiguration(state: RaftState, entry: Uint8Array): void {
   const configuration = configurationOf(entry);
   if (configuration === null) return;
   state.configurations.push({ index: entryIndex(entry), configuration });
 }
 
-/** Forgets the configurations that the truncation at `from` voids. */
+/** Drops the configurations that a truncation at `from` removes. */
 export function dropConfigurationsFrom(state: RaftState, from: LogIndex): void {
   const configurations = state.configurations;
   while (configurations.length > 1 && configurations[configurations.length - 1]!.index >= from) {
@@ -54,7 +53,7 @@ export function resetConfigurations(
   state.configurations = [{ index, configuration }];
 }
 
-/** Replaces what was known of the configurations at or below `index`; what follows stays. */
+/** Replaces the configurations at or below `index`. Keeps later ones. */
 export function rebaseConfigurations(
   state: RaftState,
   index: LogIndex,
@@ -72,10 +71,10 @@ export function configurationAt(state: RaftState, index: LogIndex): Configuratio
 }
 
 /**
- * Whether our vote may be needed: we are a voter of the configuration in force, or of one whose
- * replacement is not known to be committed. Who was removed by such an entry campaigns (§4.2.2):
- * the others may lack the entry and need our vote, which our longer log denies them. We count
- * ourselves only where we are a voter, and leave office when the entry is committed.
+ * Whether our vote may be needed: we are a voter in the active configuration, or in one whose
+ * replacement is not known to be committed. A node removed by such an entry still campaigns
+ * (§4.2.2). The others may lack the entry and need its vote, which it denies because its log is
+ * longer. It counts its own vote only where it is a voter, and steps down when the entry commits.
  */
 export function isVoteNeeded(state: RaftState): boolean {
   const { configurations, config, commitIndex } = state;
@@ -88,9 +87,9 @@ export function isVoteNeeded(state: RaftState): boolean {
 }
 
 /**
- * Whether every member of entry 1 has been seen to hold it. The leader says so by a second
- * configuration entry; until that is committed no client command is accepted, so that a majority
- * of lost disks can never look like a cluster that was never formed.
+ * Whether every initial member is known to have entry 1. The leader records this with a second
+ * configuration entry. No client command is accepted until that commits, so a majority of lost
+ * disks can never look like a cluster that was never formed.
  */
 export function isFormed(state: RaftState): boolean {
   if (state.log.baseIndex > 1) return true;

@@ -1,9 +1,10 @@
 /**
  * Campaigning: pre-vote (thesis §9.6), then a vote at a higher term (§3.4).
  *
- * 1. A pre-candidate changes no term: it asks whether an election could be won.
- * 2. Votes are tallied as sets of members, never as a count: replies come more than once.
- * 3. Whose vote nobody can need, whose clock is far off, or whose state is unsound, does not campaign.
+ * 1. A pre-candidate changes no term. It asks whether it could win an election.
+ * 2. Votes are tallied as sets of members, not as a count, because replies may be duplicated.
+ * 3. A node does not campaign if its vote cannot be needed, its clock is skewed, or it is
+ *    quarantined.
  */
 import type { Millis, Term } from '../../base/units.ts';
 import { allMembers, includesMember, isVoter, sameMember } from '../members.ts';
@@ -57,7 +58,7 @@ export function startElection(
   requestVotes(state, out);
 }
 
-/** The candidate's own vote counts once the disk holds it, like everybody else's. */
+/** Like any other vote, the candidate's own counts once it is durable. */
 export function countOwnVote(state: RaftState, out: RaftOut, now: Millis): void {
   if (state.role !== 'candidate' || state.candidate === null) return;
   if (state.hardStateTicket > state.durableTicket) return;
@@ -74,7 +75,7 @@ function nextRetry(state: RaftState, now: Millis): Millis {
   return (now + state.config.heartbeatMs * 2) as Millis;
 }
 
-/** Requests or replies may have been lost: ask those who have not answered again. */
+/** Resends requests to voters that have not replied, in case a message was lost. */
 export function retryRequests(state: RaftState, out: RaftOut, now: Millis): void {
   if (state.candidate === null || now < state.candidate.nextRetry) return;
   state.candidate.nextRetry = nextRetry(state, now);

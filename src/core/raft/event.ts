@@ -1,8 +1,7 @@
 /**
- * What can happen to a Raft machine.
+ * The input events of a Raft machine.
  *
- * `wall` is the node's wall clock when the event came in, in milliseconds; it is used for log time
- * and for nothing else.
+ * `wall` is the node's wall clock in milliseconds when the event arrived. Only log time uses it.
  */
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { EntryKind } from '../entry.ts';
@@ -14,8 +13,8 @@ export type RaftEvent =
   | { readonly kind: 'tick'; readonly wall: number }
   | { readonly kind: 'message'; readonly message: Message; readonly wall: number }
   /**
-   * A leader appends one entry. `bytes` has 48 bytes of room for the header and the body behind
-   * it; Raft seals the header in place and owns the bytes from then on.
+   * Appends one entry on a leader. `bytes` has 48 bytes reserved for the header, then the body.
+   * Raft seals the header in place and takes ownership of the bytes.
    */
   | {
       readonly kind: 'propose';
@@ -24,7 +23,7 @@ export type RaftEvent =
       readonly bytes: Uint8Array;
       readonly wall: number;
     }
-  /** The disk holds everything that went out under `ticket` and before; (index, term) is its last. */
+  /** All writes up to and including `ticket` are durable. (index, term) is the last entry. */
   | {
       readonly kind: 'synced';
       readonly ticket: number;
@@ -33,7 +32,7 @@ export type RaftEvent =
     }
   /** Reads that arrived together; `minIndex` is the last write they must see. */
   | { readonly kind: 'read'; readonly id: number; readonly minIndex: LogIndex }
-  /** Reads have waited for too long: those that wait for what is not committed are refused. */
+  /** Reads timed out. Refuses those that wait for an uncommitted index. */
   | { readonly kind: 'end-reads' }
   | { readonly kind: 'transfer'; readonly target: Member }
   /** The voters and learners wanted; voters change through a joint configuration. */
@@ -43,11 +42,11 @@ export type RaftEvent =
       readonly learners: readonly Member[];
       readonly wall: number;
     }
-  /** A peer connected anew: what was in flight to it may be lost. */
+  /** A peer reconnected. Messages in flight to it may be lost. */
   | { readonly kind: 'peer-connected'; readonly member: Member }
   /**
-   * A durable snapshot of our own state at `index` exists. `keptMax`: how much a leader may keep behind it for
-   * whoever was given an older one.
+   * A local snapshot at `index` is durable. `keptMax` limits the log that a leader keeps before it
+   * for followers that were sent an older snapshot.
    */
   | { readonly kind: 'snapshot-taken'; readonly index: LogIndex; readonly keptMax: LogSize }
   /** A leader's snapshot is durable here and its state is loaded. */
@@ -66,15 +65,17 @@ export type RaftEvent =
       readonly index: LogIndex;
       readonly isInstalled: boolean;
     }
-  /** Entry 1 of a new cluster: only ever given to an empty store, by its formation. */
+  /** Entry 1 of a new cluster. Only formation sends this, and only to an empty store. */
   | {
       readonly kind: 'form';
       readonly configuration: Configuration;
       readonly bytes: Uint8Array;
     }
-  /** What is promised from now on, and what our own log keeps by now. */
+  /**
+   * `durability` is the level required from now on. `kept` is the level our log provides so far.
+   */
   | { readonly kind: 'durability'; readonly durability: Durability; readonly kept: Durability }
   /** Our state is lost or wrong: we neither campaign nor lead until it is replaced. */
   | { readonly kind: 'quarantine' }
-  /** It was replaced by a snapshot that our log joins (`isJoined`); `stamp`: log time there. */
+  /** A snapshot that matches our log (`isJoined`) replaced the state. `stamp` is its log time. */
   | { readonly kind: 'state-rebuilt'; readonly meta: SnapshotMeta; readonly stamp: number };

@@ -6,7 +6,7 @@ import { raft } from './step.ts';
 import { Cluster } from './testing/cluster.ts';
 import { memberOf } from './testing/fixture.ts';
 
-test('what is new beside entries that are sent again does not keep these in memory', () => {
+test('new entries do not keep resent entries of the same append in memory', () => {
   const c = new Cluster({ nodes: 3 });
   c.elect(1);
   c.run(40);

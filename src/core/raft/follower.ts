@@ -1,12 +1,12 @@
 /**
  * The follower's side of AppendEntries (thesis §3.5, figure 3.1).
  *
- * 1. What we have committed is not removed, with one exception: in an `unsafe` cluster a majority can
- *    lose its power and with it what it had promised. Then the leader's word counts (quarantine.ts).
- * 2. Only a real conflict truncates: a shorter append that matches leaves the rest alone.
- * 3. An acknowledgement names previousIndex + entries, never the end of our log, and leaves after
- *    the disk holds that much. A heartbeat is answered at once, with as much of it as the disk holds
- *    by now: a leader must not take a busy disk for a lost follower, nor must reads wait for it.
+ * 1. Committed entries are never removed, with one exception. In an `unsafe` cluster a majority can
+ *    lose power and forget acknowledged entries. Then the leader's log wins (quarantine.ts).
+ * 2. Only a real conflict truncates. A shorter append that matches leaves the rest alone.
+ * 3. An acknowledgement reports previousIndex + entries, never the end of our log, and is sent once
+ *    that index is durable. A heartbeat is answered at once, with the part that is durable so far.
+ *    So a busy disk does not look like a lost follower and does not delay reads.
  */
 import { assert } from '../../base/assert.ts';
 import { type LogIndex, type Millis, ZERO_TERM } from '../../base/units.ts';
@@ -57,15 +57,21 @@ function followLeader(state: RaftState, out: RaftOut, append: Append, now: Milli
   resetElectionDeadline(state, now);
 }
 
-/** Of what was compacted we know that terms never fall along a log: a later one is of another history. */
+/**
+ * Terms never decrease along a log, so a compacted index with a term above the base's is a
+ * conflict.
+ */
 function matchesLog({ log }: RaftState, { previousIndex, previousTerm }: Append): boolean {
   if (previousIndex < log.baseIndex) return previousTerm <= log.baseTerm;
   return termAt(log, previousIndex) === previousTerm;
 }
 
-/** False: our snapshot covers what the leader contradicts, so nothing of its log can be kept. */
+/**
+ * Returns false if the conflict is inside our snapshot. Then we cannot store the leader's entries.
+ */
 function storeEntries(state: RaftState, out: RaftOut, append: Append): boolean {
-  // Beside what is sent again there may be little that is new, and that must not keep all of it in memory.
+  // If part of the append is a resend, copy the new entries so that they do not keep all of it in
+  // memory.
   const isAllNew = append.previousIndex === lastIndex(state.log);
   for (const entry of append.entries) {
     const index = entryIndex(entry);
@@ -84,7 +90,7 @@ function accept(
   out: RaftOut,
   { append, matchIndex, wall }: { append: Append; matchIndex: LogIndex; wall: number },
 ): void {
-  // What we have committed equals the leader's log even when this append says less.
+  // Our committed entries match the leader's log even if this append covers less.
   const reply = {
     type: 'append-reply',
     from: state.config.self,
@@ -103,8 +109,8 @@ function accept(
 }
 
 /**
- * Rounds are counted anew in each office. The answer to an append of an earlier one names our term,
- * in which its sender may lead again: its round must confirm nothing there.
+ * Read rounds restart in each term. The reply to a stale append carries our term, in which its
+ * sender may be leader again. It must not confirm a round of that term.
  */
 const roundOf = (state: RaftState, append: Append): number =>
   append.term === state.currentTerm ? append.round : 0;
@@ -112,7 +118,7 @@ const roundOf = (state: RaftState, append: Append): number =>
 function reject(state: RaftState, out: RaftOut, append: Append, wall: number): void {
   const end = Math.min(append.previousIndex, lastIndex(state.log)) as LogIndex;
   const hintIndex = findConflictByTerm(state.log, end, append.previousTerm);
-  // Null: compacted. Only a stale leader's append reaches back so far; its answer is the term.
+  // Null means compacted. Only a stale leader reaches back that far, and it needs only our term.
   const hintTerm = termAt(state.log, hintIndex) ?? ZERO_TERM;
   send(state, out, {
     type: 'append-reply',

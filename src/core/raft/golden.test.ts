@@ -1,7 +1,7 @@
 /**
- * The transcripts in testdata/: each is a story that can be read, and is run again here.
+ * Replays the transcripts in testdata/.
  *
- * UPDATE_GOLDEN=1 writes down what happens now; whoever does so reads the difference as prose.
+ * UPDATE_GOLDEN=1 rewrites them with the current output. Review the diff afterwards.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -11,30 +11,30 @@ const FOLDER = new URL('./testdata/', import.meta.url);
 const { UPDATE_GOLDEN } = process.env;
 const isUpdating = UPDATE_GOLDEN === '1';
 
-/** Runs every command of `story` again: what stands under each `----` is replaced. */
-function tell(story: string): string {
+/** Runs every command of a transcript and replaces the output under each `----`. */
+function replay(transcript: string): string {
   const script = new Script();
-  const told: string[] = [];
+  const output: string[] = [];
   let isOutput = false;
-  for (const line of story.split('\n')) {
+  for (const line of transcript.split('\n')) {
     if (line === '') isOutput = false;
     if (isOutput || line === '----') continue;
-    told.push(line);
+    output.push(line);
     if (line === '' || line.startsWith('#')) continue;
-    told.push('----', ...script.run(line));
+    output.push('----', ...script.run(line));
     isOutput = true;
   }
-  return told.join('\n');
+  return output.join('\n');
 }
 
 describe('transcripts', () => {
   const names = readdirSync(FOLDER).filter((name) => name.endsWith('.txt'));
 
-  test.each(names)('%s is what happens', (name) => {
+  test.each(names)('%s matches its replay', (name) => {
     const file = new URL(name, FOLDER);
-    const story = readFileSync(file, 'utf8');
-    const told = tell(story);
-    if (isUpdating) writeFileSync(file, told);
-    else expect(told).toBe(story);
+    const transcript = readFileSync(file, 'utf8');
+    const output = replay(transcript);
+    if (isUpdating) writeFileSync(file, output);
+    else expect(output).toBe(transcript);
   });
 });

@@ -1,6 +1,4 @@
-/**
- * The leader's office: taking it, proposing, keeping in touch with a quorum (thesis §3.4, §6.2).
- */
+/** The leader: starting a term, proposing, and check-quorum (thesis §3.4, §6.2). */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, type EntryKind, sealEntry } from '../entry.ts';
@@ -21,14 +19,18 @@ import { clusterTime, nextStamp } from './time.ts';
 export interface Proposal {
   readonly entryKind: EntryKind;
   readonly count: number;
-  /** 48 bytes of room for the header, then the body. */
+  /** 48 bytes reserved for the header, then the body. */
   readonly bytes: Uint8Array;
   readonly wall: number;
 }
 
-/** A new leader's first entry: committing it commits all before it (§6.4, §3.6.2). */
+/** A new leader appends a no-op. Committing it commits all earlier entries (§6.4, §3.6.2). */
 export function becomeLeader(state: RaftState, out: RaftOut, now: Millis): void {
-  assert(state.hardStateTicket <= state.durableTicket, 'one-vote', 'a leader by an unsaved vote');
+  assert(
+    state.hardStateTicket <= state.durableTicket,
+    'one-vote',
+    'elected before its vote is durable',
+  );
   const clocks = state.candidate!.clocks;
   changeRole(state, 'leader');
   state.leader = state.config.self.id;
@@ -56,7 +58,7 @@ export function becomeLeader(state: RaftState, out: RaftOut, now: Millis): void 
   appendAsLeader(state, out, { entryKind: ENTRY_KIND.COMMANDS, count: 0, bytes, wall: 0 }, now);
 }
 
-/** Our own row: our clock is read when it is asked for, and we are always in touch with ourselves. */
+/** Updates the leader's own progress. Its clock is read on demand, and it is always reachable. */
 function noteOwnProgress(state: RaftState, now: Millis): void {
   const own = findProgress(state.leading!, state.config.self);
   if (own === null) return;
@@ -64,7 +66,7 @@ function noteOwnProgress(state: RaftState, now: Millis): void {
   own.lastContact = now;
 }
 
-/** Why a proposal cannot be taken now; null if it can. Empty entries always pass (E36). */
+/** The reason to refuse a proposal now, or null. Empty entries always pass (E36). */
 export function refusalOf(state: RaftState, proposal: Proposal): Refusal | null {
   const leading = state.leading;
   if (leading === null) return 'not-leader';
@@ -86,7 +88,7 @@ export function propose(state: RaftState, out: RaftOut, proposal: Proposal, now:
   out.proposal = { kind: 'accepted', index, term: state.currentTerm };
 }
 
-/** Seals and appends one entry, sends it on, and commits it if we are enough by ourselves. */
+/** Seals, appends and replicates one entry. Commits it if the leader alone is a quorum. */
 export function appendAsLeader(
   state: RaftState,
   out: RaftOut,
@@ -126,7 +128,7 @@ export function leaderTick(state: RaftState, out: RaftOut, wall: number, now: Mi
   if (leading.transfer !== null && now >= leading.transfer.deadline) leading.transfer = null;
   if (now >= state.heartbeatDeadline) {
     state.heartbeatDeadline = (now + state.config.heartbeatMs) as Millis;
-    // Reads send heartbeats too, and do not set the pace at which what was lost is sent again.
+    // Retry probes only here. Reads send heartbeats too, and must not set the retry rate.
     for (const progress of leading.progress) progress.isProbeOut = false;
     heartbeatToAll(state, out, leading, clusterTime(state, leading, wall, now));
     replicateToAll(state, out, leading);
@@ -142,7 +144,7 @@ function isInTouch(state: RaftState, leading: LeaderState, now: Millis): boolean
   });
 }
 
-/** A leader that the committed configuration no longer names has done its duty (§4.2.2). */
+/** A leader steps down once the committed configuration excludes it (§4.2.2). */
 export function isRemoved(state: RaftState): boolean {
   return !isVoter(currentConfiguration(state), state.config.self);
 }

@@ -1,4 +1,4 @@
-/** The leader's office: handing over, log time, durability, and the driver's contract. */
+/** The leader: leadership transfer, log time, durability, and the driver's contract. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { LogIndex } from '../../base/units.ts';
 import { entryStamp } from '../entry.ts';
@@ -21,7 +21,7 @@ import { newStories } from './testing/peace.ts';
 const { story, end } = newStories();
 afterEach(end);
 
-describe('handing over', () => {
+describe('leadership transfer', () => {
   test('E38: to an up-to-date follower takes one term and no timeout', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
@@ -33,7 +33,7 @@ describe('handing over', () => {
     expect(c.machine(2).now).toBe(before);
   });
 
-  test('whoever was handed the office says so again when its requests are lost', () => {
+  test('the target keeps the transfer flag when it resends lost vote requests', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -71,7 +71,7 @@ describe('handing over', () => {
     expect(c.propose(1, 'x').kind).toBe('accepted');
   });
 
-  test('E40: to one who is gone ends after an election timeout; proposals wait meanwhile', () => {
+  test('E40: to an unreachable target ends after an election timeout; proposals wait meanwhile', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -96,7 +96,7 @@ describe('handing over', () => {
     expect(c.state(3).role).toBe('leader');
   });
 
-  test('E40: a target that was removed meanwhile is no target', () => {
+  test('E40: ends if the target is removed', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -109,7 +109,7 @@ describe('handing over', () => {
     expect(c.propose(1, 'b').kind).toBe('accepted');
   });
 
-  test('E40: a target that learns by now is no target', () => {
+  test('E40: ends if the target becomes a learner', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -136,7 +136,7 @@ describe('log time', () => {
     expect(stampAt(c, 1)).toBeGreaterThan(1_000_000);
   });
 
-  test('is not moved by a leader whose clock is set, not even until it hears of the others again', () => {
+  test('does not jump when the leader’s clock is set, even before the next replies', () => {
     for (const step of [1_000_000, -1_000_000]) {
       const c = story({ nodes: 3 });
       c.elect(1);
@@ -150,7 +150,7 @@ describe('log time', () => {
     }
   });
 
-  test('stands still until a quorum’s clocks are known in this term', () => {
+  test('does not advance until a quorum’s clocks are known in this term', () => {
     const c = story({ nodes: 3 });
     c.hold('append');
     c.elect(1);
@@ -161,7 +161,7 @@ describe('log time', () => {
     expect(stampAt(c, 1)).toBeGreaterThan(0);
   });
 
-  test('never falls along a log, whatever the clocks do', () => {
+  test('never decreases along a log, whatever the clocks do', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     let last = 0;
@@ -177,7 +177,7 @@ describe('log time', () => {
     expect(last).toBeGreaterThan(1_000_000);
   });
 
-  test('a node whose clock is far off does not campaign, until the verdict is old', () => {
+  test('a node with a skewed clock does not campaign until that finding expires', () => {
     const c = story({ nodes: 3 });
     c.machine(2).wallOffset = 100_000;
     c.elect(1);
@@ -194,7 +194,7 @@ describe('log time', () => {
 });
 
 describe('durability', () => {
-  test('an acknowledgement given under a weaker durability proves contact and no match', () => {
+  test('an acknowledgement at a weaker durability counts as contact but not as a match', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
@@ -221,7 +221,7 @@ describe('durability', () => {
     expect(c.leaders()).toEqual([1]);
   });
 
-  test('what an unsafe follower acknowledged counts for nothing once more is promised', () => {
+  test('unsafe acknowledgements stop counting when durability is raised', () => {
     const c = story({ nodes: 3, config: { durability: 'unsafe' } });
     c.elect(1);
     commit(c, 1, 'x');
@@ -237,7 +237,7 @@ describe('durability', () => {
     expect(progressOf(c, 1, 2).matchIndex).toBe(matchIndex);
   });
 
-  test('nothing is applied that is not durable here (A02)', () => {
+  test('only locally durable entries are applied (A02)', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -246,14 +246,14 @@ describe('durability', () => {
     c.deliver();
     for (const id of [2, 3]) c.syncAll(id);
     c.deliver();
-    // The followers are a majority; the leader has not even its own entry.
+    // The followers are a majority. The entry is not durable on the leader yet.
     expect(c.state(1)).toMatchObject({ commitIndex: 4, appliedIndex: 3 });
     expect(texts(c, 1)).toEqual([]);
     c.syncAll(1);
     expect(texts(c, 1)).toEqual(['x']);
   });
 
-  test('W23: what was written while a flush was under way is not durable with it', () => {
+  test('W23: a flush does not cover writes made while it was in flight', () => {
     const c = story({ nodes: 1 });
     c.elect(1);
     c.autoSync = false;
@@ -263,7 +263,7 @@ describe('durability', () => {
     expect([c.state(1).durableIndex, texts(c, 1)]).toEqual([4, ['a']]);
   });
 
-  test('a disk that confirms what was never written stops the machine', () => {
+  test('a completion for a write that was never issued stops the machine', () => {
     const c = story({ nodes: 1 });
     c.elect(1);
     const ticket = c.state(1).lastTicket + 1;
@@ -273,7 +273,7 @@ describe('durability', () => {
 });
 
 describe('the log', () => {
-  test('A12, A45: what conflicts is replaced at its own index', () => {
+  test('A12, A45: a conflicting entry is replaced at its own index', () => {
     const c = story({
       nodes: 3,
       logs: [
@@ -304,7 +304,7 @@ describe('the log', () => {
     expect(progressOf(c, 1, 3).matchIndex).toBe(5);
   });
 
-  test('the deadline of a machine is never in the past once it was ticked', () => {
+  test('the deadline is never in the past after a tick', () => {
     const c = story({ nodes: 3 });
     for (let n = 0; n < 200; n++) {
       c.run(10);

@@ -1,11 +1,11 @@
 /**
- * The part of the log that memory holds: entries (baseIndex, lastIndex].
+ * The in-memory part of the log: entries (baseIndex, lastIndex].
  *
- * 1. Entries are the frozen bytes of entry.ts, kept as they came.
- * 2. `tickets[i]` is the write under which entry i went to disk. Tickets complete in order, so an
- *    entry is durable exactly when its ticket is. A completion for an index that was truncated and
- *    written again carries an older ticket and proves nothing about the new bytes (the ABA case).
- * 3. What is committed is never removed from the end.
+ * 1. Entries are immutable bytes in the format of entry.ts, stored as received.
+ * 2. `tickets[i]` identifies the disk write of entry i. Tickets complete in order, so an entry is
+ *    durable exactly when its ticket is. If an index is truncated and rewritten, the completion of
+ *    the old write has an older ticket and does not cover the new bytes (the ABA case).
+ * 3. Committed entries are never truncated.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
@@ -21,7 +21,7 @@ export interface Log {
   tickets: number[];
 }
 
-/** Of a stretch of the log; both are bounds where it is one. */
+/** The size of a range of the log. When used as a limit, both fields apply. */
 export interface LogSize {
   readonly entries: number;
   readonly bytes: number;
@@ -49,13 +49,13 @@ export function entryAt(log: Log, index: LogIndex): Uint8Array {
   return entry;
 }
 
-/** The write under which the entry at `index` went to disk; below the base, the base's. */
+/** The write ticket of the entry at `index`. At or below the base, the base's ticket. */
 export function ticketAt(log: Log, index: LogIndex): number {
   return index <= log.baseIndex ? log.baseTicket : log.tickets[index - log.baseIndex - 1]!;
 }
 
 export function appendEntry(log: Log, entry: Uint8Array, ticket: number): void {
-  assert(entryTerm(entry) >= lastTerm(log), 'log-matching', 'terms in a log never fall');
+  assert(entryTerm(entry) >= lastTerm(log), 'log-matching', 'terms in a log never decrease');
   log.entries.push(entry);
   log.tickets.push(ticket);
 }
@@ -68,7 +68,9 @@ export function truncateLog(log: Log, from: LogIndex): void {
   log.tickets.length = keep;
 }
 
-/** Forgets the entries up to `index`, which becomes the base; `ticket` wrote what stands for it. */
+/**
+ * Drops the entries through `index`, which becomes the base. `ticket` is the write that covers it.
+ */
 export function compactLog(log: Log, index: LogIndex, ticket: number): void {
   if (index <= log.baseIndex) return;
   const term = termAt(log, index);
@@ -81,7 +83,7 @@ export function compactLog(log: Log, index: LogIndex, ticket: number): void {
   log.baseTicket = ticket;
 }
 
-/** Starts over behind a snapshot at (index, term), whose mark went out under `ticket`. */
+/** Restarts the log after a snapshot at (index, term), whose mark was written under `ticket`. */
 export function resetLog(
   log: Log,
   { index, term }: { readonly index: LogIndex; readonly term: Term },

@@ -1,4 +1,4 @@
-/** Changing who counts (thesis chapter 4), and the replacement of a store. */
+/** Membership changes (thesis chapter 4) and store replacement. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { term } from '../../base/units.ts';
 import type { Configuration, Member } from '../types.ts';
@@ -13,7 +13,7 @@ afterEach(end);
 const members = (...ids: number[]): Member[] => ids.map((id) => memberOf(id));
 const ids = (list: readonly Member[]): number[] => list.map(({ id }) => id);
 
-function seats(state: RaftState): number[][] {
+function voterIds(state: RaftState): number[][] {
   const { voters, outgoing }: Configuration = currentConfiguration(state);
   return outgoing.length === 0 ? [ids(voters)] : [ids(voters), ids(outgoing)];
 }
@@ -27,14 +27,14 @@ describe('one change at a time', () => {
     const pending = { kind: 'refused', reason: 'change-pending' };
     expect(c.reconfigure(1, members(1, 2))).toEqual(pending);
     c.heal();
-    // The joint entry is committed, the way out of it is not.
+    // The joint entry is committed, but the final configuration is not.
     c.drop('append-reply', { to: 1 });
     c.tick(1, 2);
     c.deliver();
     expect(c.reconfigure(1, members(1, 2))).toEqual(pending);
     c.heal();
     c.run(60);
-    expect(seats(c.state(1))).toEqual([[1, 2, 3, 4]]);
+    expect(voterIds(c.state(1))).toEqual([[1, 2, 3, 4]]);
     expect(c.reconfigure(1, members(1, 2, 3)).kind).toBe('accepted');
   });
 
@@ -62,9 +62,9 @@ describe('one change at a time', () => {
     expect(c.reconfigure(2, members(2, 3))).toMatchObject({ reason: 'change-pending' });
     c.release();
     c.deliver();
-    // Whoever leads when a joint configuration is committed leads the way out of it.
+    // When a joint configuration commits, the current leader proposes the final one.
     c.run(60);
-    expect(seats(c.state(2))).toEqual([[1, 2, 3, 4]]);
+    expect(voterIds(c.state(2))).toEqual([[1, 2, 3, 4]]);
   });
 
   test('a leader that has committed nothing in its term changes nothing (§4.1)', () => {
@@ -80,36 +80,39 @@ describe('one change at a time', () => {
   const ILL_FORMED: readonly (readonly [string, Member[], Member[]])[] = [
     ['nobody', [], []],
     ['a node with two stores', [memberOf(1), memberOf(1, 2)], []],
-    ['a voter that learns', members(1, 2), members(2)],
+    ['a voter that is also a learner', members(1, 2), members(2)],
     ['a learner named twice', members(1, 2, 3), members(4, 4)],
   ];
 
-  test.each(ILL_FORMED)('a wish for %s is refused, and stops nobody', (_, voters, learners) => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
-    c.elect(1);
-    expect(c.reconfigure(1, voters, learners)).toMatchObject({ reason: 'no-such-member' });
-    expect(c.reconfigure(2, members(1, 2))).toMatchObject({ reason: 'not-leader' });
-  });
+  test.each(ILL_FORMED)(
+    'a change with %s is refused and crashes no node',
+    (_, voters, learners) => {
+      const c = story({ nodes: 4, voters: [1, 2, 3] });
+      c.elect(1);
+      expect(c.reconfigure(1, voters, learners)).toMatchObject({ reason: 'no-such-member' });
+      expect(c.reconfigure(2, members(1, 2))).toMatchObject({ reason: 'not-leader' });
+    },
+  );
 
   test('learners change without a joint configuration', () => {
     const c = story({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.reconfigure(1, members(1, 2, 3), members(4));
-    expect(seats(c.state(1))).toEqual([[1, 2, 3]]);
+    expect(voterIds(c.state(1))).toEqual([[1, 2, 3]]);
     c.run(60);
     expect(c.state(4).commitIndex).toBe(4);
   });
 });
 
-describe('who decides', () => {
-  test('M04: a configuration is in force from its append on, committed or not (§4.1)', () => {
+describe('the active configuration', () => {
+  test('M04: a configuration takes effect when appended, committed or not (§4.1)', () => {
     const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4, 5] });
     c.elect(1);
     c.run(60);
     c.isolate(1);
     c.cut(1, 2);
     c.reconfigure(1, members(1, 2, 3, 4, 5));
-    expect(seats(c.state(1))).toEqual([
+    expect(voterIds(c.state(1))).toEqual([
       [1, 2, 3, 4, 5],
       [1, 2, 3],
     ]);
@@ -118,22 +121,22 @@ describe('who decides', () => {
     c.tick(1, 2);
     c.drop('append-reply', { to: 1 });
     c.deliver();
-    expect(seats(c.state(2)).length).toBe(1);
+    expect(voterIds(c.state(2)).length).toBe(1);
   });
 
-  test('M06: taking an entry back takes its configuration back', () => {
+  test('M06: truncating an entry reverts its configuration', () => {
     const c = story({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(60);
     c.isolate(1);
     c.reconfigure(1, members(1, 4));
-    expect(seats(c.state(1)).length).toBe(2);
+    expect(voterIds(c.state(1)).length).toBe(2);
     c.elapse(ELECTION_TIMEOUT_MS);
     c.campaign(2);
     c.deliver();
     c.heal();
     c.run(60);
-    expect(seats(c.state(1))).toEqual([[1, 2, 3]]);
+    expect(voterIds(c.state(1))).toEqual([[1, 2, 3]]);
     expect(c.state(1).leader).toBe(2);
   });
 
@@ -160,7 +163,7 @@ describe('who decides', () => {
     }
   });
 
-  test('E42: after a shrink the new quorum commits what waits behind it', () => {
+  test('E42: after a shrink the new quorum commits the pending entries', () => {
     const c = story({ nodes: 2 });
     c.elect(1);
     c.run(40);
@@ -173,10 +176,10 @@ describe('who decides', () => {
     c.arrive({ ...first!, matchIndex: 4 } as typeof first & object);
     c.run(40);
     expect(texts(c, 1)).toEqual(['x']);
-    expect(seats(c.state(1))).toEqual([[1]]);
+    expect(voterIds(c.state(1))).toEqual([[1]]);
   });
 
-  test('E43: a member added just before the quorum check is given its time', () => {
+  test('E43: a member added just before the quorum check gets a full timeout', () => {
     const c = story({ nodes: 2, voters: [1] });
     c.elect(1);
     c.isolate(2);
@@ -189,7 +192,7 @@ describe('who decides', () => {
   });
 
   test.each([
-    ['the one that is there', 4],
+    ['a reachable one', 4],
     ['one that is cut off', 3],
   ] as const)('H63: with two of four cut off %s cannot be removed', (_, removed) => {
     const c = story({ nodes: 4 });
@@ -205,7 +208,7 @@ describe('who decides', () => {
     expect(c.leaders()).toEqual([]);
   });
 
-  test('A06: half of an even number is no majority', () => {
+  test('A06: half of an even number is not a majority', () => {
     const c = story({ nodes: 4 });
     for (const [source, target] of [
       [1, 3],
@@ -220,7 +223,7 @@ describe('who decides', () => {
     expect(terms(c)).toEqual([0, 0, 0, 0]);
   });
 
-  test('A09: what learners hold commits nothing', () => {
+  test('A09: learners do not count towards a commit', () => {
     const c = story({ nodes: 5, learners: [4, 5] });
     c.elect(1);
     c.run(40);
@@ -262,7 +265,7 @@ describe('leaving', () => {
     expect(c.state(1).electionsStarted).toBe(1);
   });
 
-  test('who was removed by an entry that others lack campaigns for them (§4.2.2)', () => {
+  test('a node removed by an entry that the others lack still campaigns (§4.2.2)', () => {
     const c = story({ nodes: 3, voters: [1, 3], learners: [2] });
     c.elect(1);
     c.run(40);
@@ -271,18 +274,18 @@ describe('leaving', () => {
     c.deliverOne();
     c.drop('append', { from: 1 });
     c.deliver();
-    // Node 1 alone has the way out; the joint entry, which the others have, needs its vote.
-    expect([1, 2, 3].map((id) => seats(c.state(id)).length)).toEqual([1, 2, 2]);
+    // Only node 1 has the final configuration. The others have the joint one, which needs its vote.
+    expect([1, 2, 3].map((id) => voterIds(c.state(id)).length)).toEqual([1, 2, 2]);
     c.crash(1);
     c.heal();
     c.restart(1);
     c.run(3000);
     expect([2, 3]).toContain(settle(c));
-    expect(seats(c.state(3))).toEqual([[2, 3]]);
+    expect(voterIds(c.state(3))).toEqual([[2, 3]]);
     expect(c.state(1).role).toBe('follower');
   });
 
-  test('a member that was removed and does not know it disturbs nobody', () => {
+  test('a member that does not know it was removed does not disrupt the cluster', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -295,7 +298,7 @@ describe('leaving', () => {
     expect(terms(c).slice(0, 2)).toEqual([1, 1]);
   });
 
-  test('M14, E27: what the store of a former life promised is not counted for the new one', () => {
+  test('M14, E27: acknowledgements of a wiped store do not count for its replacement', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -313,7 +316,7 @@ describe('leaving', () => {
     expect(c.state(3).votedFor).toBe(null);
   });
 
-  test('a store is replaced by learning first and changing seats in one joint change', () => {
+  test('a replacement store joins as a learner, then takes the vote in one joint change', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
@@ -332,13 +335,13 @@ describe('leaving', () => {
     expect(texts(c, 1)).toEqual(['a', 'b']);
   });
 
-  test('O76: a member whose connection hangs holds up nobody, and can be removed', () => {
+  test('O76: a member whose connection hangs blocks no other, and can be removed', () => {
     const c = story({ nodes: 4 });
     c.elect(1);
     c.run(40);
     c.hold('append', { from: 1, to: 4 });
     for (let n = 0; n < 100; n++) commit(c, 1, `x${n}`);
-    // No time has passed: nobody waited for a heartbeat either.
+    // No time has passed, so no node waited for a heartbeat either.
     expect(texts(c, 1).length).toBe(100);
     c.reconfigure(1, members(1, 2, 3));
     c.run(100);
@@ -357,10 +360,10 @@ describe('formation', () => {
     const form = { kind: 'form', bytes: new Uint8Array(64) } as const;
     const configuration = { voters: members(1, 2, 3), outgoing: [], learners: [] };
     expect(c.ask(1, { ...form, configuration })).toEqual({ kind: 'refused', reason: 'not-empty' });
-    // testdata/formation.txt tells the other half.
+    // testdata/formation.txt covers the rest.
   });
 
-  test('M10: a configuration that only the snapshot holds is in force after a restart', () => {
+  test('M10: a configuration that is only in the snapshot is active after a restart', () => {
     const c = story({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(40);
@@ -369,14 +372,14 @@ describe('formation', () => {
     for (const id of [1, 2, 3, 4]) c.compact(id);
     for (const id of [1, 2, 3, 4]) c.crash(id);
     for (const id of [1, 2, 3, 4]) c.restart(id);
-    for (const id of [1, 2, 3, 4]) expect(seats(c.state(id))).toEqual([[1, 2, 3, 4]]);
+    for (const id of [1, 2, 3, 4]) expect(voterIds(c.state(id))).toEqual([[1, 2, 3, 4]]);
     expect(logTerms(c, 4)).toEqual([]);
     settle(c);
     expect(term(1)).toBeLessThan(c.state(c.leader()).currentTerm);
   });
 });
 
-test('who learns from a snapshot that it has no vote campaigns no more', () => {
+test('a node stops campaigning when a snapshot shows that it has no vote', () => {
   const c = story({ nodes: 4 });
   c.elect(1);
   c.run(40);

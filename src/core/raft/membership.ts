@@ -1,13 +1,13 @@
 /**
- * Changing who counts (thesis chapter 4, joint consensus as in §4.3).
+ * Membership changes (thesis chapter 4, joint consensus as in §4.3).
  *
- * 1. One change at a time: while a configuration in the log is not committed, or is joint, or this
- *    term has committed nothing yet, another is refused.
- * 2. Voters change through a joint configuration, which needs a majority of both; learners alone
- *    change directly.
- * 3. Whoever leads when a joint configuration is committed proposes the way out of it.
- * 4. Entry 1 is followed by a second configuration entry once every member holds it: the mark that
- *    the cluster is formed (configurations.ts, isFormed).
+ * 1. One change at a time. A change is refused while the configuration is uncommitted or joint, or
+ *    before this term has committed an entry.
+ * 2. Voters change through a joint configuration, which needs both majorities. A change of learners
+ *    only is made directly.
+ * 3. When a joint configuration commits, the current leader proposes the final one.
+ * 4. Once every member has entry 1, a second configuration entry marks the cluster as formed
+ *    (configurations.ts, isFormed).
  */
 import type { LogIndex, Millis } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../entry.ts';
@@ -56,7 +56,7 @@ function changeRefusal(state: RaftState, change: Change): Refusal | null {
   return isWellFormed(change) ? null : 'no-such-member';
 }
 
-/** An id votes once; a learner is no voter, and is named once. */
+/** Voter ids are unique. Each learner is listed once and is not a voter. */
 function isWellFormed({ voters, learners }: Change): boolean {
   const ids = new Set(voters.map((member) => member.id));
   const isCounted = ids.size === voters.length && ids.size > 0;
@@ -66,7 +66,7 @@ function isWellFormed({ voters, learners }: Change): boolean {
   return isCounted && isSmall && learners.every(isLearning);
 }
 
-/** A change is under way until its last entry is committed; a new leader inherits it (E41). */
+/** A change is pending until its last entry is committed. A new leader inherits it (E41). */
 export function isChangePending(state: RaftState): boolean {
   return (
     isJoint(currentConfiguration(state)) ||
@@ -92,7 +92,7 @@ function appendConfiguration(
   return appendAsLeader(state, out, { entryKind, count: 0, bytes, wall: next.wall }, now);
 }
 
-/** What a leader does by itself whenever something was committed or acknowledged. */
+/** Takes the leader's next membership step, if any, after a commit or an acknowledgement. */
 export function leaderDuties(state: RaftState, out: RaftOut, wall: number, now: Millis): void {
   if (state.leading === null || configurationIndex(state) > state.commitIndex) return;
   const configuration = currentConfiguration(state);

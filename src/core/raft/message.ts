@@ -1,9 +1,9 @@
 /**
- * What Raft nodes say to each other (thesis chapters 3, 4, 6 and 9).
+ * Raft messages (thesis chapters 3, 4, 6 and 9).
  *
- * Messages may be lost, repeated and reordered; every reply names what it answers.
- * `from` and `to` are members: a node together with its store. A reply counts only for the store
- * that gave it, so nothing a wiped node promised in its former life is ever counted.
+ * Messages may be lost, duplicated and reordered, so every reply identifies its request. `from` and
+ * `to` are members: a node together with its store. A reply counts only for the store that sent it,
+ * so a wiped node does not inherit the votes and acknowledgements of its old store.
  */
 import type { LogIndex, Term } from '../../base/units.ts';
 import type { Durability, Member } from '../types.ts';
@@ -11,11 +11,11 @@ import type { Durability, Member } from '../types.ts';
 interface Envelope {
   readonly from: Member;
   readonly to: Member;
-  /** The sender's current term, which its disk holds before the message leaves. */
+  /** The sender's current term. It is durable before the message is sent. */
   readonly term: Term;
 }
 
-/** "Would you vote for me in `askedTerm`?" Changes nobody's term (thesis §9.6). */
+/** "Would you vote for me in `askedTerm`?" Changes no node's term (thesis §9.6). */
 export interface PreVote extends Envelope {
   readonly type: 'pre-vote';
   readonly askedTerm: Term;
@@ -33,7 +33,7 @@ export interface Vote extends Envelope {
   readonly type: 'vote';
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
-  /** The leader asked for this election (§3.10): a fresh leader is no reason to refuse. */
+  /** The leader requested this election (§3.10), so leader stickiness does not apply. */
   readonly isTransfer: boolean;
 }
 
@@ -53,7 +53,7 @@ export interface Append extends Envelope {
   readonly round: number;
   /** The cluster's time as the leader sees it; 0 while it does not know. */
   readonly clock: number;
-  /** What the leader promises: the follower's log is to keep as much. */
+  /** The durability level that the leader requires of the follower's log. */
   readonly durability: Durability;
   /** Whole entries as in entry.ts, consecutive from previousIndex + 1. */
   readonly entries: readonly Uint8Array[];
@@ -70,7 +70,7 @@ export interface AppendReply extends Envelope {
   /** Rejected: where the logs may agree, and the follower's term there. */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;
-  /** What "durably" meant when this was sent. */
+  /** The follower's durability level when it sent this reply. */
   readonly durability: Durability;
   readonly wall: number;
 }
@@ -82,7 +82,7 @@ export interface TimeoutNow extends Envelope {
 
 export type Message = PreVote | PreVoteReply | Vote | VoteReply | Append | AppendReply | TimeoutNow;
 
-/** A message that waits until the disk holds what it reveals. */
+/** A message that waits until the state it reports is durable. */
 export interface HeldMessage {
   readonly ticket: number;
   readonly message: Message;

@@ -1,13 +1,13 @@
 /**
- * Raft's outbox. The driver honours its lanes in the order in which they stand here:
+ * Raft's outbox. The driver handles its lanes in this order:
  *
- * 1. `records` go to the WAL under `ticket`; a `synced` event with that ticket answers them.
- * 2. `sendNow` may leave at once: it reveals nothing that the disk does not hold.
- * 3. `sendAfter` leaves once its ticket is durable, and never if the node dies before.
- * 4. `applyThrough`: committed entries that are durable here, to be applied in order. Before each
- *    entry, the reads of lane 5 whose index lies below it are answered.
+ * 1. `records` go to the WAL under `ticket`. A `synced` event with that ticket confirms them.
+ * 2. `sendNow` may be sent at once: it reports only durable state.
+ * 3. `sendAfter` is sent once its ticket is durable, and never if the node crashes first.
+ * 4. `applyThrough`: committed, locally durable entries to apply in order. Before each entry, the
+ *    driver answers the reads of lane 5 that have a lower index.
  * 5. `readsSafe` may run once their index is applied.
- * 6. `readsRefused`, `proposal`: what came of requests.
+ * 6. `readsRefused`, `proposal`: the outcomes of requests.
  * 7. `snapshotsWanted`: members whose next entry was compacted.
  */
 import type { LogIndex, Term } from '../../base/units.ts';
@@ -44,7 +44,7 @@ export class RaftOut {
   applyThrough = 0 as LogIndex;
   readsSafe: SafeRead[] = [];
   readsRefused: number[] = [];
-  /** What came of the step's proposal, transfer, reconfiguration or formation. */
+  /** The outcome of the step's proposal, transfer, reconfiguration or formation. */
   proposal: ProposalOutcome = NO_PROPOSAL;
   snapshotsWanted: Member[] = [];
 

@@ -1,10 +1,10 @@
 /**
- * What goes to disk, and what must wait for it.
+ * Disk writes, and the messages that wait for them.
  *
- * 1. Every record of a step goes out under one ticket, newer than all before.
- * 2. No message leaves with a term or a vote that the disk does not hold: `send` holds a message
- *    until the hard state is durable, and until `afterTicket` when it reveals more than that.
- * 3. Nothing else in this folder pushes to the message lanes or the record lane.
+ * 1. All records of a step share one ticket, which is higher than all earlier ones.
+ * 2. No message carries a term or vote that is not durable. `send` holds a message until the hard
+ *    state is durable, and also until `afterTicket` if it reports more than that.
+ * 3. No other file in this folder pushes to the message lanes or the record lane.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
@@ -24,18 +24,18 @@ function record(state: RaftState, out: RaftOut, walRecord: WalRecord): void {
   out.records.push(walRecord);
 }
 
-/** Enters `term`, with or without a vote in it, and has the disk remember. */
+/** Sets and persists the term and the vote. */
 export function persistHardState(
   state: RaftState,
   out: RaftOut,
   term: Term,
   votedFor: Member | null,
 ): void {
-  assert(term >= state.currentTerm, 'monotonic', 'the term never falls');
+  assert(term >= state.currentTerm, 'monotonic', 'the term never decreases');
   assert(
     term > state.currentTerm || state.votedFor === null || votedFor === state.votedFor,
     'one-vote',
-    'a vote is never taken back in its term',
+    'a vote never changes within its term',
   );
   state.currentTerm = term;
   state.votedFor = votedFor;
@@ -44,7 +44,7 @@ export function persistHardState(
   state.hardStateTicket = state.lastTicket;
 }
 
-/** Appends `entry` at the end of the log; a configuration is in force from here on (§4.1). */
+/** Appends `entry` to the log. A configuration takes effect immediately (§4.1). */
 export function persistEntry(state: RaftState, out: RaftOut, entry: Uint8Array): void {
   const index = entryIndex(entry);
   assert(index === lastIndex(state.log) + 1, 'log-matching', 'a log has no gaps');
@@ -59,7 +59,7 @@ export function persistEntry(state: RaftState, out: RaftOut, entry: Uint8Array):
   if (entryKind(entry) !== ENTRY_KIND.COMMANDS) adoptConfiguration(state, entry);
 }
 
-/** Voids the entries from `from` on; the configuration before them is in force again. */
+/** Truncates the log at `from` and restores the configuration before it. */
 export function persistTruncation(state: RaftState, out: RaftOut, from: LogIndex): void {
   assert(from > state.commitIndex, 'committed-immutable', 'a committed entry is never removed');
   record(state, out, {
@@ -85,10 +85,7 @@ export function persistSnapshotMark(
   state.snapshotTerm = term;
 }
 
-/**
- * Sends `message` as soon as the disk holds what it reveals: always term and vote, and whatever
- * went out under `afterTicket`.
- */
+/** Sends `message` as soon as the term, the vote and the write `afterTicket` are durable. */
 export function send(state: RaftState, out: RaftOut, message: Message, afterTicket = 0): void {
   assert(message.term === state.currentTerm, 'internal', 'messages carry the current term');
   const ticket = Math.max(state.hardStateTicket, afterTicket);
@@ -96,7 +93,7 @@ export function send(state: RaftState, out: RaftOut, message: Message, afterTick
   else out.sendAfter.push({ ticket, message });
 }
 
-/** The disk confirmed `ticket`: entries that went out under it or before are durable. */
+/** The disk confirmed `ticket`: entries written under it or earlier are durable. */
 export function markDurable(state: RaftState, ticket: number): void {
   assert(ticket <= state.lastTicket, 'durable-quorum', 'the disk confirmed what was never written');
   assert(ticket >= state.durableTicket, 'monotonic', 'durability never goes back');

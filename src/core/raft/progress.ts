@@ -1,11 +1,11 @@
 /**
- * What the leader knows of each member's log, and how much it may have in flight to it.
+ * The leader's view of each member's log, and flow control.
  *
- * 1. probe: the match point is unknown, or what followed it was lost; one append at a time looks for
- *    it, or brings more, until something new is acknowledged. What is lost goes again with the next tick.
- * 2. replicate: appends are pipelined; nextIndex runs ahead of matchIndex within bounds.
- * 3. snapshot: what the member needs was compacted; nothing is sent until it has the snapshot.
- * 4. matchIndex only rises. Replies come repeated and out of order, and an old one is no news.
+ * 1. probe: the match index is unknown, or the entries after it were lost. The leader sends one
+ *    append at a time until something new is acknowledged. The next tick resends a lost probe.
+ * 2. replicate: appends are pipelined. nextIndex runs ahead of matchIndex, within limits.
+ * 3. snapshot: the member needs compacted entries. It gets no entries until it has the snapshot.
+ * 4. matchIndex only increases. Duplicate and stale replies are ignored.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
@@ -37,7 +37,7 @@ export function findProgress(leading: LeaderState, member: Member): Progress | n
   return null;
 }
 
-/** Rows for exactly the members of `configuration`, in its order; known rows are kept. */
+/** Tracks exactly the members of `configuration`, in its order. Keeps existing progress. */
 export function alignProgress(
   leading: LeaderState,
   configuration: Configuration,
@@ -53,7 +53,8 @@ export function alignProgress(
 /** A reply says the member's log equals ours durably through `index`. */
 export function acceptThrough(progress: Progress, log: Log, index: LogIndex): void {
   assert(index <= lastIndex(log), 'durable-quorum', 'a follower matched beyond the log');
-  // Whoever says nothing new may have had no room for what was sent, and is asked again in time.
+  // A follower that reports no progress may have had no space for the entries. A later tick
+  // retries.
   if (index <= progress.matchIndex) return;
   progress.isProbeOut = false;
   matchThrough(progress, log, index);
@@ -72,7 +73,7 @@ function matchThrough(progress: Progress, log: Log, index: LogIndex): void {
   progress.matchIndex = index;
   progress.nextIndex = Math.max(nextIndex, index + 1) as LogIndex;
   if (matchIndex < log.baseIndex) {
-    // Some of what was in flight was compacted meanwhile: nobody knows its size any more.
+    // Some in-flight entries were compacted and their sizes are unknown, so recount.
     progress.inflightBytes = bytesBetween(log, index, lastSent);
   } else {
     progress.inflightBytes -= bytesBetween(log, matchIndex, Math.min(index, lastSent) as LogIndex);

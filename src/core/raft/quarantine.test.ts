@@ -1,4 +1,4 @@
-/** A member whose log is sound and whose state is not. */
+/** A member whose log is intact but whose state is lost or wrong. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { LogIndex } from '../../base/units.ts';
 import type { Configuration, SnapshotMeta } from '../types.ts';
@@ -22,7 +22,7 @@ function settled(): Cluster {
   return c;
 }
 
-/** What a snapshot of a member at `index` would say of itself. */
+/** The metadata of a member's snapshot at `index`. */
 function metaAt(c: Cluster, id: number, index: number): SnapshotMeta {
   const { config, log } = c.state(id);
   const configuration: Configuration = currentConfiguration(c.state(id));
@@ -30,14 +30,14 @@ function metaAt(c: Cluster, id: number, index: number): SnapshotMeta {
   return { group: config.group, index: index as LogIndex, term, configuration };
 }
 
-/** Node 1's snapshot at `index` lands on the disk of node 2, as its transfer would bring it. */
+/** Puts node 1's snapshot at `index` on the disk of node 2, as a transfer would. */
 function bring(c: Cluster, index: number): SnapshotMeta {
   c.compact(1, index);
   c.machine(2).disk.store(c.machine(1).disk.snapshot);
   return metaAt(c, 1, index);
 }
 
-describe('a member that stands back', () => {
+describe('a quarantined member', () => {
   test('acknowledges, and its acknowledgements commit', () => {
     const c = settled();
     c.step(2, { kind: 'quarantine' });
@@ -56,7 +56,7 @@ describe('a member that stands back', () => {
     expect(c.state(2).electionsStarted).toBe(0);
   });
 
-  test('alone with another that stands back elects nobody', () => {
+  test('left with only another quarantined member elects no leader', () => {
     const c = settled();
     for (const id of [2, 3]) c.step(id, { kind: 'quarantine' });
     c.crash(1);
@@ -64,14 +64,14 @@ describe('a member that stands back', () => {
     expect(c.leaders()).toEqual([]);
   });
 
-  test('leaves office if it has one, and another takes it', () => {
+  test('steps down if it is leader, and another node is elected', () => {
     const c = settled();
     c.step(1, { kind: 'quarantine' });
     expect(c.state(1).role).toBe('follower');
     expect(settle(c)).not.toBe(1);
   });
 
-  test('does not take office when the leader hands it over', () => {
+  test('does not accept a leadership transfer', () => {
     const c = settled();
     c.step(2, { kind: 'quarantine' });
     c.transfer(1, c.state(2).config.self);
@@ -82,8 +82,8 @@ describe('a member that stands back', () => {
   });
 });
 
-describe('a state from elsewhere', () => {
-  test('joins the log between the mark and what is applied', () => {
+describe('a rebuilt state', () => {
+  test('must match the log between the snapshot mark and the applied index', () => {
     const c = settled();
     c.compact(2, 3);
     const { appliedIndex } = c.state(2);
@@ -94,7 +94,7 @@ describe('a state from elsewhere', () => {
     expect(joined).toEqual([false, true, true, false]);
   });
 
-  test('ends the standing back, and a newer mark goes to the disk', () => {
+  test('ends the quarantine and persists a newer mark', () => {
     const c = settled();
     c.step(2, { kind: 'quarantine' });
     c.step(2, { kind: 'state-rebuilt', meta: bring(c, 4), stamp: 1 });
@@ -107,7 +107,7 @@ describe('a state from elsewhere', () => {
     expect([2, 3]).toContain(c.leader());
   });
 
-  test('brings the configuration that was lost with ours; later ones of the log stay', () => {
+  test('restores the lost configuration and keeps later ones from the log', () => {
     const c = settled();
     const state = c.state(2);
     const own = state.configurations;
@@ -120,14 +120,14 @@ describe('a state from elsewhere', () => {
     expect(state.configurations[0]!.configuration.voters.length).toBe(3);
   });
 
-  test('of another history, or without need, is our bug', () => {
+  test('fails an assertion if it is from another history or not needed', () => {
     const c = settled();
     const meta = metaAt(c, 1, 4);
-    expect(() => c.step(2, { kind: 'state-rebuilt', meta, stamp: 1 })).toThrow('a sound state');
+    expect(() => c.step(2, { kind: 'state-rebuilt', meta, stamp: 1 })).toThrow('a healthy state');
     c.step(2, { kind: 'quarantine' });
     const other = { ...meta, term: (meta.term + 1) as typeof meta.term };
-    expect(() => c.step(2, { kind: 'state-rebuilt', meta: other, stamp: 1 })).toThrow('join');
+    expect(() => c.step(2, { kind: 'state-rebuilt', meta: other, stamp: 1 })).toThrow('match');
     const beyond = { ...meta, index: 99 as LogIndex };
-    expect(() => c.step(2, { kind: 'state-rebuilt', meta: beyond, stamp: 1 })).toThrow('join');
+    expect(() => c.step(2, { kind: 'state-rebuilt', meta: beyond, stamp: 1 })).toThrow('match');
   });
 });

@@ -1,13 +1,14 @@
 /**
- * Standing back: what a member does whose *state* is lost or wrong while its log is sound.
+ * Quarantine: the member's *state* is lost or wrong, but its log is intact.
  *
- * 1. It appends, acknowledges and votes on: all that these promise is in the log and the hard
- *    state, and what a snapshot stood for was committed before the snapshot was taken.
- * 2. It does not campaign and leaves office: a leader answers reads, and gives its state away.
- * 3. It ends with a state from elsewhere at an index that the log joins. The configuration at that
- *    index comes with it; the one we had may have been read from what was lost.
- * 4. A majority of an `unsafe` cluster that loses its power forgets what was committed. Whoever still
- *    has that follows the leader's log like everybody, and its state is of another history.
+ * 1. It still appends, acknowledges and votes. These depend only on the log and the hard state, and
+ *    a snapshot covers only entries that were already committed.
+ * 2. It steps down and does not campaign, because a leader serves reads and snapshots from its
+ *    state.
+ * 3. Quarantine ends when a snapshot that matches the log replaces the state. The snapshot also
+ *    supplies the configuration at its index, because ours may have come from the lost data.
+ * 4. If a majority of an `unsafe` cluster loses power, it forgets committed entries. A member that
+ *    still has them follows the leader's log anyway, so its state belongs to another history.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
@@ -25,8 +26,8 @@ export function quarantine(state: RaftState, out: RaftOut, now: Millis): void {
 }
 
 /**
- * The leader's log has another entry at `index`, which we hold as committed (rule 4). False: our
- * snapshot stands for it as well, and only a newer one of the leader's can take its place.
+ * The leader has a different entry at `index`, which we had committed (rule 4). Returns false if
+ * our snapshot covers it too. Then only a newer snapshot from the leader can replace it.
  */
 export function disownFrom(state: RaftState, index: LogIndex): boolean {
   const kept = Math.max(index - 1, state.snapshotIndex) as LogIndex;
@@ -37,8 +38,8 @@ export function disownFrom(state: RaftState, index: LogIndex): boolean {
 }
 
 /**
- * Whether a snapshot of ours, which has its name only now, is of a history that we have given up since
- * (rule 4): a file that is being named cannot be stopped.
+ * Whether a local snapshot that was just renamed into place belongs to a history that we have since
+ * abandoned (rule 4). A rename in flight cannot be cancelled.
  */
 export function isDisowned(state: RaftState, { index, term }: SnapshotMeta): boolean {
   if (index <= state.snapshotIndex) return false;
@@ -46,13 +47,13 @@ export function isDisowned(state: RaftState, { index, term }: SnapshotMeta): boo
   return isBeyond || termAt(state.log, index) !== term;
 }
 
-/** Whether a state as of a snapshot and the log behind it give the newest state that may be applied. */
+/** Whether the snapshot plus the log after it can rebuild the state at the applied index. */
 export function isJoined(state: RaftState, { index, term }: SnapshotMeta): boolean {
   const isWithin = index >= state.snapshotIndex && index <= state.appliedIndex;
   return isWithin && termAt(state.log, index) === term;
 }
 
-/** The state as of a snapshot at or below what is applied has been put in place. */
+/** The state was restored from a snapshot at or below the applied index. */
 export function stateRebuilt(
   state: RaftState,
   out: RaftOut,
@@ -60,8 +61,8 @@ export function stateRebuilt(
   now: Millis,
 ): void {
   const { index, configuration } = meta;
-  assert(state.isQuarantined, 'internal', 'a sound state was replaced');
-  assert(isJoined(state, meta), 'index-order', 'a state that the log does not join');
+  assert(state.isQuarantined, 'internal', 'a healthy state was replaced');
+  assert(isJoined(state, meta), 'index-order', 'the state does not match the log');
   if (index === state.log.baseIndex) state.baseStamp = stamp;
   rebaseConfigurations(state, index, configuration);
   snapshotTaken(state, out, { index, keptMax: { entries: 0, bytes: 0 } }, now);

@@ -15,7 +15,7 @@ function hasMajority(voters: readonly Member[], holds: (member: Member) => boole
   return count >= majorityOf(voters.length);
 }
 
-/** Whether those for whom `holds` are a quorum of `configuration`. Nobody is no quorum. */
+/** Whether the members that satisfy `holds` form a quorum. An empty set never does. */
 export function hasQuorum(
   configuration: Configuration,
   holds: (member: Member) => boolean,

@@ -1,4 +1,4 @@
-/** Linearizable reads (thesis 6.4), with the ids of the catalogues. */
+/** Linearizable reads (thesis 6.4). The ids refer to the scenario catalogues. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type LogIndex, term } from '../../base/units.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
@@ -24,7 +24,7 @@ describe('reads', () => {
     expect(read).toMatchObject({ status: 'answered', index: 3 });
   });
 
-  test('followers whose disks are busy confirm reads, and keep the leader in office', () => {
+  test('followers with busy disks confirm reads and keep the leader from stepping down', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -83,7 +83,7 @@ describe('reads', () => {
       durability: 'durable',
       entries: [],
     });
-    // Node 1 may lead again in the term that is named here: its rounds begin anew there.
+    // Node 1 may be leader again in this term, and its rounds restart there.
     const answer = c.network.queue.at(-1);
     expect(answer).toMatchObject({ type: 'append-reply', term: 2, accepted: false, round: 0 });
   });
@@ -101,7 +101,7 @@ describe('reads', () => {
     expect(read).toMatchObject({ status: 'answered', index: 4 });
   });
 
-  test('a read waits for no write that was cut off', () => {
+  test('a read does not wait for a truncated write', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
@@ -123,7 +123,7 @@ describe('reads', () => {
     expect([3, 4, 5].map((id) => c.read(1, id).status)).toEqual(['waiting', 'waiting', 'refused']);
   });
 
-  test('reads that wait for what is not committed can be ended, and no others', () => {
+  test('only reads that wait for an uncommitted index can be ended', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);

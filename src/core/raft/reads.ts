@@ -1,12 +1,14 @@
 /**
  * Linearizable reads without a log entry (ReadIndex, thesis §6.4).
  *
- * 1. A read is pinned to the largest of: the commit index when it came, this term's no-op, the last
- *    write it must see. Before the no-op is committed, older commits may be unknown to us. A write
- *    that a leader's log does not reach was cut off: nobody will see it, and no read waits for it.
- * 2. It is confirmed by a quorum that answered a round begun after it came. A reply to an earlier
- *    round proves nothing: it may have been on its way when another leader was elected.
- * 3. It runs once its index is applied. Losing office refuses every read not confirmed yet.
+ * 1. The read index is the largest of: the commit index on arrival, this term's no-op, and the last
+ *    write that the read must see. Until the no-op commits, the leader may not know of older
+ *    commits. A write beyond the leader's log was truncated, so no read waits for it.
+ * 2. A quorum confirms the read by replying to a round that started after the read arrived. A reply
+ *    to an earlier round proves nothing: another leader may have been elected while it was in
+ *    flight.
+ * 3. The read runs once its index is applied. A leader that steps down refuses all unconfirmed
+ *    reads.
  */
 import type { LogIndex } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
@@ -35,7 +37,7 @@ export function receiveRead(
   confirmReads(state, out);
 }
 
-/** Hands over the reads that a quorum has confirmed and whose index is committed. */
+/** Releases the reads that a quorum has confirmed and whose index is committed. */
 export function confirmReads(state: RaftState, out: RaftOut): void {
   const leading = state.leading;
   if (leading === null || leading.reads.length === 0) return;

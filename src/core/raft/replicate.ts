@@ -14,7 +14,7 @@ import { send } from './persist.ts';
 import { awaitSnapshot, isWindowFull, probeFrom } from './progress.ts';
 import type { LeaderState, Progress, RaftState } from './state.ts';
 
-/** Sends every follower what it lacks, within its window. */
+/** Sends each follower its missing entries, within its window. */
 export function replicateToAll(state: RaftState, out: RaftOut, leading: LeaderState): void {
   for (const progress of leading.progress) {
     if (!sameMember(progress.member, state.config.self)) replicate(state, out, progress);
@@ -29,8 +29,8 @@ export function replicate(state: RaftState, out: RaftOut, progress: Progress): v
 }
 
 /**
- * Sends everyone a heartbeat: proof of office, commit index, and the current read round. `clock`: the
- * cluster's time, 0 if it is not told.
+ * Sends each follower a heartbeat, which asserts leadership and carries the commit index and read
+ * round. `clock` is the cluster time, or 0 to omit it.
  */
 export function heartbeatToAll(
   state: RaftState,
@@ -45,7 +45,7 @@ export function heartbeatToAll(
 
 function heartbeat(state: RaftState, out: RaftOut, progress: Progress, clock: number): void {
   if (progress.mode === 'snapshot') {
-    // Level-triggered: a transfer that was lost with a crash of its sender is asked for again.
+    // Level-triggered, so a transfer lost in a crash of its sender is requested again.
     out.snapshotsWanted.push(progress.member);
     sendAppend(state, out, { progress, previousIndex: 0 as LogIndex, entries: [], clock });
     return;
@@ -59,7 +59,9 @@ function heartbeat(state: RaftState, out: RaftOut, progress: Progress, clock: nu
   sendAppend(state, out, { progress, previousIndex, entries: [], clock });
 }
 
-/** One append with entries. False: they were compacted, the member needs a snapshot. */
+/**
+ * Sends one append with entries. Returns false after a probe, or if the member needs a snapshot.
+ */
 function sendEntries(state: RaftState, out: RaftOut, progress: Progress): boolean {
   const previousIndex = (progress.nextIndex - 1) as LogIndex;
   if (termAt(state.log, previousIndex) === null) {
@@ -115,11 +117,11 @@ function sendAppend(
 /** The follower's log differs at `rejectedIndex`: look for the match point by its hint. */
 export function receiveRejection(state: RaftState, progress: Progress, reply: AppendReply): void {
   if (progress.mode === 'snapshot') return;
-  // A rejection that answers another probe, or is older than what we know, is no news.
+  // Ignore a rejection that is stale or answers another probe.
   if (progress.mode === 'probe' && reply.rejectedIndex !== progress.nextIndex - 1) return;
   if (reply.rejectedIndex <= progress.matchIndex) {
     if (state.durability !== 'unsafe') return;
-    // It came back without what it had acknowledged.
+    // The follower restarted and lost entries that it had acknowledged.
     progress.matchIndex = ZERO_INDEX;
   }
   const agreed = findConflictByTerm(state.log, reply.hintIndex, reply.hintTerm);

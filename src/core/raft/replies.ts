@@ -1,8 +1,8 @@
 /**
- * What a leader makes of its followers' replies.
+ * The leader's handling of append replies.
  *
- * 1. Only replies of this term, from a member of the configuration, by the store it names.
- * 2. An acknowledgement given under a weaker durability than ours proves contact, but no match.
+ * 1. A reply counts only if it is from this term, and from a node and store in the configuration.
+ * 2. An acknowledgement at a weaker durability than ours counts as contact, but not as a match.
  */
 import type { Millis } from '../../base/units.ts';
 import { advanceCommit, doesCount } from './commit.ts';

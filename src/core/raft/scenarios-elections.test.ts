@@ -13,7 +13,7 @@ const { story, end } = newStories();
 afterEach(end);
 
 describe('elections', () => {
-  test('E01: an append of an older term changes nothing but the sender’s mind', () => {
+  test('E01: an append of an older term only makes its sender step down', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.elect(2);
@@ -33,7 +33,7 @@ describe('elections', () => {
   /** The heartbeat that a leader sends next. */
   function appendFrom(c: Cluster, id: number): Message & { type: 'append' } {
     c.tick(id, 2);
-    const append = c.network.queue.find((parcel) => parcel.type === 'append');
+    const append = c.network.queue.find((packet) => packet.type === 'append');
     c.deliver();
     expect(append?.type).toBe('append');
     return append as Message & { type: 'append' };
@@ -79,7 +79,7 @@ describe('elections', () => {
     expect([state.role, state.currentTerm]).toEqual(['follower', 9]);
     expect(state.votedFor).toBe(null);
     expect(out.records[0]).toMatchObject({ kind: 'hard-state', hardState: { term: 9 } });
-    // Nothing leaves that names the term before the disk holds it.
+    // No message carries the term before it is durable.
     expect(out.sendNow).toEqual([]);
     expect(state.leading).toBe(null);
     expect(state.candidate).toBe(null);
@@ -113,7 +113,7 @@ describe('elections', () => {
     expect(roles(c)).toEqual(['leader', 'follower', 'follower']);
   });
 
-  test('E09: with pre-vote the loser of a split network brings no new term', () => {
+  test('E09: with pre-vote the minority side of a partition does not raise the term', () => {
     const c = story({ nodes: 3 });
     c.cut(1, 3);
     c.elect(1);
@@ -127,7 +127,7 @@ describe('elections', () => {
     expect(terms(c)).toEqual([1, 1, 1]);
   });
 
-  test('E12: a new leader’s empty entry commits what older terms left', () => {
+  test('E12: a new leader’s no-op commits the entries of older terms', () => {
     const c = story({ nodes: 5 });
     c.elect(1);
     for (const id of [3, 4, 5]) c.cut(1, id);
@@ -174,9 +174,9 @@ describe('elections', () => {
     expect(c.state(1).leader).toBe(0);
   });
 
-  test('E18: whoever hears a leader votes for nobody else, unless that leader hands over', () => {
+  test('E18: a follower with an active leader grants no vote, except in a leadership transfer', () => {
     for (const isTransfer of [false, true]) {
-      // What node 3 asks with is forged: no peace comes of that.
+      // Node 3's request is forged, so the cluster is not expected to converge.
       const c = new Cluster({ nodes: 3 });
       c.elect(1);
       c.run(40);
@@ -197,7 +197,7 @@ describe('elections', () => {
     }
   });
 
-  test('E20: a follower on a slow link disturbs nobody; without asking first it would', () => {
+  test('E20: a follower on a slow link causes no disruption; without pre-vote it would', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -219,7 +219,7 @@ describe('elections', () => {
     settle(c);
   });
 
-  test('E22: after a split vote the one who times out first leads the next term', () => {
+  test('E22: after a split vote the first node to time out leads the next term', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
@@ -236,7 +236,7 @@ describe('elections', () => {
     expect(c.state(2).currentTerm).toBe(3);
   });
 
-  test('I23: whose log is behind never becomes a candidate', () => {
+  test('I23: a node whose log is behind never becomes a candidate', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -283,7 +283,7 @@ describe('elections', () => {
     expect(roles(c)[2]).toBe('leader');
   });
 
-  test('I46: a learner that is a voter already, and does not know it, answers', () => {
+  test('I46: a learner that does not know of its promotion still votes', () => {
     const c = story({ nodes: 3, voters: [1], learners: [2, 3] });
     c.elect(1);
     c.run(60);
@@ -293,11 +293,11 @@ describe('elections', () => {
     expect([logTerms(c, 2), logTerms(c, 3)]).toEqual([[1, 1, 1], [1]]);
     c.crash(1);
     c.elect(2);
-    // Node 3 believes that it learns; without its vote nobody could lead.
+    // Node 3 believes that it is a learner. No node can win without its vote.
     expect(c.state(2).role).toBe('leader');
   });
 
-  test('the loser of a pre-vote learns a later term by the refusal (E23, E20)', () => {
+  test('the loser of a pre-vote learns a later term from the denial (E23, E20)', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.isolate(3);

@@ -8,7 +8,7 @@ import { newStories } from './testing/peace.ts';
 const { story, end } = newStories();
 afterEach(end);
 
-describe('leaders come and go', () => {
+describe('leader changes', () => {
   test('M47: three nodes elect one leader, and keep it', () => {
     const c = story({ nodes: 3 });
     const leader = settle(c);
@@ -70,7 +70,7 @@ describe('leaders come and go', () => {
     expect(read.status).toBe('answered');
   });
 
-  test('H66: a follower that restarts quickly brings no election', () => {
+  test('H66: a follower that restarts quickly causes no election', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(100);
@@ -109,7 +109,7 @@ describe('leaders come and go', () => {
   });
 });
 
-/** Proposes at whoever leads until it is committed there. */
+/** Proposes to the current leader until the entry commits there. */
 function write(c: Cluster, text: string): number {
   const leader = settle(c);
   const outcome = c.propose(leader, text);
@@ -119,7 +119,7 @@ function write(c: Cluster, text: string): number {
   return leader;
 }
 
-/** Everyone who is up has applied the same commands, in the end. */
+/** Eventually all running nodes have applied the same commands. */
 function agree(c: Cluster): string[] {
   c.heal();
   for (const { id, state } of c.machines) if (state === null) c.restart(id);
@@ -159,7 +159,7 @@ describe('agreement', () => {
     expect(requests() - idle).toBeLessThanOrEqual(60);
   });
 
-  test('M52: without a quorum an index is given out and never committed', () => {
+  test('M52: without a quorum an index is assigned but never committed', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.isolate(2);
@@ -172,7 +172,7 @@ describe('agreement', () => {
     for (const { state } of c.machines) expect(state!.commitIndex).toBeLessThan(5);
   });
 
-  test('M53: what a minority took is kept or replaced, and the cluster goes on', () => {
+  test('M53: entries accepted by a minority are kept or replaced, and the cluster continues', () => {
     const c = story({ nodes: 5 });
     c.elect(1);
     commit(c, 1, 'a');
@@ -188,7 +188,7 @@ describe('agreement', () => {
     expect(told.filter((text) => text !== 'b')).toEqual(['a', 'c']);
   });
 
-  test('M54: the private entries of a leader that was cut off vanish', () => {
+  test('M54: the unreplicated entries of an isolated leader are discarded', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
@@ -277,7 +277,7 @@ describe('agreement', () => {
     },
   );
 
-  test('O75: a leader of the past, restarted alone, commits nothing', () => {
+  test('O75: a former leader, restarted alone, commits nothing', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');

@@ -10,7 +10,7 @@ const { story, end } = newStories();
 afterEach(end);
 
 describe('replication', () => {
-  test('E07: the logs of figure 7 equal the leader’s, for less than an append an entry', () => {
+  test('E07: the logs of figure 7 converge on the leader’s in less than one append per entry', () => {
     const logs = [
       [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
       [1, 1, 1, 4, 4, 5, 5, 6, 6],
@@ -42,9 +42,9 @@ describe('replication', () => {
     let rejections = 0;
     c.elapse(ELECTION_TIMEOUT_MS);
     c.campaign(1);
-    for (let parcel = c.network.next(); parcel !== null; parcel = c.network.next()) {
-      if (parcel.type === 'append-reply' && !parcel.accepted) rejections++;
-      c.arrive(parcel);
+    for (let packet = c.network.next(); packet !== null; packet = c.network.next()) {
+      if (packet.type === 'append-reply' && !packet.accepted) rejections++;
+      c.arrive(packet);
     }
     expect(c.state(1).role).toBe('leader');
     expect(logTerms(c, 3)).toEqual(logTerms(c, 1));
@@ -74,7 +74,7 @@ describe('replication', () => {
     expect(texts(c, 1)).toEqual(['x'.repeat(500)]);
   });
 
-  test('I37: a full window pauses one follower and nobody else, and an answer resumes it', () => {
+  test('I37: a full window pauses only that follower, and a reply resumes it', () => {
     const c = story({ nodes: 3, config: { inflightEntriesMax: 4, appendEntriesMax: 1 } });
     c.elect(1);
     c.run(40);
@@ -89,7 +89,7 @@ describe('replication', () => {
     expect(progressOf(c, 1, 3).inflightBytes).toBe(0);
   });
 
-  test('I37: what was in flight and then compacted does not fill the window for ever (A34)', () => {
+  test('I37: in-flight entries that get compacted do not fill the window forever (A34)', () => {
     const c = story({ nodes: 3, config: { inflightBytesMax: 400 } });
     c.elect(1);
     c.run(40);
@@ -119,7 +119,7 @@ describe('replication', () => {
     }
   });
 
-  test('A35: an append that is lost without a word is sent again after the next heartbeat', () => {
+  test('A35: a silently lost append is resent after the next heartbeat', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -130,7 +130,7 @@ describe('replication', () => {
     expect(texts(c, 3)).toEqual(['x']);
   });
 
-  test('O72: an empty append behind the end of the log is a conflict, not a success', () => {
+  test('O72: an empty append beyond the end of the log is a conflict, not a success', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     const append = {
@@ -152,7 +152,7 @@ describe('replication', () => {
     expect(c.state(3).commitIndex).toBe(2);
   });
 
-  test('A22: a rejection that is older than what is known changes nothing', () => {
+  test('A22: a stale rejection changes nothing', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     for (const text of ['a', 'b', 'c']) commit(c, 1, text);
@@ -186,7 +186,7 @@ describe('replication', () => {
     expect(c.state(1).commitIndex).toBe(3);
   });
 
-  test('an acknowledgement of an earlier term of the same leader counts for nothing', () => {
+  test('an acknowledgement from an earlier term of the same leader is ignored', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.elect(2);
@@ -240,7 +240,7 @@ describe('replication', () => {
     expect(c.state(3).commitIndex).toBe(5);
   });
 
-  test('A30: a completion for an entry that was replaced makes the new one no more durable', () => {
+  test('A30: the completion for a replaced entry does not make the new one durable', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -271,7 +271,7 @@ describe('replication', () => {
     expect(c.state(2).commitIndex).toBe(4);
   });
 
-  test('A02: a leader’s own entry counts when its disk holds it', () => {
+  test('A02: a leader’s own entry counts once it is durable', () => {
     const c = story({ nodes: 1, autoSync: false });
     c.campaign(1);
     expect(c.state(1).role).toBe('candidate');

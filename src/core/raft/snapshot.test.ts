@@ -28,7 +28,7 @@ function leftBehind(
   return c;
 }
 
-describe('a follower that needs what was compacted', () => {
+describe('a follower that needs compacted entries', () => {
   test('I31, E35: one probe, one snapshot, then entries again', () => {
     const c = leftBehind(101);
     c.heal();
@@ -50,7 +50,7 @@ describe('a follower that needs what was compacted', () => {
     expect(progressOf(c, 1, 3)).toMatchObject({ mode: 'replicate', matchIndex: 6, nextIndex: 7 });
   });
 
-  test('I33: a snapshot older than the one the leader waits for is of use all the same', () => {
+  test('I33: a snapshot older than the one the leader waits for is still useful', () => {
     const c = leftBehind(3);
     const older = c.machine(1).disk.snapshot;
     commit(c, 1, 'y');
@@ -68,7 +68,7 @@ describe('a follower that needs what was compacted', () => {
     expect(texts(c, 3)).toEqual(texts(c, 1));
   });
 
-  test('E34, S01: a snapshot at or below the commit index is no news', () => {
+  test('E34, S01: a snapshot at or below the commit index is not installed', () => {
     const c = leftBehind(3);
     const { snapshot } = c.machine(1).disk;
     c.heal();
@@ -107,7 +107,7 @@ describe('a follower that needs what was compacted', () => {
     expect(c.state(3).commitIndex).toBe(c.state(1).commitIndex);
   });
 
-  test('M11: members of the log behind a late snapshot stay in force', () => {
+  test('M11: configurations in the log after a late snapshot stay active', () => {
     const c = story({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(40);
@@ -125,7 +125,7 @@ describe('a follower that needs what was compacted', () => {
     expect(currentConfiguration(c.state(3)).voters.length).toBe(4);
   });
 
-  test('O74, S03, M12: what conflicts with a snapshot goes, configurations too', () => {
+  test('O74, S03, M12: entries and configurations that conflict with a snapshot are dropped', () => {
     const c = story({ nodes: 4, voters: [1, 2, 3] });
     c.elect(3);
     c.run(40);
@@ -150,7 +150,7 @@ describe('a follower that needs what was compacted', () => {
     expect(c.state(3).log.entries.length).toBe(c.machine(3).disk.entries.length);
   });
 
-  test('what a snapshot replaces is there until its mark is: the disk may keep half of a step', () => {
+  test('replaced entries stay until the snapshot mark is written: a crash may keep half a step', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -172,7 +172,7 @@ describe('a follower that needs what was compacted', () => {
     expect(out.records.map(({ kind }) => kind)).toEqual(['snapshot']);
   });
 
-  test('M11, M12: the configuration of the snapshot is in force, and no older one', () => {
+  test('M11, M12: the configuration of the snapshot replaces all older ones', () => {
     const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4] });
     c.elect(1);
     c.run(40);
@@ -190,7 +190,7 @@ describe('a follower that needs what was compacted', () => {
     expect(currentConfiguration(c.state(3)).learners).toEqual([memberOf(5)]);
   });
 
-  test('O77: a snapshot to a dead member is asked for again, and holds up nobody', () => {
+  test('O77: a snapshot for a dead member is requested again and blocks no other member', () => {
     const c = leftBehind(3);
     c.heal();
     c.drop('snapshot');
@@ -208,7 +208,7 @@ describe('a follower that needs what was compacted', () => {
     expect(texts(c, 3)).toEqual(texts(c, 1));
   });
 
-  test('a transfer that failed is asked for again', () => {
+  test('a failed transfer is requested again', () => {
     const c = leftBehind(3);
     c.heal();
     c.drop('snapshot');
@@ -221,7 +221,7 @@ describe('a follower that needs what was compacted', () => {
       isInstalled: false,
     } as const;
     expect(c.step(1, failed).snapshotsWanted).toEqual([memberOf(3)]);
-    // What an older transfer comes to is no news.
+    // The result of an older transfer is ignored.
     const older = { ...failed, index: 5 as LogIndex, isInstalled: true };
     expect(c.step(1, older).snapshotsWanted).toEqual([]);
     expect(progressOf(c, 1, 3).mode).toBe('snapshot');
@@ -230,7 +230,7 @@ describe('a follower that needs what was compacted', () => {
     expect(progressOf(c, 1, 3).mode).toBe('replicate');
   });
 
-  test('a snapshot may overtake the first word of the leader whose term it names', () => {
+  test('a snapshot may overtake the first append of its leader’s term', () => {
     const c = story({ nodes: 5 });
     c.elect(1);
     c.run(40);
@@ -249,7 +249,7 @@ describe('a follower that needs what was compacted', () => {
     expect(progressOf(c, 2, 3).matchIndex).toBe(6);
   });
 
-  test('what stands for a snapshot is acknowledged only when its mark is durable', () => {
+  test('a snapshot is acknowledged only when its mark is durable', () => {
     const c = leftBehind(3);
     c.heal();
     c.autoSync = false;
@@ -263,7 +263,7 @@ describe('a follower that needs what was compacted', () => {
     expect(progressOf(c, 1, 3).matchIndex).toBe(6);
   });
 
-  test('who is elected while a snapshot is under way counts no bytes that it committed', () => {
+  test('a node elected during a snapshot transfer does not count its entries as uncommitted', () => {
     const c = story({
       nodes: 3,
       logs: [
@@ -290,7 +290,7 @@ describe('a follower that needs what was compacted', () => {
 });
 
 describe('compaction', () => {
-  test('entries behind a snapshot are kept for slow followers, as many as configured', () => {
+  test('the configured number of entries before a snapshot is kept for slow followers', () => {
     const c = leftBehind(10, { trailingEntries: 20 });
     expect(c.state(1).snapshotIndex).toBe(13);
     expect(c.state(1).log.baseIndex).toBe(2);
@@ -304,7 +304,7 @@ describe('compaction', () => {
     expect(entryAt(d.state(1).log, 10 as LogIndex).length).toBeGreaterThan(48);
   });
 
-  test('… and no more bytes than configured, for an entry may be large', () => {
+  test('the kept entries are also limited in bytes, because an entry may be large', () => {
     const all = leftBehind(10, { trailingEntries: 20, trailingBytesMax: 0 });
     expect(all.state(1).log.baseIndex).toBe(13);
     const entryBytes = 80;
@@ -314,9 +314,9 @@ describe('compaction', () => {
   });
 
   test.each([
-    ['the next one, and no other', 0, [0, 2, 3]],
-    ['others, while it is no more than configured', 2, [0, 0, 3]],
-  ])('what follows a snapshot that is being sent outlives %s', (_, entries, bases) => {
+    ['only the next snapshot', 0, [0, 2, 3]],
+    ['later snapshots, up to the configured limit', 2, [0, 0, 3]],
+  ])('the entries after a snapshot in transfer outlive %s', (_, entries, bases) => {
     const c = leftBehind(3);
     c.keptMax = { entries, bytes: 1_000 };
     c.heal();
@@ -332,7 +332,7 @@ describe('compaction', () => {
     expect(kept.map((baseIndex) => baseIndex - snapshotIndex)).toEqual(bases);
   });
 
-  test('a snapshot beyond what is applied is our bug', () => {
+  test('a snapshot beyond the applied index fails an assertion', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     const { keptMax } = c;
@@ -340,7 +340,7 @@ describe('compaction', () => {
     expect(() => raft.step(c.state(1), taken, 1 as never, new RaftOut())).toThrow('beyond');
   });
 
-  test('a stale append that reaches below what was compacted is answered by the term', () => {
+  test('a stale append below the compacted prefix is rejected with the current term', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
@@ -357,12 +357,12 @@ describe('compaction', () => {
     expect(c.state(1).currentTerm).toBe(2 as Term);
   });
 
-  test('A13, A15: a late append that reaches below the commit index cuts nothing off', () => {
+  test('A13, A15: a late append below the commit index truncates nothing', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.hold('append', { from: 1, to: 3 });
     c.propose(1, 'a');
-    const early = c.network.heldBack.filter((parcel) => parcel.type === 'append');
+    const early = c.network.heldBack.filter((packet) => packet.type === 'append');
     c.release();
     c.deliver();
     for (const text of ['b', 'c']) commit(c, 1, text);
@@ -370,7 +370,7 @@ describe('compaction', () => {
     c.compact(3);
     commit(c, 1, 'd');
     const before = logTerms(c, 3);
-    for (const parcel of early) c.arrive(parcel);
+    for (const packet of early) c.arrive(packet);
     c.deliver();
     expect(logTerms(c, 3)).toEqual(before);
     c.run(40);

@@ -1,11 +1,11 @@
 /**
- * The log's other end: compaction behind our own snapshots, and starting over behind a leader's
- * (thesis chapter 5). Files and transfers are not Raft's; it learns what became of them.
+ * Log compaction after local snapshots, and installation of a leader's snapshot (thesis chapter 5).
+ * The driver handles files and transfers, and reports their results to Raft.
  *
  * 1. A snapshot mark goes to the WAL only when the snapshot itself is durable.
- * 2. A snapshot at or below the commit index is no news and changes nothing.
- * 3. If the log holds the snapshot's last entry with its term, what follows it stays; else the
- *    whole log conflicts and goes.
+ * 2. A snapshot at or below the commit index changes nothing.
+ * 3. If the log has the snapshot's last entry with the same term, later entries stay. Otherwise the
+ *    whole log is discarded.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex, Millis } from '../../base/units.ts';
@@ -35,7 +35,7 @@ import { replicate } from './replicate.ts';
 import type { RaftState } from './state.ts';
 import { becomeFollower } from './step-down.ts';
 
-/** For whoever was not heard for so many election timeouts nothing outlives more than one snapshot. */
+/** For a follower silent for this many election timeouts, entries outlive at most one snapshot. */
 const SILENT_TIMEOUTS = 10;
 
 export function snapshotTaken(
@@ -45,9 +45,9 @@ export function snapshotTaken(
   now: Millis,
 ): void {
   if (index <= state.snapshotIndex) return;
-  assert(index <= state.appliedIndex, 'index-order', 'a snapshot beyond what is applied');
+  assert(index <= state.appliedIndex, 'index-order', 'a snapshot beyond the applied index');
   const term = termAt(state.log, index);
-  assert(term !== null, 'index-order', 'a snapshot of what the log does not hold');
+  assert(term !== null, 'index-order', 'the snapshot index is not in the log');
   const before = state.snapshotIndex;
   persistSnapshotMark(state, out, index, term);
   const { log, config } = state;
@@ -58,9 +58,10 @@ export function snapshotTaken(
 }
 
 /**
- * Whoever was given a snapshot asks next for what follows it: if this one had swallowed that, it would need
- * this one too, and under steady writes each one that comes. Who is behind `oldest` holds nothing: the next
- * snapshot is the shorter way. Nor does who is silent and behind the snapshot `before` this one.
+ * A follower that received a snapshot needs the entries after it. Compacting them would force
+ * another snapshot, endlessly under steady writes. No entries are kept for a follower behind
+ * `oldest`, because a new snapshot is cheaper. Nor are any kept for a silent follower behind
+ * `before`, the previous snapshot.
  */
 function neededBase(
   { leading, config }: RaftState,
@@ -77,7 +78,7 @@ function neededBase(
   return needed;
 }
 
-/** The base that leaves of what ends at `index` the newest entries, within both bounds. */
+/** The base index that keeps as many entries up to `index` as both limits allow. */
 function newestWithin(log: Log, index: LogIndex, max: LogSize): LogIndex {
   const lowest = Math.max(log.baseIndex, index - max.entries);
   let base = index;
@@ -97,7 +98,7 @@ function forgetThrough(state: RaftState, base: LogIndex): void {
   compactConfigurations(state, state.snapshotIndex);
 }
 
-/** Whether a snapshot at `index` would tell us anything. */
+/** Whether a snapshot at `index` would advance this node. */
 export function isSnapshotUseful(state: RaftState, index: LogIndex): boolean {
   return index > state.commitIndex;
 }
@@ -115,7 +116,7 @@ export function snapshotInstalled(
 ): void {
   const { meta, stamp } = installed;
   assert(isSnapshotUseful(state, meta.index), 'monotonic', 'an old snapshot was installed');
-  // A leader that we never heard from may have sent it: its snapshot can overtake its appends.
+  // The sender may be a leader that we do not know yet: its snapshot can overtake its appends.
   if (meta.term > state.currentTerm) becomeFollower(state, out, meta.term, now);
   if (termAt(state.log, meta.index) === meta.term) {
     persistSnapshotMark(state, out, meta.index, meta.term);
@@ -130,11 +131,11 @@ export function snapshotInstalled(
   state.appliedIndex = meta.index;
   state.isQuarantined = false;
   if (state.leading !== null) {
-    // Elected while it was on its way: what it commits is no longer waiting for a quorum.
+    // We were elected during the transfer. Entries in the snapshot no longer count as uncommitted.
     const { log } = state;
     state.leading.uncommittedBytes = bytesBetween(log, meta.index, lastIndex(log));
   }
-  // The snapshot's configuration may know nothing of our seat: then there is nothing to win.
+  // Stop campaigning if the snapshot's configuration gives us no vote.
   if (state.candidate !== null && !isVoteNeeded(state)) {
     becomeFollower(state, out, state.currentTerm, now);
   }
@@ -142,8 +143,8 @@ export function snapshotInstalled(
 }
 
 /**
- * The mark voids what is left of the log. What stands behind it must go first, and no more than that:
- * the disk may keep the truncation and lose the mark, and entries up to it may be committed.
+ * The mark invalidates the rest of the log. First truncate the entries after its index, and only
+ * those. A crash may keep the truncation and lose the mark, and earlier entries may be committed.
  */
 function startOver(state: RaftState, out: RaftOut, meta: SnapshotMeta, stamp: number): void {
   if (lastIndex(state.log) > meta.index) {
@@ -156,7 +157,7 @@ function startOver(state: RaftState, out: RaftOut, meta: SnapshotMeta, stamp: nu
   state.durableIndex = meta.index;
 }
 
-/** Tells the leader how far we are now; it leaves after the mark is durable. */
+/** Reports the new match index to the leader once the mark is durable. */
 function acknowledge(
   state: RaftState,
   out: RaftOut,

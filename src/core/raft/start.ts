@@ -1,4 +1,4 @@
-/** A machine's first state: from a fresh store, from what the disk gave back, or from formation. */
+/** A machine's initial state: from a fresh store, from recovery, or from formation. */
 import { assert } from '../../base/assert.ts';
 import { newPrng } from '../../base/prng.ts';
 import {
@@ -58,7 +58,7 @@ export function newRaft(config: RaftConfig): RaftState {
   return state;
 }
 
-/** What recovery gave back is durable, whatever write it went out under in a former life. */
+/** Recovered entries are already durable, so they need no ticket. */
 function restoreEntry(state: RaftState, entry: Uint8Array): void {
   const index = entryIndex(entry);
   if (index <= state.log.baseIndex) return;
@@ -68,8 +68,8 @@ function restoreEntry(state: RaftState, entry: Uint8Array): void {
 }
 
 /**
- * Writes entry 1 of a new cluster and campaigns. Only formation gives this event, to the member
- * with the lowest id, when every member of the list has said that it is empty.
+ * Writes entry 1 of a new cluster and campaigns. Only formation sends this event, to the member
+ * with the lowest id, after every listed member has reported that it is empty.
  */
 export function formCluster(
   state: RaftState,
@@ -85,14 +85,14 @@ export function formCluster(
     out.proposal = { kind: 'refused', reason: 'not-empty' };
     return;
   }
-  assert(isVoter(form.configuration, state.config.self), 'internal', 'forming without oneself');
+  assert(isVoter(form.configuration, state.config.self), 'internal', 'forming without this node');
   persistHardState(state, out, 1 as Term, null);
   sealEntry(form.bytes, {
     kind: ENTRY_KIND.FORMATION,
     group: state.config.group,
     term: state.currentTerm,
     index: 1 as LogIndex,
-    // One clock alone does not say what time it is: see time.ts.
+    // A single clock cannot set log time: see time.ts.
     stamp: 0,
     count: 0,
   });

@@ -1,8 +1,8 @@
 /**
- * The nouns of Raft (thesis figure 3.1, and chapters 4, 6 and 9 for what goes beyond it).
+ * Raft state (thesis figure 3.1, with extensions from chapters 4, 6 and 9).
  *
- * 1. Hard state and log are what the disk is told to keep; `hardStateTicket` and the log's tickets
- *    say under which write they went out, `durableTicket` says which writes the disk has confirmed.
+ * 1. The hard state and the log are persistent. `hardStateTicket` and the log's tickets identify
+ *    their writes. `durableTicket` is the last write that the disk has confirmed.
  * 2. Everything below "volatile" is lost in a crash and must be safe to lose.
  * 3. Role-specific state is null in every other role.
  */
@@ -18,7 +18,7 @@ import {
 import type { Configuration, Durability, HardState, Member } from '../types.ts';
 import type { Log } from './log.ts';
 
-/** What an operator may tune, the same in every group of a node. */
+/** Tuning parameters, the same for every group of a node. */
 export interface RaftTuning {
   /** The shortest election timeout; each is drawn from [electionTimeoutMs, 2 × electionTimeoutMs). */
   readonly electionTimeoutMs: number;
@@ -26,14 +26,14 @@ export interface RaftTuning {
   /** Bounds of one append message. One entry always fits. */
   readonly appendBytesMax: number;
   readonly appendEntriesMax: number;
-  /** Bounds of what may be sent to one follower beyond what it acknowledged. */
+  /** Limits on unacknowledged data per follower. */
   readonly inflightBytesMax: number;
   readonly inflightEntriesMax: number;
   /** Bound of proposed, uncommitted bytes; beyond it proposals are refused. */
   readonly uncommittedBytesMax: number;
   /** Read rounds that may wait for confirmation; beyond it reads are refused. */
   readonly readsMax: number;
-  /** Entries kept behind a snapshot, so that a slow follower need not take the snapshot. */
+  /** Entries kept before a snapshot's index, so that a slow follower does not need the snapshot. */
   readonly trailingEntries: number;
   /** The same in bytes: an entry is a whole turn and may be large. */
   readonly trailingBytesMax: number;
@@ -45,7 +45,7 @@ export interface RaftConfig extends RaftTuning {
   readonly group: GroupId;
   readonly self: Member;
   readonly seed: readonly number[];
-  /** What the disk gave back; a fresh store has term 0, no snapshot and no entries. */
+  /** Recovered state. A fresh store has term 0, no snapshot and no entries. */
   readonly hardState: HardState;
   readonly snapshotIndex: LogIndex;
   readonly snapshotTerm: Term;
@@ -57,12 +57,12 @@ export interface RaftConfig extends RaftTuning {
   readonly durability: Durability;
 }
 
-/** Transitions are listed in roles.ts; every one made is checked against that table. */
+/** roles.ts lists the legal transitions and checks each one. */
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
 export type ProgressMode = 'probe' | 'replicate' | 'snapshot';
 
-/** What a leader knows of one member's log. */
+/** The leader's view of one member's log. */
 export interface Progress {
   readonly member: Member;
   /** Highest index known to be durable there and equal to ours. */
@@ -70,7 +70,7 @@ export interface Progress {
   /** Next index to send. In replicate mode it runs ahead of the acknowledgements. */
   nextIndex: LogIndex;
   mode: ProgressMode;
-  /** Probe mode: one append is out; the next goes with a reply or the next heartbeat. */
+  /** Probe mode: one append is in flight. The next follows a reply or the next heartbeat. */
   isProbeOut: boolean;
   /** Bytes of the entries in (matchIndex, nextIndex). */
   inflightBytes: number;
@@ -80,9 +80,11 @@ export interface Progress {
   lastContact: Millis;
   /** The newest read round that this member answered. */
   ackedRound: number;
-  /** Its wall clock less our monotonic one; null until it was heard in this term. Ours: 0. */
+  /**
+   * Its wall clock minus our monotonic clock; null until it replies in this term. 0 for the leader.
+   */
   clockOffset: number | null;
-  /** How often it was asked to take the office, and we still have it. */
+  /** Leadership transfers attempted to this member in this term. */
   timesAsked: number;
 }
 
@@ -97,15 +99,15 @@ export interface PendingRead {
   readonly id: number;
   /** The round that must be confirmed. */
   readonly round: number;
-  /** What must be applied before the read may run. */
+  /** The index that must be applied before the read may run. */
   readonly index: LogIndex;
 }
 
 export interface LeaderState {
-  /** When the office was taken. */
+  /** When this node became leader. */
   readonly since: Millis;
   progress: Progress[];
-  /** Index of this term's first entry; nothing before its commit is known to be committed. */
+  /** Index of this term's first entry. Until it commits, the commit index may be out of date. */
   readonly noopIndex: LogIndex;
   round: number;
   reads: PendingRead[];
@@ -117,15 +119,15 @@ export interface LeaderState {
 export interface CandidateState {
   granted: Member[];
   denied: Member[];
-  /** What the voters' clocks said when they answered. */
+  /** The voters' clock offsets, from their replies. */
   clocks: { readonly member: Member; readonly offset: number }[];
   /** When lost requests are sent again. */
   nextRetry: Millis;
-  /** The leader asked for the election: whoever hears it may vote all the same. */
+  /** The leader requested this election, so leader stickiness does not apply. */
   readonly isTransfer: boolean;
 }
 
-/** A configuration and the entry that brought it; it is in force from its append on (§4.1). */
+/** A configuration and the index of its entry. It takes effect when appended (§4.1). */
 export interface ConfigurationAt {
   readonly index: LogIndex;
   readonly configuration: Configuration;
@@ -133,7 +135,7 @@ export interface ConfigurationAt {
 
 export interface RaftState {
   readonly config: RaftConfig;
-  // what the disk is told to keep
+  // persistent
   currentTerm: Term;
   votedFor: Member | null;
   log: Log;
@@ -143,7 +145,7 @@ export interface RaftState {
   snapshotTerm: Term;
   /** Oldest first; never empty; the last is in force. */
   configurations: ConfigurationAt[];
-  // which writes went out, and which the disk has confirmed
+  // writes issued, and writes confirmed by the disk
   lastTicket: number;
   hardStateTicket: number;
   durableTicket: number;
@@ -151,22 +153,22 @@ export interface RaftState {
   // volatile
   role: Role;
   leader: NodeId;
-  /** The leader with its store, as its appends name it; null while it is nobody or ourselves. */
+  /** The leader with its store id, from its appends. Null if it is unknown or this node. */
   leaderMember: Member | null;
   commitIndex: LogIndex;
   appliedIndex: LogIndex;
   electionDeadline: Millis;
   heartbeatDeadline: Millis;
   lastLeaderContact: Millis;
-  /** The state that this log leads to is lost or wrong, and is being replaced (quarantine.ts). */
+  /** The applied state is lost or wrong, and is being replaced (quarantine.ts). */
   isQuarantined: boolean;
-  /** Whether this node's clock was far off the cluster's when a leader last said what time it is. */
+  /** Whether this node's clock was far from the last cluster time that a leader sent. */
   isClockSkewed: boolean;
-  /** What is promised of an acknowledgement: as a leader we count no weaker one. */
+  /** The durability required of an acknowledgement. A leader counts no weaker one. */
   durability: Durability;
-  /** What our own log keeps by now. */
+  /** The durability that our own log provides so far. */
   kept: Durability;
-  /** What the leader that we follow promises. */
+  /** The durability that our leader requires. */
   demanded: Durability;
   candidate: CandidateState | null;
   leading: LeaderState | null;
@@ -180,7 +182,7 @@ export function currentConfiguration(state: RaftState): Configuration {
   return state.configurations[state.configurations.length - 1]!.configuration;
 }
 
-/** The index of the entry that brought the configuration in force; 0 for none. */
+/** The index of the active configuration's entry; 0 for none. */
 export function configurationIndex(state: RaftState): LogIndex {
   return state.configurations[state.configurations.length - 1]!.index;
 }

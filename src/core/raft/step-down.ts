@@ -1,4 +1,4 @@
-/** Becoming a follower: on a higher term, on a leader's word, or on losing touch with a quorum. */
+/** Stepping down: on a higher term, on an append from a leader, or on losing the quorum. */
 import { nextBelow } from '../../base/prng.ts';
 import type { Millis, Term } from '../../base/units.ts';
 import type { RaftOut } from './out.ts';
@@ -12,8 +12,8 @@ export function resetElectionDeadline(state: RaftState, now: Millis): void {
 }
 
 /**
- * Follower in `term`; the vote survives if the term is the same. Reads that were not confirmed yet
- * are refused: nobody here can say any more what they may see.
+ * Becomes a follower in `term`, keeping the vote if the term is unchanged. Refuses unconfirmed
+ * reads, because this node can no longer confirm them.
  */
 export function becomeFollower(state: RaftState, out: RaftOut, term: Term, now: Millis): void {
   const wasFollower = state.role === 'follower';

@@ -1,17 +1,20 @@
 /**
- * Raft as a pure machine (Ongaro, "Consensus: bridging theory and practice", 2014): the only door.
+ * The entry point of Raft, a pure machine (Ongaro, "Consensus: bridging theory and practice",
+ * 2014).
  *
- * This file dispatches and keeps the two rules that hold for every message: a higher term makes a
- * follower, a lower term is answered or ignored. The work is in the topic files:
+ * This file dispatches events and applies two rules to every message: a higher term makes the node
+ * a follower, and a lower term is rejected or ignored. The other files do the work:
  *
- *   election candidates      voter  votes given       follower  AppendEntries received
- *   leader   office          replicate  sending       replies   what followers answered
- *   commit   counting        reads  ReadIndex         transfer  handing over
- *   membership  changes      configurations  in force snapshot  compaction and installation
- *   persist  disk and held messages                   time      log time
- *   quarantine  a sound log without a sound state
+ *   election    campaigning               voter           granting votes
+ *   leader      proposals, check-quorum   follower        receiving AppendEntries
+ *   replicate   sending AppendEntries     replies         handling append replies
+ *   commit      commit index              reads           ReadIndex
+ *   membership  membership changes        configurations  the active configuration
+ *   transfer    leadership transfer       snapshot        compaction and installation
+ *   persist     writes, held messages     time            log time
+ *   quarantine  intact log, bad state
  *
- * What it does not do: I/O, snapshots' bytes, leases, sessions, anything a command means.
+ * Out of scope: I/O, snapshot contents, leases, sessions, and the meaning of commands.
  */
 import { unreachable } from '../../base/assert.ts';
 import { type Millis, ZERO_INDEX } from '../../base/units.ts';
@@ -126,7 +129,7 @@ function tick(state: RaftState, out: RaftOut, wall: number, now: Millis): void {
     leaderTick(state, out, wall, now);
     return;
   }
-  // A machine just started has no deadline yet: its clock begins with its first tick.
+  // A new machine has no deadline yet. The first tick starts its election timer.
   if (state.electionDeadline === 0) resetElectionDeadline(state, now);
   if (now >= state.electionDeadline) electionTimeout(state, out, now);
   else retryRequests(state, out, now);
@@ -142,7 +145,10 @@ function synced(state: RaftState, out: RaftOut, ticket: number, now: Millis): vo
   continueTransfer(state, out);
 }
 
-/** What was acknowledged while it was `unsafe` to us proves nothing any more: it is asked for again. */
+/**
+ * When durability rises above `unsafe`, earlier acknowledgements are void, so the leader probes
+ * again.
+ */
 function obeyDurability(
   state: RaftState,
   out: RaftOut,
@@ -163,7 +169,7 @@ function peerConnected(state: RaftState, member: Member): void {
   const progress = state.leading === null ? null : findProgress(state.leading, member);
   if (progress === null || progress.mode === 'snapshot') return;
   const { matchIndex } = progress;
-  // A probe goes on where it was: before its first answer nothing is known to match.
+  // A probe resumes at the same index: nothing is known to match before its first reply.
   probeFrom(progress, progress.mode === 'probe' ? progress.nextIndex : matchIndex + 1);
 }
 
@@ -174,7 +180,7 @@ function receive(
   now: Millis,
 ): void {
   if (!sameMember(message.to, state.config.self)) return;
-  // Votes decide themselves whether a higher term counts; a pre-vote never changes it (§9.6).
+  // The vote handler decides whether to adopt a higher term. A pre-vote never changes it (§9.6).
   const isAsking = message.type === 'vote' || message.type === 'pre-vote';
   if (message.term > state.currentTerm && !isAsking) {
     becomeFollower(state, out, message.term, now);
@@ -206,7 +212,7 @@ function receive(
   }
 }
 
-/** The leader hands over to us; by now it may have removed us instead. */
+/** The leader transfers leadership to us. It may have removed us since it sent this. */
 function receiveTimeoutNow(
   state: RaftState,
   out: RaftOut,

@@ -1,6 +1,6 @@
 /**
- * The decisions of Raft that are tables: every row is enumerated and compared with a small function
- * written here from the thesis, without a look at the product.
+ * Raft's decision tables. Each test enumerates all cases and compares them with a small reference
+ * function, written from the thesis independently of the implementation.
  */
 import { describe, expect, test } from 'vitest';
 import { type LogIndex, type NodeId, term as termOf } from '../../base/units.ts';
@@ -17,7 +17,7 @@ import { BASE_INDEX, DEFAULTS, madeEntry, memberOf } from './testing/fixture.ts'
 const [self, other, third] = [memberOf(1), memberOf(2), memberOf(3)];
 const VOTERS: Configuration = { voters: [self, other, third], outgoing: [], learners: [] };
 
-/** Machine 1 of three, with entries of these terms behind index 2. */
+/** Machine 1 of three, with entries of these terms after index 2. */
 function newMachine(terms: readonly number[], term: number, votedFor: Member | null): RaftState {
   return raft.init({
     ...DEFAULTS,
@@ -43,7 +43,7 @@ function logsOf(length: number, highest: number): number[][] {
   return logs;
 }
 
-/** Steps with one message and everything on disk at once. */
+/** Handles one message, with all writes durable at once. */
 function deliver(state: RaftState, message: Append | Parameters<typeof voteFrom>[0]): RaftOut {
   const out = new RaftOut();
   const isAppend = 'type' in message;
@@ -116,7 +116,7 @@ describe('E03: the vote rule', () => {
 describe('E04: the append rule', () => {
   const TERM = 3;
 
-  test('every append to every small log is taken or rejected as figure 3.1 says', () => {
+  test('every append to every small log is accepted or rejected as in figure 3.1', () => {
     let rows = 0;
     for (const terms of logsOf(3, 2)) {
       for (let previous = 0; previous <= 4; previous++) {
@@ -155,7 +155,7 @@ describe('E04: the append rule', () => {
     const through = BASE_INDEX + previous + entries.length;
     if (expected.isTaken) expect(reply.matchIndex).toBe(through);
     else expect(reply.rejectedIndex).toBe(BASE_INDEX + previous);
-    // What is not on disk yet is not acknowledged yet.
+    // Entries are not acknowledged before they are durable.
     const isNew = expected.terms.length !== terms.length || held.some((t, at) => t !== terms[at]);
     if (isNew && expected.isTaken) expect(out.sendNow).toEqual([]);
   }
@@ -176,7 +176,7 @@ describe('E04: the append rule', () => {
     };
   }
 
-  /** Figure 3.1, receiver rules 2 to 5, in its own words. */
+  /** Figure 3.1, receiver rules 2 to 5, literally. */
   function outcome({ terms, previous, previousTerm, entries, commit }: Row) {
     const termAtPrevious = previous === 0 ? 0 : (terms[previous - 1] ?? null);
     if (termAtPrevious !== previousTerm) return { isTaken: false, terms: [...terms], commit: 0 };
@@ -190,7 +190,7 @@ describe('E04: the append rule', () => {
     return { isTaken: true, terms: after, commit: Math.min(commit, previous + entries.length) };
   }
 
-  test('the hint of a rejection lies where the logs may agree', () => {
+  test('the hint of a rejection points to where the logs may agree', () => {
     for (const terms of logsOf(3, 2)) {
       for (let previous = 1; previous <= 4; previous++) {
         for (let previousTerm = 1; previousTerm <= 2; previousTerm++) {
@@ -209,7 +209,7 @@ describe('E04: the append rule', () => {
 });
 
 describe('E05: the commit rule', () => {
-  /** A leader of term 3 with this log, and its no-op behind it. */
+  /** A leader of term 3 with this log, followed by its no-op. */
   function newLeader(terms: readonly number[]): RaftState {
     const state = newMachine(terms, 2, null);
     const step = (event: Parameters<typeof raft.step>[1], now: number): void =>
@@ -232,7 +232,7 @@ describe('E05: the commit rule', () => {
     raft.step(state, { kind: 'synced', ticket, index, term }, 1000 as never, new RaftOut());
   }
 
-  test('committed is what a majority holds durably, if its term is the leader’s', () => {
+  test('an entry of the leader’s term commits when it is durable on a majority', () => {
     let rows = 0;
     for (const terms of logsOf(2, 2)) {
       const last = terms.length + 1;
@@ -289,7 +289,7 @@ describe('E06: the tally', () => {
   const members = (ids: readonly number[]): Member[] =>
     ids.map((id) => ({ ...memberOf(id), id: id as NodeId }));
 
-  /** More than half said yes: won. So many said no that the rest is not more than half: lost. */
+  /** Won if a majority granted. Lost if the denials leave no majority. */
   function verdict(answers: readonly Answer[]): 'won' | 'lost' | 'pending' {
     const yes = answers.filter((answer) => answer === 'granted').length;
     const no = answers.filter((answer) => answer === 'denied').length;
@@ -350,7 +350,7 @@ describe('E06: the tally', () => {
     }
   });
 
-  test('nobody is no quorum', () => {
+  test('an empty set is not a quorum', () => {
     const nobody = { voters: [], outgoing: [], learners: [self] };
     expect(hasQuorum(nobody, () => true)).toBe(false);
     expect(quorumIndex(nobody, () => 9 as LogIndex)).toBe(0);

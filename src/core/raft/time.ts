@@ -1,10 +1,11 @@
 /**
  * Log time (docs/architecture.md, "Time").
  *
- * A stamp is max(previous stamp, lower median of the voters' wall clocks): one bad clock never decides.
- * Our own is read now; another's is its last reading of this term, carried on by our monotonic clock
- * and not by our wall clock, which may have been set since: then all readings would move with it
- * (ADR 0010). Until a quorum's clocks are known, the stamp is the previous one, for the no-op too.
+ * A stamp is max(previous stamp, lower median of the voters' wall clocks), so one bad clock never
+ * decides. The leader reads its own clock directly. For another voter it takes the last reading of
+ * this term and advances it by the monotonic clock. It does not use its wall clock for that,
+ * because setting it would shift all readings (ADR 0010). Until a quorum's clocks are known, each
+ * entry keeps the previous stamp, including the no-op.
  */
 import type { Millis } from '../../base/units.ts';
 import { entryStamp } from '../entry.ts';
@@ -14,7 +15,7 @@ import { findProgress } from './progress.ts';
 import { hasQuorum } from './quorum.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from './state.ts';
 
-/** The stamp of the newest entry; stamps never fall along a log. */
+/** The stamp of the newest entry. Stamps never decrease along a log. */
 export function previousStamp(state: RaftState): number {
   const entry = state.log.entries[state.log.entries.length - 1];
   return entry === undefined ? state.baseStamp : entryStamp(entry);
@@ -49,15 +50,15 @@ export function nextStamp(
 }
 
 /**
- * Compares our clock with the cluster's as the leader's append tells it. A node far off does not
- * campaign: it would be refused as a clock, and its leases and deadlines would be off.
+ * Compares our clock with the cluster time in the leader's append. A node with a skewed clock does
+ * not campaign: the median would reject its clock, and its leases and deadlines would be wrong.
  */
 export function noteClusterTime(state: RaftState, clock: number, wall: number): void {
   if (clock === 0) return;
   state.isClockSkewed = Math.abs(wall - clock) > state.config.clockSkewMsMax;
 }
 
-/** A verdict about the clock is forgotten when no leader has renewed it for so long. */
+/** A detected skew expires after this many election timeouts without a leader. */
 const SKEW_VERDICT_TIMEOUTS = 10;
 
 export function mayCampaignByClock(state: RaftState, now: Millis): boolean {

@@ -1,8 +1,8 @@
 /**
- * Handing leadership over (thesis §3.10).
+ * Leadership transfer (thesis §3.10).
  *
- * Proposals are refused meanwhile, the target is brought up to date, then told to campaign at once.
- * If it has not taken over within an election timeout, the old leader serves again.
+ * The leader refuses proposals, brings the target up to date, then sends it TimeoutNow. If the
+ * target has not taken over within an election timeout, the leader resumes.
  */
 import type { Millis } from '../../base/units.ts';
 import { isVoter, sameMember } from '../members.ts';
@@ -36,7 +36,7 @@ export function startTransfer(state: RaftState, out: RaftOut, target: Member, no
   continueTransfer(state, out);
 }
 
-/** Tells the target to campaign once it holds our whole log; drops a transfer to a removed one. */
+/** Sends TimeoutNow once the target has our whole log. Cancels if the target was removed. */
 export function continueTransfer(state: RaftState, out: RaftOut): void {
   const transfer = state.leading?.transfer ?? null;
   if (transfer === null || transfer.isTimeoutNowSent) return;

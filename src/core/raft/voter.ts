@@ -1,11 +1,12 @@
 /**
  * The voter's side of an election (thesis §3.4, §3.6.1, §4.2.3, §9.6).
  *
- * 1. One vote a term, given to a log at least as up to date, durable before it is told.
- * 2. Leader stickiness: whoever heard a leader within the minimum election timeout lets nobody
- *    disturb it, not even at a higher term; except when the leader itself asked for the election,
- *    or the asker is that leader, which has then lost its office.
- * 3. A learner answers too: the asker may know a newer configuration than we do.
+ * 1. A node votes once per term, for a log at least as up to date as its own. The vote is durable
+ *    before the reply is sent.
+ * 2. Leader stickiness: a node that heard from a leader within the minimum election timeout grants
+ *    no vote, even at a higher term. The exceptions are a leadership transfer, and a request from
+ *    that leader itself, which must have stepped down.
+ * 3. A learner replies too: the candidate may know a newer configuration.
  * 4. A pre-vote changes no term, no vote and no timer.
  */
 import type { Millis } from '../../base/units.ts';

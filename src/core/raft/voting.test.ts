@@ -1,4 +1,4 @@
-/** Votes, terms and what must be on disk before they are told (thesis 3.4, 3.6.1, 3.8, 9.6). */
+/** Votes and terms, which must be durable before they are sent (thesis 3.4, 3.6.1, 3.8, 9.6). */
 import { afterEach, describe, expect, test } from 'vitest';
 import { term } from '../../base/units.ts';
 import type { Vote, VoteReply } from './message.ts';
@@ -28,17 +28,17 @@ function voteOf(part: Partial<Vote>): Vote {
   };
 }
 
-/** Machine `id` hears that somewhere there was a later term. */
+/** Machine `id` learns of a later term. */
 function hearOf(c: Cluster, id: number, later: number): void {
   const denial = { granted: false, wall: 1, from: memberOf(3), to: memberOf(id) } as const;
   c.arrive({ type: 'vote-reply', ...denial, term: term(later) });
 }
 
 const repliesIn = (c: Cluster): VoteReply[] =>
-  c.network.queue.filter((parcel): parcel is VoteReply => parcel.type === 'vote-reply');
+  c.network.queue.filter((packet): packet is VoteReply => packet.type === 'vote-reply');
 
 describe('a vote', () => {
-  test('E01: is told when it is durable, and not before', () => {
+  test('E01: is sent only once it is durable', () => {
     const c = story({ nodes: 3, autoSync: false });
     c.arrive(voteOf({}));
     expect(repliesIn(c)).toEqual([]);
@@ -46,7 +46,7 @@ describe('a vote', () => {
     expect(repliesIn(c)).toMatchObject([{ granted: true, term: 5 }]);
   });
 
-  test('E01: that the disk lost was never told; another candidate may have it', () => {
+  test('E01: that the disk lost was never sent, so another candidate may get it', () => {
     const c = story({ nodes: 3, autoSync: false });
     c.arrive(voteOf({}));
     c.crash(1);
@@ -66,7 +66,7 @@ describe('a vote', () => {
     expect(repliesIn(c).map(({ granted }) => granted)).toEqual([true, false]);
   });
 
-  test('E28: is told again to the same candidate of the same term', () => {
+  test('E28: is repeated to the same candidate in the same term', () => {
     const c = story({ nodes: 3 });
     c.arrive(voteOf({}));
     c.arrive(voteOf({}));
@@ -98,7 +98,7 @@ describe('a vote', () => {
     expect(repliesIn(c).at(-1)).toMatchObject({ granted: false });
   });
 
-  test('is asked for again when requests or answers were lost', () => {
+  test('is requested again when requests or replies are lost', () => {
     const c = story({ nodes: 3 });
     c.force(1);
     c.network.discard(ANY);
@@ -109,7 +109,7 @@ describe('a vote', () => {
 });
 
 describe('a candidate', () => {
-  test('counts its own vote when the disk holds it', () => {
+  test('counts its own vote once it is durable', () => {
     const c = story({ nodes: 1, autoSync: false });
     c.campaign(1);
     expect(c.state(1)).toMatchObject({ role: 'candidate', currentTerm: 1 });
@@ -118,7 +118,7 @@ describe('a candidate', () => {
     expect(c.state(1).role).toBe('leader');
   });
 
-  test('asks nobody before its own vote is durable', () => {
+  test('requests no votes before its own is durable', () => {
     const c = story({ nodes: 3, autoSync: false });
     c.force(1);
     expect(c.network.queue).toEqual([]);
@@ -144,7 +144,7 @@ describe('a candidate', () => {
     expect(c.state(1).role).toBe('leader');
   });
 
-  test('counts no learner, no stranger, and no other store of a voter', () => {
+  test('ignores learners, non-members, and other stores of a voter', () => {
     const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4] });
     c.force(1);
     for (const from of [4, 5]) c.arrive(grant(from));
@@ -152,7 +152,7 @@ describe('a candidate', () => {
     expect(c.state(1).role).toBe('candidate');
   });
 
-  test('E05: hears no grants when it is not a candidate any more', () => {
+  test('E05: ignores grants once it is no longer a candidate', () => {
     const c = story({ nodes: 5 });
     c.force(1);
     c.network.discard(ANY);
@@ -162,7 +162,7 @@ describe('a candidate', () => {
     expect(c.state(1)).toMatchObject({ role: 'follower', leading: null });
   });
 
-  test('E05: a leader that hears late grants stays the leader that it is', () => {
+  test('E05: ignores late grants after it becomes leader', () => {
     const c = story({ nodes: 5 });
     c.elect(1);
     const { leading } = c.state(1);
@@ -182,7 +182,7 @@ describe('a candidate', () => {
     expect(c.state(1).role).toBe('leader');
   });
 
-  test('gives up when the denials leave no majority', () => {
+  test('steps down when the denials leave no majority', () => {
     const c = story({ nodes: 3 });
     c.force(1);
     c.arrive(grant(2, false));
@@ -191,7 +191,7 @@ describe('a candidate', () => {
     expect(c.state(1).role).toBe('follower');
   });
 
-  test('E06: follows a higher term that an answer names', () => {
+  test('E06: adopts a higher term from a reply', () => {
     const c = story({ nodes: 3 });
     c.force(1);
     c.arrive({ ...grant(2, false), term: term(7) });
@@ -236,7 +236,7 @@ describe('a pre-vote', () => {
     settle(c);
   });
 
-  test('E22: of the node that was the leader is granted: it has lost its office', () => {
+  test('E22: from the former leader is granted, because it has stepped down', () => {
     const c = story({ nodes: 3 });
     c.elect(1);
     c.run(40);
@@ -247,7 +247,7 @@ describe('a pre-vote', () => {
     expect(c.state(1)).toMatchObject({ role: 'leader', currentTerm: 2 });
   });
 
-  test('E23: refused in a later term tells that term', () => {
+  test('E23: denied in a later term reports that term', () => {
     const c = story({ nodes: 3 });
     c.crash(3);
     hearOf(c, 2, 3);
@@ -260,7 +260,7 @@ describe('a pre-vote', () => {
     expect(c.state(1)).toMatchObject({ currentTerm: 4, role: 'leader' });
   });
 
-  test('answered for an earlier attempt counts for none', () => {
+  test('reply to an earlier attempt is ignored', () => {
     const c = story({ nodes: 3 });
     c.campaign(1);
     c.network.discard(ANY);
@@ -275,7 +275,7 @@ describe('a pre-vote', () => {
 });
 
 describe('roles', () => {
-  test('a message for another store of this node is not for us', () => {
+  test('a message for another store of this node is ignored', () => {
     const c = story({ nodes: 3 });
     const message = { ...voteOf({ to: memberOf(1, 2) }) };
     const out = new RaftOut();

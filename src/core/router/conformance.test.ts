@@ -1,6 +1,6 @@
 /**
- * Owners of keys, for clients that route by themselves. A difference would move data:
- * `vitest run PATH -u` rewrites the file, but there is no good reason to.
+ * Test vectors for clients that do their own routing. `vitest run PATH -u` rewrites the file, but
+ * do not run it: any change would move data.
  */
 import { expect, test } from 'vitest';
 import { toHex } from '../../base/bytes.ts';

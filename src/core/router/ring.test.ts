@@ -34,7 +34,7 @@ describe('points', () => {
     expect(ring.ownerOfPoint(0xffff_0000, 1)).toBe(3);
   });
 
-  test('of equal points the lower group counts, in whatever order they were given', () => {
+  test('among equal points the lower group wins, in any input order', () => {
     expect(ring.ownerOfPoint(5, 0)).toBe(1);
     const points = [3, 1, 2].map((group) => ({ high: 9, low: 9, group }));
     expect(new Ring(points).ownerOfPoint(9, 9)).toBe(1);
@@ -56,7 +56,7 @@ describe('points', () => {
 });
 
 describe('the real ring', () => {
-  test('has 150 points a group', () => {
+  test('has 150 points per group', () => {
     expect(VNODES).toBe(150);
     expect(buildRing(7).size).toBe(7 * 150);
   });
@@ -123,7 +123,7 @@ describe('the real ring', () => {
 });
 
 describe('hash tags', () => {
-  // Enough groups that two unrelated keys meet in one by chance once in a thousand.
+  // With this many groups, two unrelated keys share one with a chance of 1 in 1,000.
   const ring = buildRing(1000, 20);
 
   test.each([
@@ -138,14 +138,14 @@ describe('hash tags', () => {
     ['{a', '{a'],
     ['}{', '}{'],
     ['{}}', '{}}'],
-  ])('%s lives where %s alone would', (key, tag) => {
+  ])('%s has the same owner as %s', (key, tag) => {
     const bytes = encodeUtf8(tag);
     const hash = new Wyhash(0, 0);
     hash.hash(bytes, 0, bytes.length);
     expect(ownerOf(ring, key)).toBe(ring.ownerOfPoint(hash.high, hash.low));
   });
 
-  test('keys with a common tag live together, others mostly do not', () => {
+  test('keys with the same tag share a group, others mostly do not', () => {
     const together = new Set(Array.from({ length: 50 }, (_, n) => ownerOf(ring, `{t}:${n}`)));
     const apart = new Set(Array.from({ length: 50 }, (_, n) => ownerOf(ring, `t:${n}`)));
     expect(together.size).toBe(1);

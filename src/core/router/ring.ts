@@ -4,7 +4,7 @@
  *
  * 1. Point of (group g, vnode v) = wyhash64(u32le g ‖ u32le v, seed 0). A key's point =
  *    wyhash64(its part inside the first non-empty {…}, else the whole key, seed 0). An empty {}
- *    is passed over (Redis Cluster stops at it), and a brace closes at the first } after it.
+ *    is skipped (Redis Cluster stops at it), and a brace closes at the first } after it.
  * 2. The owner is the group of the first point at or after the key's, wrapping at the end; of equal
  *    points the lower group's counts.
  * 3. Group count and vnodes are settings, so every node and every client computes the same ring;
@@ -38,7 +38,7 @@ export class Ring {
   readonly #low: Uint32Array;
   readonly #group: Uint32Array;
   readonly #hash = new Wyhash(0, 0);
-  /** The one group there is, which owns every key; null: there are several. */
+  /** The only group, which owns every key; null if there are several. */
   readonly #only: GroupId | null;
 
   /** Takes points in any order. `buildRing` makes the real ones. */
@@ -104,12 +104,12 @@ export function buildRing(groupCount: number, vnodes = VNODES): Ring {
   return new Ring(points);
 }
 
-/** Equal points stand in group order, so that a search for the first finds the lowest group. */
+/** Equal points sort by group, so a search for the first finds the lowest group. */
 function comparePoints(left: RingPoint, right: RingPoint): number {
   return compareHash(left.high, left.low, right.high, right.low) || left.group - right.group;
 }
 
-/** -1: not there. By hand: `indexOf` cannot stop at `to`, nor is a view worth an object. */
+/** Returns -1 if not found. `indexOf` cannot stop at `to`, and a view would allocate. */
 function indexOfByte(bytes: Uint8Array, byte: number, from: number, to: number): number {
   for (let at = from; at < to; at++) if (bytes[at] === byte) return at;
   return -1;

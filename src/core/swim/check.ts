@@ -1,8 +1,8 @@
 /**
- * What must hold of a member's state after every step.
+ * Invariants of a member's state after every step.
  *
- * What needs the past (a record never goes back) is asserted where it is written; what needs the
- * other members (nobody invents an incarnation, the crashed are found) is the world's to check.
+ * Properties that need history (a record never regresses) are asserted where the record is written.
+ * Cluster tests check those that span members (no invented incarnations, every crash is detected).
  */
 import { assert } from '../../base/assert.ts';
 import { INCARNATION_MAX } from './message.ts';
@@ -22,13 +22,17 @@ export function checkSwim(state: SwimState): void {
 
 function checkOurselves(state: SwimState): void {
   const { incarnation } = state;
-  assert(Number.isSafeInteger(incarnation), 'swim-incarnation', 'own incarnation is no integer');
+  assert(
+    Number.isSafeInteger(incarnation),
+    'swim-incarnation',
+    'own incarnation is not an integer',
+  );
   assert(incarnation >= FIRST_INCARNATION, 'swim-incarnation', 'own incarnation below the first');
   assert(!state.members.has(state.config.id), 'swim-incarnation', 'others wrote our own record');
-  assert(!state.left || state.probe === null, 'swim-accuracy', 'one that left accuses others');
+  assert(!state.left || state.probe === null, 'swim-accuracy', 'a member that left is probing');
 }
 
-/** Who asked us for help is told in time that there is no answer. */
+/** The sender of a ping-request gets its nack on time. */
 function checkRelays(state: SwimState): void {
   const tickedAtMs = state.tickedAtMs ?? 0;
   for (const { nackAtMs } of state.relays.values()) {
@@ -39,8 +43,8 @@ function checkRelays(state: SwimState): void {
 
 function checkHealth(state: SwimState): void {
   const { health, probe, config } = state;
-  assert(Number.isInteger(health), 'swim-bounds', 'our health is no whole number');
-  assert(health >= 0 && health <= config.healthMax, 'swim-bounds', 'our health is off its scale');
+  assert(Number.isInteger(health), 'swim-bounds', 'local health is not an integer');
+  assert(health >= 0 && health <= config.healthMax, 'swim-bounds', 'local health is out of range');
   if (probe === null) return;
   assert(probe.helpersAsked <= config.helpersMax, 'swim-bounds', 'too many helpers');
   const isFew = probe.silentHelpers.length <= probe.helpersAsked;
@@ -53,10 +57,10 @@ function checkBounds(state: SwimState): void {
   assert(state.peers.size <= membersMax, 'swim-bounds', 'too many addresses');
   assert(state.relays.size <= RELAYS_MAX, 'swim-bounds', 'too many relays');
   for (const id of state.news.keys()) {
-    assert(state.members.has(id), 'swim-bounds', 'news about somebody forgotten');
+    assert(state.members.has(id), 'swim-bounds', 'an update for a forgotten member');
   }
   for (const [id, suspicion] of state.suspicions) {
-    assert(state.members.has(id), 'swim-bounds', 'a timer for somebody forgotten');
+    assert(state.members.has(id), 'swim-bounds', 'a timer for a forgotten member');
     const { accusers, confirmationsWanted } = suspicion;
     const isFew = accusers.length >= 1 && accusers.length <= confirmationsWanted + 1;
     assert(isFew, 'swim-bounds', 'more accusers than are wanted');
@@ -64,7 +68,7 @@ function checkBounds(state: SwimState): void {
   }
 }
 
-/** The round holds the live, each once: who is not in it is never probed. */
+/** The round lists each live member once. Members outside it are never probed. */
 function checkRound(state: SwimState): void {
   let liveMembers = 0;
   for (const member of state.members.values()) if (isLive(member.state)) liveMembers++;
@@ -74,14 +78,14 @@ function checkRound(state: SwimState): void {
   assert(state.cursor <= state.round.length, 'swim-completeness', 'the cursor left the round');
   for (const id of distinct) {
     const member = state.members.get(id);
-    assert(member !== undefined, 'swim-completeness', 'a stranger in the round');
-    assert(isLive(member.state), 'swim-accuracy', 'the dead are probed');
+    assert(member !== undefined, 'swim-completeness', 'an unknown member in the round');
+    assert(isLive(member.state), 'swim-accuracy', 'a dead member is probed');
   }
 }
 
 function checkMember(state: SwimState, member: Member): void {
   const { incarnation } = member;
-  assert(Number.isSafeInteger(incarnation), 'swim-incarnation', 'an incarnation is no integer');
+  assert(Number.isSafeInteger(incarnation), 'swim-incarnation', 'an incarnation is not an integer');
   assert(incarnation >= 0, 'swim-incarnation', 'a negative incarnation');
   assert(incarnation <= INCARNATION_MAX, 'swim-incarnation', 'an incarnation out of range');
   if (isLive(member.state)) {
@@ -95,6 +99,6 @@ function checkMember(state: SwimState, member: Member): void {
     const suspicion = state.suspicions.get(member.id);
     assert(suspicion !== undefined, 'swim-completeness', 'a suspect without a timer');
     const isOurs = suspicion.incarnation === incarnation;
-    assert(isOurs, 'swim-completeness', 'a suspect with a timer of another accusation');
+    assert(isOurs, 'swim-completeness', 'a suspect with a timer for another incarnation');
   }
 }

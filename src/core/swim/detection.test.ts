@@ -19,7 +19,7 @@ import {
 
 const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } = SWIM_DEFAULTS;
 
-/** A machine that has heard from everybody and has just pinged member 2. */
+/** A machine that has heard from all members and has just pinged member 2. */
 function probing(size: number, over: Partial<SwimConfig> = {}): { lone: Lone; sequence: number } {
   const lone = newLone(configOf(1, size, over));
   feed(lone, { kind: 'tick' });
@@ -28,7 +28,7 @@ function probing(size: number, over: Partial<SwimConfig> = {}): { lone: Lone; se
   return { lone, sequence: ping.sequence };
 }
 
-/** The deadline of the running period: helpers have been asked, nobody answered. */
+/** The deadline of the current period, after helpers were asked and none replied. */
 function endPeriod(lone: Lone): void {
   lone.now += probePeriodMs - probeTimeoutMs;
   feed(lone, { kind: 'tick' });
@@ -40,7 +40,7 @@ function askHelpers(lone: Lone): void {
 }
 
 describe('probing', () => {
-  test('S01: a ping answered in time asks no helper and accuses nobody', () => {
+  test('S01: a ping acked in time causes no ping-request and no suspicion', () => {
     const { lone, sequence } = probing(4);
     say(lone, { from: 2, kind: 'ack', sequence, subject: 2 });
     askHelpers(lone);
@@ -50,7 +50,7 @@ describe('probing', () => {
     expect(lone.state.counters.failedProbes).toBe(0);
   });
 
-  test('S02: an ack of another probe, or about another member, answers nothing', () => {
+  test('S02: an ack for another probe or another member is ignored', () => {
     const { lone, sequence } = probing(4);
     say(lone, { from: 2, kind: 'ack', sequence: sequence - 1, subject: 2 });
     say(lone, { from: 2, kind: 'ack', sequence: sequence + 1, subject: 2 });
@@ -71,7 +71,7 @@ describe('probing', () => {
     expect(stateOf(lone, 2)).toBe('alive@1');
   });
 
-  test('S03: a helper pings in a sequence of its own and passes the ack on', () => {
+  test('S03: a helper pings with its own sequence number and forwards the ack', () => {
     const lone = newLone(configOf(1, 3));
     feed(lone, { kind: 'tick' });
     say(lone, {
@@ -102,7 +102,7 @@ describe('probing', () => {
     expect(lone.addresses).toEqual(['10.5.5.5:1']);
   });
 
-  test('S13: one asked for help hears what is held of the subject', () => {
+  test('S13: a ping-request carries the requester’s record of the subject', () => {
     const { lone } = probing(4);
     askHelpers(lone);
     for (const request of lone.sent) expect(request.updates[0]).toEqual(claim(2, 'alive', 1));
@@ -121,7 +121,7 @@ describe('probing', () => {
     expect(lone.state.relays.size).toBe(0);
   });
 
-  test('S04: no answer at all makes a suspect, not a dead, and starts its timer', () => {
+  test('S04: a failed probe marks the target suspect, not dead, and starts its timer', () => {
     const { lone } = probing(3);
     askHelpers(lone);
     expect(stateOf(lone, 2)).toBe('alive@1');
@@ -134,7 +134,7 @@ describe('probing', () => {
     expect(lone.state.news.has(nodeId(2))).toBe(true);
   });
 
-  test('G17: nobody is accused while helpers still have time', () => {
+  test('G17: the target is not suspected while helpers still have time', () => {
     const { lone } = probing(3);
     askHelpers(lone);
     lone.now += probePeriodMs - probeTimeoutMs - 1;
@@ -142,7 +142,7 @@ describe('probing', () => {
     expect(stateOf(lone, 2)).toBe('alive@1');
   });
 
-  test('G15: with nobody else to ask, the target still has the whole period', () => {
+  test('G15: without helpers, the target still has the whole period', () => {
     const { lone, sequence } = probing(2);
     askHelpers(lone);
     expect(lone.sent).toEqual([]);
@@ -175,7 +175,7 @@ describe('probing', () => {
     expect(stateOf(lone, 2)).toBe('suspect@1');
   });
 
-  test('an accusation names the incarnation held when the ping left', () => {
+  test('a suspicion carries the incarnation known when the ping was sent', () => {
     const { lone } = probing(4);
     say(lone, { from: 3, updates: [claim(2, 'alive', 2)] });
     runAlone(lone, lone.now + probePeriodMs);
@@ -183,7 +183,7 @@ describe('probing', () => {
   });
 });
 
-describe('suspicion of a fixed time', () => {
+describe('suspicion with a fixed timeout', () => {
   function suspecting(): Lone {
     const { lone } = probing(3, { suspicionStretch: 1, healthMax: 0 });
     say(lone, { from: 3, updates: [claim(2, 'suspect', 1)] });
@@ -192,7 +192,7 @@ describe('suspicion of a fixed time', () => {
   }
   const timeoutMs = suspicionMultiplier * 2 * probePeriodMs;
 
-  test('S05: unrefuted, it ends in one death, told once', () => {
+  test('S05: unless refuted, it marks the member dead and reports that once', () => {
     const lone = suspecting();
     const armedMs = lone.now;
     const deaths: number[] = [];
@@ -206,7 +206,7 @@ describe('suspicion of a fixed time', () => {
     expect(deaths).toEqual([timeoutMs]);
   });
 
-  test('S05: the same accusation again neither restarts the timer nor spreads again', () => {
+  test('S05: a repeated suspicion neither restarts the timer nor spreads again', () => {
     const lone = suspecting();
     const { deadlineMs } = lone.state.suspicions.get(nodeId(2))!;
     const { order } = lone.state.news.get(nodeId(2))!;
@@ -225,7 +225,7 @@ describe('suspicion of a fixed time', () => {
     expect(stateOf(lone, 2)).toBe('dead@1');
   });
 
-  test('G06: a timer does nothing when what it was armed for no longer stands', () => {
+  test('G06: a timer does nothing if its suspicion is no longer current', () => {
     const lone = suspecting();
     const firstMs = lone.now + timeoutMs;
     lone.now += 500;
@@ -247,7 +247,7 @@ describe('suspicion of a fixed time', () => {
     expect(stateOf(other, 2)).toBe('alive@2');
   });
 
-  test('time in which we stood still is not held against a suspect', () => {
+  test('a local stall does not count against a suspect', () => {
     const lone = suspecting();
     lone.now += 60_000;
     feed(lone, { kind: 'tick' });

@@ -1,14 +1,15 @@
 /**
- * Whole tables: for those who join, for those who missed a rumour, and across a healed partition.
+ * Full table sync: for joining members, for missed updates, and after a partition heals.
  *
- * 1. A `sync` hands over the sender's table and asks for the addressee's. Both travel in as many
- *    datagrams as they need; a lost piece is made good by the next exchange.
- * 2. The addressee's own record goes first: a process that restarted learns what to top.
- * 3. Until anybody's table has been seen, one is asked for every period; later now and then.
- * 4. The dead, and addresses we were given that are not in the table, are tried now and then as
- *    well: when a long partition heals, both sides hold each other dead, and nobody probes the
- *    dead. Without this they would never meet again.
- * 5. Records of incarnation 0 stay at home: they repeat a list, nobody has vouched for them.
+ * 1. A `sync` sends the sender's table and requests the receiver's. Each takes as many datagrams as
+ *    it needs. The next exchange makes up for a lost one.
+ * 2. The receiver's own record goes first, so a restarted process learns which incarnation to
+ *    exceed.
+ * 3. A member requests a table every period until it has received one, and less often afterwards.
+ * 4. It also periodically tries dead members, and configured addresses that are not in the table.
+ *    After a long partition each side considers the other dead, and dead members are not probed.
+ *    Without this rule the sides would never merge.
+ * 5. Records of incarnation 0 are not sent. They come from an address list and are unconfirmed.
  */
 import { nextBelow } from '../../base/prng.ts';
 import { NOBODY } from '../../base/units.ts';
@@ -64,7 +65,7 @@ export function answerSync(state: SwimState, sync: Message, out: SwimOut): void 
   sendTable(state, sync.sender, 'table', out);
 }
 
-/** Our table in pieces, the first of kind `first`. */
+/** Sends our table in pieces. The first has kind `first`. */
 export function sendTable(
   state: SwimState,
   target: Peer,
@@ -105,7 +106,7 @@ function tableFor(state: SwimState, target: Peer): Update[] {
   return updates;
 }
 
-/** Leaving is an announcement, not a silence: nobody suspects one that said good-bye. */
+/** Announces that this member leaves, so that the others do not suspect it. */
 export function leave(state: SwimState, out: SwimOut): void {
   if (state.left) return;
   state.left = true;
@@ -116,7 +117,7 @@ export function leave(state: SwimState, out: SwimOut): void {
   sayFarewell(state, out);
 }
 
-/** Our own record leads every datagram, so any datagram is the announcement. */
+/** Every datagram starts with our own record, so any datagram announces the leave. */
 export function sayFarewell(state: SwimState, out: SwimOut): void {
   state.farewellsLeft--;
   for (const target of chooseAlive(state, state.config.helpersMax, NOBODY)) {
@@ -124,7 +125,7 @@ export function sayFarewell(state: SwimState, out: SwimOut): void {
   }
 }
 
-/** Adds addresses to ask; a member that left comes back above what it left with. */
+/** Adds addresses to contact. A member that left rejoins with a higher incarnation. */
 export function join(state: SwimState, peers: readonly Peer[], out: SwimOut): void {
   state.joined = false;
   for (const { id, address } of peers) {
@@ -142,12 +143,12 @@ export function join(state: SwimState, peers: readonly Peer[], out: SwimOut): vo
   out.changes.push(changeOf(ownRecord(state)));
 }
 
-/** Whoever we hold dead or left and who speaks as alive must hear it, or it stays so. */
+/** Tells a live sender that we have it as dead or left, so that it can refute that. */
 export function tellSender(state: SwimState, message: Message, out: SwimOut): void {
   const { kind, sender } = message;
-  // The answers to these have told it.
+  // The replies to these already carry its record.
   if (kind === 'ping' || kind === 'sync') return;
-  // Two that hold each other dead would answer each other's word for ever, if one cannot refute.
+  // Two members that consider each other dead would reply forever if one cannot refute.
   if (kind === 'gossip') return;
   if (sender.state === 'left' || state.left) return;
   const held = state.members.get(sender.id);

@@ -6,7 +6,7 @@ import { swim } from './step.ts';
 import { bitLength } from './suspicion.ts';
 import { claim, configOf, feed, type Lone, newLone, say, stateOf } from './test-member.ts';
 
-/** Every ping that the machine answers carries news; 2 pings as often as wanted. */
+/** Each ack piggybacks updates. Member 2 pings as often as the test needs. */
 function ackOf(lone: Lone) {
   say(lone, { from: 2, kind: 'ping', sequence: 1 });
   const ack = lone.sent[0];
@@ -18,12 +18,12 @@ function listening(size: number, datagramBytesMax = 1400): Lone {
   const lone = newLone(configOf(1, size, { datagramBytesMax }));
   feed(lone, { kind: 'tick' });
   say(lone, { from: 2, kind: 'table' });
-  // The word that 2 is alive is news too: let it be told out.
+  // "2 is alive" is an update too. Use up its transmissions.
   while (lone.state.news.size > 0) ackOf(lone);
   return lone;
 }
 
-describe('the tables that stand in for logarithms', () => {
+describe('integer logarithms', () => {
   test('digits are ceil(log10(n + 1)), bits are ceil(log2(n + 1))', () => {
     expect([1, 9, 10, 99, 100, 999, 1000].map(decimalDigits)).toEqual([1, 1, 2, 2, 3, 3, 4]);
     expect([1, 2, 3, 4, 7, 8, 100, 65_535].map(bitLength)).toEqual([1, 2, 2, 3, 3, 4, 7, 16]);
@@ -31,7 +31,7 @@ describe('the tables that stand in for logarithms', () => {
 });
 
 describe('piggybacking (S15)', () => {
-  test('each piece of news is sent the stated number of times, then no more', () => {
+  test('each update is sent exactly the stated number of times', () => {
     for (const size of [3, 9, 10, 99, 100]) {
       const lone = listening(size);
       say(lone, { from: 2, updates: [claim(3, 'alive', 2)] });
@@ -42,7 +42,7 @@ describe('piggybacking (S15)', () => {
     }
   });
 
-  test('newer news about a member replaces the older and starts afresh', () => {
+  test('a newer update about a member replaces the older one and resets the count', () => {
     const lone = listening(3);
     say(lone, { from: 2, updates: [claim(3, 'alive', 2)] });
     ackOf(lone);
@@ -55,7 +55,7 @@ describe('piggybacking (S15)', () => {
     expect(times).toBe(4);
   });
 
-  test('what was sent least goes first, the fresher first among equals; no size is exceeded', () => {
+  test('the least-sent update goes first, the newest on a tie, within the size limit', () => {
     const lone = listening(200, 896);
     const ids = Array.from({ length: 100 }, (_, at) => at + 50);
     for (const id of ids) say(lone, { from: 2, updates: [claim(id, 'alive', 1)] });
@@ -71,7 +71,7 @@ describe('piggybacking (S15)', () => {
     expect(room).toBeLessThan(32);
   });
 
-  test('a suspect hears the suspicion in every datagram to it, beside the count', () => {
+  test('every datagram to a suspect carries the suspicion, without counting as a transmission', () => {
     const lone = listening(4);
     say(lone, { from: 3, updates: [claim(2, 'suspect', 1)] });
     for (let times = 0; times < 20; times++) {
@@ -80,8 +80,8 @@ describe('piggybacking (S15)', () => {
   });
 });
 
-describe('whole tables', () => {
-  test('S17: a late joiner gets all of it, in pieces within the size', () => {
+describe('full table sync', () => {
+  test('S17: a late joiner gets the whole table, in pieces within the size limit', () => {
     const lone = listening(2, 896);
     for (let id = 3; id <= 120; id++) say(lone, { from: 2, updates: [claim(id, 'alive', id)] });
     say(lone, { from: 2, updates: [claim(50, 'suspect', 50), claim(51, 'left', 51)] });
@@ -100,7 +100,7 @@ describe('whole tables', () => {
     expect([stateOf(joiner, 50), stateOf(joiner, 51)]).toEqual(['unknown', 'unknown']);
   });
 
-  test('what only a list of addresses says is not passed on', () => {
+  test('members known only from an address list are not sent', () => {
     const lone = newLone(configOf(1, 5));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, kind: 'sync' });
@@ -108,14 +108,14 @@ describe('whole tables', () => {
     expect(records).toEqual([claim(2, 'alive', 1)]);
   });
 
-  test('the record of the addressee leads', () => {
+  test('the receiver’s record comes first', () => {
     const lone = listening(5);
     for (let id = 2; id <= 5; id++) say(lone, { from: id });
     say(lone, { from: 5, kind: 'sync', sender: claim(5, 'alive', 1) });
     expect(lone.sent[0]?.updates[0]).toEqual(claim(5, 'alive', 1));
   });
 
-  test('one is asked for every period until one has come', () => {
+  test('a table is requested every period until one arrives', () => {
     const lone = newLone(configOf(1, 4));
     const asks = (): number => lone.sent.filter((message) => message.kind === 'sync').length;
     const nextPeriod = (): void => {

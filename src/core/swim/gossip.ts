@@ -1,16 +1,16 @@
 /**
- * Dissemination (the paper's section 4.1): news rides on the datagrams that go out anyway.
+ * Dissemination (section 4.1 of the paper): updates are piggybacked on outgoing datagrams.
  *
- * 1. A record that changed, or was confirmed, is news. It is sent at most multiplier × ceil(log10(n + 1)) times by
- *    each member that learned it, those sent least first, the fresher first among equals.
- * 2. No datagram exceeds the configured size: what does not fit waits for the next.
- * 3. Every datagram leads with the sender's own record; a refutation needs no place in the queue.
- * 4. Whoever is not held alive is told so, in every datagram that goes to it and beside the count:
- *    a suspect refutes in the very ack to a ping (Lifeguard's buddy system), and one that came back
- *    from the dead learns which incarnation to top.
- * 5. A ping-request carries our record of its subject: the helper probes the address that we hold.
- *    Had it probed the one that it holds, and the subject had moved, then our record of the old
- *    address would never be found dead, and would keep the id from its new address for ever.
+ * 1. A changed or confirmed record is queued for broadcast. Each member that learns it sends it at
+ *    most multiplier × ceil(log10(n + 1)) times. The least-sent goes first, the newest on a tie.
+ * 2. No datagram exceeds the configured size. Updates that do not fit wait for the next one.
+ * 3. Every datagram starts with the sender's own record, so a refutation is not queued.
+ * 4. Every datagram to a member not considered alive carries its record, outside the count of rule
+ *    1. So a suspect can refute in its ack to a ping (Lifeguard's buddy system), and a member
+ *    declared dead learns which incarnation to exceed.
+ * 5. A ping-request carries our record of its subject, and the helper probes that address. If the
+ *    helper used its own record and the subject had moved, we would never declare the old address
+ *    dead, and the id would stay bound to it forever.
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -32,17 +32,17 @@ export function decimalDigits(count: number): number {
   return digits;
 }
 
-/** How often one member sends one piece of news. */
+/** How many times a member sends each update. */
 export const transmissionsMax = (state: SwimState): number =>
   state.config.gossipMultiplier * decimalDigits(liveCount(state));
 
-/** Marks the record of `id` as news, in place of older news about it. */
+/** Queues the record of `id` for broadcast, replacing any older one. */
 export function spread(state: SwimState, id: NodeId): void {
   state.newsOrder++;
   state.news.set(id, { id, order: state.newsOrder, transmissions: 0 });
 }
 
-/** What a datagram is about, apart from the news it carries. */
+/** The fields of a datagram other than its updates. */
 export interface Purpose {
   readonly kind: MessageKind;
   readonly sequence: number;
@@ -50,7 +50,7 @@ export interface Purpose {
   readonly subject: NodeId;
 }
 
-/** Sends one datagram with as much news as fits. */
+/** Sends one datagram with as many updates as fit. */
 export function send(state: SwimState, target: Peer, purpose: Purpose, out: SwimOut): void {
   const told = mustSay(state, target, purpose);
   sendRecords(state, target, { ...purpose, updates: [...told, ...takeNews(state, told)] }, out);
@@ -73,26 +73,26 @@ export function sendRecords(
   out.datagrams.push({ target: target.id, address: target.address, bytes });
 }
 
-/** Bytes that a datagram of ours has for records other than our own. */
+/** Bytes available in a datagram for records other than our own. */
 export function roomBytes(state: SwimState): number {
   const { datagramBytesMax } = state.config;
   return datagramBytesMax - HEADER_BYTES - TRAILER_BYTES - recordBytes(ownRecord(state));
 }
 
-/** Records that a datagram carries whatever else it does (rules 4 and 5). */
+/** The records that a datagram must carry (rules 4 and 5). */
 function mustSay(state: SwimState, target: Peer, purpose: Purpose): Update[] {
   const told: Update[] = [];
   const held = state.members.get(target.id);
   if (held !== undefined && held.state !== 'alive') told.push(recordOf(state, held, 0));
   if (purpose.kind === 'ping-request') {
     const subject = state.members.get(purpose.subject);
-    assert(subject !== undefined, 'internal', 'a ping-request about nobody');
+    assert(subject !== undefined, 'internal', 'a ping-request for an unknown member');
     told.push(recordOf(state, subject, 0));
   }
   return told;
 }
 
-/** Chooses news for one datagram and counts it as sent; `told` is in that datagram already. */
+/** Picks updates for one datagram and counts them as sent. Skips those already included. */
 function takeNews(state: SwimState, told: readonly Update[]): Update[] {
   const chosen: Update[] = [];
   if (state.news.size === 0) return chosen;
@@ -100,7 +100,7 @@ function takeNews(state: SwimState, told: readonly Update[]): Update[] {
   for (const update of told) room -= recordBytes(update);
   for (const news of [...state.news.values()].sort(leastSentThenFreshest)) {
     const member = state.members.get(news.id);
-    assert(member !== undefined, 'swim-bounds', 'news about nobody');
+    assert(member !== undefined, 'swim-bounds', 'an update for an unknown member');
     if (told.some((update) => update.id === news.id)) continue;
     const update = recordOf(state, member, news.transmissions);
     if (recordBytes(update) > room) continue;

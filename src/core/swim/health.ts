@@ -1,23 +1,21 @@
 /**
- * Our own health, as our probes show it (Lifeguard's local health awareness).
+ * Local health awareness (Lifeguard).
  *
- * Whoever reads its mail late sees silence everywhere and would accuse everybody. A score from 0 to
- * `healthMax` counts the signs that the fault is ours, and makes us wait longer before we accuse:
+ * A member that processes messages late misses acks and would suspect all its peers. A score from 0
+ * to `healthMax` counts signs of a local fault and lengthens the probe timeouts:
  *
- * 1. A probe that was answered, by whatever way: -1.
- * 2. A probe that failed: +1 for each helper that we asked and that said neither "it answered" nor
- *    "it did not" (a nack). Helpers that did tell us that we are heard: the silence is the target's
- *    own, and nothing is held against us. Where there was nobody to ask: +1 for the missed ack.
- * 3. An accusation of ourselves that we had to refute: +1. Others find us slow.
- * 4. The time that a target has, directly and by helpers, is (score + 1) times the configured one.
- *    An answer ends a period that was made longer at its usual end: a member gets well as fast as
- *    its probes are answered.
+ * 1. A probe is acked, directly or indirectly: -1.
+ * 2. A probe fails: +1 for each helper that sent neither an ack nor a nack. A nack shows that we
+ *    are reachable and the target is at fault. Without helpers: +1 for the missed ack.
+ * 3. We refute a suspicion about ourselves: +1, because others find us slow.
+ * 4. The direct and indirect timeouts are (score + 1) times the configured ones. An ack cuts an
+ *    extended period back to its usual length, so a member recovers as fast as its probes succeed.
  */
 import { assert } from '../../base/assert.ts';
 import type { SwimState } from './state.ts';
 
 export function worsenHealth(state: SwimState, by: number): void {
-  assert(by >= 0, 'internal', 'worse is not better');
+  assert(by >= 0, 'internal', 'negative health penalty');
   state.health = Math.min(state.config.healthMax, state.health + by);
 }
 
@@ -25,6 +23,6 @@ export function improveHealth(state: SwimState): void {
   state.health = Math.max(0, state.health - 1);
 }
 
-/** Rule 4. */
+/** Scales a timeout by local health (rule 4). */
 export const patient = (state: SwimState, timeoutMs: number): number =>
   timeoutMs * (state.health + 1);

@@ -18,7 +18,7 @@ import {
 
 const { probePeriodMs, probeTimeoutMs, suspicionMultiplier, suspicionStretch } = SWIM_DEFAULTS;
 
-/** A machine that has heard from everybody. */
+/** A machine that has heard from all members. */
 function settled(size: number, over: Partial<SwimConfig> = {}): Lone {
   const lone = newLone(configOf(1, size, over));
   feed(lone, { kind: 'tick' });
@@ -26,7 +26,7 @@ function settled(size: number, over: Partial<SwimConfig> = {}): Lone {
   return lone;
 }
 
-/** Ticks at the machine's deadlines until the period ends. Answers what `isAnswered` says. */
+/** Ticks at the machine's deadlines until the period ends. Replies where `isAnswered` says so. */
 function playPeriod(lone: Lone, isAnswered: (target: number) => boolean): void {
   for (const { period } = lone.state; lone.state.period === period; ) {
     lone.now = Math.max(lone.now, swim.deadline(lone.state));
@@ -40,7 +40,7 @@ function playPeriod(lone: Lone, isAnswered: (target: number) => boolean): void {
 const nobody = (): boolean => false;
 const everybody = (): boolean => true;
 
-/** Up to the moment at which helpers have been asked. */
+/** Runs until the helpers have been asked. */
 function untilHelpersAsked(lone: Lone): void {
   const isAsked = (): boolean => lone.state.probe !== null && lone.state.probe.helpersAtMs === null;
   while (!isAsked()) {
@@ -55,7 +55,7 @@ function nack(lone: Lone, from: number): void {
 }
 
 describe('confirmations (S18)', () => {
-  /** Whole periods that member 2 has, by how many beside the first accuse it. */
+  /** The suspicion timeout of member 2 in whole periods, by number of confirmations. */
   function timeouts(size: number): number[] {
     const lone = settled(size);
     say(lone, { from: 3, updates: [accused(2, 1, 3)] });
@@ -67,7 +67,7 @@ describe('confirmations (S18)', () => {
     return [...new Set(spans)];
   }
 
-  test('each shortens the timeout by the logarithm, from the stretched to the least', () => {
+  test('each shortens the timeout logarithmically, from the maximum to the minimum', () => {
     const least = suspicionMultiplier * 5 * probePeriodMs;
     const slack = (suspicionStretch - 1) * least;
     expect(timeouts(20)).toEqual([
@@ -79,7 +79,7 @@ describe('confirmations (S18)', () => {
     ]);
   });
 
-  test('as many are wanted as a majority that lives can give', () => {
+  test('no more are required than a live majority can give', () => {
     const wanted = [3, 4, 5, 7, 9].map((size) => timeouts(size).length - 1);
     expect(wanted).toEqual([1, 1, 2, 3, 3]);
   });
@@ -106,7 +106,7 @@ describe('confirmations (S18)', () => {
     expect(lone.state.suspicions.get(nodeId(2))!.deadlineMs).toBe(deadlineMs);
   });
 
-  test('one that comes late ends the suspicion at the next tick, and is no stall of ours', () => {
+  test('a late one ends the suspicion at the next tick and does not look like a local stall', () => {
     const lone = settled(3, { healthMax: 0 });
     say(lone, { from: 3, updates: [accused(2, 1, 3)] });
     const leastMs = lone.now + suspicionMultiplier * 2 * probePeriodMs;
@@ -119,7 +119,7 @@ describe('confirmations (S18)', () => {
     expect(lone.state.periodEndsAtMs).toBe(periodEndsAtMs);
   });
 
-  test('is news: told again, the accusers in turns', () => {
+  test('each is broadcast again, rotating through the accusers', () => {
     const lone = settled(20);
     say(lone, { from: 3, updates: [accused(2, 1, 3), accused(2, 1, 4)] });
     const named: number[] = [];
@@ -130,7 +130,7 @@ describe('confirmations (S18)', () => {
     expect(named).toEqual([4, 3, 4, 3]);
   });
 
-  test('our own failed probe confirms what others accuse', () => {
+  test('our own failed probe confirms another member’s suspicion', () => {
     const lone = settled(3);
     say(lone, { from: 3, updates: [accused(2, 1, 3)] });
     for (let period = 0; period < 4; period++) playPeriod(lone, (target) => target === 3);
@@ -139,18 +139,18 @@ describe('confirmations (S18)', () => {
 });
 
 describe('local health (S19)', () => {
-  test('a missed ack with nobody to ask is one worse, and no worse than the worst', () => {
+  test('a missed ack without helpers adds 1, up to the maximum', () => {
     const lone = settled(2, { suspicionMultiplier: 100 });
     const scores: number[] = [];
     for (let period = 0; period < 10; period++) {
       playPeriod(lone, nobody);
       scores.push(lone.state.health);
     }
-    // In the first period played there is no probe yet to be judged.
+    // The first period has no earlier probe to evaluate.
     expect(scores).toEqual([0, 1, 2, 3, 4, 5, 6, 7, 7, 7]);
   });
 
-  test('each helper that is silent is one worse; one that says "no" is not', () => {
+  test('each silent helper adds 1; one that sends a nack does not', () => {
     for (const nacks of [0, 1, 2, 3]) {
       const lone = settled(9);
       untilHelpersAsked(lone);
@@ -162,7 +162,7 @@ describe('local health (S19)', () => {
     }
   });
 
-  test('a nack that repeats, of somebody not asked, or of another probe counts for nobody', () => {
+  test('a nack is ignored if it is a duplicate, unsolicited, or for another probe', () => {
     const lone = settled(9);
     untilHelpersAsked(lone);
     const [helper] = idsSent(lone, 'ping-request');
@@ -175,7 +175,7 @@ describe('local health (S19)', () => {
     expect(lone.state.counters.nacks).toBe(1);
   });
 
-  test('an answer is one better, and no better than well', () => {
+  test('an ack subtracts 1, down to 0', () => {
     const lone = settled(2, { suspicionMultiplier: 100 });
     for (let period = 0; period < 4; period++) playPeriod(lone, nobody);
     const scores: number[] = [];
@@ -186,7 +186,7 @@ describe('local health (S19)', () => {
     expect(scores).toEqual([3, 2, 1, 0, 0, 0]);
   });
 
-  test('an accusation that we must refute is one worse', () => {
+  test('refuting a suspicion adds 1', () => {
     const lone = settled(3);
     say(lone, { from: 2, updates: [accused(1, 1, 2)] });
     expect([own(lone).incarnation, lone.state.health]).toEqual([2, 1]);
@@ -194,7 +194,7 @@ describe('local health (S19)', () => {
     expect([own(lone).incarnation, lone.state.health]).toEqual([8, 1]);
   });
 
-  test('the times of a probe are (score + 1) times the configured ones', () => {
+  test('probe timeouts are (score + 1) times the configured ones', () => {
     const lone = settled(9, { healthMax: 3 });
     lone.state.health = 3;
     playPeriod(lone, nobody);
@@ -203,7 +203,7 @@ describe('local health (S19)', () => {
     expect(lone.state.periodEndsAtMs).toBe(startedAtMs + 4 * probePeriodMs);
   });
 
-  test('an answer ends a long period at its usual end', () => {
+  test('an ack cuts an extended period back to its usual length', () => {
     const lone = settled(9);
     lone.state.health = 7;
     playPeriod(lone, nobody);
@@ -219,7 +219,7 @@ describe('local health (S19)', () => {
     expect(lone.state.periodEndsAtMs).toBe(lone.now);
   });
 
-  test('with nobody left to probe a period has its usual length', () => {
+  test('with no member to probe, a period has its usual length', () => {
     const lone = settled(2);
     lone.state.health = 7;
     say(lone, { from: 2, sender: claim(2, 'left', 1) });
@@ -227,7 +227,7 @@ describe('local health (S19)', () => {
     expect(lone.state.periodEndsAtMs).toBe(lone.now + probePeriodMs);
   });
 
-  test('helpers that are asked late have their two timeouts all the same', () => {
+  test('helpers that are asked late still get two timeouts', () => {
     const lone = settled(9);
     playPeriod(lone, nobody);
     lone.now = lone.state.periodEndsAtMs;
@@ -247,7 +247,7 @@ describe('nacks', () => {
       updates: [claim(3, 'alive', 1)],
     });
 
-  test('a helper without an answer after its own timeout says so, once', () => {
+  test('a helper that times out sends one nack', () => {
     const lone = settled(3);
     request(lone, 77);
     const askedAtMs = lone.now;
@@ -264,7 +264,7 @@ describe('nacks', () => {
     expect(nacks).toEqual([probeTimeoutMs]);
   });
 
-  test('an answer that comes after the nack is still passed on', () => {
+  test('an ack that arrives after the nack is still forwarded', () => {
     const lone = settled(3);
     request(lone, 77);
     const ping = lone.sent[0]!;
@@ -275,7 +275,7 @@ describe('nacks', () => {
     expect(lone.sent[0]).toMatchObject({ kind: 'ack', target: 2, sequence: 77, subject: 3 });
   });
 
-  test('one that carries as many probes as it can says "no" at once', () => {
+  test('a helper at its relay limit sends a nack at once', () => {
     const lone = settled(3);
     for (let sequence = 0; sequence < RELAYS_MAX; sequence++) request(lone, sequence);
     expect(idsSent(lone, 'ping')).toEqual([3]);
@@ -283,7 +283,7 @@ describe('nacks', () => {
     expect(lone.sent[0]).toMatchObject({ kind: 'nack', target: 2, sequence: 99, subject: 3 });
   });
 
-  test('one that left helps nobody', () => {
+  test('a member that left relays no probes', () => {
     const lone = settled(3);
     feed(lone, { kind: 'leave' });
     request(lone, 77);

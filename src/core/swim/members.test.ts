@@ -5,7 +5,7 @@ import { claim, configOf, feed, newLone, runAlone, say, stateOf } from './test-m
 
 const STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
 
-/** A machine that holds member 2 as given; 3 does the talking. */
+/** A machine with the given record of member 2. Member 3 sends the messages. */
 function holding(held: Update) {
   const lone = newLone(configOf(1, 3));
   feed(lone, { kind: 'tick' });
@@ -25,7 +25,7 @@ describe('the merge table (S08)', () => {
           say(lone, { from: 3, updates: [claim(2, said, incarnation)] });
           return stateOf(lone, 2) === `${said}@${incarnation}` && lone.changes.length === 1;
         });
-        // The cell of a claim that says what is held: it must be no news.
+        // A claim equal to the current record must change nothing.
         rows.push(`${held} ${said}: ${cells.map((taken) => (taken ? 'taken' : '-')).join(' ')}`);
       }
     }
@@ -83,8 +83,8 @@ describe('the merge table (S08)', () => {
   });
 });
 
-describe('the unknown', () => {
-  test('G20: an accusation, a death or a leave of somebody unknown adds nobody', () => {
+describe('unknown members', () => {
+  test('G20: a suspect, dead or left claim does not add an unknown member', () => {
     const lone = newLone(configOf(1, 2));
     feed(lone, { kind: 'tick' });
     for (const state of ['suspect', 'dead', 'left'] as const) {
@@ -97,7 +97,7 @@ describe('the unknown', () => {
     expect(stateOf(lone, 9)).toBe('alive@3');
   });
 
-  test('a full table refuses the living and gives up its oldest tombstone', () => {
+  test('a full table refuses new members unless it can evict its oldest tombstone', () => {
     const lone = newLone(configOf(1, 2, { membersMax: 4 }));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, updates: [3, 4, 5, 6].map((id) => claim(id, 'alive', 1)) });
@@ -113,7 +113,7 @@ describe('the unknown', () => {
 });
 
 describe('tombstones (S27)', () => {
-  test('old gossip cannot re-add a dead member while its tombstone stands', () => {
+  test('old gossip cannot re-add a dead member while its tombstone exists', () => {
     const lone = newLone(configOf(1, 3, { forgetAfterMs: 10_000 }));
     runAlone(lone, 100);
     say(lone, { from: 2, updates: [claim(3, 'alive', 5)] });
@@ -123,7 +123,7 @@ describe('tombstones (S27)', () => {
     expect(stateOf(lone, 3)).toBe('dead@5');
   });
 
-  test('G09: dead and left alike are forgotten when their time is over', () => {
+  test('G09: the tombstones of both dead and left members expire', () => {
     const lone = newLone(configOf(1, 4, { forgetAfterMs: 10_000 }));
     runAlone(lone, 100);
     say(lone, { from: 2, updates: [claim(3, 'dead', 5), claim(4, 'left', 5)] });
@@ -163,7 +163,7 @@ describe('the address of an id (S13)', () => {
     expect(lone.state.members.get(claim(2, 'alive', 0).id)?.address).toBe(elsewhere);
   });
 
-  test('G10: who left may come back from elsewhere at once', () => {
+  test('G10: a member that left may rejoin from another address at once', () => {
     const lone = holding(claim(2, 'left', 5));
     say(lone, { from: 2, kind: 'ping', sender: claim(2, 'alive', 1, elsewhere) });
     expect(lone.sent[0]?.updates).toContainEqual(claim(2, 'left', 5));
@@ -171,7 +171,7 @@ describe('the address of an id (S13)', () => {
     expect(stateOf(lone, 2)).toBe('alive@6');
   });
 
-  test('that a list of addresses gave is replaced by the word of the member', () => {
+  test('from an address list is replaced by the member’s own record', () => {
     const lone = newLone(configOf(1, 2));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, kind: 'ping', sender: claim(2, 'alive', 1, elsewhere) });

@@ -1,19 +1,19 @@
 /**
- * The table of members, and the one rule by which a claim changes it.
+ * The member table, and the rule for merging a claim into it.
  *
- * 1. A claim is accepted exactly when (incarnation, rank) is above what is held, compared in that
- *    order, with alive < suspect < dead < left. So the table is a join semilattice: members that
- *    heard the same claims hold the same records, whatever the order and however often.
+ * 1. A claim is accepted exactly when its (incarnation, rank) is above the current record's, with
+ *    alive < suspect < dead < left. So the table is a join semilattice: members that received the
+ *    same claims have the same records, regardless of order and duplicates.
  *    - alive needs a higher incarnation to override anything;
  *    - suspect, dead and left override alive at the same incarnation;
- *    - dead applies only if its incarnation is at least the one held. The paper lets "confirm"
- *      override everything; a death notice that outlived its subject's return would then kill it.
- * 2. Only `alive` introduces an unknown member, and only above incarnation 0: a late accusation of
- *    a forgotten one is no member, nor is what somebody else's list of addresses says.
- * 3. An id stays bound to its address while it lives, and for a grace time after it died; one that
- *    left may come back from anywhere at once. What a list of addresses said binds nobody.
- * 4. Dead and left records are kept as tombstones, so that old gossip cannot revive them, and are
- *    forgotten after a time; a full table forgets the oldest tombstone early.
+ *    - dead needs at least the current incarnation. The paper lets "confirm" override
+ *      everything, but then a stale claim would kill a member that has returned.
+ * 2. Only `alive` above incarnation 0 adds an unknown member. A late suspicion about a forgotten
+ *    member does not, nor does an entry of another node's address list.
+ * 3. An id stays bound to its address while the member is live, and for a grace period after it
+ *    dies. A member that left may rejoin from any address at once. An address list binds no id.
+ * 4. Dead and left records stay as tombstones, so old gossip cannot revive them. Tombstones expire.
+ *    A full table evicts the oldest one early.
  */
 import { assert } from '../../base/assert.ts';
 import { nextBelow } from '../../base/prng.ts';
@@ -36,7 +36,7 @@ export function supersedes(claim: Update, held: Member): boolean {
   return RANK[claim.state] > RANK[held.state];
 }
 
-/** Merges a claim about somebody else; true if it was news, which then spreads. */
+/** Merges a claim about another member. If the record changes, broadcasts it and returns true. */
 export function learn(state: SwimState, claim: Update, now: number, out: SwimOut): boolean {
   assert(claim.id !== state.config.id, 'internal', 'our own record is not learned');
   const held = state.members.get(claim.id);
@@ -79,7 +79,7 @@ export function mayHoldAddress(
   return held.state === 'dead' && now - held.sinceMs >= state.config.reclaimAfterMs;
 }
 
-/** Adds an unknown member, unless the table is full of living ones. */
+/** Adds an unknown member, unless the table is full of live members. */
 function admit(state: SwimState, claim: Update, now: number, out: SwimOut): boolean {
   if (state.members.size >= state.config.membersMax) {
     const oldest = oldestTombstone(state);
@@ -108,7 +108,7 @@ function overwrite(state: SwimState, member: Member, claim: Update, now: number)
   assert(rises || worsens, 'swim-incarnation', 'a record went back');
   assert(rises || claim.incarnation === member.incarnation, 'swim-incarnation', 'a stale claim');
   const wasLive = isLive(member.state);
-  // A death at a higher incarnation is another death, with a tombstone of its own.
+  // A dead claim at a higher incarnation restarts the tombstone's timer.
   member.sinceMs = now;
   member.state = claim.state;
   member.incarnation = claim.incarnation;
@@ -117,13 +117,13 @@ function overwrite(state: SwimState, member: Member, claim: Update, now: number)
   if (!wasLive && isLive(claim.state)) enterRound(state, member);
 }
 
-/** Gives a member a random place in the round, so that nobody's turn can be foretold. */
+/** Inserts a member at a random position in the round, so the probe order is unpredictable. */
 function enterRound(state: SwimState, member: Member): void {
   const place = nextBelow(state.prng, state.round.length + 1);
   state.round.splice(place, 0, member.id);
-  // Before the cursor: its turn comes in the next round.
+  // If inserted before the cursor, it is probed in the next round.
   if (place < state.cursor) state.cursor++;
-  // A newcomer may go first in this round and in the next, before anybody who waits.
+  // The new member may delay each other member by one period in this round and one in the next.
   for (const id of state.round) state.members.get(id)!.probeByPeriod += 2;
   member.probeByPeriod = state.period + 2 * liveCount(state);
 }
@@ -144,7 +144,7 @@ function oldestTombstone(state: SwimState): Member | null {
   return oldest;
 }
 
-/** Forgets the dead and the left whose time is over. */
+/** Removes expired tombstones. */
 export function forgetExpired(state: SwimState, now: number, out: SwimOut): void {
   const { forgetAfterMs } = state.config;
   const expired = membersWhere(state, (member) => {
@@ -163,7 +163,7 @@ function forget(state: SwimState, member: Member, out: SwimOut): void {
   out.changes.push({ id, state: 'forgotten', incarnation, address });
 }
 
-/** The members that `isWanted`, by id: the order of the table itself depends on who came first. */
+/** Matching members sorted by id, because the table's own order depends on insertion. */
 export function membersWhere(state: SwimState, isWanted: (member: Member) => boolean): Member[] {
   const wanted: Member[] = [];
   for (const member of state.members.values()) if (isWanted(member)) wanted.push(member);

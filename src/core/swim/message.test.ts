@@ -41,7 +41,7 @@ const message: fc.Arbitrary<Message> = fc.record({
 });
 
 describe('the codec', () => {
-  test('any message comes back as it was, in whole words of eight bytes', () => {
+  test('any message round-trips, and its size is a multiple of eight', () => {
     fc.assert(
       fc.property(message, (sent) => {
         const bytes = encodeMessage(sent);
@@ -58,7 +58,7 @@ describe('the codec', () => {
     expect(decodeMessage(bytes)?.updates).toEqual(updates);
   });
 
-  test('the worked bytes of docs/protocol/gossip.md', () => {
+  test('the example in docs/protocol/gossip.md', () => {
     const bytes = encodeMessage(PING);
     expect(toHex(bytes)).toBe(
       [
@@ -96,9 +96,9 @@ describe('the codec', () => {
     expect(decodeMessage(new Uint8Array([...bytes, ...new Uint8Array(8)]))).toBeNull();
   });
 
-  test('under a right CRC too, what means nothing is refused', () => {
+  test('invalid fields are rejected despite a valid CRC', () => {
     const wrong: [string, number, number][] = [
-      ['the version before', 0, 1],
+      ['the previous version', 0, 1],
       ['an unknown version', 0, 3],
       ['an unknown kind', 1, KINDS.length],
       ['reserved header bytes', 28, 1],
@@ -110,8 +110,8 @@ describe('the codec', () => {
       ['a dead sender', 34, 2],
       ['an unknown state', 66, 4],
       ['reserved record byte', 35, 1],
-      ['an accuser of one that lives', 38, 1],
-      ['a suspect that nobody accuses', 70, 0],
+      ['an alive record with an accuser', 38, 1],
+      ['a suspect without an accuser', 70, 0],
       ['an empty address', 36, 0],
       ['an address beyond the end', 68, 255],
       ['an incarnation above the bound', 47, 1],
@@ -133,7 +133,7 @@ describe('the codec', () => {
       const bytes = round % 4 === 0 ? randomBytes(prng) : mutated(prng, sample);
       if (decodeMessage(round % 2 === 0 ? bytes : seal(bytes)) !== null) accepted++;
     }
-    // Mutations that leave a meaning, under a right CRC: the parser was really reached.
+    // Some mutations stay valid, which shows that inputs got past the CRC to the parser.
     expect(accepted).toBeGreaterThan(1000);
   });
 
@@ -144,7 +144,7 @@ describe('the codec', () => {
   });
 });
 
-/** Makes length and CRC right again. */
+/** Recomputes the length and the CRC. */
 function seal(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 8) return bytes;
   putU32(bytes, bytes.length - 8, bytes.length);

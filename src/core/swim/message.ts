@@ -1,12 +1,12 @@
 /**
- * A SWIM datagram as bytes. docs/protocol/gossip.md has the picture and worked bytes.
+ * A SWIM datagram as bytes. docs/protocol/gossip.md has a diagram and an example.
  *
  *   0  u8  format version (2)
  *   1  u8  kind
  *   2  u16 addressee
  *   4  u32 sequence
  *   8  16  cluster id
- *  24  u16 subject: whom a ping-request, an ack or a nack is about, else 0
+ *  24  u16 subject: the member that a ping-request, an ack or a nack is about, else 0
  *  26  u16 record count, at least 1
  *  28  u32 zero
  *  32  records; the first is the sender's own
@@ -17,11 +17,11 @@
  * incarnation, the address in ASCII, zeros up to a multiple of 8.
  *
  * 1. Little-endian, every field aligned, the length a multiple of 8.
- * 2. Decoding trusts nothing and never throws: a datagram is whole and known, or null.
- * 3. The count is 16 bits wide: one byte would lose a table of 256 in silence.
+ * 2. The decoder never throws. It returns null for an invalid datagram.
+ * 3. The count is 16 bits wide: one byte would silently overflow at 256 records.
  *
- * It deliberately does not authenticate: who can forge datagrams of the cluster can lie about
- * health, which costs discovery, never data.
+ * Datagrams are deliberately not authenticated. A forged one can misreport health, which affects
+ * discovery but never data.
  */
 import { assert } from '../../base/assert.ts';
 import {
@@ -44,16 +44,16 @@ export const GOSSIP_VERSION = 2;
 export const HEADER_BYTES = 32;
 export const TRAILER_BYTES = 8;
 export const RECORD_HEAD_BYTES = 16;
-/** A host name of 253 characters, a colon, five digits of port, and room for brackets. */
+/** A host name of 253 characters, a colon, a five-digit port, and space for brackets. */
 export const ADDRESS_BYTES_MAX = 264;
-/** Incarnations from outside stop here, so that there is always one above to refute with. */
+/** Limit on received incarnations, so that a higher one always exists for a refutation. */
 export const INCARNATION_MAX = 2 ** 48;
 
 const KINDS = ['ping', 'ack', 'ping-request', 'gossip', 'sync', 'table', 'nack'] as const;
 /**
- * `ping` wants an `ack` from the addressee; `ping-request` wants the addressee to ping `subject`;
- * `gossip` carries records only; `sync` begins the sender's whole table and wants the addressee's;
- * `table` is a piece of a table; `nack` says that the request was heard and `subject` is silent.
+ * `ping` requests an `ack`. `ping-request` asks the receiver to ping `subject`. `gossip` carries
+ * only records. `sync` starts the sender's full table and requests the receiver's. `table` is a
+ * piece of a table. `nack` reports that a ping-request arrived but `subject` did not reply.
  */
 export type MessageKind = (typeof KINDS)[number];
 
@@ -92,7 +92,7 @@ export function encodeMessage(message: Message): Uint8Array {
   return bytes;
 }
 
-/** The message, or null when the bytes are not a whole, known datagram with a right CRC. */
+/** Returns the message, or null if the datagram is incomplete, unknown or fails its CRC. */
 export function decodeMessage(bytes: Uint8Array): Message | null {
   const size = bytes.length;
   if (size < HEADER_BYTES + TRAILER_BYTES + RECORD_HEAD_BYTES || size % 8 !== 0) return null;
@@ -123,7 +123,7 @@ function putRecord(bytes: Uint8Array, at: number, record: Update): number {
   putU16(bytes, at, record.id);
   bytes[at + 2] = STATES.indexOf(record.state);
   const isAccused = record.state === 'suspect';
-  assert(isAccused === record.accuser > 0, 'internal', 'a suspect, and nobody else, is accused');
+  assert(isAccused === record.accuser > 0, 'internal', 'exactly the suspects have an accuser');
   putU16(bytes, at + 4, address.length);
   putU16(bytes, at + 6, record.accuser);
   putU64(bytes, at + 8, record.incarnation);

@@ -1,22 +1,22 @@
 /**
- * Failure detection (the paper's sections 3.1 and 4.3).
+ * Failure detection (sections 3.1 and 4.3 of the paper).
  *
  *   period starts            + probe timeout                       period ends
- *   |-- ping target ---------|-- ping-request to k helpers --------|-- no ack: accuse
+ *   |-- ping target ---------|-- ping-request to k helpers --------|-- no ack: suspect
  *                                helper pings target, relays ack,
  *                                or after its own timeout a nack
  *
- * 1. One probe a period. The round names every live member once; then it is shuffled again. So a
- *    member is probed within 2n - 1 periods, and its turn cannot be foretold.
- * 2. Only an ack with the running probe's sequence, about its target, answers it. A late one, of
- *    an earlier period, says nothing about this one.
- * 3. Nobody is accused before the helpers have had two timeouts, however late they were asked. Both
- *    times grow with the score of our own health (health.ts).
- * 4. An accusation names the incarnation held when the ping left: what the member said since then
- *    is not contradicted by a silence before it.
- * 5. A suspect is probed like anybody else, but only its own word clears it (rumour.ts).
- * 6. A helper that has no answer after its own timeout says so: that it heard us at all tells us
- *    whose silence it is. An answer that comes later is still passed on.
+ * 1. One probe per period. A round visits every live member once and is then reshuffled. So each
+ *    member is probed within 2n - 1 periods, in an unpredictable order.
+ * 2. An ack counts only if it has the current probe's sequence and target. A late ack from an
+ *    earlier period is ignored.
+ * 3. Helpers get two timeouts before the target is suspected, however late they were asked. Both
+ *    waits grow with the local health score (health.ts).
+ * 4. A suspicion carries the incarnation known when the ping was sent, so it cannot override a
+ *    later refutation.
+ * 5. A suspect is probed like any other member, but only its own refutation clears it (rumour.ts).
+ * 6. A helper that times out sends a nack, which shows that the fault is not the requester's. It
+ *    still forwards an ack that arrives later.
  */
 import { assert } from '../../base/assert.ts';
 import { nextBelow, shuffle } from '../../base/prng.ts';
@@ -36,7 +36,7 @@ import {
 } from './state.ts';
 
 export function startProbe(state: SwimState, now: number, out: SwimOut): void {
-  assert(state.probe === null, 'swim-completeness', 'the last probe was not judged');
+  assert(state.probe === null, 'swim-completeness', 'the last probe was not finished');
   const id = nextInRound(state);
   if (id === null) return;
   const member = state.members.get(id)!;
@@ -66,13 +66,13 @@ function nextInRound(state: SwimState): NodeId | null {
   return id;
 }
 
-/** The direct ping was in vain, or could not even be sent: others try. */
+/** Starts indirect probes after the direct ping timed out or could not be sent. */
 export function askHelpers(state: SwimState, now: number, out: SwimOut): void {
   const { probe } = state;
   assert(probe !== null && probe.helpersAtMs !== null, 'internal', 'helpers asked twice');
   probe.helpersAtMs = null;
   const { sequence, target } = probe;
-  // It may have been forgotten meanwhile; then there is nothing to ask for.
+  // The target may have been removed from the table meanwhile.
   if (!state.members.has(target)) return;
   const enoughMs = now + patient(state, 2 * state.config.probeTimeoutMs);
   state.periodEndsAtMs = Math.max(state.periodEndsAtMs, enoughMs);
@@ -83,7 +83,7 @@ export function askHelpers(state: SwimState, now: number, out: SwimOut): void {
   }
 }
 
-/** Up to `count` members held alive, other than `except`, each set equally likely. */
+/** Picks up to `count` alive members other than `except`, uniformly at random. */
 export function chooseAlive(state: SwimState, count: number, except: NodeId): Peer[] {
   const candidates: Peer[] = [];
   for (const id of state.round) {
@@ -99,7 +99,7 @@ export function chooseAlive(state: SwimState, count: number, except: NodeId): Pe
   return chosen;
 }
 
-/** At the end of the period: a probe that nobody answered becomes an accusation. */
+/** At the end of the period, suspects the target of an unanswered probe. */
 export function judgeProbe(state: SwimState, now: number, out: SwimOut): void {
   const { probe } = state;
   if (probe === null) return;
@@ -114,7 +114,7 @@ export function judgeProbe(state: SwimState, now: number, out: SwimOut): void {
   learn(state, { id, state: 'suspect', incarnation, address, accuser }, now, out);
 }
 
-/** The network refused to carry something to `peer`: a direct ping to it need not be waited for. */
+/** A send to `peer` failed locally, so there is no need to wait for a direct ping to it. */
 export function sendFailed(state: SwimState, peer: NodeId, now: number, out: SwimOut): void {
   state.counters.sendFailures++;
   const { probe } = state;
@@ -127,7 +127,7 @@ export function answerPing(state: SwimState, ping: Message, out: SwimOut): void 
   send(state, ping.sender, { kind: 'ack', sequence, subject: state.config.id }, out);
 }
 
-/** As a helper: ping the subject where the requester holds it, and remember for whom. */
+/** As a helper: pings the subject at the address in the request, and records the requester. */
 export function relayPing(state: SwimState, request: Message, now: number, out: SwimOut): void {
   const subject = request.updates.find((update) => update.id === request.subject);
   if (state.left || subject === undefined || subject.id === state.config.id) return;
@@ -149,7 +149,7 @@ export function relayPing(state: SwimState, request: Message, now: number, out: 
   send(state, subject, { kind: 'ping', sequence, subject: NOBODY }, out);
 }
 
-/** An ack ends our own probe, or goes on to the one for whom we asked. */
+/** An ack completes our own probe, or is forwarded to the requester of a relayed one. */
 export function takeAck(state: SwimState, ack: Message, now: number, out: SwimOut): void {
   const { probe } = state;
   if (probe !== null && answers(ack, probe)) {
@@ -168,14 +168,14 @@ export function takeAck(state: SwimState, ack: Message, now: number, out: SwimOu
 const answers = ({ sequence, subject }: Message, probe: Probe): boolean =>
   sequence === probe.sequence && subject === probe.target;
 
-/** Tells the requester what came of its ping-request. */
+/** Sends the result of a ping-request to its requester. */
 function answerRequest(state: SwimState, kind: 'ack' | 'nack', relay: Relay, out: SwimOut): void {
   const requester = { id: relay.requester, address: relay.requesterAddress };
   const sequence = relay.requesterSequence;
   send(state, requester, { kind, sequence, subject: relay.subject }, out);
 }
 
-/** A helper heard us, and the target is silent to it as well. */
+/** A helper received our request and could not reach the target either. */
 export function takeNack(state: SwimState, nack: Message): void {
   const { probe } = state;
   if (probe === null || !answers(nack, probe)) return;
@@ -185,7 +185,7 @@ export function takeNack(state: SwimState, nack: Message): void {
   state.counters.nacks++;
 }
 
-/** Rule 6: the requests that have waited for our own timeout. */
+/** Sends nacks for the relayed pings that timed out (rule 6). */
 export function sendNacks(state: SwimState, now: number, out: SwimOut): void {
   for (const relay of state.relays.values()) {
     if (relay.nackAtMs === null || relay.nackAtMs > now) continue;

@@ -1,16 +1,15 @@
 /**
- * What a datagram says, about others and about ourselves.
+ * Handles the claims in a received datagram.
  *
- * 1. Claims about others are merged (members.ts).
- * 2. A claim about ourselves is never accepted, it is refuted: we take an incarnation above the
- *    claim's, whatever ours was. So a process that restarted at the first incarnation and hears
- *    "dead at 5", or even "alive at 5", continues at 6, and a stale "alive" with an old address of
- *    ours cannot outlive the present one.
- * 3. A claim below our incarnation has been refuted already and changes nothing.
- * 4. Who left does not contradict anybody: it would announce itself again.
- * 5. `dead` in somebody's whole table is of unknown age. When two halves of a cluster meet after
- *    a partition, each table holds the other half dead; taken at its word, each half would bury
- *    itself. About a member that lives here it counts as an accusation by the sender, which can be
+ * 1. Claims about other members are merged (members.ts).
+ * 2. A claim about this member is never accepted. We refute it with an incarnation above the
+ *    claim's. So a restarted process that receives "dead at 5", or even "alive at 5", continues at
+ *    6, and a stale "alive" with our old address cannot override the current one.
+ * 3. A claim below our incarnation is already refuted and changes nothing.
+ * 4. A member that left refutes nothing, because that would announce it again.
+ * 5. A `dead` record in a full table has an unknown age. After a partition each half lists the
+ *    other as dead, and accepting that would make each half declare its own members dead. So if we
+ *    consider the member live, the record counts as a suspicion by the sender, which can be
  *    refuted.
  */
 import { assert } from '../../base/assert.ts';
@@ -31,7 +30,7 @@ export function hear(state: SwimState, message: Message, now: number, out: SwimO
   }
 }
 
-/** Rule 5. A tombstone here stays what it is: an accusation must not revive it. */
+/** Rule 5. Leaves tombstones alone, because a suspicion must not revive them. */
 function asAccusation(state: SwimState, claim: Update, { sender }: Message): Update {
   const held = state.members.get(claim.id);
   if (claim.state !== 'dead' || held === undefined || !isLive(held.state)) return claim;
@@ -40,13 +39,17 @@ function asAccusation(state: SwimState, claim: Update, { sender }: Message): Upd
 
 function hearOfOurselves(state: SwimState, claim: Update, out: SwimOut): void {
   if (state.left || !contradictsUs(state, claim)) return;
-  // Nothing is above the highest; only a forger can bring us there.
+  // The maximum cannot be exceeded. Only a forged claim can reach it.
   if (claim.incarnation >= INCARNATION_MAX) return;
   refute(state, claim, out);
-  assert(state.incarnation > claim.incarnation, 'swim-incarnation', 'refuted from below');
+  assert(
+    state.incarnation > claim.incarnation,
+    'swim-incarnation',
+    'refuted with too low an incarnation',
+  );
 }
 
-/** Whether others would take the claim for news, or for the truth in place of our record. */
+/** Whether other members could accept the claim in place of our record. */
 export function contradictsUs(state: SwimState, claim: Update): boolean {
   if (claim.incarnation !== state.incarnation) return claim.incarnation > state.incarnation;
   return claim.state !== 'alive' || claim.address !== state.config.address;

@@ -21,14 +21,14 @@ import {
 
 const { probePeriodMs } = SWIM_DEFAULTS;
 
-describe('what is said about ourselves', () => {
+describe('claims about this member', () => {
   const listening = (): Lone => {
     const lone = newLone(configOf(1, 3));
     feed(lone, { kind: 'tick' });
     return lone;
   };
 
-  test('S06: an accusation is answered from above it', () => {
+  test('S06: a suspicion is refuted with a higher incarnation', () => {
     const lone = listening();
     say(lone, { from: 2, kind: 'ping', updates: [claim(1, 'suspect', 1)] });
     expect(own(lone)).toEqual(claim(1, 'alive', 2));
@@ -36,7 +36,7 @@ describe('what is said about ourselves', () => {
     expect(lone.changes).toContainEqual(change(1, 'alive', 2));
   });
 
-  test('S07: the same accusation again does not raise the incarnation again', () => {
+  test('S07: a repeated suspicion does not raise the incarnation again', () => {
     const lone = listening();
     for (let times = 0; times < 3; times++) {
       say(lone, { from: 2, updates: [claim(1, 'suspect', 1)] });
@@ -45,7 +45,7 @@ describe('what is said about ourselves', () => {
     expect(lone.state.counters.refutations).toBe(1);
   });
 
-  test('G01, G19: one that restarted at the first incarnation tops what it hears at 5', () => {
+  test('G01, G19: a member restarted at the first incarnation refutes a claim at 5', () => {
     for (const state of ['alive', 'suspect', 'dead', 'left'] as const) {
       const lone = listening();
       say(lone, { from: 2, kind: 'table', updates: [claim(1, state, 5)] });
@@ -61,7 +61,7 @@ describe('what is said about ourselves', () => {
     expect(own(lone).incarnation).toBe(2);
   });
 
-  test('nobody can drive us beyond the highest incarnation', () => {
+  test('no claim raises the incarnation beyond the maximum', () => {
     const lone = listening();
     say(lone, { from: 2, updates: [claim(1, 'dead', 2 ** 48)] });
     expect(own(lone).incarnation).toBe(1);
@@ -70,8 +70,8 @@ describe('what is said about ourselves', () => {
   });
 });
 
-describe('the dead', () => {
-  test('S11: one held dead that speaks is told, once per word', () => {
+describe('dead members', () => {
+  test('S11: a sender that is considered dead is notified once per message', () => {
     const lone = newLone(configOf(1, 3));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 3, updates: [claim(2, 'dead', 5)] });
@@ -80,7 +80,7 @@ describe('the dead', () => {
       expect(lone.sent.length, kind).toBe(1);
       expect(lone.sent[0]!.updates[0], kind).toEqual(claim(2, 'dead', 5));
     }
-    // Gossip may itself be such a word; answering it could go on for ever.
+    // Gossip may itself be such a notice, so replying to it could loop forever.
     say(lone, { from: 2, kind: 'gossip' });
     expect(lone.sent).toEqual([]);
     expect(stateOf(lone, 2)).toBe('dead@5');
@@ -88,7 +88,7 @@ describe('the dead', () => {
     expect(stateOf(lone, 2)).toBe('alive@6');
   });
 
-  test('a death in a whole table is an accusation of the living, and revives no tombstone', () => {
+  test('a dead record in a full table makes a live member suspect, and revives no tombstone', () => {
     const lone = newLone(configOf(1, 4));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, updates: [claim(3, 'alive', 5), claim(4, 'dead', 5)] });
@@ -97,7 +97,7 @@ describe('the dead', () => {
     expect(stateOf(lone, 4)).toBe('dead@6');
   });
 
-  test('G23: the dead are still offered a table now and then; those who left are not', () => {
+  test('G23: dead members still get a periodic sync; members that left do not', () => {
     const lone = newLone(configOf(1, 3));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, kind: 'table', sender: claim(2, 'left', 1) });
@@ -129,7 +129,7 @@ describe('leaving (S12)', () => {
     return lone;
   }
 
-  test('G11: says so at once, at its present incarnation, for a bounded time, then falls silent', () => {
+  test('G11: is announced at once, at the current incarnation, for a bounded time', () => {
     const lone = leaving();
     expect(lone.changes).toEqual([change(1, 'left', 4)]);
     expect(lone.sent.length).toBe(3);
@@ -142,7 +142,7 @@ describe('leaving (S12)', () => {
     expect(swim.deadline(lone.state)).toBe(NEVER);
   });
 
-  test('G12: contradicts nobody afterwards, and does not announce itself', () => {
+  test('G12: the member refutes nothing afterwards and does not announce itself', () => {
     const lone = leaving();
     for (const state of ['alive', 'suspect', 'dead'] as const) {
       say(lone, { from: 2, updates: [claim(1, state, 9)] });
@@ -152,7 +152,7 @@ describe('leaving (S12)', () => {
     expect(lone.sent[0]?.sender.state).toBe('left');
   });
 
-  test('others hold it left, neither probe it nor suspect it', () => {
+  test('others mark the member as left, and neither probe nor suspect it', () => {
     const lone = newLone(configOf(1, 2));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 2, kind: 'table' });
@@ -164,7 +164,7 @@ describe('leaving (S12)', () => {
     expect(stateOf(lone, 2)).toBe('left@1');
   });
 
-  test('it may come back, above what it left with', () => {
+  test('the member may rejoin with a higher incarnation', () => {
     const lone = leaving();
     runAlone(lone, 50 * probePeriodMs);
     feed(lone, { kind: 'join', peers: [{ id: nodeId(9), address: addressOf(9) }] });
@@ -174,7 +174,7 @@ describe('leaving (S12)', () => {
   });
 });
 
-describe('who is heard', () => {
+describe('accepted senders', () => {
   test('datagrams of another cluster, for another member or from our own id are dropped', () => {
     const lone = newLone(configOf(1, 3));
     feed(lone, { kind: 'tick' });
@@ -202,7 +202,7 @@ describe('who is heard', () => {
     expect([foreignCluster, misaddressed, malformed]).toEqual([1, 2, 1]);
   });
 
-  test('a stranger that pings is a member from then on', () => {
+  test('an unknown node that pings becomes a member', () => {
     const lone = newLone(configOf(1, 1));
     feed(lone, { kind: 'tick' });
     say(lone, { from: 8, kind: 'ping', sequence: 5 });
@@ -210,7 +210,7 @@ describe('who is heard', () => {
     expect(lone.sent[0]).toMatchObject({ kind: 'ack', target: 8, sequence: 5, subject: 1 });
   });
 
-  test('a node alone wants ticks, sends nothing, and breaks nothing', () => {
+  test('a single node requests ticks, sends nothing, and violates no invariant', () => {
     const lone = newLone(configOf(1, 1));
     expect(swim.deadline(lone.state)).toBe(millis(0));
     expect(runAlone(lone, 100_000)).toEqual([]);

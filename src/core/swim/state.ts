@@ -1,16 +1,16 @@
 /**
- * The nouns of SWIM (Das, Gupta, Motivala: "SWIM: Scalable Weakly-consistent Infection-style
- * Process Group Membership Protocol", 2002) and of Lifeguard (Dadgar, Phillips, Currey: "Lifeguard:
- * Local Health Awareness for More Accurate Failure Detection", 2018), and a machine's first state.
+ * Types and initial state for SWIM (Das, Gupta, Motivala: "SWIM: Scalable Weakly-consistent
+ * Infection-style Process Group Membership Protocol", 2002) and Lifeguard (Dadgar, Phillips,
+ * Currey: "Lifeguard: Local Health Awareness for More Accurate Failure Detection", 2018).
  *
- * 1. What is known of a member is a record {id, state, incarnation, address}. Only the member
- *    itself raises its incarnation; everybody else repeats what they heard.
- * 2. Members other than ourselves stand in `members`; our own record is `incarnation`, `left` and
- *    the configured address, and no message ever writes it directly (rumour.ts refutes instead).
- * 3. All times are whole milliseconds on the driver's monotonic clock. Nothing but a tick spends
- *    time: a datagram never lets a timer expire.
+ * 1. Each member has a record {id, state, incarnation, address}. Only the member itself raises its
+ *    incarnation. The others relay it.
+ * 2. `members` has the other members. Our own record is `incarnation`, `left` and the configured
+ *    address. No message writes it directly (rumour.ts refutes instead).
+ * 3. All times are whole milliseconds on the driver's monotonic clock. Timers expire only on a
+ *    tick, never on a datagram.
  *
- * SWIM is for health and discovery. No decision of Raft may hang on what stands here.
+ * SWIM is for health and discovery. No Raft decision may depend on this state.
  */
 import { assert } from '../../base/assert.ts';
 import { newPrng, nextWord, type Prng, shuffle } from '../../base/prng.ts';
@@ -18,72 +18,72 @@ import { type ClusterId, NOBODY, type NodeId } from '../../base/units.ts';
 
 export type MemberState = 'alive' | 'suspect' | 'dead' | 'left';
 
-/** What travels: a claim about one member. */
+/** A claim about one member, as sent on the wire. */
 export interface Update {
   readonly id: NodeId;
   readonly state: MemberState;
   readonly incarnation: number;
   /** host:gossip-port, printable ASCII. */
   readonly address: string;
-  /** Whose probe failed, when the state is `suspect`; else 0 (NOBODY). */
+  /** For `suspect`, the member whose probe failed; else 0 (NOBODY). */
   readonly accuser: NodeId;
 }
 
-/** What we hold about a member other than ourselves. */
+/** Our record of another member. */
 export interface Member {
   readonly id: NodeId;
   address: string;
   state: MemberState;
   /** 0: known only from a list of addresses, never heard of through gossip. */
   incarnation: number;
-  /** When the record became what it is. */
+  /** When the record last changed. */
   sinceMs: number;
   /** The period by whose end a live member must have been probed again (check.ts). */
   probeByPeriod: number;
 }
 
-/** Armed by an accusation; acts only if the accusation still stands when it runs out. */
+/** A suspicion timer. It takes effect only if the suspicion is still current when it expires. */
 export interface Suspicion {
   readonly incarnation: number;
-  /** Postponed, like the deadline, by the time in which we ourselves stood still. */
+  /** Like the deadline, postponed by the length of any local stall. */
   armedAtMs: number;
   deadlineMs: number;
-  /** The timeout when everybody wanted has confirmed. */
+  /** The timeout once all required confirmations have arrived. */
   readonly timeoutMsMin: number;
   readonly confirmationsWanted: number;
-  /** Who accuses, each once: first who armed the timer, then those who confirmed. */
+  /** Distinct accusers: first the one that started the timer, then those that confirmed. */
   readonly accusers: NodeId[];
 }
 
-/** The one probe of the running period. */
+/** The probe of the current period. */
 export interface Probe {
   readonly target: NodeId;
   readonly sequence: number;
-  /** The incarnation that an accusation will name: what was held when the ping left. */
+  /** The target's incarnation when the ping was sent. A suspicion will carry it. */
   readonly incarnation: number;
   readonly startedAtMs: number;
   /** When helpers are asked; null once they have been. */
   helpersAtMs: number | null;
   helpersAsked: number;
-  /** Helpers that have not said yet that they heard us. */
+  /** Helpers that have not sent a nack yet. */
   readonly silentHelpers: NodeId[];
 }
 
-/** A ping that we sent for somebody else. */
+/** A ping sent on behalf of another member. */
 export interface Relay {
   readonly subject: NodeId;
   readonly requester: NodeId;
   readonly requesterAddress: string;
   readonly requesterSequence: number;
   readonly bornPeriod: number;
-  /** When the requester is told that there is no answer yet; null once it was. */
+  /** When to send the requester a nack; null once sent. */
   nackAtMs: number | null;
 }
 
-/** News about `id` still to be passed on. The record itself is read when the datagram is built. */
+/** A queued broadcast about `id`. The record itself is read when the datagram is built. */
 export interface News {
   readonly id: NodeId;
-  /** Larger is fresher. */
+  /** Higher is newer. */
   readonly order: number;
   transmissions: number;
 }
@@ -97,37 +97,39 @@ export interface SwimConfig {
   readonly id: NodeId;
   readonly address: string;
   readonly clusterId: ClusterId;
-  /** Whom to ask first, and again whenever they are not in the table. May name ourselves. */
+  /**
+   * Peers to contact first, and again whenever they are not in the table. May include this node.
+   */
   readonly peers: readonly Peer[];
   readonly seed: readonly number[];
   readonly probePeriodMs: number;
-  /** How long a direct ping has before helpers are asked. */
+  /** Timeout of a direct ping, after which helpers are asked. */
   readonly probeTimeoutMs: number;
   /** How many helpers: the paper's k. */
   readonly helpersMax: number;
-  /** The least time a suspect has, in periods per bit of the cluster's size. */
+  /** The minimum suspicion timeout, in periods per bit of the cluster size. */
   readonly suspicionMultiplier: number;
-  /** How many times as long it has as long as nobody confirms; 1: confirmations change nothing. */
+  /** Multiplies the timeout of an unconfirmed suspicion. At 1, confirmations have no effect. */
   readonly suspicionStretch: number;
-  /** How many confirmations bring the time down to the least. */
+  /** The number of confirmations that reduces the timeout to its minimum. */
   readonly confirmationsMax: number;
-  /** The worst score of our own health; 0: timeouts never grow. */
+  /** The worst local health score. At 0, timeouts never grow. */
   readonly healthMax: number;
   readonly gossipMultiplier: number;
-  /** A full exchange with a random live member, once in so many periods. */
+  /** Periods between full syncs with a random live member. */
   readonly syncEveryPeriods: number;
-  /** A full exchange tried with a random unreachable one, once in so many periods. */
+  /** Periods between sync attempts with a random unreachable member. */
   readonly reachEveryPeriods: number;
   /** How long a dead member's id stays bound to its address. */
   readonly reclaimAfterMs: number;
   /** How long the record of a dead or left member is kept as a tombstone. */
   readonly forgetAfterMs: number;
-  /** Bound of `members`, of the news, and of the address book. */
+  /** Limit on `members`, the broadcast queue and the address book. */
   readonly membersMax: number;
   readonly datagramBytesMax: number;
 }
 
-/** What a node uses unless it is told otherwise. */
+/** Default tuning. */
 export const SWIM_DEFAULTS = {
   probePeriodMs: 1000,
   probeTimeoutMs: 300,
@@ -145,10 +147,10 @@ export const SWIM_DEFAULTS = {
   datagramBytesMax: 1400,
 } as const;
 
-/** A member's first incarnation. Below it is 0, which any word of the member itself outranks. */
+/** A member's first incarnation. Any record from the member itself outranks incarnation 0. */
 export const FIRST_INCARNATION = 1;
 export const RELAYS_MAX = 64;
-/** So far goes the table of logarithms (suspicion.ts). */
+/** Limited by the logarithm table in suspicion.ts. */
 export const CONFIRMATIONS_LIMIT = 7;
 export const HEALTH_LIMIT = 7;
 
@@ -175,14 +177,14 @@ export interface SwimState {
   periodEndsAtMs: number;
   incarnation: number;
   left: boolean;
-  /** Our own health as our probes show it: 0 is well, `healthMax` is worst (health.ts). */
+  /** The local health score: 0 is healthy, `healthMax` is worst (health.ts). */
   health: number;
-  /** Periods for which a member that left still spreads the word. */
+  /** Remaining periods in which a member that left announces it. */
   farewellsLeft: number;
-  /** Whether anybody's table has been seen since the last join. */
+  /** Whether a table has arrived since the last join. */
   joined: boolean;
   readonly members: Map<NodeId, Member>;
-  /** The address book: asked while they are not in the table, or dead. */
+  /** The address book. These peers are contacted while they are dead or not in the table. */
   readonly peers: Map<NodeId, string>;
   /** The round: every live member once, in random order; `cursor` is the next. */
   readonly round: NodeId[];
@@ -201,9 +203,9 @@ export type SwimEvent =
   | { readonly kind: 'datagram'; readonly bytes: Uint8Array }
   /** The local network refused to send to `peer`. */
   | { readonly kind: 'send-failed'; readonly peer: NodeId }
-  /** Say good-bye; the machine then wants no more ticks once it has said so. */
+  /** Announces a leave. After the announcements the machine needs no more ticks. */
   | { readonly kind: 'leave' }
-  /** More addresses to ask. Brings a member that left back. */
+  /** Adds addresses to contact. A member that left rejoins. */
   | { readonly kind: 'join'; readonly peers: readonly Peer[] };
 
 export interface Datagram {
@@ -212,7 +214,7 @@ export interface Datagram {
   readonly bytes: Uint8Array;
 }
 
-/** What happened to a record; our own included. `forgotten`: its tombstone expired. */
+/** A change to a record, including our own. `forgotten`: its tombstone expired. */
 export interface Change {
   readonly id: NodeId;
   readonly state: MemberState | 'forgotten';
@@ -234,28 +236,28 @@ export const changeOf = ({ id, state, incarnation, address }: Update): Change =>
 
 export const newSwimOut = (): SwimOut => ({ datagrams: [], changes: [] });
 
-/** Whether somebody in this state is probed and counted. */
+/** Whether a member in this state is probed and counted. */
 export const isLive = (state: MemberState): boolean => state === 'alive' || state === 'suspect';
 
-/** Members that live, ourselves included: the n of every bound. */
+/** Live members, including this one: the n in every bound. */
 export const liveCount = (state: SwimState): number => state.round.length + 1;
 
 /**
- * What we say about a member. Of those who accuse it one is named, the last to do so the first
- * time, and so on in turns: a record has room for one.
+ * The record that we send about a member. It can name only one accuser, so transmissions rotate
+ * through them, newest first.
  */
 export function recordOf(state: SwimState, member: Member, transmissions: number): Update {
   const { id, incarnation, address } = member;
   const record = { id, state: member.state, incarnation, address };
   if (member.state !== 'suspect') return { ...record, accuser: NOBODY };
   const suspicion = state.suspicions.get(id);
-  assert(suspicion !== undefined, 'swim-completeness', 'a suspect that nobody accuses');
+  assert(suspicion !== undefined, 'swim-completeness', 'a suspect without an accuser');
   const { accusers } = suspicion;
   const place = accusers.length - 1 - (transmissions % accusers.length);
   return { ...record, accuser: accusers[place]! };
 }
 
-/** Our own record, as it leads every datagram. */
+/** Our own record, which starts every datagram. */
 export function ownRecord(state: SwimState): Update {
   return {
     id: state.config.id,
@@ -287,7 +289,7 @@ export function initSwim(config: SwimConfig): SwimState {
     peers: new Map(peers.map((peer) => [peer.id, peer.address])),
     round,
     cursor: 0,
-    // Random, so that an answer to the process before a restart is not taken for one to us.
+    // Random, so that a reply to an earlier process run is not mistaken for one to this run.
     sequence: nextWord(prng),
     probe: null,
     relays: new Map(),
@@ -312,7 +314,9 @@ export function initSwim(config: SwimConfig): SwimState {
   return state;
 }
 
-/** A configured peer: taken for alive until a probe says otherwise, outranked by its first word. */
+/**
+ * A configured peer is assumed alive until a probe fails. Its first message replaces this record.
+ */
 function assumedAlive(peer: Peer, peerCount: number): Member {
   return {
     id: peer.id,
@@ -333,7 +337,7 @@ function assertConfig(config: SwimConfig): void {
   assert(ids.size === config.peers.length, 'internal', 'a peer is listed twice');
   assert(ids.size <= config.membersMax, 'swim-bounds', 'more peers than members allowed');
   assert(config.id >= 1 && config.id <= 0xffff, 'internal', 'node id out of range');
-  // A relayed answer needs two round trips after the direct one was given up.
+  // An indirect probe needs two round trips after the direct one times out.
   assert(config.probePeriodMs >= 3 * config.probeTimeoutMs, 'internal', 'period below 3 timeouts');
   assert(config.probeTimeoutMs >= 1 && config.suspicionMultiplier >= 1, 'internal', 'bad timing');
   assertLifeguard(config);
@@ -345,7 +349,7 @@ function assertConfig(config: SwimConfig): void {
 }
 
 function assertLifeguard({ suspicionStretch, confirmationsMax, healthMax }: SwimConfig): void {
-  assert(Number.isInteger(suspicionStretch), 'internal', 'the stretch is no whole number');
+  assert(Number.isInteger(suspicionStretch), 'internal', 'the stretch is not an integer');
   assert(suspicionStretch >= 1, 'internal', 'bad stretch');
   const isTabled = confirmationsMax >= 1 && confirmationsMax <= CONFIRMATIONS_LIMIT;
   assert(isTabled, 'internal', 'confirmations out of range');

@@ -1,10 +1,10 @@
 /**
- * SWIM as a machine: the only door. It dispatches; the work lives in the topic files.
+ * The entry point of the SWIM machine. It dispatches events to the other files.
  *
- *   message.ts    bytes ⇄ messages            rumour.ts     what is heard, and refutation
+ *   message.ts    bytes ⇄ messages            rumour.ts     received claims, refutation
  *   members.ts    the table and its merge     suspicion.ts  timers between suspect and dead
- *   gossip.ts     news on every datagram      probe.ts      ping, ping-request, ack, nack
- *   exchange.ts   whole tables, join, leave   health.ts     how far we trust our own ears
+ *   gossip.ts     piggybacked updates         probe.ts      ping, ping-request, ack, nack
+ *   exchange.ts   full sync, join, leave      health.ts     local health
  *   check.ts      invariants
  */
 import { unreachable } from '../../base/assert.ts';
@@ -77,7 +77,7 @@ function deadline(state: SwimState): Millis {
 
 function tick(state: SwimState, now: Millis, out: SwimOut): void {
   if (state.tickedAtMs === null) {
-    // Members that start together must not probe in step for ever.
+    // Members that start together must not probe in lockstep.
     state.periodEndsAtMs = now + nextBelow(state.prng, state.config.probePeriodMs);
     if (!state.left) exchangeTables(state, out);
   } else {
@@ -90,8 +90,8 @@ function tick(state: SwimState, now: Millis, out: SwimOut): void {
 }
 
 /**
- * When we ourselves stood still, nobody's silence meanwhile counts against them: the answers may
- * lie unread in our own queue. All timers move, and leave the time of one answer.
+ * A local stall must not count against peers: their acks may be unread in our queue. Postpones all
+ * timers by the stall plus one probe timeout.
  */
 function forgiveStall(state: SwimState, now: Millis): void {
   const lateMs = now - deadline(state);
@@ -129,7 +129,10 @@ function receive(state: SwimState, bytes: Uint8Array, now: Millis, out: SwimOut)
   else if (isForUs(state, message, now)) handle(state, message, now, out);
 }
 
-/** Whether the datagram is of this cluster, for us, and from who may speak under its id. */
+/**
+ * Whether the datagram is for this cluster and member, from an address that may use the sender's
+ * id.
+ */
 function isForUs(state: SwimState, message: Message, now: Millis): boolean {
   const { config, counters } = state;
   if (message.clusterId !== config.clusterId) {

@@ -1,9 +1,9 @@
 /**
- * The golden story of three members, and what must hold of any story: the same events give the
- * same transcript, and no sequence of events breaks an invariant.
+ * A golden transcript of three members, and two properties of any run: the same events give the
+ * same transcript, and no sequence of events violates an invariant.
  *
- * `vitest run src/core/swim/story.test.ts -u` rewrites testdata/story.txt; read the difference. The
- * flag goes last: before the path it takes the path for its value, and every golden is rewritten.
+ * `vitest run src/core/swim/story.test.ts -u` rewrites testdata/story.txt. Review the diff. Put the
+ * flag last: before the path it takes the path as its value and rewrites every golden file.
  */
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow, nextWord, type Prng } from '../../base/prng.ts';
@@ -35,13 +35,13 @@ function messageText(message: Message): string {
 }
 
 function outLines(out: SwimOut): string[] {
-  const lines = out.changes.map((change) => `holds ${recordText(change)}`);
+  const lines = out.changes.map((change) => `marks ${recordText(change)}`);
   for (const { bytes } of out.datagrams) lines.push(`sends ${messageText(decodeMessage(bytes)!)}`);
   return lines;
 }
 
 /** Every line that a world produced: changes and datagrams, by member and time. */
-function tellStory(): string {
+function runScenario(): string {
   const lines: string[] = [];
   const world = newWorld(3, 42, { probePeriodMs: 1000, reclaimAfterMs: 5000 });
   world.observe = (atMs, id, event, out) => {
@@ -58,14 +58,14 @@ function tellStory(): string {
   };
   chapter('Three members start and find each other.', () => {}, 2500);
   chapter('Member 3 crashes.', () => crash(world, 3), 14_000);
-  chapter('Member 3 restarts and tops what is said of it.', () => restart(world, 3), 3000);
+  chapter('Member 3 restarts and refutes the claims about it.', () => restart(world, 3), 3000);
   chapter('Member 2 leaves.', () => feedMember(world, 2, { kind: 'leave' }), 3000);
   return `${lines.join('\n').trimStart()}\n`;
 }
 
 describe('stories', () => {
   test('three members: start, crash, restart, leave', async () => {
-    await expect(tellStory()).toMatchFileSnapshot('testdata/story.txt');
+    await expect(runScenario()).toMatchFileSnapshot('testdata/story.txt');
   });
 
   test('the same events give the same transcript', () => {

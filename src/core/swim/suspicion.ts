@@ -1,21 +1,21 @@
 /**
- * Suspicion (the paper's section 4.2): between "did not answer" and "dead" lies time to object.
+ * Suspicion (section 4.2 of the paper): a member gets time to refute before it is declared dead.
  *
- * 1. An accusation that was news arms one timer for its (member, incarnation). The same accusation
- *    heard again is no news, so it neither restarts the timer nor spreads again.
- * 2. The least timeout is multiplier × bits(n) × period: word needs O(log n) periods to reach the
- *    accused, and its answer as long to come back.
- * 3. As long as one member alone accuses, the timeout is `suspicionStretch` times the least: the
- *    one that is slow may be the accuser. Each other accuser of the same incarnation confirms, and
- *    the timeout falls with the logarithm of their number (Lifeguard):
+ * 1. A new suspicion starts one timer for its (member, incarnation). A duplicate neither restarts
+ *    the timer nor spreads again.
+ * 2. The minimum timeout is multiplier × bits(n) × period. Gossip needs O(log n) periods to reach
+ *    the suspect, and the refutation needs as long to return.
+ * 3. With a single accuser the timeout is `suspicionStretch` times the minimum, because the accuser
+ *    may be the slow one. Each further accuser of the same incarnation is a confirmation, and the
+ *    timeout shrinks logarithmically (Lifeguard):
  *
- *      most - (most - least) × log(confirmations + 1) / log(wanted + 1)
+ *      max - (max - min) × log(confirmations + 1) / log(wanted + 1)
  *
- *    The first accuser and repeats confirm nothing. A confirmation is news and spreads again.
- * 4. Confirmations wanted are `confirmationsMax`, but no more than half of the others: so a
- *    majority that lives can always bring the timeout down. Two members alone want none.
- * 5. A timer that runs out acts only if the accusation it was armed for still stands. It is not
- *    disarmed by a refutation: a stale word about the accused could then disarm it as well.
+ *    The first accuser and duplicates do not count. Each confirmation is broadcast again.
+ * 4. `wanted` is `confirmationsMax`, but at most half of the other members, so a live majority can
+ *    always reach the minimum. With two members it is 0.
+ * 5. An expired timer acts only if its suspicion is still current. A refutation does not cancel the
+ *    timer, because then a stale claim could cancel it too.
  */
 import { assert } from '../../base/assert.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
@@ -54,17 +54,17 @@ export function suspicionTimeoutMs(suspicion: Suspicion, stretch: number): numbe
   const { timeoutMsMin, confirmationsWanted: wanted, accusers } = suspicion;
   const confirmations = accusers.length - 1;
   assert(confirmations <= wanted, 'swim-bounds', 'more confirmations than wanted');
-  assert(wanted <= CONFIRMATIONS_LIMIT, 'swim-bounds', 'no logarithm of so many');
+  assert(wanted <= CONFIRMATIONS_LIMIT, 'swim-bounds', 'beyond the logarithm table');
   if (wanted === 0) return timeoutMsMin;
   const slackMs = timeoutMsMin * (stretch - 1);
   const share = (slackMs * LOG2_MILLI[confirmations]!) / LOG2_MILLI[wanted]!;
   return timeoutMsMin + slackMs - Math.floor(share);
 }
 
-/** Starts the timer of an accusation that has just been accepted. */
+/** Starts the timer for a newly accepted suspicion. */
 export function armSuspicion(state: SwimState, accusation: Update, now: number): void {
   const { id, incarnation, accuser } = accusation;
-  assert(accuser !== NOBODY, 'internal', 'an accusation by nobody');
+  assert(accuser !== NOBODY, 'internal', 'a suspicion without an accuser');
   const suspicion: Suspicion = {
     incarnation,
     armedAtMs: now,
@@ -77,7 +77,7 @@ export function armSuspicion(state: SwimState, accusation: Update, now: number):
   state.suspicions.set(id, suspicion);
 }
 
-/** Whether the accusation confirms the one that stands; it has then shortened the timeout. */
+/** If the claim confirms the current suspicion, shortens the timeout and returns true. */
 export function confirmSuspicion(state: SwimState, accusation: Update, now: number): boolean {
   const suspicion = state.suspicions.get(accusation.id);
   if (suspicion === undefined || suspicion.incarnation !== accusation.incarnation) return false;
@@ -87,12 +87,12 @@ export function confirmSuspicion(state: SwimState, accusation: Update, now: numb
   accusers.push(accusation.accuser);
   state.counters.confirmations++;
   const timeoutMs = suspicionTimeoutMs(suspicion, state.config.suspicionStretch);
-  // Never in the past: a deadline long gone by looks as if we had stood still (step.ts).
+  // Never in the past: a long-overdue deadline would look like a local stall (step.ts).
   suspicion.deadlineMs = Math.max(now, armedAtMs + timeoutMs);
   return true;
 }
 
-/** Takes out the timers that have run out and returns the verdicts, by id. */
+/** Removes expired timers and returns the resulting `dead` claims, sorted by id. */
 export function takeVerdicts(state: SwimState, now: number): Update[] {
   const due: NodeId[] = [];
   for (const [id, { deadlineMs }] of state.suspicions) if (deadlineMs <= now) due.push(id);
@@ -117,7 +117,7 @@ export function earliestSuspicionMs(state: SwimState): number {
   return earliest;
 }
 
-/** Time in which we ourselves stood still is not held against the accused. */
+/** A local stall does not count against suspects. */
 export function postponeSuspicions(state: SwimState, stallMs: number): void {
   for (const suspicion of state.suspicions.values()) {
     suspicion.armedAtMs += stallMs;

@@ -1,4 +1,4 @@
-/** How often SWIM is wrong, and how fast it is right: over loss, sizes, and one slow member. */
+/** False positives and detection time across loss rates and sizes, and with one slow member. */
 import { describe, expect, test } from 'vitest';
 import { SWIM_DEFAULTS } from './state.ts';
 import { bitLength } from './suspicion.ts';
@@ -7,13 +7,13 @@ import { crash, deathsSince, newWorld, pause, runFor, viewsOf, type World } from
 const { probePeriodMs, suspicionMultiplier } = SWIM_DEFAULTS;
 const SETTLED_MS = 5_000;
 
-/** Members that anybody held dead since `sinceMs`, other than `except`. */
+/** Members other than `except` that any member declared dead since `sinceMs`. */
 function heldDead(world: World, sinceMs: number, except: number): number[] {
   const ids = deathsSince(world, sinceMs).map(({ change }) => Number(change.id));
   return [...new Set(ids)].filter((id) => id !== except);
 }
 
-/** How many periods until everybody holds a crashed member dead. */
+/** Periods until all members consider a crashed member dead. */
 function detectionPeriods(world: World, id: number): number {
   const from = world.now;
   crash(world, id);
@@ -28,7 +28,7 @@ interface Row {
   readonly size: number;
   readonly lossPercent: number;
   readonly periods: number;
-  /** Of a thousand member-periods. */
+  /** Per thousand member-periods. */
   readonly falseDeathsMax: number;
 }
 
@@ -42,8 +42,8 @@ const ROWS: readonly Row[] = [
   { size: 100, lossPercent: 10, periods: 4, falseDeathsMax: 0 },
 ];
 
-describe('S25: the sweep of loss', () => {
-  test.each(ROWS)('$size members, $lossPercent % lost: who lives is not held dead', (row) => {
+describe('S25: packet loss sweep', () => {
+  test.each(ROWS)('$size members, $lossPercent % lost: no live member is declared dead', (row) => {
     const world = newWorld(row.size, 3);
     world.lossPercent = row.lossPercent;
     runFor(world, SETTLED_MS);
@@ -53,14 +53,14 @@ describe('S25: the sweep of loss', () => {
     const rate = (1_000 * wrong) / (row.size * row.periods);
     expect(rate).toBeLessThanOrEqual(row.falseDeathsMax);
     if (row.size > 30) return;
-    // In time: somebody's probe, the suspicion, and the word of it, each in the worst case.
+    // The bound adds the worst cases of probe, suspicion and dissemination.
     const bits = bitLength(row.size);
     const bound = 2 * row.size + suspicionMultiplier * bits + 3 * bits + 4;
     expect(detectionPeriods(world, 2)).toBeLessThanOrEqual(2 * bound);
   });
 });
 
-test('S22: one member that stands still again and again buries nobody but, at most, itself', () => {
+test('S22: a member that stalls repeatedly gets no other member declared dead', () => {
   const world = newWorld(10, 5);
   runFor(world, SETTLED_MS);
   const from = world.now;
@@ -69,7 +69,7 @@ test('S22: one member that stands still again and again buries nobody but, at mo
     runFor(world, forMs + 6 * probePeriodMs);
   }
   expect(heldDead(world, from, 4)).toEqual([]);
-  // And everybody has it back.
+  // All members see it as alive again.
   runFor(world, 40 * probePeriodMs);
   expect(viewsOf(world, 4)).toEqual(['alive']);
 });

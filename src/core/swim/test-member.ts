@@ -1,6 +1,4 @@
-/**
- * For tests: one machine among members that the test plays itself.
- */
+/** Test helper: one real machine, whose peers the test plays. */
 import { assert } from '../../base/assert.ts';
 import { type ClusterId, millis, NOBODY, type NodeId, nodeId } from '../../base/units.ts';
 import { decodeMessage, encodeMessage, type Message } from './message.ts';
@@ -57,11 +55,11 @@ export const accused = (id: number, incarnation: number, accuser: number): Updat
   accuser: nodeId(accuser),
 });
 
-/** Shorthand for what is told of a record that changed. */
+/** Shorthand for a change event. */
 export const change = (id: number, state: MemberState, incarnation: number): Change =>
   changeOf(claim(id, state, incarnation));
 
-/** A machine and everything that it put out in its last event. */
+/** A machine and the output of its last step. */
 export interface Lone {
   readonly state: SwimState;
   now: number;
@@ -83,7 +81,7 @@ export function feed(lone: Lone, event: SwimEvent): void {
   lone.addresses = out.datagrams.map((datagram) => datagram.address);
   lone.sent = out.datagrams.map((datagram) => {
     const message = decodeMessage(datagram.bytes);
-    assert(message !== null, 'internal', 'sent nonsense');
+    assert(message !== null, 'internal', 'sent an undecodable datagram');
     return message;
   });
 }
@@ -97,7 +95,7 @@ export interface Words {
   readonly updates?: readonly Update[];
 }
 
-/** Member `words.from` speaks to the machine; alive at incarnation 1 unless it says otherwise. */
+/** Delivers a message to the machine. By default the sender is alive at incarnation 1. */
 export function say(lone: Lone, words: Words): void {
   const message: Message = {
     kind: words.kind ?? 'gossip',
@@ -123,7 +121,7 @@ export function runAlone(lone: Lone, until: number): Message[] {
   return sent;
 }
 
-/** Ticks up to the start of a probe of `id` and returns its ping. Nobody answers earlier pings. */
+/** Ticks until a probe of `id` starts and returns its ping. Acks earlier pings. */
 export function untilPing(lone: Lone, id: number): Message {
   for (let ticks = 0; ticks < 1000; ticks++) {
     lone.now = Math.max(lone.now, swim.deadline(lone.state));

@@ -23,7 +23,7 @@ export interface WorldMember {
   readonly config: SwimConfig;
   state: SwimState;
   running: boolean;
-  /** Until then it does nothing; what comes meanwhile waits for it. */
+  /** The member is paused until then. Incoming datagrams queue up. */
   pausedUntilMs: number;
 }
 
@@ -103,7 +103,7 @@ function deliverAt(world: World, dueMs: number, datagram: Datagram): void {
   else due.push(datagram);
 }
 
-/** The process of `id` stands still; its datagrams wait in its queue. */
+/** Pauses member `id`. Its datagrams wait in its queue. */
 export const pause = (world: World, id: number, forMs: number): void => {
   memberOf(world, id).pausedUntilMs = world.now + forMs;
 };
@@ -132,13 +132,13 @@ export const crash = (world: World, id: number): void => {
   memberOf(world, id).running = false;
 };
 
-/** A new process of the same member: nothing of the old state, the first incarnation again. */
+/** Restarts a member with fresh state, at the first incarnation. */
 export function restart(world: World, id: number, over: Partial<SwimConfig> = {}): void {
   const config = { ...memberOf(world, id).config, seed: [world.now, id], ...over };
   world.members.set(id, { config, state: swim.init(config), running: true, pausedUntilMs: -1 });
 }
 
-/** What `observer` holds about `id`. */
+/** The state of `id` as `observer` sees it. */
 export function viewOf(world: World, observer: number, id: number): string {
   const { state } = memberOf(world, observer);
   return state.members.get(nodeId(id))?.state ?? 'unknown';
@@ -153,6 +153,6 @@ export function viewsOf(world: World, id: number): string[] {
   return [...views].sort();
 }
 
-/** Deaths noted by anybody since `sinceMs`. */
+/** Deaths that any member recorded since `sinceMs`. */
 export const deathsSince = (world: World, sinceMs: number): Noted[] =>
   world.noted.filter(({ atMs, change }) => atMs >= sinceMs && change.state === 'dead');

@@ -19,7 +19,9 @@ import {
 
 const { probePeriodMs, suspicionMultiplier } = SWIM_DEFAULTS;
 
-/** Somebody probes within a few periods, everybody within 2n - 1; then the timeout; then word. */
+/**
+ * The first probe takes a few periods (2n - 1 at most), then come the timeout and dissemination.
+ */
 function detectionMs(size: number): number {
   const spreadPeriods = 3 * bitLength(size) + 4;
   const suspicionPeriods = suspicionMultiplier * bitLength(size);
@@ -33,7 +35,7 @@ const settled = (size: number, seed: number): World => {
 };
 
 describe('completeness', () => {
-  test.each([3, 5, 12, 20])('of %i members, a crashed one is held dead by all in time', (size) => {
+  test.each([3, 5, 12, 20])('all of %i members declare a crashed one dead in time', (size) => {
     const world = settled(size, 1);
     crash(world, 2);
     runFor(world, detectionMs(size));
@@ -42,7 +44,7 @@ describe('completeness', () => {
     expect([...dead]).toEqual([2]);
   });
 
-  test('word of a crash reaches all of 40 members long before they would find out themselves', () => {
+  test('gossip spreads a crash to 40 members long before their own probes would find it', () => {
     const world = settled(40, 1);
     crash(world, 2);
     const unaware = (): number =>
@@ -83,14 +85,14 @@ describe('completeness', () => {
 });
 
 describe('accuracy', () => {
-  test.each([3, 10, 30])('of %i members without loss nobody is ever suspected', (size) => {
+  test.each([3, 10, 30])('without loss, none of %i members is ever suspected', (size) => {
     const world = newWorld(size, 4);
     runFor(world, 40_000);
     expect(world.noted.filter(({ change }) => change.state !== 'alive')).toEqual([]);
     for (let id = 1; id <= size; id++) expect(viewsOf(world, id)).toEqual(['alive']);
   });
 
-  test('with 10 % loss suspicions are refuted: nobody is held dead in 2,000 member-seconds', () => {
+  test('with 10 % loss suspicions are refuted: no false death in 2,000 member-seconds', () => {
     for (const seed of [5, 6]) {
       const world = newWorld(10, seed);
       world.lossPercent = 10;
@@ -99,7 +101,7 @@ describe('accuracy', () => {
     }
   });
 
-  test('G15, G17: one link cut of three members makes no suspect: the helper answers', () => {
+  test('G15, G17: one cut link among three members causes no suspicion: the helper relays', () => {
     const world = newWorld(3, 7);
     world.passes = (from, to) => from + to !== 3;
     runFor(world, 60_000);
@@ -113,7 +115,7 @@ describe('accuracy', () => {
     expect(world.noted.filter(({ change }) => change.state === 'suspect')).toEqual([]);
   });
 
-  test('S06: a short silence ends in suspicion, refutation and peace', () => {
+  test('S06: a short outage causes a suspicion, which is refuted', () => {
     const world = settled(5, 9);
     world.passes = (from, to) => from !== 2 && to !== 2;
     runFor(world, 6000);
@@ -126,8 +128,8 @@ describe('accuracy', () => {
   });
 });
 
-describe('coming together again', () => {
-  test('G23: halves that hold each other dead merge after a long partition', () => {
+describe('rejoining', () => {
+  test('G23: halves that consider each other dead merge after a long partition', () => {
     const world = settled(6, 10);
     world.passes = (from, to) => from <= 3 === to <= 3;
     runFor(world, 300_000);
@@ -142,7 +144,7 @@ describe('coming together again', () => {
     expect(ownSide).toEqual([]);
   });
 
-  test('G19: one that restarts before or after it was found dead is alive again everywhere', () => {
+  test('G19: a member that restarts before or after it is declared dead is alive again everywhere', () => {
     for (const downMs of [200, 90_000]) {
       const world = settled(5, 11);
       for (let times = 0; times < 3; times++) {
@@ -155,7 +157,7 @@ describe('coming together again', () => {
     }
   });
 
-  test('S17: one that knows a single address finds everybody and is found', () => {
+  test('S17: a member that knows one address discovers all others, and they discover it', () => {
     const world = settled(12, 12);
     restart(world, 13 - 1, { peers: [{ id: nodeId(3), address: addressOf(3) }] });
     runFor(world, 15_000);
@@ -163,7 +165,7 @@ describe('coming together again', () => {
     expect(viewsOf(world, 12)).toEqual(['alive']);
   });
 
-  test('S12, G10: one that leaves is held left by all, and may return from elsewhere', () => {
+  test('S12, G10: all members see a leave, and the member may rejoin from another address', () => {
     const world = settled(6, 13);
     feedMember(world, 2, { kind: 'leave' });
     runFor(world, 12_000);
@@ -180,7 +182,7 @@ describe('coming together again', () => {
     }
   });
 
-  test('S13: one that moved while held alive is found dead first, then taken back', () => {
+  test('S13: a member that moves while considered alive is declared dead, then readmitted', () => {
     const world = settled(4, 14);
     restart(world, 2, { address: '10.0.1.2:7946' });
     runFor(world, 10_000);
@@ -190,7 +192,7 @@ describe('coming together again', () => {
     for (let id = 1; id <= 4; id++) expect(viewsOf(world, id)).toEqual(['alive']);
   });
 
-  test('no member raises an incarnation without cause, nor claims one that nobody took', () => {
+  test('no member raises an incarnation without cause, or reports one that was never used', () => {
     const world = settled(8, 15);
     runFor(world, 60_000);
     for (const { state } of world.members.values()) {

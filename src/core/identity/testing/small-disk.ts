@@ -1,4 +1,4 @@
-/** A disk for one small file at a time: what is synced stays, what is not goes with a crash. */
+/** A test disk for small files. A crash keeps synced data and loses the rest. */
 import type {
   DiskCode,
   DiskCompletion,
@@ -17,14 +17,14 @@ export class SmallDisk {
   durableNames = new Map<string, Inode>();
   inFlight: DiskSubmission[] = [];
   failNext: { readonly kind: DiskOperation['kind']; readonly code: DiskCode } | null = null;
-  /** Changes what a read that is not fresh finds. */
+  /** Corrupts the result of cached reads. */
   corruptRead: ((bytes: Uint8Array) => void) | null = null;
 
   submit(submission: DiskSubmission): void {
     this.inFlight.push(submission);
   }
 
-  /** Does the oldest operation in flight. */
+  /** Completes the oldest operation in flight. */
   complete(): DiskCompletion {
     const { ticket, operation } = this.inFlight.shift()!;
     if (this.failNext?.kind === operation.kind) {
@@ -42,7 +42,7 @@ export class SmallDisk {
     return [...this.names].map(([name, { cache }]) => ({ name, bytes: cache.length }));
   }
 
-  /** Puts a durable file there. */
+  /** Adds a durable file. */
   put(file: string, bytes: Uint8Array): void {
     const inode = { cache: bytes.slice(), durable: bytes.slice() };
     this.names.set(file, inode);

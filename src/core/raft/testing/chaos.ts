@@ -1,12 +1,12 @@
 /**
- * Random schedules: whatever can happen to a cluster, in any order, from one seed.
+ * Random fault schedules for a cluster, generated from one seed.
  *
- * 1. Messages are lost, repeated and reordered; flushes complete when they like; machines crash
- *    with a prefix of what was pending, restart, lose their disk; logs are compacted; members
+ * 1. Messages are lost, duplicated and reordered. Flushes complete at random times. Machines crash
+ *    with a prefix of their pending writes, restart, and lose disks. Logs are compacted and members
  *    change.
- * 2. The witness watches; this file only decides what happens next.
- * 3. Fair faults only: a wiped store is one that a quorum can do without, and its replacement is
- *    done before the next.
+ * 2. This file only picks the next action. The safety checker verifies the results.
+ * 3. Faults are survivable: a store is wiped only if a quorum remains, and is replaced before the
+ *    next wipe.
  */
 import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
 import { isVoter, sameMember } from '../../members.ts';
@@ -15,13 +15,13 @@ import { configurationIndex, currentConfiguration } from '../state.ts';
 import { Cluster } from './cluster.ts';
 import { TICK_MS } from './fixture.ts';
 import type { Machine } from './machine.ts';
-import { isAgreed, mend, restart } from './peace.ts';
+import { endFaults, hasConverged, restart } from './peace.ts';
 
 export interface ChaosOptions {
   readonly nodes: number;
   readonly voters: number;
   readonly seed: number;
-  /** Of a thousand. */
+  /** Per thousand. */
   readonly loss: number;
   readonly repetition: number;
   /** Whether clocks jump, and stores are lost. */
@@ -34,7 +34,7 @@ export class Chaos {
   readonly #options: ChaosOptions;
   #proposed = 0;
   #reads = 0;
-  /** Set while a wiped node waits for its seat. */
+  /** Set while a wiped node waits to become a voter. */
   #replacing: Member | null = null;
   wipes = 0;
 
@@ -55,7 +55,7 @@ export class Chaos {
     });
   }
 
-  /** One thing happens. */
+  /** Performs one random action. */
   step(): void {
     const what = nextBelow(this.#prng, 1000);
     if (what < 560) this.#arrive();
@@ -74,7 +74,7 @@ export class Chaos {
     return machines[nextBelow(this.#prng, machines.length)]!;
   }
 
-  /** Someone who is up; whoever leads, half of the time. */
+  /** A random running machine. Half of the time it is the leader. */
   #anyUp(): Machine | null {
     const leader = this.cluster.leader();
     if (leader > 0 && nextChance(this.#prng, 1, 2)) return this.cluster.machine(leader);
@@ -87,12 +87,12 @@ export class Chaos {
     if (queue.length === 0) return;
     const isFirst = nextChance(this.#prng, 3, 4);
     const at = isFirst ? 0 : nextBelow(this.#prng, queue.length);
-    const parcel = queue[at]!;
+    const packet = queue[at]!;
     const isRepeated = nextChance(this.#prng, this.#options.repetition, 1000);
-    // The repetition comes later, whatever was sent meanwhile.
+    // The duplicate arrives later, possibly after newer messages.
     if (!isRepeated || queue.length > 200) queue.splice(at, 1);
     const isLost = nextChance(this.#prng, this.#options.loss, 1000);
-    if (!isLost && !this.cluster.network.isLost(parcel)) this.cluster.arrive(parcel);
+    if (!isLost && !this.cluster.network.isLost(packet)) this.cluster.arrive(packet);
   }
 
   #syncSomewhere(): void {
@@ -136,7 +136,7 @@ export class Chaos {
       this.#replace(id, this.#replacing);
       return;
     }
-    // Never fewer than two voters: with one, any crash would be a long silence.
+    // Keep at least two voters: with one, any crash would be a long outage.
     const voters = machines.filter(() => nextChance(this.#prng, 3, 4)).map(({ member }) => member);
     const wanted = voters.length < 2 ? current.voters : voters;
     const rest = machines.filter(
@@ -146,7 +146,7 @@ export class Chaos {
     this.cluster.reconfigure(id, wanted, learners);
   }
 
-  /** The new store learns, then takes the seat of the old one. */
+  /** The new store joins as a learner, then takes the vote of the old one. */
   #replace(id: number, member: Member): void {
     const state = this.cluster.state(id);
     const { voters, learners } = currentConfiguration(state);
@@ -198,7 +198,9 @@ export class Chaos {
     this.cluster.crash(machine.id, nextBelow(this.#prng, pending.length + 1));
   }
 
-  /** Everyone is up and of one mind who counts, and more than two do: one store can be spared. */
+  /**
+   * A store can be wiped if all nodes are up and agree on a configuration of three or more voters.
+   */
   #isSpare({ id, state }: Machine): boolean {
     const configuration = currentConfiguration(state!);
     const { voters, outgoing } = configuration;
@@ -210,17 +212,17 @@ export class Chaos {
     );
   }
 
-  /** No more faults: in the end somebody leads, and everyone who has a seat has all of it. */
+  /** Ends all faults, then waits until there is a leader and every member has caught up. */
   calm(limitMs: number): boolean {
     const { cluster } = this;
     cluster.network.queue = [];
-    mend(cluster);
+    endFaults(cluster);
     for (let passed = 0; passed < limitMs; passed += TICK_MS * 10) {
       cluster.run(TICK_MS * 10);
       if (this.#replacing !== null && cluster.leader() > 0) {
         this.#replace(cluster.leader(), this.#replacing);
       }
-      if (this.#replacing === null && isAgreed(cluster)) return true;
+      if (this.#replacing === null && hasConverged(cluster)) return true;
     }
     return false;
   }

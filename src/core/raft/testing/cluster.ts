@@ -1,19 +1,19 @@
 /**
- * Raft machines, their disks and the network between them, in one thread and under one hand.
+ * A single-threaded test cluster: Raft machines, their disks and the network.
  *
- * 1. Nothing happens by itself: a test moves clocks, delivers messages and completes flushes. With
- *    `autoSync` a flush completes at once, which is what most scenarios want.
- * 2. Every machine has a clock of its own; `elapse` moves it without letting the machine notice.
- * 3. The driver honours the outbox as `out.ts` says, and the witness watches every step.
+ * 1. The test advances clocks, delivers messages and completes flushes. With `autoSync` a flush
+ *    completes at once, which suits most scenarios.
+ * 2. Each machine has its own clock. `elapse` advances it without a tick.
+ * 3. The driver handles the outbox as `out.ts` specifies. The safety checker sees every step.
  *
- * What a story is told in:
+ * Scenario actions:
  *
  *   elect · campaign · force · tick · elapse · run · propose · read · transfer · reconfigure
  *   cut · isolate · heal · drop · discard · hold · release · deliver
- *   crash · restart · wipe · compact · sync (one flush is done)
+ *   crash · restart · wipe · compact · sync (completes one flush)
  *
- * and what it looks at is in look.ts. A cluster begins behind a snapshot at index 2, as if it had been formed: the first entry of a
- * test is entry 3. `isFormed: false` begins with empty stores.
+ * Inspection helpers are in look.ts. A cluster starts from a snapshot at index 2, as if already
+ * formed, so a test's first entry is entry 3. With `isFormed: false` it starts with empty stores.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex, Millis, Term } from '../../../base/units.ts';
@@ -26,7 +26,7 @@ import { type ProposalOutcome, RaftOut } from '../out.ts';
 import type { RaftConfig, RaftState } from '../state.ts';
 import { raft } from '../step.ts';
 import { Disk, emptySnapshot } from './disk.ts';
-import { honour, install, releaseHeld, sendSnapshot } from './driver.ts';
+import { handleOutbox, install, releaseHeld, sendSnapshot } from './driver.ts';
 import {
   BASE_INDEX,
   commandBytes,
@@ -44,8 +44,8 @@ import {
   startMachine,
   stopMachine,
 } from './machine.ts';
-import { type Ends, filterOf, Network, type Parcel } from './network.ts';
-import { type Store, Witness } from './witness.ts';
+import { type Ends, filterOf, Network, type Packet } from './network.ts';
+import { SafetyChecker, type Store } from './witness.ts';
 
 const WALL = 1_000_000;
 
@@ -69,7 +69,7 @@ export interface Read {
   index: number;
 }
 
-/** Told of everything that happens, for transcripts. */
+/** Called after every step, for transcripts. */
 export type Listener = (machine: Machine, out: RaftOut, before: Before) => void;
 
 export interface Before {
@@ -82,13 +82,13 @@ export interface Before {
 export class Cluster {
   readonly machines: Machine[] = [];
   readonly network = new Network();
-  readonly witness = new Witness();
+  readonly witness = new SafetyChecker();
   readonly reads = new Map<number, Read>();
   readonly options: ClusterOptions;
-  /** Every store there ever was. */
+  /** All stores, including wiped ones. */
   readonly stores: Store[] = [];
   autoSync: boolean;
-  /** Of a leader's log, behind its snapshots. */
+  /** Limit on the log that a leader keeps before its snapshots. */
   keptMax = { entries: 0, bytes: 0 };
   listener: Listener | null = null;
 
@@ -132,7 +132,7 @@ export class Cluster {
     return state;
   }
 
-  /** The leaders by their own belief. */
+  /** The nodes that believe they are leader. */
   leaders(): number[] {
     return this.machines.filter(({ state }) => state?.role === 'leader').map(({ id }) => id);
   }
@@ -144,7 +144,7 @@ export class Cluster {
     return leaders[0] ?? 0;
   }
 
-  // what happens to machines
+  // steps
 
   step(id: number, event: RaftEvent): RaftOut {
     const machine = this.machine(id);
@@ -160,7 +160,7 @@ export class Cluster {
     raft.check(state);
     this.witness.stepped(state, this.stores);
     this.listener?.(machine, out, before);
-    honour(this, machine, out);
+    handleOutbox(this, machine, out);
     this.witness.compares(state, machine.disk);
     if (this.autoSync) this.syncAll(id);
     return out;
@@ -172,7 +172,7 @@ export class Cluster {
 
   // disks
 
-  /** One flush completes: the oldest, or the one named. Answers whether there was one. */
+  /** Completes the given flush, or the oldest. Returns whether there was one. */
   sync(id: number, ticket: number | null = null): boolean {
     const machine = this.machine(id);
     const flush = ticket ?? machine.disk.pending.find(({ isComplete }) => !isComplete)?.ticket;
@@ -192,30 +192,30 @@ export class Cluster {
 
   // messages
 
-  /** Delivers one parcel; false when none is under way. */
+  /** Delivers one packet. Returns false if none is in flight. */
   deliverOne(): boolean {
-    const parcel = this.network.next();
-    if (parcel === null) return false;
-    this.arrive(parcel);
+    const packet = this.network.next();
+    if (packet === null) return false;
+    this.arrive(packet);
     return true;
   }
 
-  /** Delivers until nothing is under way. */
+  /** Delivers until nothing is in flight. */
   deliver(): void {
     for (let count = 0; this.deliverOne(); count++) {
-      assert(count < 20_000, 'liveness', 'messages without end');
+      assert(count < 20_000, 'liveness', 'endless message loop');
     }
   }
 
-  arrive(parcel: Parcel): void {
-    const machine = this.machine(parcel.to.id);
-    if (machine.state === null || !sameMember(machine.member, parcel.to)) return;
-    if (parcel.type === 'snapshot') install(this, machine, parcel.snapshot, parcel.from);
-    else if (parcel.type === 'snapshot-answer') {
-      const { from: member, index, isInstalled } = parcel;
+  arrive(packet: Packet): void {
+    const machine = this.machine(packet.to.id);
+    if (machine.state === null || !sameMember(machine.member, packet.to)) return;
+    if (packet.type === 'snapshot') install(this, machine, packet.snapshot, packet.from);
+    else if (packet.type === 'snapshot-answer') {
+      const { from: member, index, isInstalled } = packet;
       this.step(machine.id, { kind: 'snapshot-sent', member, index, isInstalled });
     } else {
-      this.step(machine.id, { kind: 'message', message: parcel, wall: this.wall(machine) });
+      this.step(machine.id, { kind: 'message', message: packet, wall: this.wall(machine) });
     }
   }
 
@@ -225,12 +225,12 @@ export class Cluster {
     return WALL + machine.now + machine.wallOffset;
   }
 
-  /** Clocks go on without the machines noticing; all of them, or those named. */
+  /** Advances all clocks, or those of `ids`, without ticking the machines. */
   elapse(ms: number, ids: readonly number[] = this.machines.map(({ id }) => id)): void {
     for (const id of ids) this.machine(id).now += ms;
   }
 
-  /** The machine's clock goes on by `count` ticks; it acts whenever it wanted to. */
+  /** Advances the machine's clock by `count` ticks, and steps it whenever its deadline is due. */
   tick(id: number, count = 1): void {
     for (let n = 0; n < count; n++) {
       const machine = this.machine(id);
@@ -240,7 +240,7 @@ export class Cluster {
     }
   }
 
-  /** Time passes for everyone, and messages arrive within the tick in which they were sent. */
+  /** Advances time on all machines. Messages arrive within the tick in which they were sent. */
   run(ms: number): void {
     for (let passed = 0; passed < ms; passed += TICK_MS) {
       for (const { id } of this.machines) this.tick(id);
@@ -255,7 +255,7 @@ export class Cluster {
 
   // requests
 
-  /** The machine's election timeout passes, for it alone. */
+  /** Expires the election timeout of this machine only. */
   campaign(id: number): void {
     const machine = this.machine(id);
     if (this.state(id).electionDeadline === 0) this.tick(id);
@@ -263,14 +263,14 @@ export class Cluster {
     this.step(id, { kind: 'tick', wall: this.wall(machine) });
   }
 
-  /** Everyone forgets whom it heard last; then `id` campaigns and all messages arrive. */
+  /** Expires leader stickiness everywhere. Then `id` campaigns and all messages arrive. */
   elect(id: number): void {
     this.elapse(ELECTION_TIMEOUT_MS);
     this.campaign(id);
     this.deliver();
   }
 
-  /** The machine is told to campaign without asking first. */
+  /** Makes the machine campaign without a pre-vote. */
   force(id: number): void {
     const { currentTerm: term } = this.state(id);
     const { member } = this.machine(id);
@@ -302,7 +302,7 @@ export class Cluster {
     return this.ask(id, { kind: 'reconfigure', voters, learners, wall });
   }
 
-  /** What came of a request; the disk may answer within the call. */
+  /** Returns the outcome of a request. Flushes may complete within the call. */
   ask(id: number, event: RaftEvent): ProposalOutcome {
     const autoSync = this.autoSync;
     this.autoSync = false;
@@ -314,7 +314,7 @@ export class Cluster {
 
   // faults
 
-  /** Nothing passes between the two; with `one-way`, nothing from the first to the second. */
+  /** Cuts the link in both directions, or with `one-way` only from source to target. */
   cut(source: number, target: number, direction: 'both' | 'one-way' = 'both'): void {
     this.network.cut(source, target, direction === 'one-way');
   }
@@ -327,18 +327,18 @@ export class Cluster {
     this.network.heal();
   }
 
-  /** Loses what matches, from now on until the network heals. */
-  drop(type: Parcel['type'] | '*', ends: Ends = {}): void {
+  /** Drops matching packets until the network heals. */
+  drop(type: Packet['type'] | '*', ends: Ends = {}): void {
     this.network.drop(filterOf(type, ends));
   }
 
-  /** Loses what matches and is under way. */
-  discard(type: Parcel['type'] | '*', ends: Ends = {}): void {
+  /** Drops matching packets that are in flight now. */
+  discard(type: Packet['type'] | '*', ends: Ends = {}): void {
     this.network.discard(filterOf(type, ends));
   }
 
-  /** Keeps what matches on its way, until `release`. */
-  hold(type: Parcel['type'] | '*', ends: Ends = {}): void {
+  /** Delays matching packets until `release`. */
+  hold(type: Packet['type'] | '*', ends: Ends = {}): void {
     this.network.hold(filterOf(type, ends));
   }
 
@@ -346,7 +346,7 @@ export class Cluster {
     this.network.release();
   }
 
-  /** The process and the power are gone. The first `keep` pending flushes had reached the disk. */
+  /** Simulates a power loss. The first `keep` pending flushes survive. */
   crash(id: number, keep = 0): void {
     stopMachine(this.machine(id), keep);
   }
@@ -358,7 +358,7 @@ export class Cluster {
     this.step(id, { kind: 'tick', wall: this.wall(machine) });
   }
 
-  /** The disk is lost: the node comes back as another store that knows nothing. */
+  /** Simulates a lost disk: the node gets a new, empty store. */
   wipe(id: number): void {
     const machine = this.machine(id);
     stopMachine(machine, 0);
@@ -366,7 +366,7 @@ export class Cluster {
     this.stores.push({ member: machine.member, disk: machine.disk });
   }
 
-  /** The machine takes a snapshot of what it has applied, or of what it had at `index`. */
+  /** Takes a snapshot at `index`, by default the applied index. */
   compact(id: number, index = this.state(id).appliedIndex as number): void {
     const machine = this.machine(id);
     const state = this.state(id);

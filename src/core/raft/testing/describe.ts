@@ -1,4 +1,4 @@
-/** What happens in a cluster, in words: the lines of a transcript. */
+/** Formats cluster events as transcript lines. */
 import { unreachable } from '../../../base/assert.ts';
 import { ENTRY_KIND, entryIndex, entryKind, entryTerm } from '../../entry.ts';
 import { isJoint } from '../../members.ts';
@@ -10,12 +10,12 @@ import { currentConfiguration } from '../state.ts';
 import type { Before, Read } from './cluster.ts';
 import { textOf } from './fixture.ts';
 import type { Machine } from './machine.ts';
-import type { Parcel } from './network.ts';
+import type { Packet } from './network.ts';
 
 /** A member is its id; a second store of a node shows as 3′. */
 export function describeMember({ id, store }: Member): string {
-  const lives = Number.parseInt(store.slice(2, 4), 16);
-  return `${id}${'′'.repeat(lives - 1)}`;
+  const generation = Number.parseInt(store.slice(2, 4), 16);
+  return `${id}${'′'.repeat(generation - 1)}`;
 }
 
 const list = (members: readonly Member[]): string =>
@@ -41,7 +41,7 @@ function describeRecord(record: WalRecord): string {
     case 'entry':
       return describeEntry(record.bytes);
     case 'truncate':
-      return `nothing from ${record.from} on`;
+      return `truncate from ${record.from}`;
     case 'hard-state': {
       const { term, votedFor } = record.hardState;
       return votedFor === null ? `term ${term}` : `term ${term} with a vote for ${votedFor.id}`;
@@ -53,34 +53,34 @@ function describeRecord(record: WalRecord): string {
   }
 }
 
-export function describeParcel(parcel: Parcel): string {
-  return `${describeMember(parcel.from)} → ${describeMember(parcel.to)}  ${contentOf(parcel)}`;
+export function describePacket(packet: Packet): string {
+  return `${describeMember(packet.from)} → ${describeMember(packet.to)}  ${contentOf(packet)}`;
 }
 
-function contentOf(parcel: Parcel): string {
-  switch (parcel.type) {
+function contentOf(packet: Packet): string {
+  switch (packet.type) {
     case 'pre-vote':
-      return `pre-vote for ${parcel.askedTerm}, log ${parcel.lastIndex}@${parcel.lastTerm}`;
+      return `pre-vote for ${packet.askedTerm}, log ${packet.lastIndex}@${packet.lastTerm}`;
     case 'pre-vote-reply':
-      return `pre-vote for ${parcel.askedTerm} ${grant(parcel.granted)} in ${parcel.term}`;
+      return `pre-vote for ${packet.askedTerm} ${grant(packet.granted)} in ${packet.term}`;
     case 'vote': {
-      const transfer = parcel.isTransfer ? ', handed over' : '';
-      return `vote for ${parcel.term}, log ${parcel.lastIndex}@${parcel.lastTerm}${transfer}`;
+      const transfer = packet.isTransfer ? ', transfer' : '';
+      return `vote for ${packet.term}, log ${packet.lastIndex}@${packet.lastTerm}${transfer}`;
     }
     case 'vote-reply':
-      return `vote for ${parcel.term} ${grant(parcel.granted)}`;
+      return `vote for ${packet.term} ${grant(packet.granted)}`;
     case 'append':
-      return appendText(parcel);
+      return appendText(packet);
     case 'append-reply':
-      return replyText(parcel);
+      return replyText(packet);
     case 'timeout-now':
-      return `campaign now, in ${parcel.term}`;
+      return `campaign now, in ${packet.term}`;
     case 'snapshot':
-      return `snapshot ${parcel.snapshot.meta.index}@${parcel.snapshot.meta.term}`;
+      return `snapshot ${packet.snapshot.meta.index}@${packet.snapshot.meta.term}`;
     case 'snapshot-answer':
-      return `snapshot ${parcel.index} is ${parcel.isInstalled ? 'here' : 'refused'}`;
+      return `snapshot ${packet.index} is ${packet.isInstalled ? 'here' : 'refused'}`;
     default:
-      return unreachable(parcel);
+      return unreachable(packet);
   }
 }
 
@@ -90,18 +90,18 @@ function appendText(append: Append): string {
   const { previousIndex, previousTerm, commitIndex, round, entries } = append;
   const what = entries.length === 0 ? 'heartbeat' : `[${entries.map(describeEntry).join(', ')}]`;
   const read = round > 0 ? `, round ${round}` : '';
-  const after = `behind ${previousIndex}@${previousTerm}`;
+  const after = `after ${previousIndex}@${previousTerm}`;
   return `${what} ${after}, commit ${commitIndex}${read}, term ${append.term}`;
 }
 
 function replyText(reply: AppendReply): string {
   const read = reply.round > 0 ? `, round ${reply.round}` : '';
   const { rejectedIndex, hintIndex, hintTerm, matchIndex, term } = reply;
-  if (reply.accepted) return `holds through ${matchIndex}${read}, term ${term}`;
+  if (reply.accepted) return `acks through ${matchIndex}${read}, term ${term}`;
   return `rejects ${rejectedIndex}, try ${hintIndex}@${hintTerm}${read}, term ${term}`;
 }
 
-/** What one step did, one line each. */
+/** Describes a step, one line per effect. */
 export function describeStep(machine: Machine, out: RaftOut, before: Before): string[] {
   const state = machine.state!;
   const lines: string[] = [];
@@ -112,7 +112,7 @@ export function describeStep(machine: Machine, out: RaftOut, before: Before): st
     lines.push(`writes #${out.ticket}: ${out.records.map(describeRecord).join('; ')}`);
   }
   for (const { ticket, message } of out.sendAfter) {
-    lines.push(`keeps until #${ticket}: ${describeParcel(message)}`);
+    lines.push(`delays until #${ticket}: ${describePacket(message)}`);
   }
   if (state.commitIndex > before.commit) lines.push(`commits through ${state.commitIndex}`);
   if (state.appliedIndex > before.applied) lines.push(`applies through ${state.appliedIndex}`);
@@ -145,5 +145,5 @@ export function describeRead(id: number, { status, index }: Read): string {
   return status === 'answered' ? `read ${id}: answered at ${index}` : `read ${id}: ${status}`;
 }
 
-export const describeSeats = (machine: Machine): string =>
+export const describeMembership = (machine: Machine): string =>
   machine.state === null ? 'down' : describeConfiguration(currentConfiguration(machine.state));

@@ -15,7 +15,7 @@ import type { Configuration, HardState, SnapshotMeta, WalRecord } from '../../ty
 export interface Applied {
   readonly index: LogIndex;
   readonly term: Term;
-  /** What the entry said; empty for entries without a command. */
+  /** The entry's text; empty for entries without a command. */
   readonly text: string;
 }
 
@@ -39,7 +39,7 @@ export interface Recovered {
 
 const GROUP = 0 as SnapshotMeta['group'];
 
-/** The state before anything happened, seen as a snapshot. */
+/** The initial state as a snapshot. */
 export function emptySnapshot(index: number, configuration: Configuration): Snapshot {
   const meta = { group: GROUP, index: index as LogIndex, term: 0 as Term, configuration };
   return { meta, stamp: 0, applied: [] };
@@ -52,7 +52,7 @@ export class Disk {
   entries: Uint8Array[];
   /** In the order of their tickets. */
   pending: Flush[] = [];
-  /** By index, what this life of the machine began with and wrote since, durable or not. */
+  /** By index: the entries that this process run recovered or wrote, durable or not. */
   written = new Map<LogIndex, Uint8Array>();
   #files = new Map<number, Snapshot>();
 
@@ -93,12 +93,12 @@ export class Disk {
     }
   }
 
-  /** A life begins with what is durable. */
+  /** Starts a process run from the durable entries. */
   begin(): void {
     this.written = new Map(this.entries.map((entry) => [entryIndex(entry), entry]));
   }
 
-  /** The device finished one flush. Answers the ticket through which all is durable now, or 0. */
+  /** Completes one flush. Returns the new durable ticket, or 0 if it did not advance. */
   complete(ticket: number): number {
     const flush = this.pending.find((candidate) => candidate.ticket === ticket);
     assert(flush !== undefined, 'internal', 'no such flush');
@@ -112,7 +112,7 @@ export class Disk {
     return through;
   }
 
-  /** Power is lost; the first `keep` of the pending flushes had reached the disk unnoticed. */
+  /** Simulates a power loss. The first `keep` pending flushes survive. */
   crash(keep: number): void {
     for (const flush of this.pending.slice(0, keep)) {
       for (const record of flush.records) this.#apply(record);
@@ -123,7 +123,7 @@ export class Disk {
   #apply(record: WalRecord): void {
     switch (record.kind) {
       case 'hard-state':
-        assert(record.hardState.term >= this.hardState.term, 'monotonic', 'durable term falls');
+        assert(record.hardState.term >= this.hardState.term, 'monotonic', 'durable term decreased');
         this.hardState = record.hardState;
         break;
       case 'entry':
@@ -145,7 +145,7 @@ export class Disk {
     assert(snapshot.meta.term === term, 'log-matching', 'a mark of another term');
     const held = this.entries.filter((entry) => entryIndex(entry) > index);
     const isWhole = held.length === 0 || entryIndex(held[0]!) === index + 1;
-    assert(isWhole, 'log-matching', 'a gap behind a snapshot');
+    assert(isWhole, 'log-matching', 'a gap after a snapshot');
     this.entries = held;
     this.snapshot = snapshot;
   }

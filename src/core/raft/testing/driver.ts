@@ -1,6 +1,6 @@
 /**
- * What a driver owes a machine after each step, in a test: records to the disk, messages when they
- * may leave, entries applied, reads answered, snapshots carried.
+ * The test driver. After each step it writes records, sends messages that are ready, applies
+ * entries, answers reads and transfers snapshots.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex } from '../../../base/units.ts';
@@ -13,7 +13,7 @@ import type { Cluster } from './cluster.ts';
 import type { Snapshot } from './disk.ts';
 import { applyThrough, type Machine } from './machine.ts';
 
-export function honour(cluster: Cluster, machine: Machine, out: RaftOut): void {
+export function handleOutbox(cluster: Cluster, machine: Machine, out: RaftOut): void {
   const { witness, network } = cluster;
   const state = machine.state!;
   for (const record of out.records) {
@@ -46,7 +46,7 @@ function answerReads({ reads }: Cluster, machine: Machine): void {
   machine.safeReads = machine.safeReads.filter(({ index }) => index > appliedIndex);
 }
 
-/** What waited for the flush `through` leaves. */
+/** Sends the messages that waited for flushes up to `through`. */
 export function releaseHeld({ witness, network }: Cluster, machine: Machine, through: number) {
   const leaving = machine.held.filter(({ ticket }) => ticket <= through);
   machine.held = machine.held.filter(({ ticket }) => ticket > through);
@@ -58,14 +58,14 @@ export function releaseHeld({ witness, network }: Cluster, machine: Machine, thr
 
 export function sendSnapshot({ network }: Cluster, machine: Machine, to: Member): void {
   const { snapshot } = machine.disk;
-  const isUnderWay = network.queue.some(
-    (parcel) => parcel.type === 'snapshot' && sameMember(parcel.to, to),
+  const isInFlight = network.queue.some(
+    (packet) => packet.type === 'snapshot' && sameMember(packet.to, to),
   );
-  if (isUnderWay || snapshot.meta.index < machine.state!.snapshotIndex) return;
+  if (isInFlight || snapshot.meta.index < machine.state!.snapshotIndex) return;
   network.send({ type: 'snapshot', from: machine.member, to, snapshot });
 }
 
-/** A whole snapshot is there: it goes into force if it is still news. */
+/** Installs a received snapshot unless it is stale. */
 export function install(
   cluster: Cluster,
   machine: Machine,

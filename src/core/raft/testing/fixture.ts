@@ -13,17 +13,17 @@ export const TICK_MS = 10;
 
 export const NO_CONFIGURATION: Configuration = { voters: [], outgoing: [], learners: [] };
 
-export function storeOf(id: number, life: number): StoreId {
-  const name = id.toString(16).padStart(2, '0') + life.toString(16).padStart(2, '0');
+export function storeOf(id: number, generation: number): StoreId {
+  const name = id.toString(16).padStart(2, '0') + generation.toString(16).padStart(2, '0');
   return name.padEnd(32, '0') as StoreId;
 }
 
-export const memberOf = (id: number, life = 1): Member => ({
+export const memberOf = (id: number, generation = 1): Member => ({
   id: id as NodeId,
-  store: storeOf(id, life),
+  store: storeOf(id, generation),
 });
 
-/** Room for a header, and a command that says `text`. */
+/** Space for a header, followed by a command with `text` as its key. */
 export function commandBytes(text: string): Uint8Array {
   const body = encodeCommand({ operation: OPERATION.PUT, key: encodeUtf8(text) });
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
@@ -38,7 +38,7 @@ export function textOf(entry: Uint8Array): string {
   return decodeUtf8(entry.subarray(view.keyAt, view.keyAt + view.keyBytes)) ?? '?';
 }
 
-/** An entry of a log that is given to a machine ready-made. */
+/** An entry for a machine's initial log. */
 export function madeEntry(index: number, term: number): Uint8Array {
   const head = { kind: ENTRY_KIND.COMMANDS, group: 0 as GroupId, stamp: 0, count: 0 };
   return encodeEntry({ ...head, index: index as LogIndex, term: term as Term }, new Uint8Array(0));

@@ -1,4 +1,4 @@
-/** What a test looks at in a cluster. */
+/** Helpers that inspect a test cluster. */
 import { assert } from '../../../base/assert.ts';
 import { type LogIndex, term } from '../../../base/units.ts';
 import { entryTerm } from '../../entry.ts';
@@ -17,14 +17,14 @@ export const terms = (c: Cluster): number[] =>
 export const logTerms = (c: Cluster, id: number): number[] =>
   c.state(id).log.entries.map((entry) => entryTerm(entry));
 
-/** What the commands said that the machine has applied. */
+/** The texts of the commands that the machine has applied. */
 export const texts = (c: Cluster, id: number): string[] =>
   c.machine(id).applied.flatMap(({ text }) => (text === '' ? [] : [text]));
 
-/** What `leader` knows of `id`. */
+/** The progress that `leader` tracks for `id`. */
 export function progressOf(c: Cluster, leader: number, id: number): Progress {
   const progress = c.state(leader).leading?.progress.find(({ member }) => member.id === id);
-  assert(progress !== undefined, 'internal', `${leader} knows nothing of ${id}`);
+  assert(progress !== undefined, 'internal', `${leader} has no progress for ${id}`);
   return progress;
 }
 
@@ -51,13 +51,13 @@ export const replyOf = (c: Cluster, part: Partial<AppendReply>): AppendReply => 
   ...part,
 });
 
-/** Time passes until a leader has committed an entry of its own term. Answers who it is. */
+/** Runs until a leader has committed an entry of its own term. Returns its id. */
 export function settle(c: Cluster, limitMs = 3000): number {
   const hasLeader = (): boolean => {
     const leader = c.leader();
     return leader > 0 && c.state(leader).commitIndex >= c.state(leader).leading!.noopIndex;
   };
-  assert(c.runUntil(hasLeader, limitMs), 'liveness', 'nobody leads');
+  assert(c.runUntil(hasLeader, limitMs), 'liveness', 'no leader');
   return c.leader();
 }
 

@@ -1,4 +1,4 @@
-/** One machine of a test, between its lives: what it keeps, and what it forgets in a crash. */
+/** A test machine across restarts: its durable and its volatile state. */
 import type { GroupId, LogIndex, Term } from '../../../base/units.ts';
 import { entryStamp, entryTerm } from '../../entry.ts';
 import type { Member } from '../../types.ts';
@@ -10,7 +10,7 @@ import type { RaftConfig, RaftState } from '../state.ts';
 import { raft } from '../step.ts';
 import { type Applied, Disk, emptySnapshot, type Snapshot } from './disk.ts';
 import { DEFAULTS, memberOf, NO_CONFIGURATION, textOf } from './fixture.ts';
-import type { Witness } from './witness.ts';
+import type { SafetyChecker } from './witness.ts';
 
 export interface Machine {
   readonly id: number;
@@ -19,12 +19,12 @@ export interface Machine {
   /** Null while it is down. */
   state: RaftState | null;
   now: number;
-  /** What its wall clock says beyond everybody's. */
+  /** The skew of its wall clock. */
   wallOffset: number;
   held: HeldMessage[];
   applied: Applied[];
   safeReads: SafeRead[];
-  lives: number;
+  generation: number;
 }
 
 export function newMachine(id: number, disk: Disk): Machine {
@@ -38,11 +38,11 @@ export function newMachine(id: number, disk: Disk): Machine {
     held: [],
     applied: [],
     safeReads: [],
-    lives: 1,
+    generation: 1,
   };
 }
 
-/** A new life with what the disk holds. */
+/** Starts a process run from the disk's contents. */
 export function startMachine(machine: Machine, config: Partial<RaftConfig>): void {
   const { hardState, snapshot, entries } = machine.disk;
   machine.disk.begin();
@@ -50,7 +50,7 @@ export function startMachine(machine: Machine, config: Partial<RaftConfig>): voi
     ...DEFAULTS,
     ...config,
     self: machine.member,
-    seed: [machine.id, machine.lives, machine.now],
+    seed: [machine.id, machine.generation, machine.now],
     hardState,
     snapshotIndex: snapshot.meta.index,
     snapshotTerm: snapshot.meta.term,
@@ -61,7 +61,7 @@ export function startMachine(machine: Machine, config: Partial<RaftConfig>): voi
   machine.applied = [...snapshot.applied];
 }
 
-/** The power is gone; the first `keep` pending flushes had reached the disk. */
+/** Simulates a power loss. The first `keep` pending flushes survive. */
 export function stopMachine(machine: Machine, keep: number): void {
   machine.disk.crash(keep);
   machine.state = null;
@@ -70,16 +70,16 @@ export function stopMachine(machine: Machine, keep: number): void {
   machine.applied = [];
 }
 
-/** Another disk, and so another store. */
+/** Gives the machine an empty disk and a new store id. */
 export function emptyMachine(machine: Machine): void {
-  machine.lives++;
-  machine.member = memberOf(machine.id, machine.lives);
+  machine.generation++;
+  machine.member = memberOf(machine.id, machine.generation);
   const hardState = { term: 0 as Term, votedFor: null };
   const snapshot = emptySnapshot(0, NO_CONFIGURATION);
   machine.disk = new Disk({ hardState, snapshot, entries: [] });
 }
 
-export function applyThrough(machine: Machine, witness: Witness, through: LogIndex): void {
+export function applyThrough(machine: Machine, witness: SafetyChecker, through: LogIndex): void {
   const { log } = machine.state!;
   let applied = machine.applied.at(-1)?.index ?? machine.disk.snapshot.meta.index;
   while (applied < through) {
@@ -91,7 +91,7 @@ export function applyThrough(machine: Machine, witness: Witness, through: LogInd
   }
 }
 
-/** What the machine has applied through `index`, as a snapshot. */
+/** A snapshot of the machine's state at `index`. */
 export function snapshotAt(machine: Machine, index: LogIndex): Snapshot {
   const state = machine.state!;
   const meta = {

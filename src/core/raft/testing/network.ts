@@ -1,8 +1,8 @@
 /**
- * The network between machines in a test: a queue that the test empties as it likes.
+ * The test network: a queue that the test drains.
  *
- * Every message goes through the codec, so that no test relies on what the wire cannot carry.
- * Two of the node's own messages travel with Raft's: a whole snapshot, and its receipt.
+ * Every message goes through the codec, so no test relies on data that the wire cannot carry.
+ * Besides Raft messages it carries two node-level ones: a whole snapshot and its acknowledgement.
  */
 import { assert } from '../../../base/assert.ts';
 import { concatBytes } from '../../../base/bytes.ts';
@@ -12,7 +12,7 @@ import { encodeMessage, MESSAGE_TYPE, messageBytes, readMessage } from '../codec
 import type { Message } from '../message.ts';
 import type { Snapshot } from './disk.ts';
 
-export type Parcel =
+export type Packet =
   | Message
   | {
       readonly type: 'snapshot';
@@ -28,60 +28,60 @@ export type Parcel =
       readonly isInstalled: boolean;
     };
 
-/** Which parcels a rule means: by type, and by either end; null means any. */
+/** Selects packets by type, sender and receiver. Null matches any. */
 export interface Filter {
-  readonly type: Parcel['type'] | null;
+  readonly type: Packet['type'] | null;
   readonly from: number | null;
   readonly to: number | null;
 }
 
-/** Whose parcels are meant; an end that is absent means anybody's. */
+/** Sender and receiver. An absent field matches any. */
 export interface Ends {
   readonly from?: number;
   readonly to?: number;
 }
 
-export const filterOf = (type: Parcel['type'] | '*', ends: Ends): Filter => ({
+export const filterOf = (type: Packet['type'] | '*', ends: Ends): Filter => ({
   type: type === '*' ? null : type,
   from: ends.from ?? null,
   to: ends.to ?? null,
 });
 
-export function matches(filter: Filter, parcel: Parcel): boolean {
-  if (filter.type !== null && filter.type !== parcel.type) return false;
-  if (filter.from !== null && filter.from !== parcel.from.id) return false;
-  return filter.to === null || filter.to === parcel.to.id;
+export function matches(filter: Filter, packet: Packet): boolean {
+  if (filter.type !== null && filter.type !== packet.type) return false;
+  if (filter.from !== null && filter.from !== packet.from.id) return false;
+  return filter.to === null || filter.to === packet.to.id;
 }
 
 export class Network {
-  queue: Parcel[] = [];
-  heldBack: Parcel[] = [];
-  /** What was sent in all, by type. */
+  queue: Packet[] = [];
+  heldBack: Packet[] = [];
+  /** Number of packets sent, by type. */
   sent = new Map<string, number>();
   bytesSent = 0;
   #cuts = new Set<string>();
   #drops: Filter[] = [];
   #holds: Filter[] = [];
 
-  send(parcel: Parcel): void {
-    this.sent.set(parcel.type, (this.sent.get(parcel.type) ?? 0) + 1);
-    const arriving = isRaft(parcel) ? this.#throughTheWire(parcel) : parcel;
+  send(packet: Packet): void {
+    this.sent.set(packet.type, (this.sent.get(packet.type) ?? 0) + 1);
+    const arriving = isRaft(packet) ? this.#throughTheWire(packet) : packet;
     if (this.#holds.some((filter) => matches(filter, arriving))) this.heldBack.push(arriving);
     else this.queue.push(arriving);
   }
 
-  /** The next parcel that arrives; null when nothing is under way. */
-  next(): Parcel | null {
+  /** The next packet to arrive; null if none is in flight. */
+  next(): Packet | null {
     while (this.queue.length > 0) {
-      const parcel = this.queue.shift()!;
-      if (!this.isLost(parcel)) return parcel;
+      const packet = this.queue.shift()!;
+      if (!this.isLost(packet)) return packet;
     }
     return null;
   }
 
-  isLost(parcel: Parcel): boolean {
-    const isCut = this.#cuts.has(`${parcel.from.id}>${parcel.to.id}`);
-    return isCut || this.#drops.some((filter) => matches(filter, parcel));
+  isLost(packet: Packet): boolean {
+    const isCut = this.#cuts.has(`${packet.from.id}>${packet.to.id}`);
+    return isCut || this.#drops.some((filter) => matches(filter, packet));
   }
 
   cut(source: number, target: number, isOneWay = false): void {
@@ -94,20 +94,20 @@ export class Network {
     this.#drops = [];
   }
 
-  /** Loses what matches, now and until the network heals. */
+  /** Drops matching packets until the network heals. */
   drop(filter: Filter): void {
     this.#drops.push(filter);
   }
 
-  /** Loses what matches and is under way now. */
+  /** Drops matching packets that are in flight now. */
   discard(filter: Filter): void {
-    this.queue = this.queue.filter((parcel) => !matches(filter, parcel));
+    this.queue = this.queue.filter((packet) => !matches(filter, packet));
   }
 
-  /** Keeps what matches on its way until `release`. */
+  /** Delays matching packets until `release`. */
   hold(filter: Filter): void {
     this.#holds.push(filter);
-    this.heldBack.push(...this.queue.filter((parcel) => matches(filter, parcel)));
+    this.heldBack.push(...this.queue.filter((packet) => matches(filter, packet)));
     this.discard(filter);
   }
 
@@ -119,17 +119,17 @@ export class Network {
 
   #throughTheWire(message: Message): Message {
     const bytes = concatBytes(encodeMessage(message));
-    assert(bytes.length === messageBytes(message), 'internal', 'messageBytes tells another size');
+    assert(bytes.length === messageBytes(message), 'internal', 'messageBytes gives a wrong size');
     this.bytesSent += bytes.length;
     const { from, to } = message;
     const source = { from, to, group: 0 as GroupId };
     const range = { at: 0, end: bytes.length };
     const arrived = readMessage(MESSAGE_TYPE[message.type], source, bytes, range);
-    assert(arrived !== null, 'internal', 'the codec refuses what Raft says');
+    assert(arrived !== null, 'internal', 'the codec rejects a message from Raft');
     return arrived;
   }
 }
 
-function isRaft(parcel: Parcel): parcel is Message {
-  return parcel.type !== 'snapshot' && parcel.type !== 'snapshot-answer';
+function isRaft(packet: Packet): packet is Message {
+  return packet.type !== 'snapshot' && packet.type !== 'snapshot-answer';
 }

@@ -1,9 +1,9 @@
 /**
- * How every story ends: nothing is broken any more, and then the cluster must come to terms.
+ * The liveness check that ends every scenario: once faults stop, the cluster must converge.
  *
- * Everyone is up, the network is whole, disks answer, what was kept back arrives. Within a bounded
- * number of election timeouts somebody leads, everyone who has a seat holds and has applied all of
- * it, and a proposal goes through.
+ * All nodes start, the network heals, flushes complete and delayed messages arrive. Within a
+ * bounded number of election timeouts there must be a leader, every member must have applied its
+ * log, and a proposal must commit.
  */
 import { assert } from '../../../base/assert.ts';
 import { currentConfiguration } from '../state.ts';
@@ -13,7 +13,7 @@ import { ELECTION_TIMEOUT_MS, TICK_MS } from './fixture.ts';
 const TIMEOUTS_MAX = 40;
 const STEP_MS = TICK_MS * 10;
 
-/** The stories of one file: clusters that are told of, and that must come to peace after the test. */
+/** Creates the clusters of one test file, and checks after each test that they converge. */
 export interface Stories {
   story(options: ClusterOptions): Cluster;
   /** For `afterEach`. */
@@ -29,24 +29,24 @@ export function newStories(): Stories {
       return cluster;
     },
     end() {
-      const told = open;
+      const finished = open;
       open = [];
-      for (const cluster of told) makePeace(cluster);
+      for (const cluster of finished) assertConverges(cluster);
     },
   };
 }
 
-function makePeace(c: Cluster): void {
-  mend(c);
+function assertConverges(c: Cluster): void {
+  endFaults(c);
   const { electionTimeoutMs = ELECTION_TIMEOUT_MS } = c.options.config ?? {};
   const limitMs = TIMEOUTS_MAX * electionTimeoutMs;
-  for (let passed = 0; passed < limitMs && !isAgreed(c); passed += STEP_MS) c.run(STEP_MS);
-  assert(isAgreed(c), 'liveness', `no agreement within ${TIMEOUTS_MAX} election timeouts`);
-  assert(proposesStill(c), 'liveness', 'nothing can be proposed in the end');
+  for (let passed = 0; passed < limitMs && !hasConverged(c); passed += STEP_MS) c.run(STEP_MS);
+  assert(hasConverged(c), 'liveness', `no agreement within ${TIMEOUTS_MAX} election timeouts`);
+  assert(commitsProposal(c), 'liveness', 'the final proposal did not commit');
 }
 
-/** Ends all that is broken; everyone who is down starts, and everyone else hears of it. */
-export function mend(c: Cluster): void {
+/** Ends all faults. Restarts crashed nodes and reconnects them. */
+export function endFaults(c: Cluster): void {
   c.heal();
   c.release();
   for (const { id, state } of c.machines) if (state === null) restart(c, id);
@@ -64,8 +64,8 @@ export function restart(c: Cluster, id: number): void {
   }
 }
 
-/** Somebody leads by an entry of its own, and everyone with a seat has applied all that it has. */
-export function isAgreed(c: Cluster): boolean {
+/** Whether a leader has committed an entry of its term and every member has caught up. */
+export function hasConverged(c: Cluster): boolean {
   const leader = c.leader();
   if (leader === 0) return false;
   const state = c.state(leader);
@@ -78,8 +78,8 @@ export function isAgreed(c: Cluster): boolean {
   });
 }
 
-/** A proposal still goes through. */
-export function proposesStill(c: Cluster): boolean {
+/** Whether a new proposal commits. */
+export function commitsProposal(c: Cluster): boolean {
   const leader = c.leader();
   if (c.propose(leader, 'last').kind !== 'accepted') return false;
   c.run(5 * ELECTION_TIMEOUT_MS);

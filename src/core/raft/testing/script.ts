@@ -1,17 +1,17 @@
 /**
- * The language of the transcripts in testdata/: one command a line, and what then happened.
+ * The language of the transcripts in testdata/: one command per line, followed by its output.
  *
  *   new 3 [learners=4] [voters=1,2] [logs=1,1/1/1] [entries-max=1] [sync=manual] [empty]
- *   elect 1 · campaign 1 · force 1        all leases expire, 1 wins · 1 asks · 1 does not ask
+ *   elect 1 · campaign 1 · force 1        all leases expire, 1 wins · pre-vote · no pre-vote
  *   propose 1 text · read 1 7 · transfer 1 2 · form 1
  *   reconfigure 1 voters=1,2 [learners=3,4′]
- *   tick 1 [n] · elapse ms [1,2] · run ms one machine ticks · clocks only · everything goes on
- *   deliver [n] · queue                   messages arrive, n of them or all · what is under way
- *   drop · hold · discard <type> [1>2]    from now on lost · kept back · lost now
+ *   tick 1 [n] · elapse ms [1,2] · run ms one machine ticks · clocks only · all machines run
+ *   deliver [n] · queue                   messages arrive, n of them or all · list those in flight
+ *   drop · hold · discard <type> [1>2]    from now on lost · delayed · lost now
  *   release · cut 1 2 [one-way] · isolate 1 · heal
  *   sync manual|auto · fsync-done 1 [ticket] · crash 1 [n] · restart 1 · wipe 1
  *   compact 1 [index] · send-snapshot 1 3 the leader's newest, asked for or not
- *   status [1] · seats 1 · reads
+ *   status [1] · members 1 · reads
  *
  * Commands may share a line, separated by `;`.
  */
@@ -24,17 +24,17 @@ import type { ProposalOutcome } from '../out.ts';
 import { Cluster } from './cluster.ts';
 import {
   describeMachine,
-  describeParcel,
+  describeMembership,
+  describePacket,
   describeRead,
-  describeSeats,
   describeStep,
 } from './describe.ts';
 import { memberOf } from './fixture.ts';
-import type { Filter, Parcel } from './network.ts';
+import type { Filter, Packet } from './network.ts';
 
 const NUMBER = /^\d+$/;
 
-/** `1,2,3′`: the members of a list; a stroke means the next life of that node's disk. */
+/** Parses a member list such as `1,2,3′`. A prime means that node's next store. */
 function membersOf(text: string): Member[] {
   return text.split(',').map((name) => {
     const id = Number.parseInt(name, 10);
@@ -45,7 +45,7 @@ function membersOf(text: string): Member[] {
 const numbersOf = (text: string): number[] =>
   text === '' ? [] : text.split(',').map((part) => Number(part));
 
-/** The words of a command: plain ones by place, `name=value` ones by name. */
+/** The arguments of a command: positional ones, and `name=value` pairs. */
 interface Words {
   readonly plain: readonly string[];
   readonly named: ReadonlyMap<string, string>;
@@ -63,16 +63,16 @@ function wordsOf(command: string): Words {
 
 function filterOf([, type = '*', ends = '*>*']: readonly string[]): Filter {
   const [from, to] = ends.split('>').map((end) => (end === '*' ? null : Number(end)));
-  return { type: type === '*' ? null : (type as Parcel['type']), from: from!, to: to! };
+  return { type: type === '*' ? null : (type as Packet['type']), from: from!, to: to! };
 }
 
 export class Script {
   #cluster: Cluster | null = null;
   #lines: string[] = [];
-  /** Only what outlives the messages is told. */
+  /** Omits messages and writes from the transcript. */
   #isQuiet = false;
 
-  /** Runs the commands of one line; answers what happened. */
+  /** Runs the commands of one line and returns their output. */
   run(line: string): string[] {
     this.#lines = [];
     for (const command of line.split(';')) this.#command(wordsOf(command));
@@ -119,15 +119,15 @@ export class Script {
     this.#cluster = cluster;
   }
 
-  /** With a disk that answers at once, what waits for it is no news. */
+  /** With `autoSync`, messages that wait for the disk are not shown. */
   #hear(line: string): void {
-    const isDetail = line.includes(': writes #') || line.includes(': keeps until #');
+    const isDetail = line.includes(': writes #') || line.includes(': delays until #');
     if (isDetail && this.#isQuiet) return;
-    if (line.includes(': keeps until #') && this.#c.autoSync) return;
+    if (line.includes(': delays until #') && this.#c.autoSync) return;
     this.#say(line);
   }
 
-  /** What somebody asks of a machine. */
+  /** Commands that send a request to a machine. */
   #request(verb: string, id: number, { plain, named }: Words): boolean {
     switch (verb) {
       case 'propose':
@@ -195,7 +195,7 @@ export class Script {
     }
   }
 
-  /** Time, and campaigns, which are what time brings about. */
+  /** Commands that advance time or start a campaign. */
   #passage(verb: string, first: number, { plain }: Words): boolean {
     switch (verb) {
       case 'tick':
@@ -263,10 +263,10 @@ export class Script {
   #deliver(count: number): void {
     const { network } = this.#c;
     for (let n = 0; n < count && network.queue.length > 0; n++) {
-      const parcel = network.queue.shift()!;
-      const isLost = network.isLost(parcel);
-      this.#say(describeParcel(parcel) + (isLost ? '  — lost' : ''));
-      if (!isLost) this.#c.arrive(parcel);
+      const packet = network.queue.shift()!;
+      const isLost = network.isLost(packet);
+      this.#say(describePacket(packet) + (isLost ? '  — lost' : ''));
+      if (!isLost) this.#c.arrive(packet);
     }
   }
 
@@ -278,11 +278,11 @@ export class Script {
           if (id === 0 || id === machine.id) this.#say(describeMachine(machine));
         }
         break;
-      case 'seats':
-        this.#say(describeSeats(this.#c.machine(id)));
+      case 'members':
+        this.#say(describeMembership(this.#c.machine(id)));
         break;
       case 'queue':
-        for (const parcel of network.queue) this.#say(describeParcel(parcel));
+        for (const packet of network.queue) this.#say(describePacket(packet));
         break;
       case 'reads':
         for (const [readId, read] of reads) this.#say(describeRead(readId, read));
@@ -293,7 +293,7 @@ export class Script {
   }
 }
 
-/** Everybody but the learners, as a list of ids. */
+/** The ids of all nodes except the learners. */
 function all(nodes: number, learners = ''): string {
   const ids = Array.from({ length: nodes }, (_, at) => String(at + 1));
   return ids.filter((id) => !learners.split(',').includes(id)).join(',');

@@ -1,17 +1,17 @@
 /**
- * The witness of a test: sees every step of every machine and knows what must never be seen.
+ * Checks Raft's safety properties after every step of every test machine.
  *
- * election safety        one leader a term, and appends of a term have one sender
- * log matching           an index and a term name one entry, and one entry before it
- * leader completeness    what was committed in an earlier term is in every later leader's log
- * state machine safety   an index is applied as one entry everywhere, in order, without gaps
- * durable quorum         a leader commits what a quorum of its configuration holds on disk
- * one vote               a store votes for one candidate a term, across restarts
- * monotonic              term and commit index of a machine never fall; no store comes back from a
- *                        crash in an older term than it has told, nor with an older snapshot
- * same log               what a machine holds is what its records make, on an independent copy
+ * election safety        one leader per term, and only it sends appends in that term
+ * log matching           an index and a term identify an entry and its predecessor
+ * leader completeness    every leader has the entries committed in earlier terms
+ * state machine safety   all nodes apply the same entries, in order, without gaps
+ * durable quorum         a leader commits only entries that are durable on a quorum
+ * one vote               a store votes for one candidate per term, across restarts
+ * monotonic              term and commit index never decrease; a store never restarts with a term
+ *                        below one it has sent, or with an older snapshot
+ * same log               the in-memory log equals an independent copy built from its records
  *
- * What must come in the end, when nothing is broken any more, is in peace.ts.
+ * The liveness check is in peace.ts.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex } from '../../../base/units.ts';
@@ -24,7 +24,7 @@ import { hasQuorum } from '../quorum.ts';
 import { currentConfiguration, type RaftState } from '../state.ts';
 import type { Disk } from './disk.ts';
 
-/** What the witness remembers of one committed index. */
+/** The checker's record of one committed index. */
 interface Committed {
   readonly print: string;
   /** The term of the machine that was first seen to have it committed. */
@@ -37,15 +37,15 @@ export interface Store {
   readonly disk: Disk;
 }
 
-/** An entry by what it is: two entries with one print are the same entry. */
-const printOf = (bytes: Uint8Array): string => {
+/** An entry's fingerprint. Entries with the same fingerprint are equal. */
+const fingerprintOf = (bytes: Uint8Array): string => {
   const headerCrc = bytes.subarray(44, 48).join('.');
   return `${entryIndex(bytes)}@${entryTerm(bytes)}:${headerCrc}`;
 };
 
 const nameOf = (member: Member): string => `${member.id}/${member.store}`;
 
-export class Witness {
+export class SafetyChecker {
   #leaders = new Map<number, string>();
   #entries = new Map<string, string>();
   #committed = new Map<number, Committed>();
@@ -53,8 +53,8 @@ export class Witness {
   #seen = new Map<RaftState, { term: number; commit: number }>();
   #highestCommit = 0;
   #highestIndex = new Map<string, number>();
-  /** By store: the highest term in any message of it, and its highest snapshot. */
-  #told = new Map<string, number>();
+  /** By store: the highest term it has sent, and its highest snapshot index. */
+  #sentTerms = new Map<string, number>();
   #compacted = new Map<string, number>();
 
   /** The highest index that any machine has ever known to be committed. */
@@ -62,35 +62,36 @@ export class Witness {
     return this.#highestCommit;
   }
 
-  /** After every step of a machine. `stores` are all that ever were, wiped ones too. */
+  /** Called after every step of a machine. `stores` includes wiped ones. */
   stepped(state: RaftState, stores: readonly Store[]): void {
     this.#watchTerm(state);
     if (state.role === 'leader') this.#watchLeader(state);
     this.#watchCommit(state, stores);
   }
 
-  /** A store begins another life. */
+  /** Called when a store restarts. */
   restarted({ config, currentTerm, snapshotIndex }: RaftState): void {
     const store = nameOf(config.self);
-    const told = this.#told.get(store) ?? 0;
-    assert(currentTerm >= told, 'monotonic', 'a store came back in an older term than it told');
+    const sentTerm = this.#sentTerms.get(store) ?? 0;
+    assert(currentTerm >= sentTerm, 'monotonic', 'a store restarted with a term below one it sent');
     const compacted = this.#compacted.get(store) ?? 0;
     assert(snapshotIndex >= compacted, 'monotonic', 'a snapshot is gone after a restart');
   }
 
-  /** The log that the records make, durable or not yet, is the one that the machine holds. */
+  /** Checks that the in-memory log equals the written records, durable or not. */
   compares({ log }: RaftState, { written }: Disk): void {
     for (const entry of log.entries) {
       const own = written.get(entryIndex(entry));
-      const isSame = own === entry || (own !== undefined && printOf(own) === printOf(entry));
-      assert(isSame, 'log-matching', 'a machine holds something else than it wrote');
+      const isSame =
+        own === entry || (own !== undefined && fingerprintOf(own) === fingerprintOf(entry));
+      assert(isSame, 'log-matching', 'the log differs from the written records');
     }
   }
 
   #watchTerm(state: RaftState): void {
     const seen = this.#seen.get(state) ?? { term: 0, commit: 0 };
-    assert(state.currentTerm >= seen.term, 'monotonic', 'a term fell');
-    assert(state.commitIndex >= seen.commit, 'monotonic', 'a commit index fell');
+    assert(state.currentTerm >= seen.term, 'monotonic', 'a term decreased');
+    assert(state.commitIndex >= seen.commit, 'monotonic', 'a commit index decreased');
     this.#seen.set(state, { term: state.currentTerm, commit: state.commitIndex });
   }
 
@@ -103,7 +104,7 @@ export class Witness {
     for (const [index, { print, inTerm }] of this.#committed) {
       if (inTerm >= state.currentTerm || index <= state.log.baseIndex) continue;
       const isHeld = index <= lastIndex(state.log);
-      const held = isHeld ? printOf(entryAt(state.log, index as LogIndex)) : 'nothing';
+      const held = isHeld ? fingerprintOf(entryAt(state.log, index as LogIndex)) : 'nothing';
       assert(held === print, 'leader-completeness', `index ${index}: ${held}, not ${print}`);
     }
   }
@@ -120,16 +121,16 @@ export class Witness {
   }
 
   #commit(state: RaftState, index: LogIndex): void {
-    const print = printOf(entryAt(state.log, index));
+    const print = fingerprintOf(entryAt(state.log, index));
     const known = this.#committed.get(index);
     if (known === undefined) this.#committed.set(index, { print, inTerm: state.currentTerm });
     else assert(known.print === print, 'state-machine-safety', `index ${index} committed twice`);
   }
 
-  /** A machine put `bytes` into its log, behind an entry of `previousTerm`. */
+  /** Called when a machine appends `bytes` after an entry of `previousTerm`. */
   appended(bytes: Uint8Array, previousTerm: number): void {
     const name = `${entryIndex(bytes)}@${entryTerm(bytes)}`;
-    const print = `${printOf(bytes)} behind ${previousTerm}`;
+    const print = `${fingerprintOf(bytes)} after ${previousTerm}`;
     const known = this.#entries.get(name) ?? print;
     assert(known === print, 'log-matching', `${name} is two entries`);
     this.#entries.set(name, print);
@@ -140,18 +141,22 @@ export class Witness {
     const index = entryIndex(bytes);
     assert(index === applied + 1, 'state-machine-safety', 'applied out of order');
     const known = this.#committed.get(index);
-    assert(known?.print === printOf(bytes), 'state-machine-safety', 'applied something else');
+    assert(known?.print === fingerprintOf(bytes), 'state-machine-safety', 'applied something else');
   }
 
-  /** A message leaves a machine whose disk is `disk`. */
+  /** Called when a machine with this disk sends a message. */
   sends(message: Message, disk: Disk): void {
-    assert(message.term <= disk.hardState.term, 'effect-order', 'a term left before its disk');
+    assert(
+      message.term <= disk.hardState.term,
+      'effect-order',
+      'a term was sent before it was durable',
+    );
     const from = nameOf(message.from);
-    this.#told.set(from, Math.max(this.#told.get(from) ?? 0, message.term));
+    this.#sentTerms.set(from, Math.max(this.#sentTerms.get(from) ?? 0, message.term));
     this.#compacted.set(from, disk.snapshot.meta.index);
     if (message.type === 'append') {
       const leader = this.#leaders.get(message.term);
-      assert(leader === from, 'election-safety', 'an append by another than the leader');
+      assert(leader === from, 'election-safety', 'an append from a non-leader');
     }
     if (message.type === 'vote') this.#vote(from, message.term, from);
     if (message.type === 'vote-reply' && message.granted) {
@@ -167,7 +172,7 @@ export class Witness {
   }
 }
 
-/** A leader's commit index is on the disks of a quorum of the configuration it counts by. */
+/** A leader's commit index must be durable on a quorum of its active configuration. */
 function assertDurable(state: RaftState, stores: readonly Store[]): void {
   const term = termAt(state.log, state.commitIndex)!;
   const isDurable = hasQuorum(currentConfiguration(state), (member) =>

@@ -1,4 +1,4 @@
-# The native helper (docs/adr/0008-native-helper.md): static libraries that know nothing of Node, and
+# The native helper (docs/adr/0008-native-helper.md): static libraries that do not use Node, and
 # one addon on top of them.
 #
 #   cmake -S native -B native/build && cmake --build native/build
@@ -9,7 +9,7 @@
 # | APEX_WERROR | warnings are errors (continuous integration) |
 # | APEX_SANITIZE=address, thread | ASan with UBSan, or TSan: give each a build folder of its own |
 # | APEX_FUZZ | the fuzz targets too; needs clang |
-# | APEX_ADDON=OFF | the libraries and their tests only: no Node headers are looked for |
+# | APEX_ADDON=OFF | the libraries and their tests only: needs no Node headers |
 cmake_minimum_required(VERSION 3.18)
 project(apex_native LANGUAGES CXX)
 
@@ -56,7 +56,7 @@ endif()
 
 include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
-# One test program: apex_test(base crc32c) builds base/crc32c_test.cc. It ends with 0 or it failed.
+# One test program: apex_test(base crc32c) builds base/crc32c_test.cc. Exit code 0 is a pass.
 function(apex_test folder name)
   if(APEX_TESTS)
     add_executable(${folder}_${name}_test ${folder}/${name}_test.cc)
@@ -66,7 +66,7 @@ function(apex_test folder name)
   endif()
 endfunction()
 
-# One fuzz target: apex_fuzz(disk operations) builds fuzz/operations_fuzz.cc with the library of `disk`.
+# One fuzz target: apex_fuzz(disk operations) builds fuzz/operations_fuzz.cc against apex_disk.
 function(apex_fuzz folder name)
   if(APEX_FUZZ)
     add_executable(${name}_fuzz fuzz/${name}_fuzz.cc)

@@ -1,8 +1,8 @@
-// The addon: binds the libraries to Node. Only this folder sees Node-API.
+// The addon: binds the libraries to Node. Only this folder uses Node-API.
 //
-// 1. It may be loaded by several environments of one process (worker threads): no global state.
-// 2. No exception crosses the border; there are none (-fno-exceptions).
-#include "addon/doors.h"
+// 1. It has no global state, because several worker threads of one process may load it.
+// 2. It throws no exceptions (-fno-exceptions).
+#include "addon/bindings.h"
 #include "addon/napi.h"
 #include "addon/version.h"
 

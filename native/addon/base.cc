@@ -1,10 +1,10 @@
-// native/base for JavaScript: the regions behind the memory port and its scout; checksums and
-// hashes, so that tests hold the two implementations against each other.
-#include "addon/doors.h"
+// The binding of native/base: memory regions and the native key lookup. It also exports checksums
+// and hashes, so that tests can compare them with the TypeScript versions.
+#include "addon/bindings.h"
 #include "addon/napi.h"
 #include "base/crc32c.h"
+#include "base/key_lookup.h"
 #include "base/region.h"
-#include "base/scout.h"
 #include "base/wyhash.h"
 
 namespace apex::addon {
@@ -44,7 +44,7 @@ base::Ranges ranges_of(napi_env env, const Arguments<Count>& arguments) {
   };
 }
 
-// checksum(bytes, count, from, to, crcs): Uint32Arrays of `count` and more.
+// checksum(bytes, count, from, to, crcs): Uint32Arrays of at least `count` elements.
 napi_value checksum(napi_env env, napi_callback_info info) {
   const Arguments<5> arguments(env, info, "checksum");
   base::checksum(ranges_of(env, arguments), elements_of<std::uint32_t>(env, arguments[4]));
@@ -52,8 +52,8 @@ napi_value checksum(napi_env env, napi_callback_info info) {
 }
 
 // findKeys(bytes, count, from, to, seedHigh, seedLow, slotPlaces, capacities, lengths,
-// regionPlaces, unitShift, high, low, slots, addresses): Float64Arrays, the first three by shard;
-// the last four are Uint32Arrays of `count` and more.
+// regionPlaces, unitShift, high, low, slots, addresses). The table's arrays are Float64Arrays, the
+// first three by shard. The last four are Uint32Arrays of at least `count` elements.
 napi_value find_keys(napi_env env, napi_callback_info info) {
   const Arguments<15> arguments(env, info, "findKeys");
   const auto high = static_cast<std::uint64_t>(number_of(env, arguments[4]));
@@ -77,20 +77,20 @@ napi_value find_keys(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
-// placeOf(typed array) → its address: a number for `findKeys` and nobody else.
+// placeOf(typed array) → its address, for `findKeys` only.
 napi_value place_of(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "placeOf");
   const auto place = reinterpret_cast<std::uintptr_t>(bytes_of(env, arguments[0]).data);
   return number(env, static_cast<double>(place));
 }
 
-// V8 counts the length of a foreign buffer itself; `hint` carries it here in place of a pointer.
-void let_go(napi_env, void* start, void* hint) {
+// V8 accounts for an external buffer's size itself. `hint` holds that size, not a pointer.
+void free_region(napi_env, void* start, void* hint) {
   base::unmap_region(start, reinterpret_cast<std::uintptr_t>(hint));
 }
 
-// allocateRegion(bytes) → an ArrayBuffer on memory of its own, or null: no memory, or this Node
-// allows no memory that is not its own (V8's sandbox).
+// allocateRegion(bytes) → an external ArrayBuffer. Null: out of memory, or this Node forbids
+// external buffers (V8's sandbox).
 napi_value allocate_region(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "allocateRegion");
   const auto bytes = static_cast<std::size_t>(number_of(env, arguments[0]));
@@ -100,7 +100,7 @@ napi_value allocate_region(napi_env env, napi_callback_info info) {
   if (start == nullptr) return result;
   napi_value buffer = nullptr;
   auto* const hint = reinterpret_cast<void*>(bytes);
-  if (napi_create_external_arraybuffer(env, start, bytes, let_go, hint, &buffer) == napi_ok) {
+  if (napi_create_external_arraybuffer(env, start, bytes, free_region, hint, &buffer) == napi_ok) {
     return buffer;
   }
   base::unmap_region(start, bytes);

@@ -1,17 +1,17 @@
-// native/disk for JavaScript: a data directory served by threads (src/runtime/native/disk.ts).
+// The binding of native/disk: a data directory served by threads (src/runtime/native/disk.ts).
 //
-//   diskOpen(directory, hiddenFile, results, deliver)   → a handle, or the number of an error
-//   diskSubmit(handle, operations)                      operations, in one call
+//   diskOpen(directory, hiddenFile, results, deliver)   → a handle, or an errno
+//   diskSubmit(handle, operations)                      submits a batch
 //   diskFreeBytes(handle), diskIsUp(handle), diskDirectWrites(handle)
-//   diskClose(handle)                  waits for what is running; nothing comes after
+//   diskClose(handle)                  waits for running operations; delivers nothing more
 //
-// 1. `operations` is flat: kind, ticket, then what the kind needs (the table at `read_operation`).
-// 2. `results` is a Float64Array of kRows rows of kColumns: ticket, error, call, bytes found,
-//    seconds of the sync. `deliver(count, files)` says how many rows are filled; `files` is flat: for each
-//    list among them its ticket, how many files, and name and size of each.
-// 3. Memory of a submission is read and written by threads until its completion is delivered or the
-//    disk is closed: JavaScript keeps it alive and, of a write, as it is.
-// 4. A disk that nobody closed is closed when its environment ends.
+// 1. `operations` is flat: kind, ticket, then the kind's arguments (see `read_operation`).
+// 2. `results` is a Float64Array with rows of kColumns: ticket, error, call, bytes read, sync
+//    seconds. `deliver(count, files)` passes the number of filled rows. `files` is flat: for each
+//    list operation its ticket, the file count, and each file's name and size.
+// 3. Threads use a submission's memory until its completion is delivered or the disk is closed.
+//    JavaScript must keep it alive, and must not change a write's bytes.
+// 4. A disk that is still open is closed when its environment ends.
 #include "disk/disk.h"
 
 #include <uv.h>
@@ -21,7 +21,7 @@
 #include <utility>
 #include <vector>
 
-#include "addon/doors.h"
+#include "addon/bindings.h"
 #include "addon/napi.h"
 
 namespace apex::addon {
@@ -42,7 +42,7 @@ std::string string_of(napi_env env, napi_value value) {
 }
 
 // One open disk: its threads, the handle that wakes the loop, and where completions go.
-struct DiskDoor {
+struct DiskBinding {
   napi_env env = nullptr;
   napi_ref results = nullptr;
   napi_ref deliver = nullptr;
@@ -50,7 +50,7 @@ struct DiskDoor {
   napi_async_cleanup_hook_handle cleanup = nullptr;
   uv_async_t wake{};
   std::unique_ptr<Disk> disk;
-  // Submitted, and not delivered yet: while there are any the loop must not end.
+  // Operations submitted but not yet delivered. They keep the event loop alive.
   std::size_t in_flight = 0;
   bool is_closed = false;
 };
@@ -154,7 +154,7 @@ napi_value value_of(napi_env env, napi_ref reference) {
   return value;
 }
 
-// Fills as many rows as there are, or as fit; answers how many. What is left stays in `completed`.
+// Fills as many rows as fit and returns their count. The rest stays in `completed`.
 std::size_t fill_rows(napi_env env, std::unique_ptr<Operation>& completed, Span rows,
                       napi_value files) {
   auto* const table = reinterpret_cast<double*>(rows.data);
@@ -173,17 +173,17 @@ std::size_t fill_rows(napi_env env, std::unique_ptr<Operation>& completed, Span 
   return count;
 }
 
-void deliver_rows(DiskDoor& door, std::size_t count, napi_value files) {
-  const napi_env env = door.env;
-  door.in_flight -= count;
-  if (door.in_flight == 0) uv_unref(reinterpret_cast<uv_handle_t*>(&door.wake));
+void deliver_rows(DiskBinding& binding, std::size_t count, napi_value files) {
+  const napi_env env = binding.env;
+  binding.in_flight -= count;
+  if (binding.in_flight == 0) uv_unref(reinterpret_cast<uv_handle_t*>(&binding.wake));
   napi_value global = nullptr;
   must(napi_get_global(env, &global), "deliver");
   const napi_value arguments[] = {number(env, static_cast<double>(count)), files};
-  const napi_status status = napi_make_callback(env, door.context, global,
-                                                value_of(env, door.deliver), 2, arguments, nullptr);
+  const napi_status status = napi_make_callback(
+      env, binding.context, global, value_of(env, binding.deliver), 2, arguments, nullptr);
   if (status == napi_ok) return;
-  // What the receiver throws is its own bug; it is reported as any other uncaught exception.
+  // An exception from the callback is a bug, and is reported as uncaught.
   napi_value error = nullptr;
   bool is_thrown = false;
   if (napi_is_exception_pending(env, &is_thrown) == napi_ok && is_thrown &&
@@ -193,10 +193,10 @@ void deliver_rows(DiskDoor& door, std::size_t count, napi_value files) {
 }
 
 void on_wake(uv_async_t* handle) {
-  auto& door = *static_cast<DiskDoor*>(handle->data);
-  if (door.is_closed) return;
-  const napi_env env = door.env;
-  std::unique_ptr<Operation> completed(door.disk->take_completed());
+  auto& binding = *static_cast<DiskBinding*>(handle->data);
+  if (binding.is_closed) return;
+  const napi_env env = binding.env;
+  std::unique_ptr<Operation> completed(binding.disk->take_completed());
   while (completed != nullptr) {
     napi_handle_scope scope = nullptr;
     if (napi_open_handle_scope(env, &scope) != napi_ok) return;
@@ -205,66 +205,66 @@ void on_wake(uv_async_t* handle) {
     Span rows;
     std::size_t length = 0;
     void* data = nullptr;
-    must(napi_get_typedarray_info(env, value_of(env, door.results), nullptr, &length, &data,
+    must(napi_get_typedarray_info(env, value_of(env, binding.results), nullptr, &length, &data,
                                   nullptr, nullptr),
          "on_wake");
     rows.data = static_cast<std::uint8_t*>(data);
     rows.size = length * sizeof(double);
     const std::size_t count = fill_rows(env, completed, rows, files);
-    deliver_rows(door, count, files);
+    deliver_rows(binding, count, files);
     must(napi_close_handle_scope(env, scope), "on_wake");
-    if (door.is_closed) break;
+    if (binding.is_closed) break;
   }
   while (completed != nullptr) completed.reset(static_cast<Operation*>(completed->next));
 }
 
-// Ends threads and wake-ups; the door itself goes when the loop has let go of the handle.
-void close_door(DiskDoor& door) {
-  if (door.is_closed) return;
-  door.is_closed = true;
-  door.disk->stop();
-  uv_close(reinterpret_cast<uv_handle_t*>(&door.wake), [](uv_handle_t* handle) {
-    auto* const closed = static_cast<DiskDoor*>(handle->data);
+// Stops threads and wake-ups. The binding is deleted once libuv has closed the handle.
+void close_binding(DiskBinding& binding) {
+  if (binding.is_closed) return;
+  binding.is_closed = true;
+  binding.disk->stop();
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.wake), [](uv_handle_t* handle) {
+    auto* const closed = static_cast<DiskBinding*>(handle->data);
     napi_remove_async_cleanup_hook(closed->cleanup);
     delete closed;
   });
 }
 
-DiskDoor& door_of(napi_env env, napi_value handle) {
+DiskBinding& binding_of(napi_env env, napi_value handle) {
   void* data = nullptr;
-  must(napi_get_value_external(env, handle, &data), "door_of");
-  return *static_cast<DiskDoor*>(data);
+  must(napi_get_value_external(env, handle, &data), "binding_of");
+  return *static_cast<DiskBinding*>(data);
 }
 
 napi_value disk_open(napi_env env, napi_callback_info info) {
   const Arguments<4> arguments(env, info, "diskOpen");
-  auto door = std::make_unique<DiskDoor>();
-  DiskDoor* const opened = door.get();
-  door->env = env;
-  door->disk = std::make_unique<Disk>(string_of(env, arguments[0]), string_of(env, arguments[1]),
-                                      [opened] { uv_async_send(&opened->wake); });
+  auto binding = std::make_unique<DiskBinding>();
+  DiskBinding* const opened = binding.get();
+  binding->env = env;
+  binding->disk = std::make_unique<Disk>(string_of(env, arguments[0]), string_of(env, arguments[1]),
+                                         [opened] { uv_async_send(&opened->wake); });
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "diskOpen");
-  if (const int error = uv_async_init(loop, &door->wake, on_wake); error != 0) {
+  if (const int error = uv_async_init(loop, &binding->wake, on_wake); error != 0) {
     return number(env, -error);
   }
-  door->wake.data = opened;
-  uv_unref(reinterpret_cast<uv_handle_t*>(&door->wake));
-  must(napi_create_reference(env, arguments[2], 1, &door->results), "diskOpen");
-  must(napi_create_reference(env, arguments[3], 1, &door->deliver), "diskOpen");
+  binding->wake.data = opened;
+  uv_unref(reinterpret_cast<uv_handle_t*>(&binding->wake));
+  must(napi_create_reference(env, arguments[2], 1, &binding->results), "diskOpen");
+  must(napi_create_reference(env, arguments[3], 1, &binding->deliver), "diskOpen");
   napi_value name = nullptr;
   must(napi_create_string_utf8(env, "apex-disk", NAPI_AUTO_LENGTH, &name), "diskOpen");
-  must(napi_async_init(env, nullptr, name, &door->context), "diskOpen");
+  must(napi_async_init(env, nullptr, name, &binding->context), "diskOpen");
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_door(*static_cast<DiskDoor*>(data));
+             close_binding(*static_cast<DiskBinding*>(data));
            },
-           opened, &door->cleanup),
+           opened, &binding->cleanup),
        "diskOpen");
-  door.release();
+  binding.release();
   if (const int error = opened->disk->start(); error != 0) {
-    close_door(*opened);
+    close_binding(*opened);
     return number(env, error);
   }
   napi_value handle = nullptr;
@@ -274,38 +274,38 @@ napi_value disk_open(napi_env env, napi_callback_info info) {
 
 napi_value disk_submit(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "diskSubmit");
-  DiskDoor& door = door_of(env, arguments[0]);
+  DiskBinding& binding = binding_of(env, arguments[0]);
   std::vector<std::unique_ptr<Operation>> operations;
   Cursor cursor(env, arguments[1]);
   while (cursor.has_more()) operations.push_back(read_operation(cursor));
-  if (door.in_flight == 0) uv_ref(reinterpret_cast<uv_handle_t*>(&door.wake));
-  door.in_flight += operations.size();
-  door.disk->submit(std::move(operations));
+  if (binding.in_flight == 0) uv_ref(reinterpret_cast<uv_handle_t*>(&binding.wake));
+  binding.in_flight += operations.size();
+  binding.disk->submit(std::move(operations));
   return nullptr;
 }
 
 napi_value disk_free_bytes(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskFreeBytes");
-  return number(env, static_cast<double>(door_of(env, arguments[0]).disk->free_bytes()));
+  return number(env, static_cast<double>(binding_of(env, arguments[0]).disk->free_bytes()));
 }
 
 napi_value disk_direct_writes(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskDirectWrites");
-  return number(env, static_cast<double>(door_of(env, arguments[0]).disk->direct_writes()));
+  return number(env, static_cast<double>(binding_of(env, arguments[0]).disk->direct_writes()));
 }
 
 napi_value disk_is_up(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskIsUp");
-  return number(env, door_of(env, arguments[0]).disk->is_up() ? 1 : 0);
+  return number(env, binding_of(env, arguments[0]).disk->is_up() ? 1 : 0);
 }
 
 napi_value disk_close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "diskClose");
-  DiskDoor& door = door_of(env, arguments[0]);
-  must(napi_delete_reference(env, door.results), "diskClose");
-  must(napi_delete_reference(env, door.deliver), "diskClose");
-  must(napi_async_destroy(env, door.context), "diskClose");
-  close_door(door);
+  DiskBinding& binding = binding_of(env, arguments[0]);
+  must(napi_delete_reference(env, binding.results), "diskClose");
+  must(napi_delete_reference(env, binding.deliver), "diskClose");
+  must(napi_async_destroy(env, binding.context), "diskClose");
+  close_binding(binding);
   return nullptr;
 }
 

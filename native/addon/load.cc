@@ -1,17 +1,16 @@
-// native/load for JavaScript: a benchmark's load on threads of its own
-// (src/cli/bench/native-run.ts).
+// The binding of native/load: a threaded load generator (src/cli/bench/native-run.ts).
 //
-//   loadStart(plan, shares, hosts, onEnd)  → a handle, or the number of an error
-//   loadAnswered(handle)                   requests that have found their end so far
-//   loadRead(handle, into)                 → texts; once, when `onEnd` has been called
-//   loadClose(handle)                      ends what still runs; `onEnd` is not called any more
+//   loadStart(plan, shares, hosts, onEnd)  → a handle, or an errno
+//   loadAnswered(handle)                   requests completed so far
+//   loadRead(handle, into)                 → texts; call once, after `onEnd`
+//   loadClose(handle)                      stops the load; `onEnd` is no longer called
 //
-// 1. `plan` is a Float64Array of kPlanNumbers, `shares` one of kShareNumbers a share, `hosts` an
-//    array with an IP address a share; the tables are at `plan_of` and `shares_of`.
+// 1. `plan` is a Float64Array of kPlanNumbers. `shares` has kShareNumbers per share, and `hosts`
+//    one IP address per share. See `plan_of` and `shares_of` for the layouts.
 // 2. `into` is a Float64Array: seconds, CPU seconds, threads, has begun; then for each operation
-//    misses, errors, total, maximum and the buckets. `texts` is flat: the complaint, then each
-//    reason for errors and how often it was seen.
-// 3. A load that nobody closed is stopped when its environment ends.
+//    misses, errors, total, maximum and the buckets. `texts` is flat: the fatal error, then each
+//    error reason with its count.
+// 3. A load that is still open is stopped when its environment ends.
 #include "load/load.h"
 
 #include <uv.h>
@@ -21,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "addon/doors.h"
+#include "addon/bindings.h"
 #include "addon/napi.h"
 
 namespace apex::addon {
@@ -31,9 +30,9 @@ constexpr std::size_t kPlanNumbers = 16;
 constexpr std::size_t kShareNumbers = 5;
 constexpr std::size_t kHeadNumbers = 4;
 constexpr std::size_t kOperationNumbers = 4 + load::kBuckets;
-constexpr std::size_t kFindingNumbers = kHeadNumbers + load::kOperations * kOperationNumbers;
+constexpr std::size_t kResultNumbers = kHeadNumbers + load::kOperations * kOperationNumbers;
 
-struct LoadDoor {
+struct LoadBinding {
   napi_env env = nullptr;
   napi_ref on_end = nullptr;
   napi_async_context context = nullptr;
@@ -88,7 +87,7 @@ std::vector<load::Share> shares_of(napi_env env, Numbers rows, napi_value hosts)
     must(napi_get_value_string_utf8(env, host, text.data(), text.size(), &size), "loadStart");
     const auto port = static_cast<std::uint16_t>(row[1]);
     if (!net::parse_address({text.data(), size}, port, &share.address)) {
-      die("loadStart", "a host is no IP address");
+      die("loadStart", "a host is not an IP address");
     }
     share.number = static_cast<std::uint32_t>(row[0]);
     share.operations = static_cast<std::uint64_t>(row[2]);
@@ -100,17 +99,17 @@ std::vector<load::Share> shares_of(napi_env env, Numbers rows, napi_value hosts)
 }
 
 void on_wake(uv_async_t* handle) {
-  auto& door = *static_cast<LoadDoor*>(handle->data);
-  if (door.is_closed) return;
-  napi_env env = door.env;
+  auto& binding = *static_cast<LoadBinding*>(handle->data);
+  if (binding.is_closed) return;
+  napi_env env = binding.env;
   napi_handle_scope scope = nullptr;
   if (napi_open_handle_scope(env, &scope) != napi_ok) return;
   napi_value function = nullptr;
   napi_value global = nullptr;
-  must(napi_get_reference_value(env, door.on_end, &function), "on_wake");
+  must(napi_get_reference_value(env, binding.on_end, &function), "on_wake");
   must(napi_get_global(env, &global), "on_wake");
   const napi_status status =
-      napi_make_callback(env, door.context, global, function, 0, nullptr, nullptr);
+      napi_make_callback(env, binding.context, global, function, 0, nullptr, nullptr);
   if (status == napi_pending_exception) {
     napi_value error = nullptr;
     must(napi_get_and_clear_last_exception(env, &error), "on_wake");
@@ -119,57 +118,57 @@ void on_wake(uv_async_t* handle) {
   napi_close_handle_scope(env, scope);
 }
 
-// Ends the threads; the door itself goes when the loop has let go of the handle.
-void close_door(LoadDoor& door) {
-  if (door.is_closed) return;
-  door.is_closed = true;
-  door.load->stop();
-  uv_close(reinterpret_cast<uv_handle_t*>(&door.wake), [](uv_handle_t* handle) {
-    auto* const closed = static_cast<LoadDoor*>(handle->data);
+// Stops the threads. The binding is deleted once libuv has closed the handle.
+void close_binding(LoadBinding& binding) {
+  if (binding.is_closed) return;
+  binding.is_closed = true;
+  binding.load->stop();
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.wake), [](uv_handle_t* handle) {
+    auto* const closed = static_cast<LoadBinding*>(handle->data);
     napi_remove_async_cleanup_hook(closed->cleanup);
     delete closed;
   });
 }
 
-LoadDoor& door_of(napi_env env, napi_value handle) {
+LoadBinding& binding_of(napi_env env, napi_value handle) {
   void* data = nullptr;
-  must(napi_get_value_external(env, handle, &data), "door_of");
-  auto& door = *static_cast<LoadDoor*>(data);
-  if (door.is_closed) die("load", "used after it was closed");
-  return door;
+  must(napi_get_value_external(env, handle, &data), "binding_of");
+  auto& binding = *static_cast<LoadBinding*>(data);
+  if (binding.is_closed) die("load", "used after it was closed");
+  return binding;
 }
 
 napi_value load_start(napi_env env, napi_callback_info info) {
   const Arguments<4> arguments(env, info, "loadStart");
   const Numbers plan = numbers_of(env, arguments[0]);
-  if (plan.count != kPlanNumbers) die("loadStart", "a plan of another length");
-  auto door = std::make_unique<LoadDoor>();
-  LoadDoor* const opened = door.get();
+  if (plan.count != kPlanNumbers) die("loadStart", "wrong plan length");
+  auto binding = std::make_unique<LoadBinding>();
+  LoadBinding* const opened = binding.get();
   const auto threads = static_cast<std::size_t>(plan.data[kPlanNumbers - 1]);
-  door->env = env;
-  door->load = std::make_unique<load::Load>(
+  binding->env = env;
+  binding->load = std::make_unique<load::Load>(
       plan_of(plan.data), shares_of(env, numbers_of(env, arguments[1]), arguments[2]), threads,
       [opened] { uv_async_send(&opened->wake); });
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "loadStart");
-  if (const int error = uv_async_init(loop, &door->wake, on_wake); error != 0) {
+  if (const int error = uv_async_init(loop, &binding->wake, on_wake); error != 0) {
     return number(env, -error);
   }
-  door->wake.data = opened;
-  must(napi_create_reference(env, arguments[3], 1, &door->on_end), "loadStart");
+  binding->wake.data = opened;
+  must(napi_create_reference(env, arguments[3], 1, &binding->on_end), "loadStart");
   napi_value name = nullptr;
   must(napi_create_string_utf8(env, "apex-load", NAPI_AUTO_LENGTH, &name), "loadStart");
-  must(napi_async_init(env, nullptr, name, &door->context), "loadStart");
+  must(napi_async_init(env, nullptr, name, &binding->context), "loadStart");
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_door(*static_cast<LoadDoor*>(data));
+             close_binding(*static_cast<LoadBinding*>(data));
            },
-           opened, &door->cleanup),
+           opened, &binding->cleanup),
        "loadStart");
-  (void)door.release();
+  (void)binding.release();
   if (const int error = opened->load->start(); error != 0) {
-    close_door(*opened);
+    close_binding(*opened);
     return number(env, -error);
   }
   napi_value handle = nullptr;
@@ -179,18 +178,18 @@ napi_value load_start(napi_env env, napi_callback_info info) {
 
 napi_value load_answered(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "loadAnswered");
-  return number(env, static_cast<double>(door_of(env, arguments[0]).load->answered()));
+  return number(env, static_cast<double>(binding_of(env, arguments[0]).load->answered()));
 }
 
-void fill(const load::Finding& finding, double* into) {
-  *into++ = finding.seconds;
-  *into++ = finding.cpu_seconds;
-  *into++ = static_cast<double>(finding.threads);
-  *into++ = finding.has_begun ? 1 : 0;
+void fill(const load::Result& result, double* into) {
+  *into++ = result.seconds;
+  *into++ = result.cpu_seconds;
+  *into++ = static_cast<double>(result.threads);
+  *into++ = result.has_begun ? 1 : 0;
   for (std::size_t at = 0; at < load::kOperations; at++) {
-    const load::Histogram& latency = finding.tally.latencies[at];
-    *into++ = static_cast<double>(finding.tally.misses[at]);
-    *into++ = static_cast<double>(finding.tally.errors[at]);
+    const load::Histogram& latency = result.tally.latencies[at];
+    *into++ = static_cast<double>(result.tally.misses[at]);
+    *into++ = static_cast<double>(result.tally.errors[at]);
     *into++ = static_cast<double>(latency.total);
     *into++ = static_cast<double>(latency.maximum);
     for (const std::uint64_t count : latency.counts) *into++ = static_cast<double>(count);
@@ -199,10 +198,10 @@ void fill(const load::Finding& finding, double* into) {
 
 napi_value load_read(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "loadRead");
-  const load::Finding& finding = door_of(env, arguments[0]).load->finding();
+  const load::Result& result = binding_of(env, arguments[0]).load->result();
   const Numbers into = numbers_of(env, arguments[1]);
-  if (into.count != kFindingNumbers) die("loadRead", "room of another size");
-  fill(finding, into.data);
+  if (into.count != kResultNumbers) die("loadRead", "wrong result length");
+  fill(result, into.data);
   napi_value texts = nullptr;
   must(napi_create_array(env, &texts), "loadRead");
   std::uint32_t at = 0;
@@ -214,20 +213,20 @@ napi_value load_read(napi_env env, napi_callback_info info) {
     must(napi_create_string_utf8(env, text.data(), text.size(), &value), "loadRead");
     add(value);
   };
-  add_text(finding.complaint);
-  for (std::size_t reason = 0; reason < finding.tally.reasons_used; reason++) {
-    add_text(finding.tally.reasons[reason].name());
-    add(number(env, static_cast<double>(finding.tally.reasons[reason].times)));
+  add_text(result.failure);
+  for (std::size_t reason = 0; reason < result.tally.reasons_used; reason++) {
+    add_text(result.tally.reasons[reason].name());
+    add(number(env, static_cast<double>(result.tally.reasons[reason].times)));
   }
   return texts;
 }
 
 napi_value load_close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "loadClose");
-  LoadDoor& door = door_of(env, arguments[0]);
-  must(napi_delete_reference(env, door.on_end), "loadClose");
-  must(napi_async_destroy(env, door.context), "loadClose");
-  close_door(door);
+  LoadBinding& binding = binding_of(env, arguments[0]);
+  must(napi_delete_reference(env, binding.on_end), "loadClose");
+  must(napi_async_destroy(env, binding.context), "loadClose");
+  close_binding(binding);
   return nullptr;
 }
 

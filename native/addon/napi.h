@@ -1,7 +1,7 @@
-// The little of Node-API that every door of the addon needs.
+// Node-API helpers that all bindings share.
 //
-// Arguments are validated in TypeScript (src/runtime/native); a call that fails here is our own
-// bug, so it ends the process with a line that names it instead of throwing.
+// TypeScript validates the arguments (src/runtime/native). A call that fails here is our bug, so it
+// aborts the process with a message instead of throwing.
 #pragma once
 
 #include <node_api.h>

@@ -1,8 +1,8 @@
-// native/net for JavaScript: a poller driven from the event loop, through its epoll descriptor, or
-// one on a thread of its own, through its bell.
+// The binding of native/net. The event loop watches the poller's epoll descriptor or, if the poller
+// has its own thread, its notifier.
 //
-// 1. One call into JavaScript a wake-up, with the number of records in the tables; one call out of
-//    it a turn. The tables are arrays that JavaScript made and this side holds on to.
+// 1. One call into JavaScript per wake-up, with the number of records, and one call from it per
+//    turn. JavaScript allocates the tables, and this side keeps references to them.
 // 2. src/runtime/native/net-binding.ts describes each function. Errors are negative errnos.
 #include <uv.h>
 
@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "addon/doors.h"
+#include "addon/bindings.h"
 #include "addon/napi.h"
 #include "net/net_thread.h"
 #include "net/poller.h"
@@ -21,7 +21,7 @@ namespace {
 constexpr std::size_t kConfigNumbers = 14;
 constexpr std::size_t kTables = 4;
 
-struct Driven {
+struct NetBinding {
   napi_env env = nullptr;
   std::unique_ptr<net::Net> poller;
   uv_poll_t watcher = {};
@@ -40,17 +40,17 @@ Item* items_of(napi_env env, napi_value value, std::size_t* count) {
   return static_cast<Item*>(data);
 }
 
-Driven& driven_of(napi_env env, napi_value value) {
+NetBinding& binding_of(napi_env env, napi_value value) {
   void* data = nullptr;
-  must(napi_get_value_external(env, value, &data), "driven_of");
-  return *static_cast<Driven*>(data);
+  must(napi_get_value_external(env, value, &data), "binding_of");
+  return *static_cast<NetBinding*>(data);
 }
 
-// Never null, for whoever asks what has been closed.
+// Aborts if the poller was closed.
 net::Net& poller_of(napi_env env, napi_value value) {
-  Driven& driven = driven_of(env, value);
-  if (driven.poller == nullptr) die("net", "used after it was closed");
-  return *driven.poller;
+  NetBinding& binding = binding_of(env, value);
+  if (binding.poller == nullptr) die("net", "used after it was closed");
+  return *binding.poller;
 }
 
 std::string text_of(napi_env env, napi_value value) {
@@ -84,34 +84,34 @@ net::PollerConfig config_of(const double* numbers) {
   return config;
 }
 
-// Everything that belongs to the environment goes with the watcher; the rest is already gone.
+// Frees the Node-API resources once the watcher has closed. The poller is already gone.
 void closed(uv_handle_t* handle) {
-  std::unique_ptr<Driven> driven(static_cast<Driven*>(handle->data));
-  for (napi_ref table : driven->tables) napi_delete_reference(driven->env, table);
-  napi_delete_reference(driven->env, driven->on_batch);
-  napi_async_destroy(driven->env, driven->context);
-  napi_remove_async_cleanup_hook(driven->cleanup);
+  std::unique_ptr<NetBinding> binding(static_cast<NetBinding*>(handle->data));
+  for (napi_ref table : binding->tables) napi_delete_reference(binding->env, table);
+  napi_delete_reference(binding->env, binding->on_batch);
+  napi_async_destroy(binding->env, binding->context);
+  napi_remove_async_cleanup_hook(binding->cleanup);
 }
 
-void close_driven(Driven& driven) {
-  if (driven.is_closing) return;
-  driven.is_closing = true;
-  uv_poll_stop(&driven.watcher);
-  driven.poller.reset();
-  uv_close(reinterpret_cast<uv_handle_t*>(&driven.watcher), closed);
+void close_binding(NetBinding& binding) {
+  if (binding.is_closing) return;
+  binding.is_closing = true;
+  uv_poll_stop(&binding.watcher);
+  binding.poller.reset();
+  uv_close(reinterpret_cast<uv_handle_t*>(&binding.watcher), closed);
 }
 
-void call_back(Driven& driven, std::size_t count) {
-  napi_env env = driven.env;
+void call_back(NetBinding& binding, std::size_t count) {
+  napi_env env = binding.env;
   napi_handle_scope scope = nullptr;
   must(napi_open_handle_scope(env, &scope), "call_back");
   napi_value function = nullptr;
   napi_value receiver = nullptr;
-  must(napi_get_reference_value(env, driven.on_batch, &function), "call_back");
+  must(napi_get_reference_value(env, binding.on_batch, &function), "call_back");
   must(napi_get_global(env, &receiver), "call_back");
   napi_value argument = number(env, static_cast<double>(count));
   const napi_status status =
-      napi_make_callback(env, driven.context, receiver, function, 1, &argument, nullptr);
+      napi_make_callback(env, binding.context, receiver, function, 1, &argument, nullptr);
   if (status == napi_pending_exception) {
     napi_value error = nullptr;
     must(napi_get_and_clear_last_exception(env, &error), "call_back");
@@ -121,11 +121,11 @@ void call_back(Driven& driven, std::size_t count) {
 }
 
 void ready(uv_poll_t* watcher, int status, int) {
-  Driven& driven = *static_cast<Driven*>(watcher->data);
+  NetBinding& binding = *static_cast<NetBinding*>(watcher->data);
   if (status < 0) die("net", "the poller's descriptor cannot be watched");
-  const std::size_t count = driven.poller->poll();
-  // One that is ending is over when no connection is left, of which no record need tell.
-  if (count > 0 || driven.is_ending) call_back(driven, count);
+  const std::size_t count = binding.poller->poll();
+  // During shutdown the last connection may close without a record.
+  if (count > 0 || binding.is_ending) call_back(binding, count);
 }
 
 int open_net(const net::PollerConfig& config, const net::Tables& tables, bool is_threaded,
@@ -143,7 +143,7 @@ napi_value open(napi_env env, napi_callback_info info) {
   const Arguments<7> arguments(env, info, "net.open");
   std::size_t count = 0;
   const double* numbers = items_of<double>(env, arguments[0], &count);
-  if (count != kConfigNumbers) die("net.open", "a config of another length");
+  if (count != kConfigNumbers) die("net.open", "wrong config length");
   net::Tables tables = {};
   tables.records = items_of<double>(env, arguments[1], &count);
   tables.records_max = count / net::kRecordDoubles;
@@ -151,42 +151,42 @@ napi_value open(napi_env env, napi_callback_info info) {
   tables.orders = items_of<double>(env, arguments[3], &count);
   tables.orders_max = count / net::kRecordDoubles;
   tables.out_bytes = items_of<std::uint8_t>(env, arguments[4], &tables.out_bytes_max);
-  auto driven = std::make_unique<Driven>();
+  auto binding = std::make_unique<NetBinding>();
   const bool is_threaded = is_true(env, arguments[6]);
-  const int error = open_net(config_of(numbers), tables, is_threaded, &driven->poller);
+  const int error = open_net(config_of(numbers), tables, is_threaded, &binding->poller);
   if (error != 0) return number(env, error);
 
-  driven->env = env;
+  binding->env = env;
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "net.open");
-  if (uv_poll_init(loop, &driven->watcher, driven->poller->fd()) != 0) {
+  if (uv_poll_init(loop, &binding->watcher, binding->poller->fd()) != 0) {
     die("net.open", "the poller's descriptor cannot be watched");
   }
-  driven->watcher.data = driven.get();
+  binding->watcher.data = binding.get();
   for (std::size_t at = 0; at < kTables; at++) {
-    must(napi_create_reference(env, arguments[at + 1], 1, &driven->tables[at]), "net.open");
+    must(napi_create_reference(env, arguments[at + 1], 1, &binding->tables[at]), "net.open");
   }
-  must(napi_create_reference(env, arguments[5], 1, &driven->on_batch), "net.open");
+  must(napi_create_reference(env, arguments[5], 1, &binding->on_batch), "net.open");
   napi_value name = nullptr;
   must(napi_create_string_utf8(env, "apex.net", NAPI_AUTO_LENGTH, &name), "net.open");
-  must(napi_async_init(env, nullptr, name, &driven->context), "net.open");
+  must(napi_async_init(env, nullptr, name, &binding->context), "net.open");
   must(napi_add_async_cleanup_hook(
            env,
            [](napi_async_cleanup_hook_handle, void* data) {
-             close_driven(*static_cast<Driven*>(data));
+             close_binding(*static_cast<NetBinding*>(data));
            },
-           driven.get(), &driven->cleanup),
+           binding.get(), &binding->cleanup),
        "net.open");
-  uv_poll_start(&driven->watcher, UV_READABLE, ready);
+  uv_poll_start(&binding->watcher, UV_READABLE, ready);
   napi_value handle = nullptr;
-  must(napi_create_external(env, driven.release(), nullptr, nullptr, &handle), "net.open");
+  must(napi_create_external(env, binding.release(), nullptr, nullptr, &handle), "net.open");
   return handle;
 }
 
-// The poller is gone afterwards: whoever closes it lets go of the handle.
+// Destroys the poller. The caller must drop the handle.
 napi_value close(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.close");
-  close_driven(driven_of(env, arguments[0]));
+  close_binding(binding_of(env, arguments[0]));
   return nullptr;
 }
 
@@ -196,8 +196,8 @@ napi_value start(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
-net::DoorName door_of(napi_env env, napi_value value) {
-  return static_cast<net::DoorName>(number_of(env, value));
+net::ListenerName listener_of(napi_env env, napi_value value) {
+  return static_cast<net::ListenerName>(number_of(env, value));
 }
 
 bool address_of(napi_env env, napi_value ip, napi_value port, net::Address* address) {
@@ -205,25 +205,26 @@ bool address_of(napi_env env, napi_value ip, napi_value port, net::Address* addr
   return net::parse_address(text_of(env, ip), number, address);
 }
 
-// openDoor(poller, door, ip, port, mayBePeer) → the port, or a negative errno
-napi_value open_door(napi_env env, napi_callback_info info) {
-  const Arguments<5> arguments(env, info, "net.openDoor");
+// openListener(poller, listener, ip, port, mayBePeer) → the port, or a negative errno
+napi_value open_listener(napi_env env, napi_callback_info info) {
+  const Arguments<5> arguments(env, info, "net.openListener");
   net::Address address;
   if (!address_of(env, arguments[2], arguments[3], &address)) return number(env, -EINVAL);
   net::Net& poller = poller_of(env, arguments[0]);
   const bool may_be_peer = is_true(env, arguments[4]);
-  return number(env, poller.open_door(door_of(env, arguments[1]), address, may_be_peer));
+  return number(env, poller.open_listener(listener_of(env, arguments[1]), address, may_be_peer));
 }
 
-napi_value close_door(napi_env env, napi_callback_info info) {
-  const Arguments<2> arguments(env, info, "net.closeDoor");
-  poller_of(env, arguments[0]).close_door(door_of(env, arguments[1]));
+napi_value close_listener(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info, "net.closeListener");
+  poller_of(env, arguments[0]).close_listener(listener_of(env, arguments[1]));
   return nullptr;
 }
 
-napi_value is_door_open(napi_env env, napi_callback_info info) {
-  const Arguments<2> arguments(env, info, "net.isDoorOpen");
-  return boolean(env, poller_of(env, arguments[0]).is_door_open(door_of(env, arguments[1])));
+napi_value is_listener_open(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info, "net.isListenerOpen");
+  return boolean(env,
+                 poller_of(env, arguments[0]).is_listener_open(listener_of(env, arguments[1])));
 }
 
 // openGossip(poller, ip, port) → the port, or a negative errno
@@ -255,7 +256,7 @@ napi_value set_target(napi_env env, napi_callback_info info) {
   return number(env, 0);
 }
 
-// isUp(poller): whether whoever moves the bytes still does
+// isUp(poller) → whether its thread still runs
 napi_value is_up(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.isUp");
   return boolean(env, poller_of(env, arguments[0]).is_up());
@@ -277,12 +278,12 @@ napi_value release(napi_env env, napi_callback_info info) {
 // shutDown(poller, flush)
 napi_value shut_down(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "net.shutDown");
-  driven_of(env, arguments[0]).is_ending = true;
+  binding_of(env, arguments[0]).is_ending = true;
   poller_of(env, arguments[0]).shut_down(is_true(env, arguments[1]));
   return nullptr;
 }
 
-// stats(poller, into): what it has counted, in the order of net-binding.ts
+// stats(poller, into): writes the counters in the order of net-binding.ts
 napi_value stats(napi_env env, napi_callback_info info) {
   const Arguments<2> arguments(env, info, "net.stats");
   const net::NetStats counted = poller_of(env, arguments[0]).stats();
@@ -292,7 +293,7 @@ napi_value stats(napi_env env, napi_callback_info info) {
                                                counted.refused,           counted.accept_pauses,
                                                counted.queues_overflowed, counted.datagrams_sent,
                                                counted.datagrams_dropped};
-  if (count != values.size()) die("net.stats", "a table of another length");
+  if (count != values.size()) die("net.stats", "wrong table length");
   for (std::size_t at = 0; at < count; at++) into[at] = static_cast<double>(values[at]);
   return nullptr;
 }
@@ -305,9 +306,9 @@ void register_net(napi_env env, napi_value exports) {
   set_function(env, net, "open", open);
   set_function(env, net, "close", close);
   set_function(env, net, "start", start);
-  set_function(env, net, "openDoor", open_door);
-  set_function(env, net, "closeDoor", close_door);
-  set_function(env, net, "isDoorOpen", is_door_open);
+  set_function(env, net, "openListener", open_listener);
+  set_function(env, net, "closeListener", close_listener);
+  set_function(env, net, "isListenerOpen", is_listener_open);
   set_function(env, net, "openGossip", open_gossip);
   set_function(env, net, "closeGossip", close_gossip);
   set_function(env, net, "isGossipOpen", is_gossip_open);

@@ -1,5 +1,5 @@
-# The addon is the one part that sees Node. Its headers come with the npm package `node`; where that
-# is not installed, from beside the `node` on the path. Nothing is downloaded.
+# Only the addon depends on Node. The headers come from the npm package `node` or, without it,
+# from the installation of the `node` on the PATH. Nothing is downloaded.
 set(APEX_ROOT ${CMAKE_CURRENT_SOURCE_DIR}/..)
 file(GLOB APEX_NODE_PACKAGES
      ${APEX_ROOT}/node_modules/node/node_modules/node-*/include/node

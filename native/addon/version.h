@@ -1,5 +1,5 @@
-// What the addon and src/runtime/native/load.ts agree upon. It rises with every change of a
-// function that crosses the border: an addon of another number is not used.
+// Must match src/runtime/native/load.ts, which rejects any other version. Raise it with every
+// change to an exported function.
 #pragma once
 
-inline constexpr int kAddonVersion = 11;
+inline constexpr int kAddonVersion = 12;

@@ -1,8 +1,8 @@
 // Slicing-by-8 tables, and SSE 4.2's crc32 on x86-64.
 //
-// The instruction takes three cycles and one can start each cycle, so one chain of them reaches a
-// third of what the processor can do: 8 bytes in three cycles, 10 GB/s at 4 GHz, and memory is not
-// much faster. Three chains and their join were left out for that.
+// The instruction has a latency of three cycles and a throughput of one per cycle. One chain so
+// reaches a third of the peak: 8 bytes in three cycles, 10 GB/s at 4 GHz. Memory is not much
+// faster, so three interleaved chains are not worth it.
 #include "base/crc32c.h"
 
 #include <array>

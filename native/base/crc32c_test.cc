@@ -31,7 +31,7 @@ std::uint32_t bitwise(const std::uint8_t* data, std::size_t size, std::uint32_t 
 
 }  // namespace
 
-TEST("the CRC of the published vectors (RFC 3720, B.4) is the published one") {
+TEST("the CRC matches the published vectors (RFC 3720, B.4)") {
   std::uint8_t bytes[32] = {};
   CHECK_EQUAL(crc32c(bytes, 32), 0x8a9136aaU);
   std::memset(bytes, 0xff, 32);
@@ -56,7 +56,7 @@ TEST("table and instruction equal the bitwise definition at every length and off
   }
 }
 
-TEST("a CRC goes on where another ended") {
+TEST("a CRC can continue from an earlier one") {
   const auto bytes = pattern(4096);
   for (std::size_t cut = 0; cut <= bytes.size(); cut += 61) {
     const std::uint32_t first = crc32c(bytes.data(), cut);

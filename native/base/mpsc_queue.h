@@ -1,11 +1,11 @@
-// An unbounded queue of intrusive nodes: any thread pushes, one thread takes all, without locks.
+// An unbounded, lock-free queue of intrusive nodes: any thread pushes, one thread takes all.
 //
-// A stack that is taken whole and turned over. `push` publishes with release that the node and what
-// it points to are complete; `take_all` acquires all of that with one exchange. Nothing is ever
-// popped alone, so a node that comes back at the same address (ABA) harms nobody.
+// It is a stack that is taken whole and reversed. `push` publishes a node with release ordering,
+// and `take_all` acquires all nodes with one exchange. Nodes are never popped singly, so there is
+// no ABA problem.
 //
-// `push` answers whether the queue was empty: whoever filled it wakes the consumer, nobody else
-// does. So a batch costs one wake-up however many producers there are.
+// `push` returns whether the queue was empty. Only that producer wakes the consumer, so a batch
+// costs one wake-up however many producers there are.
 #pragma once
 
 #include <atomic>
@@ -14,7 +14,7 @@
 
 namespace apex::base {
 
-// What an item in the queue derives its link from.
+// The base class of queue items.
 struct MpscNode {
   MpscNode* next = nullptr;
 };

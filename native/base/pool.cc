@@ -14,7 +14,7 @@ constexpr std::uint32_t from_of(std::uint64_t rows) {
 }
 constexpr std::uint32_t to_of(std::uint64_t rows) { return static_cast<std::uint32_t>(rows); }
 
-// Whoever shares is the last of the participants.
+// The thread that calls `share` uses the last range.
 constexpr std::size_t kSharer = Pool::kThreadsMax;
 
 }  // namespace
@@ -60,7 +60,7 @@ void Pool::share_rows(std::uint32_t count, std::uint32_t piece, Task task) {
   for (std::uint32_t left = rows_left_.load(); left > 0; left = rows_left_.load()) {
     rows_left_.wait(left);
   }
-  // Who has come in by now must be out again before the task is another one; nobody else comes in.
+  // Admit no more workers, and wait for the active ones to leave before the task can change.
   turn_.fetch_add(1);
   for (std::uint32_t inside = inside_.load(); inside > 0; inside = inside_.load()) {
     inside_.wait(inside);
@@ -73,7 +73,7 @@ void Pool::serve(std::size_t self) {
   while (!is_over_.load()) {
     turn_.wait(seen);
     inside_.fetch_add(1);
-    // Only now: what is shared cannot end from here on.
+    // Read after the increment: from here on the task cannot end.
     seen = turn_.load();
     if (seen % 2 == 1) take_part(self);
     inside_.fetch_sub(1);
@@ -87,13 +87,13 @@ void Pool::take_part(std::size_t self) {
   do {
     while (take(self, &from, &to)) {
       task_.call(task_.context, from, to);
-      // What was done to these rows is seen by whoever sees that none are left.
+      // A thread that sees zero rows left also sees the results for these rows.
       if (rows_left_.fetch_sub(to - from) == to - from) rows_left_.notify_all();
     }
   } while (steal(self));
 }
 
-// A piece off the front of the own range.
+// Takes a piece from the front of this thread's range.
 bool Pool::take(std::size_t self, std::uint32_t* from, std::uint32_t* to) {
   std::atomic<std::uint64_t>& own = ranges_[self].rows;
   std::uint64_t rows = own.load(std::memory_order_relaxed);
@@ -105,7 +105,7 @@ bool Pool::take(std::size_t self, std::uint32_t* from, std::uint32_t* to) {
   return false;
 }
 
-// The back half of somebody's range becomes the own one, which is empty and so nobody else's aim.
+// Steals the back half of another range. Our own is empty, so no other thread modifies it.
 bool Pool::steal(std::size_t self) {
   for (std::size_t step = 1; step < ranges_.size(); step++) {
     std::atomic<std::uint64_t>& other = ranges_[(self + step) % ranges_.size()].rows;
@@ -121,7 +121,7 @@ bool Pool::steal(std::size_t self) {
   return false;
 }
 
-// Never ended: its threads sleep, and a process that ends does not wait for them.
+// Never destroyed: its threads sleep, and process exit does not wait for them.
 Pool& shared_pool() {
   static Pool* const pool = new Pool(std::max(1U, std::thread::hardware_concurrency()) - 1);
   return *pool;

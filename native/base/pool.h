@@ -1,13 +1,12 @@
-// Threads that share out work on frozen bytes: checksums of many ranges at once. They decide
-// nothing and touch nothing that anybody writes; whoever shares waits, and works too, until all is
-// done.
+// A work-stealing pool for read-only work, such as checksums of many ranges. Its threads decide
+// nothing and read nothing that changes. The caller works too, and waits until all is done.
 //
-// Rows 0 … count-1 are dealt out in equal ranges. Everybody takes pieces off the front of its own
-// range; whoever has none left steals the back half of another's. A range is one atomic word, so
-// nothing is ever in two hands: Blumofe and Leiserson, "Scheduling Multithreaded Computations by
-// Work Stealing" (1999), with ranges in place of a deque of tasks.
+// Rows 0 … count-1 are split into equal ranges. Each thread takes pieces from the front of its
+// range, then steals the back half of another. A range is one atomic word, so no row is taken
+// twice. See Blumofe and Leiserson, "Scheduling Multithreaded Computations by Work Stealing"
+// (1999), with ranges in place of a deque of tasks.
 //
-// A thread that is not there is not missed: its range is stolen whole.
+// If a thread does not run, the others steal its whole range.
 #pragma once
 
 #include <array>
@@ -24,15 +23,14 @@ class Pool final {
  public:
   static constexpr std::size_t kThreadsMax = 7;
 
-  // Starts `threads`, or as many as the machine lets it.
+  // Starts `threads` threads, or as many as the system allows.
   explicit Pool(std::size_t threads);
   Pool(const Pool&) = delete;
   Pool& operator=(const Pool&) = delete;
   ~Pool();
 
-  // Calls `work(from, to)` for pieces of at most `piece` rows that together are [0, count), here
-  // and on the pool's threads, and returns when all have been done. Who comes while somebody else
-  // shares does everything by itself.
+  // Calls `work(from, to)` for pieces of at most `piece` rows that cover [0, count), on this thread
+  // and the pool's. Returns when all are done. If the pool is busy, the caller does all the work.
   template <typename Work>
   void share(std::uint32_t count, std::uint32_t piece, const Work& work) {
     const auto call = [](const void* context, std::uint32_t from, std::uint32_t to) {
@@ -49,8 +47,7 @@ class Pool final {
     const void* context;
   };
 
-  // First row in the upper half, the row behind the last one in the lower: equal when there is
-  // none.
+  // [from, to), with `from` in the upper 32 bits. Empty when both are equal.
   struct alignas(kCacheLineBytes) Range {
     std::atomic<std::uint64_t> rows{0};
   };
@@ -66,7 +63,7 @@ class Pool final {
   std::size_t started_ = 0;
   Task task_{};
   std::uint32_t piece_ = 1;
-  // Odd: something is shared; grows by one when that begins and when it ends.
+  // Incremented when a task starts and when it ends, so it is odd while one runs.
   alignas(kCacheLineBytes) std::atomic<std::uint32_t> turn_{0};
   alignas(kCacheLineBytes) std::atomic<std::uint32_t> rows_left_{0};
   alignas(kCacheLineBytes) std::atomic<std::uint32_t> inside_{0};
@@ -74,7 +71,7 @@ class Pool final {
   std::atomic<bool> is_over_{false};
 };
 
-// The process's own: a thread for every processor but one, started when it is first asked for.
+// The process-wide pool: a thread for every processor but one, started on first use.
 Pool& shared_pool();
 
 }  // namespace apex::base

@@ -38,7 +38,7 @@ TEST("every row is worked on once, whatever the numbers") {
   }
 }
 
-TEST("what is shared one after another stays apart") {
+TEST("consecutive tasks do not mix") {
   Pool pool(3);
   std::uint64_t sum = 0;
   for (std::uint32_t round = 0; round < 20'000; round++) {
@@ -51,12 +51,12 @@ TEST("what is shared one after another stays apart") {
   CHECK(sum > 0);
 }
 
-TEST("whoever is done helps whoever is not") {
+TEST("an idle thread steals from a busy one") {
   Pool pool(1);
   if (pool.threads() == 0) return;
   std::mutex mutex;
   std::set<std::thread::id> workers;
-  // The sharer's own half is slow: the other thread takes of it when its own is done.
+  // The caller's half is slow, so the other thread steals from it.
   std::atomic<int> elsewhere{0};
   const std::thread::id here = std::this_thread::get_id();
   pool.share(64, 1, [&](std::uint32_t from, std::uint32_t) {
@@ -70,7 +70,7 @@ TEST("whoever is done helps whoever is not") {
   CHECK(elsewhere.load() > 0);
 }
 
-TEST("who comes while somebody shares works alone") {
+TEST("a caller works alone while the pool is busy") {
   Pool pool(2);
   std::vector<int> inner(100, 0);
   pool.share(8, 1, [&](std::uint32_t from, std::uint32_t) {

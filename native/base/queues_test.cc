@@ -1,4 +1,4 @@
-// Threads against each other: to be run under TSan too.
+// Concurrency tests. Run them under TSan too.
 #include <sched.h>
 
 #include <memory>
@@ -29,7 +29,7 @@ TEST("a ring is full at its capacity, empty at first, and keeps the order") {
   }
 }
 
-TEST("what a full ring refuses stays with its owner") {
+TEST("a full ring leaves the refused item with the caller") {
   SpscRing<std::unique_ptr<int>> ring(1);
   CHECK(ring.push(std::make_unique<int>(1)));
   auto refused = std::make_unique<int>(2);
@@ -66,7 +66,7 @@ struct Item : MpscNode {
 
 }  // namespace
 
-TEST("only the push that fills an empty queue says so, and all comes out oldest first") {
+TEST("only a push to an empty queue returns true, and items come out oldest first") {
   MpscQueue queue;
   CHECK(queue.take_all() == nullptr);
   Item items[3];

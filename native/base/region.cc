@@ -20,7 +20,7 @@ void* map(std::size_t bytes) {
 
 void* map_region(std::size_t bytes) {
   if (bytes < kHugeBytes) return map(bytes);
-  // A huge page lies at a multiple of its size: map more than wanted, give back what juts out.
+  // Huge pages must be aligned, so map extra and unmap the excess.
   const std::size_t mapped = bytes + kHugeBytes;
   auto* const outer = static_cast<std::uint8_t*>(map(mapped));
   if (outer == nullptr) return nullptr;
@@ -28,7 +28,7 @@ void* map_region(std::size_t bytes) {
   const std::size_t before = (kHugeBytes - address % kHugeBytes) % kHugeBytes;
   std::uint8_t* const start = outer + before;
   if (before > 0) ::munmap(outer, before);
-  // To whole pages: the end of a mapping may lie within one.
+  // Round up to whole pages.
   const std::size_t used = (bytes + 4095) / 4096 * 4096;
   if (mapped - before > used) ::munmap(start + used, mapped - before - used);
   ::madvise(start, used, MADV_HUGEPAGE);

@@ -1,7 +1,7 @@
-// Large zeroed memory for slabs, straight from the kernel and back to it.
+// Large zeroed memory regions for slabs, mapped directly from the kernel.
 //
-// Huge pages are asked for (MADV_HUGEPAGE): a table that is looked up at random misses the TLB at
-// nearly every step with pages of 4 KiB. It is advice; where the kernel has none, pages are small.
+// They request huge pages (MADV_HUGEPAGE), because with 4 KiB pages nearly every random table
+// lookup misses the TLB. The kernel may still use small pages.
 #pragma once
 
 #include <cstddef>

@@ -23,7 +23,7 @@ TEST("a region is zeroed, writable to its last byte, and aligned where that matt
   }
 }
 
-TEST("what the machine does not have is refused, not promised") {
+TEST("a region larger than the available memory is refused") {
   CHECK(map_region(std::size_t{1} << 60) == nullptr);
 }
 

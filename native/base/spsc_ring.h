@@ -1,12 +1,11 @@
-// A bounded ring for one producer thread and one consumer thread, without locks.
+// A bounded, lock-free ring for one producer thread and one consumer thread.
 //
 //      tail_ (consumer)        head_ (producer)
 //        ▼                       ▼
 //   [ . | A | B | C | D | E | F | . | . ]        positions only rise; a slot is position & mask
 //
-// What each store publishes: `head_` with release, that the slots before it are filled; `tail_`
-// with release, that the slots before it are free again. Each side keeps the last position it saw
-// of the other, and reads the shared one only when that says full or empty.
+// A release store to `head_` publishes filled slots, and one to `tail_` publishes free slots. Each
+// side caches the other's position, and reloads it only when the ring seems full or empty.
 #pragma once
 
 #include <atomic>

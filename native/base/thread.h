@@ -1,5 +1,5 @@
-// A named thread that is joined with its owner. Unlike std::thread it can fail to start without an
-// exception, and it takes no signals: those are for the thread that runs JavaScript.
+// A named thread that is joined on destruction. Unlike std::thread, it can fail to start without an
+// exception. It blocks all signals, which are for the JavaScript thread.
 #pragma once
 
 #include <pthread.h>
@@ -34,7 +34,7 @@ class Thread final {
     return 0;
   }
 
-  // Whether it is over, as none of ours should be before it is told to. By the owner only.
+  // Whether the thread has exited, which none should do unasked. Only the owner calls this.
   bool has_ended() {
     if (is_started_ && pthread_tryjoin_np(thread_, nullptr) == 0) is_started_ = false;
     return !is_started_;

@@ -1,4 +1,4 @@
-// Wakes a thread that sleeps in poll or epoll: an eventfd, one write a batch.
+// Wakes a thread that sleeps in poll or epoll: an eventfd, one write per batch.
 #pragma once
 
 #include "base/unique_fd.h"
@@ -9,11 +9,11 @@ class Wakeup final {
  public:
   // 0, or errno. Until it succeeded the other functions do nothing.
   int open();
-  // Readable while somebody has called and nobody has cleared.
+  // Readable from `call` until `clear`.
   int fd() const { return fd_.get(); }
   // From any thread, any number of times.
   void call();
-  // By the sleeper, before it looks at what it was woken for: what comes later calls again.
+  // The sleeper calls this before it looks for work, so that later work wakes it again.
   void clear();
 
  private:

@@ -28,7 +28,7 @@ std::uint64_t read4(const std::uint8_t* at) {
   return word;
 }
 
-static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "words are read as they lie");
+static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "requires a little-endian CPU");
 
 }  // namespace
 

@@ -9,7 +9,7 @@
 
 using apex::base::wyhash;
 
-TEST("the hashes of the reference's strings are the reference's") {
+TEST("the hashes match the reference vectors") {
   CHECK_EQUAL(wyhash("", 0, 0), 0x93228a4de0eec5a2U);
   CHECK_EQUAL(wyhash("a", 1, 1), 0xc5bac3db178713c4U);
   CHECK_EQUAL(wyhash("abc", 3, 2), 0xa97f2f7b1d9b3314U);

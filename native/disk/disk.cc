@@ -15,7 +15,7 @@ bool is_durable_write(const Operation& operation) {
   return operation.kind == Kind::kWrite && operation.sync;
 }
 
-// The files whose order an operation takes part in.
+// The files on which an operation must wait for earlier ones.
 std::vector<const std::string*> names_of(const Operation& operation) {
   switch (operation.kind) {
     case Kind::kRename:
@@ -63,7 +63,7 @@ void Disk::submit(std::vector<std::unique_ptr<Operation>> operations) {
       ready++;
     }
   }
-  // Whoever is woken under the lock goes to sleep again at it.
+  // Notify outside the lock, or the woken worker would block on it.
   for (; ready > 0; ready--) has_work_.notify_one();
 }
 
@@ -107,7 +107,7 @@ Operation* Disk::next(std::unique_lock<std::mutex>& lock) {
     if (!is_refreshing_ && Clock::now() >= refresh_at_) {
       is_refreshing_ = true;
       lock.unlock();
-      // On failure the last word stands: free bytes are advice, writes have errors of their own.
+      // On failure keep the last value: it is only advisory, and writes report their own errors.
       refresh_free();
       lock.lock();
       is_refreshing_ = false;
@@ -130,7 +130,7 @@ Operation* Disk::next(std::unique_lock<std::mutex>& lock) {
   return nullptr;
 }
 
-// Lets what waited for this one run, and hands it back. Under the lock, but for the hand-over.
+// Unblocks the operations that waited for this one, and queues its completion. Needs the lock.
 void Disk::finish(std::unique_ptr<Operation> owned) {
   Operation* const operation = owned.release();
   if (!is_durable_write(*operation)) {

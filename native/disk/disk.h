@@ -1,19 +1,17 @@
 // The disk helper: a data directory served by threads, behind src/ports/disk.ts.
 //
-//   submit ─▶ lanes, one a file ─▶ ready: durable writes | the rest ─▶ workers ─▶ queue ─▶ take
+//   submit ─▶ lanes, one per file ─▶ ready: durable writes | the rest ─▶ workers ─▶ queue ─▶ take
 //
-// 1. Operations on one file run in the order of submission, one at a time; different files run side
-//    by side. A rename waits for, and holds up, both of its names.
-// 2. Every operation is performed exactly once and comes back exactly once, unless `stop` comes
-//    first: what has not begun by then is dropped.
-// 3. One worker at least is kept for durable writes, so that no zero-filling or snapshot ever
-//    stands before the log; and they are taken first.
-// 4. `wake` is called by a worker when completions wait that nobody has been called for yet: once a
-//    batch, however large.
-// 5. Free bytes are looked up by an idle worker, at least once a second.
+// 1. Operations on one file run one at a time, in submission order. Different files run in
+//    parallel. A rename waits for, and blocks, both of its names.
+// 2. Every operation runs and completes exactly once. `stop` drops those that have not started.
+// 3. Durable writes go first and have one worker reserved, so that zero-filling and snapshots never
+//    delay the log.
+// 4. A worker calls `wake` when the completion queue becomes non-empty: once per batch.
+// 5. An idle worker refreshes the free space at least once a second.
 //
-// Submissions cross by a mutex, not by a ring: with several workers somebody must decide who may
-// run what, and that is a few times a turn, never per request. Completions cross without locks.
+// Submissions use a mutex, not a ring, because several workers must agree on what may run. That
+// happens a few times per turn, never per request. Completions are lock-free.
 #pragma once
 
 #include <atomic>
@@ -41,12 +39,12 @@ class Disk final {
   Disk& operator=(const Disk&) = delete;
   ~Disk() { stop(); }
 
-  // 0, or errno: the directory cannot be asked for its room, or a thread does not start.
+  // Returns 0, or errno if statvfs fails or a thread does not start.
   int start();
-  // From one thread. Once stopped it drops what it is given.
+  // Call from one thread only. After `stop` it drops the operations.
   void submit(std::vector<std::unique_ptr<Operation>> operations);
-  // What has completed since, oldest first, linked by `next`; null when there is nothing. From one
-  // thread; the operations are the caller's to delete.
+  // New completions, oldest first, linked by `next`; null if there are none. Call from one thread
+  // only. The caller deletes them.
   Operation* take_completed();
   // Waits for what is running, and drops the rest.
   void stop();
@@ -76,7 +74,7 @@ class Disk final {
 
   std::mutex mutex_;
   std::condition_variable has_work_;
-  // The operations on each file that has any, first come first; the first may be running.
+  // Each file's pending operations, oldest first. The first may be running.
   std::unordered_map<std::string, Lane> lanes_;
   // May run now. Owned by `waiting_` until they do.
   std::deque<Operation*> durable_;

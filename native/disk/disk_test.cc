@@ -1,5 +1,4 @@
-// What the conformance suite cannot see from JavaScript: threads, handles, and which way a write
-// went.
+// What the conformance suite cannot see from JavaScript: threads, handles and write paths.
 #include "disk/disk.h"
 
 #include <algorithm>
@@ -38,7 +37,7 @@ int run(DiskUser& user, apex::disk::Operation operation) {
   return user.run(std::move(operation))->outcome.error;
 }
 
-// On a file system that knows it.
+// Whether the file system supports O_DIRECT.
 bool knows_direct(DiskUser& user) {
   const Bytes block = filled(4096, 1);
   CHECK_EQUAL(run(user, create("probe", 4096)), 0);
@@ -52,7 +51,7 @@ bool knows_direct(DiskUser& user) {
 
 }  // namespace
 
-TEST("whole blocks go past the page cache once all else in the file is synced, and not before") {
+TEST("whole blocks bypass the page cache only once the rest of the file is synced") {
   const Scratch scratch;
   DiskUser user(scratch.path());
   if (!knows_direct(user)) return;
@@ -79,7 +78,7 @@ TEST("whole blocks go past the page cache once all else in the file is synced, a
   CHECK_EQUAL(direct(), 3U);
 }
 
-TEST("what was written in either way is read in either way") {
+TEST("direct and buffered reads both see direct and buffered writes") {
   const Scratch scratch;
   DiskUser user(scratch.path());
   CHECK_EQUAL(run(user, create("a", 65536)), 0);
@@ -143,7 +142,7 @@ TEST("a list has plain files with their sizes: no folder, and not the lock") {
   CHECK_EQUAL(done->found_files[0].bytes, 12345U);
 }
 
-TEST("operations on one file keep their order, and a rename stands between those on its names") {
+TEST("operations on one file keep their order, and a rename orders both of its names") {
   const Scratch scratch;
   DiskUser user(scratch.path());
   const Bytes one = filled(4096, 1);
@@ -196,12 +195,12 @@ TEST("free bytes are known from the start, and threads are seen to be up") {
   user.disk().stop();
 }
 
-TEST("a directory that is not there is found out at the start") {
+TEST("a missing directory fails the start") {
   Disk disk("there/is/none", "LOCK", [] {});
   CHECK_EQUAL(disk.start(), ENOENT);
 }
 
-TEST("a stop in the middle of many operations ends, and loses no memory") {
+TEST("a stop during many operations returns and leaks no memory") {
   const Scratch scratch;
   const Bytes block = filled(4096, 1);
   for (int round = 0; round < 5; round++) {

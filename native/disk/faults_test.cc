@@ -1,5 +1,5 @@
-// The kernel's rarer answers, from this program's own pwrite, pwritev, pread, fdatasync and fstatvfs
-// (the linker's --wrap): what the disk makes of them. The real ones fail in scripts/native-faults.sh.
+// Tests rare kernel results by wrapping pwrite, pwritev, pread, fdatasync and fstatvfs (the
+// linker's --wrap). scripts/native-faults.sh makes the real calls fail.
 #include <pthread.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
@@ -34,11 +34,11 @@ struct Faults {
   std::atomic<int> read_error{0};
   std::atomic<int> sync_calls{0};
   std::atomic<bool> ends_thread{false};
-  // What is left of the disk; -1: what really is.
+  // The free space to report; -1: the real value.
   std::atomic<long> free_bytes{-1};
 };
 
-Faults faults;  // NOLINT: the wrappers have no other way to it
+Faults faults;  // NOLINT: the wrappers need a global
 
 void clear() {
   faults.interruptions = 0;
@@ -89,7 +89,7 @@ ssize_t __wrap_pwrite(int fd, const void* data, size_t size, off_t offset) {
 ssize_t __wrap_pwritev(int fd, const iovec* parts, int count, off_t offset) {
   if (interrupts() || fails(faults.write_error)) return -1;
   if (!faults.is_short.load()) return __real_pwritev(fd, parts, count, offset);
-  // Three bytes at a time, wherever the borders between the parts are.
+  // Three bytes at a time, across part boundaries.
   const size_t size = parts[0].iov_len < 3 ? parts[0].iov_len : 3;
   return __real_pwrite(fd, parts[0].iov_base, size, offset);
 }
@@ -149,7 +149,7 @@ struct Ground {
 
 }  // namespace
 
-TEST("an interrupted call is made again, whichever it is") {
+TEST("every interrupted call is retried") {
   Ground ground;
   const Bytes block(4096, 7);
   faults.interruptions = 3;
@@ -162,7 +162,7 @@ TEST("an interrupted call is made again, whichever it is") {
   CHECK(ground.content(4096, 4096) == block);
 }
 
-TEST("a short write goes on where it ended, in both ways; a short read too") {
+TEST("short writes continue on both write paths, and so do short reads") {
   Ground ground;
   faults.is_short = true;
   const Bytes blocks(16384, 7);
@@ -173,7 +173,7 @@ TEST("a short write goes on where it ended, in both ways; a short read too") {
   CHECK(ground.content(5, 100) == odd);
 }
 
-TEST("a file system without O_DIRECT is written to in the other way") {
+TEST("a file system without O_DIRECT gets buffered writes") {
   Ground ground;
   const Bytes block(4096, 7);
   faults.direct_error = EINVAL;
@@ -184,7 +184,7 @@ TEST("a file system without O_DIRECT is written to in the other way") {
   CHECK(ground.content(8192, 4096) == block);
 }
 
-TEST("a failed sync is passed on, is not tried again, and no later one is tried either") {
+TEST("a failed sync is reported and not retried, and no later sync is attempted") {
   Ground ground;
   faults.sync_error = EIO;
   CHECK_EQUAL(ground.run(write("a", 10, Bytes(5, 8), true)), EIO);
@@ -197,7 +197,7 @@ TEST("a failed sync is passed on, is not tried again, and no later one is tried 
   CHECK_EQUAL(ground.run(on_file(Kind::kSyncDirectory, "")), EIO);
   CHECK_EQUAL(faults.sync_calls.load(), 1);
   CHECK_EQUAL(ground.user.disk().direct_writes(), 0U);
-  // What promises nothing goes on.
+  // Operations that promise no durability still work.
   CHECK_EQUAL(ground.run(write("a", 10, Bytes(5, 8), false)), 0);
   CHECK(ground.content(10, 5) == Bytes(5, 8));
 }
@@ -211,7 +211,7 @@ TEST("an error of a direct write is a failed sync") {
   CHECK_EQUAL(faults.sync_calls.load(), 0);
 }
 
-TEST("no room is passed on, and is over when there is room again") {
+TEST("a full disk is reported, and writes work again once there is space") {
   Ground ground;
   for (const int error : {ENOSPC, EDQUOT}) {
     faults.write_error = error;
@@ -225,7 +225,7 @@ TEST("no room is passed on, and is over when there is room again") {
   }
 }
 
-TEST("a file that has no room as a whole takes none; what it has already counts") {
+TEST("a file that does not fit takes no space; its existing bytes count") {
   Ground ground;
   faults.free_bytes = 65535;
   CHECK_EQUAL(ground.run(create("b", 65536)), ENOSPC);
@@ -236,7 +236,7 @@ TEST("a file that has no room as a whole takes none; what it has already counts"
   CHECK_EQUAL(ground.run(create("b", 65536)), 0);
 }
 
-TEST("a read error is passed on and concerns nobody else") {
+TEST("a read error is reported and affects no other operation") {
   Ground ground;
   faults.read_error = EIO;
   Bytes into(100);
@@ -246,10 +246,10 @@ TEST("a read error is passed on and concerns nobody else") {
   CHECK_EQUAL(ground.run(write("a", 4096, Bytes(4096, 8), true)), 0);
 }
 
-// What it was at is never told of: the port answers EIO for it (src/runtime/native/disk.ts). Not
-// with ASan, for which that operation is lost memory, as it is.
+// The thread's operation never completes; the port fails it with EIO (src/runtime/native/disk.ts).
+// Skipped under ASan, which rightly reports that operation as a leak.
 #if !defined(__SANITIZE_ADDRESS__)
-TEST("a thread that ends in the middle of a sync is missed, and the others go on") {
+TEST("a thread that dies during a sync is detected, and the others continue") {
   Ground ground;
   CHECK_EQUAL(ground.run(write("a", 0, Bytes(100, 1), false)), 0);
   CHECK(ground.user.disk().is_up());

@@ -13,11 +13,11 @@
 namespace apex::disk {
 namespace {
 
-// Zeros are written, never merely reserved: an unwritten extent costs a journal entry a flush.
+// Zeros are written, not just reserved: an unwritten extent costs a journal entry per flush.
 constexpr std::size_t kZeroBytes = std::size_t{1} << 20;
 alignas(kBlockBytes) const std::uint8_t kZeros[kZeroBytes] = {};
 
-// A write that writes nothing and says no error would be tried for ever.
+// A write that returns 0 without an error would otherwise be retried forever.
 constexpr int kNoProgress = EIO;
 
 }  // namespace
@@ -44,7 +44,7 @@ int write_parts(int fd, std::uint64_t offset, const std::vector<Part>& parts) {
   std::vector<iovec> rest;
   rest.reserve(parts.size());
   for (const Part& part : parts) {
-    // writev does not write through the pointer; its type only cannot say so.
+    // writev only reads through the pointer, but iovec is not const.
     auto* const data = const_cast<std::uint8_t*>(part.data);  // NOLINT
     if (part.size > 0) rest.push_back({data, part.size});
   }
@@ -110,7 +110,7 @@ int extend_with_zeros(int fd, std::uint64_t end, bool& extended) {
   return 0;
 }
 
-bool has_room(int fd, std::uint64_t end) {
+bool has_space(int fd, std::uint64_t end) {
   struct stat status {};
   struct statvfs disk {};
   if (::fstat(fd, &status) != 0 || ::fstatvfs(fd, &disk) != 0) return true;

@@ -1,5 +1,5 @@
-// File operations that finish what they begin: the kernel may be interrupted, and may read or write
-// less than was asked. Everything here answers 0 or errno.
+// File operations that continue after EINTR and after short reads and writes. An int result is 0 or
+// errno.
 #pragma once
 
 #include <cstddef>
@@ -21,7 +21,7 @@ class AlignedBuffer final {
   AlignedBuffer& operator=(const AlignedBuffer&) = delete;
   ~AlignedBuffer() { release(); }
 
-  // Makes it at least `size` bytes large; what it held is gone then. False: no memory.
+  // Grows to at least `size` bytes, which discards the contents. False: out of memory.
   bool reserve(std::size_t size);
   std::uint8_t* data() const { return data_; }
   std::size_t size() const { return size_; }
@@ -46,10 +46,10 @@ int read_range(int fd, std::uint64_t offset, std::uint8_t* into, std::size_t len
 // anything was written.
 int extend_with_zeros(int fd, std::uint64_t end, bool& extended);
 
-// Whether the disk says that it can make the file `end` bytes long. If it says nothing, writes will.
-bool has_room(int fd, std::uint64_t end);
+// Whether the file can grow to `end` bytes. True if unknown: the writes then report the error.
+bool has_space(int fd, std::uint64_t end);
 
-// Syncs the file's data and what is needed to find it. Not for trying twice.
+// Syncs the file's data and the metadata needed to read it. Never retry it after a failure.
 int sync_data(int fd);
 
 }  // namespace apex::disk

@@ -7,8 +7,8 @@
 
 namespace apex::disk {
 
-// Opening happens outside the lock: it may wait for the disk, and others' handles must not. Nobody
-// else opens this name meanwhile (rule 1).
+// Opens outside the lock, because open may block on the disk. No other thread opens this name
+// meanwhile (rule 1).
 Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
   {
     const std::lock_guard lock(mutex_);

@@ -1,11 +1,9 @@
-// Open files of one directory by name, at most `handles_max` of them, the least recently used
-// closed first.
+// An LRU cache of at most `handles_max` open files of one directory, by name.
 //
-// 1. The caller sees to it that one file is used by one operation at a time (disk.h, rule 1); a
-//    handle in use is never closed, so the bound is exceeded rather than an operation refused.
-// 2. A handle knows whether all of its file's bytes are known to be synced. What a file holds when
-// it
-//    is opened may be in the page cache only, so a handle begins as not clean.
+// 1. The caller runs one operation per file at a time (disk.h, rule 1). A handle in use is never
+//    closed: the cache exceeds its limit rather than refuse an operation.
+// 2. A handle is clean if all its file's bytes are known to be synced. A new handle is not clean,
+//    because the file's bytes may be only in the page cache.
 #pragma once
 
 #include <list>
@@ -37,8 +35,8 @@ class Files final {
   const std::string& directory() const { return directory_; }
   std::string path_of(const std::string& name) const { return directory_ + "/" + name; }
 
-  // Opens the file, which is made if `create` says so, else must exist. `handle` is set when that
-  // succeeded, and is to be given back.
+  // Opens the file, which must exist unless `create` is set. On success it sets `handle`, which the
+  // caller must return with `give_back`.
   Outcome take(const std::string& name, bool create, Handle*& handle);
   void give_back(Handle* handle);
 

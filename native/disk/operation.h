@@ -1,4 +1,4 @@
-// One operation on the data directory, and what became of it: src/core/disk.ts in C++.
+// One operation on the data directory and its result: src/core/disk.ts in C++.
 #pragma once
 
 #include <cstddef>
@@ -10,7 +10,7 @@
 
 namespace apex::disk {
 
-// The numbers cross the border (src/runtime/native/disk.ts).
+// src/runtime/native/disk.ts has the same numbers.
 enum class Kind : std::uint8_t {
   kCreate = 0,
   kWrite = 1,
@@ -22,7 +22,7 @@ enum class Kind : std::uint8_t {
   kList = 7,
 };
 
-// Which call failed. The numbers cross the border.
+// Which call failed. TypeScript has the same numbers.
 enum class Call : std::uint8_t {
   kNone = 0,
   kOpen = 1,
@@ -47,7 +47,7 @@ struct Found {
   std::uint64_t bytes = 0;
 };
 
-// An error number of the machine, 0 for none, and where it came from.
+// An errno, 0 for none, and the call that returned it.
 struct [[nodiscard]] Outcome {
   int error = 0;
   Call call = Call::kNone;
@@ -61,14 +61,14 @@ struct Operation : base::MpscNode {
   std::string file;
   std::string target;
   std::uint64_t offset = 0;
-  // A write's, whose memory the asker keeps as it is until the completion.
+  // Write: the data, which the requester keeps unchanged until the completion.
   std::vector<Part> parts;
   bool sync = false;
-  // A read's: where to, how much at most; and whether it goes past the page cache.
+  // Read: the buffer, its size, and whether to bypass the page cache.
   std::uint8_t* into = nullptr;
   std::size_t length = 0;
   bool fresh = false;
-  // A create's.
+  // Create: the file size.
   std::uint64_t bytes = 0;
 
   Outcome outcome;

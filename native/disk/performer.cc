@@ -14,13 +14,13 @@ namespace apex::disk {
 namespace {
 
 constexpr std::size_t kHandlesMax = 64;
-// As measured (docs/performance.md): up to here a direct write is the faster way; a larger one is
-// not, for the kernel sends what it has in its cache in larger pieces.
+// Direct writes are faster up to this size (docs/performance.md). Above it buffered writes win,
+// because the kernel writes its cache in larger pieces.
 constexpr std::size_t kDirectBytesMax = std::size_t{64} << 10;
-// Zeros of a new segment between two syncs. One sync of them all takes so long that whatever else
-// is to be durable meanwhile waits for it.
+// Zeros written to a new segment between two syncs. One sync for the whole segment would delay
+// other durable writes.
 constexpr std::uint64_t kUnsyncedZeroBytes = std::uint64_t{1} << 20;
-// What a read past the cache takes at once.
+// The chunk size of a direct read.
 constexpr std::size_t kReadBytes = std::size_t{1} << 20;
 
 double now_seconds() {
@@ -97,8 +97,8 @@ Outcome Performer::create(const Operation& operation) {
   if (const Outcome opened = files_.take(operation.file, true, use.handle); opened.failed()) {
     return opened;
   }
-  // All or nothing: zeros up to the last free byte would take the room of whoever else writes.
-  if (!has_room(use.handle->fd.get(), operation.bytes)) return {ENOSPC, Call::kWrite};
+  // All or nothing: filling the disk with zeros would leave no space for other writers.
+  if (!has_space(use.handle->fd.get(), operation.bytes)) return {ENOSPC, Call::kWrite};
   for (std::uint64_t end = 0; end < operation.bytes;) {
     end = std::min(end + kUnsyncedZeroBytes, operation.bytes);
     bool extended = false;
@@ -153,12 +153,12 @@ bool Performer::write_directly(Operation& operation, Handle& handle, AlignedBuff
     direct_writes_.fetch_add(1, std::memory_order_relaxed);
     return true;
   }
-  // A write that ended within a block cannot go on directly: the other way writes all of it again.
+  // A direct write cannot resume within a block, so the buffered path writes everything again.
   if (error == EINVAL) {
     if (done == 0) has_direct_.store(false, std::memory_order_relaxed);
     return false;
   }
-  // No room is found out before anything is written out, so it is no failed sync.
+  // Lack of space is detected before anything is written, so it is not a failed sync.
   outcome = error == ENOSPC || error == EDQUOT ? Outcome{error, Call::kWrite} : sync_failed(error);
   return true;
 }
@@ -185,9 +185,8 @@ Outcome Performer::read(Operation& operation, AlignedBuffer& staging) {
   return {error, error == 0 ? Call::kNone : Call::kRead};
 }
 
-// Offset and length are rounded out to blocks. Where the kernel refuses with EINVAL the read is an
-// ordinary one: it then shows what the kernel holds, which may be fresher, never older, than the
-// disk.
+// Rounds offset and length out to blocks. On EINVAL the caller falls back to a buffered read, whose
+// data may be newer than the disk's, but never older.
 bool Performer::read_past_cache(Operation& operation, AlignedBuffer& staging, Outcome& outcome) {
   const std::string path = files_.path_of(operation.file);
   const base::UniqueFd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_DIRECT));
@@ -271,7 +270,7 @@ Outcome Performer::list(Operation& operation) {
     if (name == hidden_file_) continue;
     struct stat status {};
     if (::fstatat(::dirfd(directory.get()), entry->d_name, &status, 0) != 0) {
-      // A name may go between being listed and being looked at.
+      // A file may be removed between readdir and stat.
       if (errno == ENOENT) continue;
       return {errno, Call::kStat};
     }

@@ -1,18 +1,15 @@
-// Performs one operation on the directory, on the thread that calls.
+// Executes one operation on the directory, on the calling thread.
 //
-// A durable write (a write that is synced) goes one of two ways:
+// A durable (synced) write takes one of two paths:
 //
 //   few whole blocks, all else in the file known synced  ─▶  one write, O_DIRECT | O_DSYNC
 //   anything else                                        ─▶  write, then fdatasync
 //
-// 1. O_DSYNC vouches for the bytes of its own write only. So it is used only while the handle is
-//    clean; a create, an unsynced write or a file just opened makes it not clean, an fdatasync
-//    clean.
-// 2. Where the file system knows no O_DIRECT (EINVAL), the second way is taken from then on.
-// 3. A failed sync is never tried again, in either way: the page cache may have dropped what it
-// could
-//    not write. From then on everything that would promise durability answers EIO at once, whatever
-//    the file.
+// 1. O_DSYNC covers only the bytes of its own write, so it needs a clean handle. An open, a create
+//    or an unsynced write makes a handle dirty, and fdatasync makes it clean.
+// 2. If the file system rejects O_DIRECT (EINVAL), all later writes take the second path.
+// 3. A failed sync is never retried, on either path: the page cache may have dropped the data.
+//    After it, every operation that promises durability fails at once with EIO, on any file.
 #pragma once
 
 #include <atomic>
@@ -35,7 +32,7 @@ class Performer final {
   // staging buffer of its own, and never two with the same file.
   void perform(Operation& operation, AlignedBuffer& staging);
 
-  // Durable writes that went past the page cache, since the start.
+  // Durable writes that bypassed the page cache since the start.
   std::uint64_t direct_writes() const { return direct_writes_.load(std::memory_order_relaxed); }
   std::size_t open_count() { return files_.open_count(); }
 
@@ -44,12 +41,12 @@ class Performer final {
   Outcome create(const Operation& operation);
   Outcome write(Operation& operation, AlignedBuffer& staging);
   Outcome write_durably(Operation& operation, Handle& handle, AlignedBuffer& staging);
-  // False: this way is not to be had here, and nothing was written.
+  // False: a direct write is not possible, and the caller must write all the bytes.
   bool write_directly(Operation& operation, Handle& handle, AlignedBuffer& staging,
                       Outcome& outcome);
   bool open_directly(Handle& handle);
   Outcome read(Operation& operation, AlignedBuffer& staging);
-  // False: this way is not to be had here.
+  // False: a direct read is not possible.
   bool read_past_cache(Operation& operation, AlignedBuffer& staging, Outcome& outcome);
   Outcome sync(Operation& operation);
   Outcome sync_handle(Operation& operation, Handle& handle);

@@ -2,8 +2,7 @@ add_library(apex_disk STATIC disk/disk.cc disk/file_io.cc disk/files.cc disk/per
 target_link_libraries(apex_disk PUBLIC apex_base)
 
 apex_test(disk disk)
-# The kernel's rarer answers: this test program's own pwrite, pwritev, pread, fdatasync and
-# fstatvfs.
+# This test wraps system calls to inject rare kernel results.
 apex_test(disk faults)
 if(APEX_TESTS)
   target_link_options(disk_faults_test PRIVATE -Wl,--wrap=pwrite -Wl,--wrap=pwritev

@@ -1,8 +1,8 @@
-// The delimiter under bytes and cuts of the fuzzer's choice: what it hands over is the stream, in
-// order, whatever the stream is; and however it is cut, as much of it is handed over in the end.
+// Fuzzes the delimiter. It must deliver any stream in order, and deliver the same amount however
+// the stream is split.
 //
-// Input: one byte of choice (client or peer, bounds), then the stream; each piece is as long as the
-// byte at its beginning says.
+// Input: one option byte (client or peer, limits), then the stream. The first byte of each piece
+// sets its length.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -16,12 +16,12 @@ using apex::net::Delimiter;
 using apex::net::DelimiterLimits;
 using apex::net::Protocol;
 
-void must(bool claim) {
-  if (!claim) std::abort();
+void must(bool condition) {
+  if (!condition) std::abort();
 }
 
 size_t show(Delimiter& delimiter, const uint8_t* from, const uint8_t* to) {
-  // A copy of exactly these bytes, so that reading past them is found.
+  // An exact-size copy, so that ASan detects an overread.
   const std::vector<uint8_t> bytes(from, to);
   const size_t whole = delimiter.take(bytes.data(), bytes.size());
   must(whole <= bytes.size());
@@ -31,14 +31,14 @@ size_t show(Delimiter& delimiter, const uint8_t* from, const uint8_t* to) {
   return whole;
 }
 
-// How much of the stream has been handed over once `delimiter` has seen all of it.
+// Feeds the whole stream to `delimiter`. Returns the number of bytes delivered.
 size_t feed(Delimiter& delimiter, const uint8_t* stream, size_t size, bool is_cut) {
   size_t taken = 0;
   size_t shown = 0;
   while (shown < size) {
     const size_t piece = is_cut ? size_t{1} + stream[shown] : size;
     shown = size - shown < piece ? size : shown + piece;
-    // As the poller does: nothing new can come of less than what is wanted.
+    // Like the poller, wait until the delimiter has the bytes that it needs.
     if (shown < size && shown - taken < delimiter.wanted_bytes()) continue;
     taken += show(delimiter, stream + taken, stream + shown);
   }

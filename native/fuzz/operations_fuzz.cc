@@ -1,9 +1,8 @@
-// Any sequence of operations on three files does what a map of byte strings does.
+// Fuzzes disk operations on three files against a model, a map of byte strings.
 //
-// The input is read as a program: a byte for the kind, a byte for the files, two for offset and
-// size. Durable writes of whole blocks, odd ones, renames and removals meet in every order, so that
-// bytes written past the page cache and through it meet in the same file. What the disk answers,
-// and what it finds when reading, must be the model's.
+// The input is a program: one byte each for kind, file, offset and size. It mixes aligned and
+// unaligned writes, renames and removals, so that direct and buffered writes hit the same file.
+// Results and read data must match the model.
 #include <cerrno>
 #include <cstdint>
 #include <cstdlib>

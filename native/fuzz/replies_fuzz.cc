@@ -1,8 +1,8 @@
-// The load's reply parsers under bytes and cuts of the fuzzer's choice: however a stream is cut,
-// the same replies come of it, and it breaks behind the same one or not at all.
+// Fuzzes the load generator's reply parsers. However a stream is split, it must give the same
+// replies, and fail at the same point or not at all.
 //
-// Input: one byte of choice (client frames or RESP), then the stream; each piece is as long as the
-// byte at its beginning says.
+// Input: one option byte (client frames or RESP), then the stream. The first byte of each piece
+// sets its length.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -22,8 +22,8 @@ using apex::load::RespReplies;
 // What is kept of a line or a payload; no code is longer.
 constexpr size_t kCodeBytesMax = 64;
 
-void must(bool claim) {
-  if (!claim) std::abort();
+void must(bool condition) {
+  if (!condition) std::abort();
 }
 
 struct Seen {
@@ -33,33 +33,33 @@ struct Seen {
   bool operator==(const Seen&) const = default;
 };
 
-struct Story {
+struct Parsed {
   std::vector<Seen> replies;
-  bool is_sound = true;
-  bool operator==(const Story&) const = default;
+  bool is_valid = true;
+  bool operator==(const Parsed&) const = default;
 };
 
 template <typename Replies>
-Story feed(const uint8_t* stream, size_t size, bool is_cut) {
-  Story story;
+Parsed feed(const uint8_t* stream, size_t size, bool is_cut) {
+  Parsed parsed;
   Replies parser;
-  const auto take = [&story](const Reply& reply) {
+  const auto take = [&parsed](const Reply& reply) {
     must(reply.code.size() <= kCodeBytesMax);
     must(reply.answer == Answer::refused || reply.code.empty());
-    // A code is one word, and what no reply should be is named by its number.
+    // A code is one word, except for an unexpected reply, which is named by its number.
     must(reply.code.find(' ') == std::string_view::npos || reply.code.starts_with("reply "));
-    story.replies.push_back({reply.answer, std::string(reply.code), reply.seq});
+    parsed.replies.push_back({reply.answer, std::string(reply.code), reply.seq});
     return true;
   };
-  for (size_t at = 0; at < size && story.is_sound;) {
+  for (size_t at = 0; at < size && parsed.is_valid;) {
     const size_t wanted = is_cut ? size_t{1} + stream[at] : size;
     const size_t piece = size - at < wanted ? size - at : wanted;
-    // A copy of exactly these bytes, so that reading past them is found.
+    // An exact-size copy, so that ASan detects an overread.
     const std::vector<uint8_t> bytes(stream + at, stream + at + piece);
-    story.is_sound = parser.receive(bytes.data(), bytes.size(), take);
+    parsed.is_valid = parser.receive(bytes.data(), bytes.size(), take);
     at += piece;
   }
-  return story;
+  return parsed;
 }
 
 template <typename Replies>

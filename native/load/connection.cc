@@ -20,21 +20,21 @@ constexpr uint32_t kReconnectsMax = 50;
 constexpr uint64_t kReconnectPauseNs = 100'000'000;
 constexpr uint64_t kNanosPerMilli = 1'000'000;
 constexpr int kKeepAliveSeconds = 60;
-// Requests beyond this wait for room; one request always fits.
+// The send buffer's size. Further requests wait, but one request always fits.
 constexpr size_t kOutBytes = 256 * 1024;
 
 }  // namespace
 
-Connection::Connection(Crew& crew, const Share& share)
-    : crew_(crew),
+Connection::Connection(Shared& shared, const Share& share)
+    : shared_(shared),
       share_(share),
-      prng_({share.number, crew.plan.operations, kSeedWord, 1}),
-      keys_(crew.plan.keys, share.number, crew.plan.is_zipfian ? &crew.plan.zipf : nullptr),
-      sent_at_(crew.plan.pipeline),
-      operation_of_(crew.plan.pipeline),
-      out_(std::max(kOutBytes, crew.requests.bytes_max())) {}
+      prng_({share.number, shared.plan.operations, kSeedWord, 1}),
+      keys_(shared.plan.keys, share.number, shared.plan.is_zipfian ? &shared.plan.zipf : nullptr),
+      sent_at_(shared.plan.pipeline),
+      operation_of_(shared.plan.pipeline),
+      out_(std::max(kOutBytes, shared.requests.bytes_max())) {}
 
-// ---- its life
+// ---- lifecycle
 
 int Connection::connect(uint64_t now) {
   base::UniqueFd opened;
@@ -42,9 +42,9 @@ int Connection::connect(uint64_t now) {
   epoll_event event = {};
   event.events = EPOLLIN | EPOLLOUT;
   event.data.ptr = this;
-  if (epoll_ctl(crew_.epoll, EPOLL_CTL_ADD, opened.get(), &event) != 0) return -errno;
+  if (epoll_ctl(shared_.epoll, EPOLL_CTL_ADD, opened.get(), &event) != 0) return -errno;
   fd_ = std::move(opened);
-  is_watching_room_ = true;
+  is_watching_writable_ = true;
   heard_at_ = now;
   phase_ = Phase::connecting;
   return 0;
@@ -52,7 +52,7 @@ int Connection::connect(uint64_t now) {
 
 void Connection::connected(uint64_t now) {
   if (const int error = net::connect_result(fd_.get()); error != 0) {
-    complain(std::strerror(-error));
+    set_failure(std::strerror(-error));
     if (may_try_again()) return lose(now);
     return finish();
   }
@@ -60,7 +60,7 @@ void Connection::connected(uint64_t now) {
   frames_ = FrameReplies();
   resp_ = RespReplies();
   out_from_ = out_to_ = 0;
-  complaint_.clear();
+  failure_.clear();
   heard_at_ = now;
   phase_ = Phase::open;
   watch(false);
@@ -78,7 +78,7 @@ void Connection::on_event(uint32_t events) {
     if ((events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) != 0) connected(now_ns());
     return;
   }
-  // Before the first request there is nothing to hear but an end, which the first send meets too.
+  // Before the first request only a close can arrive, and the first send detects that too.
   if (phase_ != Phase::open || !has_begun()) return;
   if ((events & EPOLLOUT) != 0) {
     send();
@@ -88,7 +88,7 @@ void Connection::on_event(uint32_t events) {
 }
 
 void Connection::tick(uint64_t now) {
-  const bool is_silent = now - std::min(now, heard_at_) > crew_.plan.timeout_ms * kNanosPerMilli;
+  const bool is_silent = now - std::min(now, heard_at_) > shared_.plan.timeout_ms * kNanosPerMilli;
   switch (phase_) {
     case Phase::open:
       if (!has_begun()) return;
@@ -97,14 +97,14 @@ void Connection::tick(uint64_t now) {
       return;
     case Phase::connecting:
       if (!is_silent) return;
-      complain("no connection");
+      set_failure("no connection");
       if (may_try_again()) return lose(now);
       return finish();
     case Phase::pausing: {
       if (now < retry_at_) return;
       const int error = connect(now);
       if (error == 0) return;
-      complain(std::strerror(-error));
+      set_failure(std::strerror(-error));
       if (may_try_again()) return lose(now);
       return finish();
     }
@@ -114,18 +114,18 @@ void Connection::tick(uint64_t now) {
   }
 }
 
-// A connection is gone: what was in flight has failed, and there is another try after a pause.
+// Fails the requests in flight on a lost connection, and reconnects after a pause.
 void Connection::lose(uint64_t now) {
   fd_.reset(-1);
   for (; answered_ < sent_; answered_++) {
-    crew_.tally.fail(operation_of_[answered_slot_], "connection lost");
+    shared_.tally.fail(operation_of_[answered_slot_], "connection lost");
     if (++answered_slot_ == sent_at_.size()) answered_slot_ = 0;
-    crew_.answered++;
+    shared_.answered++;
     ended_at_ = now;
   }
   if (answered_ == share_.operations) return finish();
   if (!may_try_again()) {
-    if (complaint_.empty()) complain("the connection was lost too often");
+    if (failure_.empty()) set_failure("the connection was lost too often");
     return finish();
   }
   reconnects_++;
@@ -133,14 +133,14 @@ void Connection::lose(uint64_t now) {
   phase_ = Phase::pausing;
 }
 
-// A connection that never was is not tried again: whoever gave the address made a mistake.
+// A failed first connect is not retried, because it means a wrong address.
 bool Connection::may_try_again() { return has_begun() && reconnects_ < kReconnectsMax; }
 
-void Connection::complain(const char* reason) { complaint_ = reason; }
+void Connection::set_failure(const char* reason) { failure_ = reason; }
 
 void Connection::finish() {
   fd_.reset(-1);
-  if (answered_ == share_.operations) complaint_.clear();
+  if (answered_ == share_.operations) failure_.clear();
   phase_ = Phase::done;
 }
 
@@ -154,7 +154,7 @@ uint64_t Connection::due_at(uint64_t request) const {
 uint64_t Connection::next_due() const {
   if (phase_ == Phase::pausing) return retry_at_;
   const bool may_send = phase_ == Phase::open && has_begun() && share_.interval_ns > 0 &&
-                        !is_watching_room_ && sent_ < share_.operations &&
+                        !is_watching_writable_ && sent_ < share_.operations &&
                         sent_ - answered_ < sent_at_.size();
   return may_send ? due_at(sent_) : kNoneDue;
 }
@@ -165,7 +165,7 @@ void Connection::fill(uint64_t now) {
   while (sent_ < share_.operations && sent_ - answered_ < sent_at_.size()) {
     const uint64_t due = share_.interval_ns > 0 ? due_at(sent_) : now;
     if (due > now) break;
-    if (out_.size() - out_to_ < crew_.requests.bytes_max()) {
+    if (out_.size() - out_to_ < shared_.requests.bytes_max()) {
       if (out_from_ == 0) break;
       std::memmove(out_.data(), out_.data() + out_from_, out_to_ - out_from_);
       out_to_ -= std::exchange(out_from_, 0);
@@ -182,13 +182,13 @@ void Connection::append(uint64_t due) {
   sent_at_[sent_slot_] = due;
   operation_of_[sent_slot_] = static_cast<uint8_t>(operation);
   const auto seq = static_cast<uint32_t>(sent_);
-  out_to_ += crew_.requests.write(out_.data() + out_to_, operation, key, seq);
+  out_to_ += shared_.requests.write(out_.data() + out_to_, operation, key, seq);
   sent_++;
   if (++sent_slot_ == sent_at_.size()) sent_slot_ = 0;
 }
 
 size_t Connection::draw_operation() {
-  const auto& [get, put, del] = crew_.plan.weights;
+  const auto& [get, put, del] = shared_.plan.weights;
   const uint32_t drawn = prng_.below(get + put + del);
   if (drawn < get) return kGet;
   return drawn < get + put ? kPut : kDel;
@@ -199,7 +199,7 @@ void Connection::send() {
     iovec piece = {out_.data() + out_from_, out_to_ - out_from_};
     const ssize_t sent = net::send_gathered(fd_.get(), &piece, 1);
     if (sent == -EAGAIN) break;
-    // A broken connection is told of by its end, behind what it still had to say.
+    // The read side detects a broken connection, after the remaining replies.
     if (sent < 0) {
       out_from_ = out_to_;
       break;
@@ -209,50 +209,50 @@ void Connection::send() {
   watch(out_from_ < out_to_);
 }
 
-void Connection::watch(bool wants_room) {
-  if (wants_room == is_watching_room_) return;
+void Connection::watch(bool wants_writable) {
+  if (wants_writable == is_watching_writable_) return;
   epoll_event event = {};
-  event.events = wants_room ? EPOLLIN | EPOLLOUT : EPOLLIN;
+  event.events = wants_writable ? EPOLLIN | EPOLLOUT : EPOLLIN;
   event.data.ptr = this;
-  (void)epoll_ctl(crew_.epoll, EPOLL_CTL_MOD, fd_.get(), &event);
-  is_watching_room_ = wants_room;
+  (void)epoll_ctl(shared_.epoll, EPOLL_CTL_MOD, fd_.get(), &event);
+  is_watching_writable_ = wants_writable;
 }
 
 // ---- replies
 
 void Connection::receive() {
-  const ssize_t got = net::receive(fd_.get(), crew_.input.data(), crew_.input.size());
+  const ssize_t got = net::receive(fd_.get(), shared_.input.data(), shared_.input.size());
   if (got == -EAGAIN) return;
   const uint64_t now = now_ns();
   if (got <= 0) return lose(now);
   heard_at_ = now;
   const auto take = [this, now](const Reply& reply) { return count(reply, now); };
   const auto size = static_cast<size_t>(got);
-  const bool is_sound = crew_.plan.wire == Wire::client
-                            ? frames_.receive(crew_.input.data(), size, take)
-                            : resp_.receive(crew_.input.data(), size, take);
-  if (!is_sound) return lose(now);
+  const bool is_valid = shared_.plan.wire == Wire::client
+                            ? frames_.receive(shared_.input.data(), size, take)
+                            : resp_.receive(shared_.input.data(), size, take);
+  if (!is_valid) return lose(now);
   if (answered_ == share_.operations) return finish();
   fill(now);
 }
 
 bool Connection::count(const Reply& reply, uint64_t now) {
-  const bool has_seq = crew_.plan.wire == Wire::client;
+  const bool has_seq = shared_.plan.wire == Wire::client;
   const bool is_next = !has_seq || reply.seq == static_cast<uint32_t>(answered_);
   if (answered_ == sent_ || !is_next) {
-    crew_.tally.note("an answer out of order", 1);
+    shared_.tally.note("an answer out of order", 1);
     return false;
   }
   const size_t operation = operation_of_[answered_slot_];
   const uint64_t took = now - std::min(now, sent_at_[answered_slot_]);
   answered_++;
   if (++answered_slot_ == sent_at_.size()) answered_slot_ = 0;
-  crew_.answered++;
+  shared_.answered++;
   ended_at_ = now;
   if (reply.answer == Answer::refused) {
-    crew_.tally.fail(operation, reply.code);
+    shared_.tally.fail(operation, reply.code);
   } else {
-    crew_.tally.succeed(operation, took, reply.answer == Answer::missing);
+    shared_.tally.succeed(operation, took, reply.answer == Answer::missing);
   }
   return true;
 }

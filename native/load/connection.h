@@ -1,15 +1,13 @@
-// One connection of a load: it keeps a pipeline full, or keeps to a timetable, and times every
-// request from send to reply. Its rules are those of src/cli/bench/load.ts:
+// One connection of the load generator. It keeps a pipeline full or sends at a fixed rate, and
+// times each request. It follows the rules of src/cli/bench/load.ts:
 //
-// 1. Requests of one turn leave in one send and carry the time of that turn; replies get the time
-// at
-//    which their piece was read. An operation allocates nothing.
-// 2. With a rate, requests have due times, and a request is timed from when it was due, whatever
-//    held it up: a server that stalls does not get its omissions forgiven.
-// 3. A refusal is an error and is not timed. What was in flight when a connection ended is so too;
-//    then the connection is made anew, a bounded number of times.
+// 1. The requests of one turn share one send and one timestamp. A reply gets the time at which its
+//    chunk was read. An operation allocates nothing.
+// 2. With a rate, a request is timed from when it was due. This avoids coordinated omission.
+// 3. Refused requests, and those in flight when a connection ends, are errors and are not timed.
+//    The connection then reconnects, a limited number of times.
 //
-// It belongs to one thread and is driven from there (worker.h): nothing here waits.
+// One thread owns and drives it (worker.h). Nothing here blocks.
 #pragma once
 
 #include <cstdint>
@@ -27,39 +25,39 @@
 namespace apex::load {
 
 // What the connections of a thread have in common.
-struct Crew {
+struct Shared {
   const Plan& plan;
   const Requests& requests;
   Tally& tally;
-  // What is read is parsed at once, so there is one place to read to.
+  // One shared read buffer is enough, because input is parsed at once.
   std::vector<uint8_t>& input;
   int epoll;
-  // Requests that have found their end, for whoever watches.
+  // Completed requests, for progress reports.
   uint64_t answered = 0;
 };
 
 class Connection final {
  public:
-  Connection(Crew& crew, const Share& share);
+  Connection(Shared& shared, const Share& share);
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  // 0, or a negative errno. `on_event` tells when there is more to know.
+  // Starts to connect. Returns 0 or a negative errno; the result arrives in `on_event`.
   int connect(uint64_t now);
   bool is_open() const { return phase_ == Phase::open; }
 
-  // The first request may leave.
+  // Starts sending requests.
   void begin(uint64_t now);
   void on_event(uint32_t events);
-  // Sends what is due, ends what is silent, connects what is to be connected again.
+  // Sends due requests, and handles timeouts and reconnects.
   void tick(uint64_t now);
 
-  // Null: in order so far. It is over then, and will not begin again.
-  const char* complaint() const { return complaint_.empty() ? nullptr : complaint_.c_str(); }
+  // Why the connection failed; null: no failure.
+  const char* failure() const { return failure_.empty() ? nullptr : failure_.c_str(); }
   bool is_done() const { return phase_ == Phase::done; }
   uint64_t started_at() const { return started_at_; }
   uint64_t ended_at() const { return ended_at_; }
-  // When a request is due that may leave then; `kNoneDue`: what comes next is an event.
+  // When the next request or reconnect is due; `kNoneDue`: wait for an event.
   static constexpr uint64_t kNoneDue = UINT64_MAX;
   uint64_t next_due() const;
 
@@ -76,12 +74,12 @@ class Connection final {
   bool count(const Reply& reply, uint64_t now);
   void connected(uint64_t now);
   void lose(uint64_t now);
-  void complain(const char* reason);
+  void set_failure(const char* reason);
   void finish();
   bool may_try_again();
-  void watch(bool wants_room);
+  void watch(bool wants_writable);
 
-  Crew& crew_;
+  Shared& shared_;
   Share share_;
   Prng prng_;
   KeyDraw keys_;
@@ -89,16 +87,16 @@ class Connection final {
   RespReplies resp_;
   base::UniqueFd fd_;
   Phase phase_ = Phase::idle;
-  bool is_watching_room_ = false;
+  bool is_watching_writable_ = false;
   uint64_t sent_ = 0;
   uint64_t answered_ = 0;
   // Of `sent_` and `answered_`, modulo the pipeline.
   size_t sent_slot_ = 0;
   size_t answered_slot_ = 0;
-  // By slot: when a request left, or was due, and what it was.
+  // By slot: when a request was sent or due, and its operation.
   std::vector<uint64_t> sent_at_;
   std::vector<uint8_t> operation_of_;
-  // What is written and not yet sent lies from `out_from_` to `out_to_`.
+  // The unsent bytes are [out_from_, out_to_).
   std::vector<uint8_t> out_;
   size_t out_from_ = 0;
   size_t out_to_ = 0;
@@ -109,7 +107,7 @@ class Connection final {
   uint64_t heard_at_ = 0;
   uint64_t started_at_ = 0;
   uint64_t ended_at_ = 0;
-  std::string complaint_;
+  std::string failure_;
 };
 
 }  // namespace apex::load

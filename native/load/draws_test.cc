@@ -50,7 +50,7 @@ TEST("the generator gives the words that src/base/prng.ts gives for this seed") 
     CHECK_EQUAL(prng.next(), word);
 }
 
-TEST("below a bound every number comes, and none that is not") {
+TEST("a bounded draw gives every number below the bound, and no other") {
   Prng prng({7});
   std::vector<int> seen(10);
   for (int turn = 0; turn < 10'000; turn++) seen.at(prng.below(10))++;

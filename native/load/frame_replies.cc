@@ -41,23 +41,23 @@ size_t FrameReplies::walk(const uint8_t* bytes, size_t size) {
 bool FrameReplies::finish(Reply* reply) {
   const uint8_t command = kept_[4];
   reply->seq = u32_at(12);
-  bool is_sound = true;
+  bool is_valid = true;
   switch (command) {
     case kOk:
       reply->answer = Answer::done;
-      is_sound = payload_bytes_ == 0;
+      is_valid = payload_bytes_ == 0;
       break;
     case kNotFound:
       reply->answer = Answer::missing;
-      is_sound = payload_bytes_ == 0;
+      is_valid = payload_bytes_ == 0;
       break;
     case kValue:
       reply->answer = Answer::done;
-      is_sound = is_string();
+      is_valid = is_string();
       break;
     case kError: {
       reply->answer = Answer::refused;
-      is_sound = is_string();
+      is_valid = is_string();
       const size_t bytes = used_ - kHeadBytes < 4 ? 0 : used_ - kHeadBytes - 4;
       const auto* text = reinterpret_cast<const char*>(kept_.data() + kHeadBytes + 4);
       reply->code = first_word({text, bytes});
@@ -71,7 +71,7 @@ bool FrameReplies::finish(Reply* reply) {
     }
   }
   used_ = 0;
-  return is_sound;
+  return is_valid;
 }
 
 bool FrameReplies::is_string() const {

@@ -1,9 +1,9 @@
-// Replies in client frames (docs/protocol/wire.md), out of a stream that is cut anywhere.
+// Parses replies in client frames (docs/protocol/wire.md) from a stream split at any point.
 //
 //   u32 BE magic A9ECBD10 · command · flags · u16 sender · u32 BE payload bytes at 8 · u32 BE seq
 //
-// A payload is walked over where it was read; only its first bytes are kept, for the code of an
-// error. What a server of ours does not send breaks the stream.
+// Payloads are skipped in place. Only their first bytes are kept, for the error code. A malformed
+// frame fails the stream.
 #pragma once
 
 #include <algorithm>
@@ -18,8 +18,7 @@ namespace apex::load {
 
 class FrameReplies final {
  public:
-  // Calls `take(reply)` for each reply that is whole. False: the stream makes no sense, or `take`
-  // wants no more.
+  // Calls `take(reply)` for each complete reply. False: the stream is invalid, or `take` said stop.
   template <typename Take>
   bool receive(const uint8_t* bytes, size_t size, Take&& take) {
     size_t at = 0;
@@ -48,7 +47,7 @@ class FrameReplies final {
   bool is_string() const;
   uint32_t u32_at(size_t at) const;
 
-  // The head, and behind it the beginning of the payload.
+  // The header, followed by the start of the payload.
   std::array<uint8_t, kHeadBytes + kKeptBytes> kept_ = {};
   size_t used_ = 0;
   size_t payload_bytes_ = 0;

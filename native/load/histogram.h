@@ -13,7 +13,7 @@ namespace apex::load {
 inline constexpr size_t kSubBuckets = 128;
 inline constexpr size_t kBuckets = 32 * kSubBuckets;
 
-// Halved until it lies below 256, as there; how often is what the number's width says.
+// Halves the value until it is below 256. Its bit width gives the number of halvings.
 constexpr size_t bucket_of(uint64_t value) {
   const auto width = static_cast<size_t>(std::bit_width(value));
   const size_t halvings = width > 8 ? width - 8 : 0;

@@ -34,7 +34,7 @@ TEST("values have the buckets that JavaScript gives them") {
   for (const auto& [value, bucket] : pinned) CHECK_EQUAL(bucket_of(value), bucket);
 }
 
-TEST("a value lies in its bucket, which is at most 1 % wide, and above the one before") {
+TEST("a value is within its bucket, which is at most 1 % wide, and above the one before") {
   std::mt19937_64 random(1);
   for (int turn = 0; turn < 100'000; turn++) {
     const uint64_t value = random() >> (24 + random() % 40);
@@ -45,7 +45,7 @@ TEST("a value lies in its bucket, which is at most 1 % wide, and above the one b
   }
 }
 
-TEST("what is beyond all buckets counts in the last, and the maximum is exact") {
+TEST("a value beyond all buckets counts in the last, and the maximum is exact") {
   Histogram histogram;
   histogram.record(UINT64_MAX);
   histogram.record(3);
@@ -72,7 +72,7 @@ TEST("sums of tallies are tallies of the sums") {
   CHECK_EQUAL(std::string(left.reasons[1].name()), std::string("NO_LEADER"));
 }
 
-TEST("more kinds of errors than there is room for are counted under one name") {
+TEST("error reasons beyond the limit are counted under one name") {
   Tally tally;
   for (int kind = 0; kind < 100; kind++) tally.fail(0, "ERROR" + std::to_string(kind));
   uint64_t times = 0;

@@ -1,8 +1,8 @@
-// Which key comes next, as src/cli/bench/keys.ts draws it: same seed, same keys.
+// Draws the same keys as src/cli/bench/keys.ts for the same seed.
 //
-// What a zipfian draw multiplies with is computed there and handed over. A draw itself is sums and
-// products of doubles in one order, which IEEE 754 leaves no choice about; this library is built
-// without contraction into fused operations, which would round otherwise.
+// TypeScript computes the zipfian constants. A draw only adds and multiplies doubles in a fixed
+// order, which IEEE 754 defines exactly. This library is built without fused operations, which
+// would round differently.
 #pragma once
 
 #include <cstddef>

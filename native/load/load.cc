@@ -32,7 +32,7 @@ int Load::start() {
     Member* const own = member.get();
     const int error = own->thread.start("apex-load", [this, own] { run(*own); });
     if (error == 0) continue;
-    // Those that run would wait for the others for ever.
+    // The started threads would wait forever for the others.
     stop();
     return -error;
   }
@@ -73,23 +73,23 @@ bool Load::wait_for_all(bool is_connected) {
   return may_begin_ && !is_stopping_.load();
 }
 
-// Everybody's last words are read by whoever is last: the counter publishes them.
+// The last thread to finish sums all results. The counter publishes them to it.
 void Load::end_if_last() {
   if (running_.fetch_sub(1, std::memory_order_acq_rel) != 1) return;
   uint64_t first = UINT64_MAX;
   uint64_t last = 0;
-  finding_.threads = members_.size();
-  finding_.has_begun = may_begin_;
+  result_.threads = members_.size();
+  result_.has_begun = may_begin_;
   for (const auto& member : members_) {
     const Worker& worker = *member->worker;
-    finding_.tally.add(worker.tally());
-    finding_.cpu_seconds += static_cast<double>(worker.cpu_ns()) / 1e9;
-    if (finding_.complaint.empty()) finding_.complaint = worker.complaint();
+    result_.tally.add(worker.tally());
+    result_.cpu_seconds += static_cast<double>(worker.cpu_ns()) / 1e9;
+    if (result_.failure.empty()) result_.failure = worker.failure();
     if (!may_begin_) continue;
     first = std::min(first, worker.started_at());
     last = std::max(last, worker.ended_at());
   }
-  if (last > first) finding_.seconds = static_cast<double>(last - first) / 1e9;
+  if (last > first) result_.seconds = static_cast<double>(last - first) / 1e9;
   on_end_();
 }
 

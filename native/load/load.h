@@ -1,13 +1,11 @@
-// A load on threads of its own: connections shared out among them, one finding at the end.
+// A threaded load generator. Connections are spread over the threads, and results are summed.
 //
-//   start → every thread connects its shares → when all are connected, all begin → the last one to
-//   end sums and says so
+//   start → each thread connects → all begin together → the last to finish sums and reports
 //
-// 1. No connection, no load: one that cannot be made ends all, with its reason.
-// 2. `on_end` is called once, from a thread of ours, after which `finding` may be read.
-// 3. `stop`, from the owner, ends everything at its next wake-up and joins the threads. `on_end`
-// has
-//    been called by then.
+// 1. If any connection cannot be made, the whole load ends with that error.
+// 2. `on_end` is called once, from a load thread. After that, `result` may be read.
+// 3. The owner's `stop` ends each thread at its next wake-up and joins it. `on_end` has been called
+//    by then.
 #pragma once
 
 #include <atomic>
@@ -24,7 +22,7 @@
 
 namespace apex::load {
 
-struct Finding {
+struct Result {
   Tally tally;
   // From the first request to the last reply.
   double seconds = 0;
@@ -32,8 +30,8 @@ struct Finding {
   double cpu_seconds = 0;
   size_t threads = 0;
   // Empty: everything was done.
-  std::string complaint;
-  // Whether every connection came about.
+  std::string failure;
+  // Whether every connection was established.
   bool has_begun = false;
 };
 
@@ -45,14 +43,14 @@ class Load final {
   Load(const Load&) = delete;
   Load& operator=(const Load&) = delete;
 
-  // 0, or a negative errno: then nothing runs, and nothing will be said.
+  // Returns 0 or a negative errno. After an error nothing runs and `on_end` is not called.
   int start();
   void stop();
 
-  // Requests that have found their end so far. From any thread.
+  // Requests completed so far. Any thread may call this.
   uint64_t answered() const;
 
-  const Finding& finding() const { return finding_; }
+  const Result& result() const { return result_; }
 
  private:
   struct Member;
@@ -66,12 +64,12 @@ class Load final {
   std::vector<std::unique_ptr<Member>> members_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<size_t> running_{0};
-  // Who has come to the gate; guarded by `gate_`.
+  // The start barrier, guarded by `gate_`.
   std::mutex gate_;
   std::condition_variable opened_;
   size_t arrived_ = 0;
   bool may_begin_ = true;
-  Finding finding_;
+  Result result_;
 };
 
 }  // namespace apex::load

@@ -1,5 +1,4 @@
-// A whole load against a server in this process: it counts, it times, and it meets what a server
-// may do to it.
+// Runs whole loads against an in-process server: counts, timing and server faults.
 #include "load/load.h"
 
 #include <arpa/inet.h>
@@ -19,13 +18,13 @@
 
 namespace {
 
-using apex::load::Finding;
 using apex::load::Load;
 using apex::load::Plan;
+using apex::load::Result;
 using apex::load::Share;
 using apex::load::Wire;
 
-// What becomes of a request, by its number.
+// How the server treats a request, by its number.
 enum class Fate : uint8_t { answer, refuse, close, stall };
 
 // Serves PUT and GET in client frames, or SET and GET in RESP, from one thread.
@@ -35,7 +34,7 @@ class Server final {
       : fate_of_(std::move(fate_of)), wire_(wire) {
     apex::net::Address address;
     CHECK(apex::net::parse_address("127.0.0.1", 0, &address));
-    CHECK_EQUAL(apex::net::open_listener(address, &listener_), 0);
+    CHECK_EQUAL(apex::net::open_listening(address, &listener_), 0);
     CHECK(apex::net::local_address(listener_.get(), &address_));
     CHECK_EQUAL(thread_.start("server", [this] { serve(); }), 0);
   }
@@ -106,7 +105,7 @@ class Server final {
     return is_kept;
   }
 
-  // Of the first request, if it is whole.
+  // The size of the first request, if it is complete.
   size_t request_bytes(const std::string& in) const {
     if (wire_ == Wire::client) {
       if (in.size() < 16) return 0;
@@ -191,8 +190,8 @@ std::vector<Share> shares_of(const Plan& plan, const Server& server, uint32_t co
 }
 
 // Runs it to its end, or stops it when `requests` are answered.
-Finding run(const Plan& plan, const std::vector<Share>& shares, size_t threads,
-            uint64_t stop_at = UINT64_MAX) {
+Result run(const Plan& plan, const std::vector<Share>& shares, size_t threads,
+           uint64_t stop_at = UINT64_MAX) {
   std::mutex guard;
   std::condition_variable ended;
   bool is_over = false;
@@ -208,25 +207,25 @@ Finding run(const Plan& plan, const std::vector<Share>& shares, size_t threads,
   }
   std::unique_lock<std::mutex> lock(guard);
   ended.wait(lock, [&] { return is_over; });
-  return load.finding();
+  return load.result();
 }
 
-uint64_t succeeded(const Finding& finding) {
+uint64_t succeeded(const Result& result) {
   uint64_t sum = 0;
-  for (const auto& latency : finding.tally.latencies) sum += latency.total;
+  for (const auto& latency : result.tally.latencies) sum += latency.total;
   return sum;
 }
 
-uint64_t failed(const Finding& finding) {
+uint64_t failed(const Result& result) {
   uint64_t sum = 0;
-  for (const uint64_t errors : finding.tally.errors) sum += errors;
+  for (const uint64_t errors : result.tally.errors) sum += errors;
   return sum;
 }
 
-// How many of an operation took at least so long.
-uint64_t slower_than(const Finding& finding, uint64_t micros) {
+// How many requests of this operation took at least this long.
+uint64_t slower_than(const Result& result, uint64_t micros) {
   uint64_t count = 0;
-  for (const auto& latency : finding.tally.latencies) {
+  for (const auto& latency : result.tally.latencies) {
     for (size_t at = apex::load::bucket_of(micros); at < apex::load::kBuckets; at++) {
       count += latency.counts[at];
     }
@@ -241,61 +240,61 @@ TEST("every request is sent and counted, on several threads, on either wire") {
     Server server({}, wire);
     Plan plan = plan_of(20'001);
     plan.wire = wire;
-    const Finding finding = run(plan, shares_of(plan, server, 7), 3);
+    const Result result = run(plan, shares_of(plan, server, 7), 3);
     server.stop();
     CHECK_EQUAL(server.requests, 20'001U);
     CHECK_EQUAL(server.connections, 7U);
-    CHECK_EQUAL(succeeded(finding), 20'001U);
-    CHECK_EQUAL(failed(finding), 0U);
-    CHECK_EQUAL(finding.threads, 3U);
-    CHECK(finding.complaint.empty());
-    CHECK(finding.seconds > 0);
-    CHECK(finding.tally.latencies[apex::load::kGet].total > 9000);
-    CHECK(finding.tally.latencies[apex::load::kPut].total > 9000);
+    CHECK_EQUAL(succeeded(result), 20'001U);
+    CHECK_EQUAL(failed(result), 0U);
+    CHECK_EQUAL(result.threads, 3U);
+    CHECK(result.failure.empty());
+    CHECK(result.seconds > 0);
+    CHECK(result.tally.latencies[apex::load::kGet].total > 9000);
+    CHECK(result.tally.latencies[apex::load::kPut].total > 9000);
   }
 }
 
-TEST("values longer than what waits for the socket get through, with every request") {
+TEST("values larger than the send buffer are sent with every request") {
   Server server;
   Plan plan = plan_of(2000);
   plan.value_bytes = 60'000;
   plan.weights = {0, 1, 0};
-  const Finding finding = run(plan, shares_of(plan, server, 2), 1);
-  CHECK_EQUAL(succeeded(finding), 2000U);
-  CHECK_EQUAL(failed(finding), 0U);
+  const Result result = run(plan, shares_of(plan, server, 2), 1);
+  CHECK_EQUAL(succeeded(result), 2000U);
+  CHECK_EQUAL(failed(result), 0U);
 }
 
 TEST("refusals are errors under their code, and are not timed") {
   Server server([](uint64_t request) { return request % 4 == 0 ? Fate::refuse : Fate::answer; });
   const Plan plan = plan_of(1000);
-  const Finding finding = run(plan, shares_of(plan, server, 1), 1);
-  CHECK_EQUAL(failed(finding), 250U);
-  CHECK_EQUAL(succeeded(finding), 750U);
-  CHECK_EQUAL(finding.tally.reasons_used, 1U);
-  CHECK_EQUAL(std::string(finding.tally.reasons[0].name()), std::string("OVERLOADED"));
+  const Result result = run(plan, shares_of(plan, server, 1), 1);
+  CHECK_EQUAL(failed(result), 250U);
+  CHECK_EQUAL(succeeded(result), 750U);
+  CHECK_EQUAL(result.tally.reasons_used, 1U);
+  CHECK_EQUAL(std::string(result.tally.reasons[0].name()), std::string("OVERLOADED"));
 }
 
-TEST("what was in flight when a connection ended is an error; the rest goes on") {
+TEST("requests in flight on a lost connection are errors; the rest continue") {
   Server server([](uint64_t request) { return request == 100 ? Fate::close : Fate::answer; });
   const Plan plan = plan_of(1000);
-  const Finding finding = run(plan, shares_of(plan, server, 1), 1);
+  const Result result = run(plan, shares_of(plan, server, 1), 1);
   server.stop();
   CHECK_EQUAL(server.connections, 2U);
-  CHECK(failed(finding) >= 1 && failed(finding) <= plan.pipeline);
-  CHECK_EQUAL(succeeded(finding) + failed(finding), 1000U);
-  CHECK_EQUAL(std::string(finding.tally.reasons[0].name()), std::string("connection lost"));
-  CHECK(finding.complaint.empty());
+  CHECK(failed(result) >= 1 && failed(result) <= plan.pipeline);
+  CHECK_EQUAL(succeeded(result) + failed(result), 1000U);
+  CHECK_EQUAL(std::string(result.tally.reasons[0].name()), std::string("connection lost"));
+  CHECK(result.failure.empty());
 }
 
-TEST("with a rate, requests leave when they are due") {
+TEST("with a rate, requests are sent when they are due") {
   Server server;
   const Plan plan = plan_of(200);
   std::vector<Share> shares = shares_of(plan, server, 2);
   for (Share& share : shares) share.interval_ns = 2'000'000;
-  const Finding finding = run(plan, shares, 1);
-  CHECK_EQUAL(succeeded(finding), 200U);
+  const Result result = run(plan, shares, 1);
+  CHECK_EQUAL(succeeded(result), 200U);
   // A hundred each, the first at once: no machine is fast enough to need less.
-  CHECK(finding.seconds >= 0.198);
+  CHECK(result.seconds >= 0.198);
 }
 
 TEST("with a rate, requests held up by a stall are timed from when they were due") {
@@ -308,7 +307,7 @@ TEST("with a rate, requests held up by a stall are timed from when they were due
   CHECK(slower_than(run(plan, shares, 1), 45'000) >= 45);
   // Without a rate it is one.
   Server other([](uint64_t request) { return request == 0 ? Fate::stall : Fate::answer; });
-  const Finding closed = run(plan, shares_of(plan, other, 1), 1);
+  const Result closed = run(plan, shares_of(plan, other, 1), 1);
   CHECK(slower_than(closed, 90'000) >= 1);
   CHECK(slower_than(closed, 90'000) < 40);
 }
@@ -319,38 +318,38 @@ TEST("filling writes its keys in order, and nothing else") {
   std::vector<Share> shares = shares_of(plan, server, 1);
   shares[0].is_filling = true;
   shares[0].fill_from = 7;
-  const Finding finding = run(plan, shares, 1);
-  CHECK_EQUAL(finding.tally.latencies[apex::load::kPut].total, 100U);
+  const Result result = run(plan, shares, 1);
+  CHECK_EQUAL(result.tally.latencies[apex::load::kPut].total, 100U);
 }
 
-TEST("where nobody listens there is a complaint, and no load") {
+TEST("a refused connection is an error, and no load runs") {
   Server server;
   const Plan plan = plan_of(100);
   const std::vector<Share> shares = shares_of(plan, server, 4);
   server.stop();
-  const Finding finding = run(plan, shares, 2);
-  CHECK(!finding.has_begun);
-  CHECK_EQUAL(finding.complaint, std::string("Connection refused"));
-  CHECK_EQUAL(succeeded(finding) + failed(finding), 0U);
+  const Result result = run(plan, shares, 2);
+  CHECK(!result.has_begun);
+  CHECK_EQUAL(result.failure, std::string("Connection refused"));
+  CHECK_EQUAL(succeeded(result) + failed(result), 0U);
 }
 
-TEST("a server that is gone for good ends the load with a complaint") {
+TEST("a server that stays down ends the load with an error") {
   Server server([](uint64_t request) { return request < 10 ? Fate::answer : Fate::close; });
   Plan plan = plan_of(100'000);
   plan.pipeline = 1;
   // Every new connection ends at its first request: fifty pauses of 100 ms.
-  const Finding finding = run(plan, shares_of(plan, server, 1), 1);
-  CHECK_EQUAL(succeeded(finding), 10U);
-  CHECK_EQUAL(failed(finding), 51U);
-  CHECK_EQUAL(finding.complaint, std::string("the connection was lost too often"));
+  const Result result = run(plan, shares_of(plan, server, 1), 1);
+  CHECK_EQUAL(succeeded(result), 10U);
+  CHECK_EQUAL(failed(result), 51U);
+  CHECK_EQUAL(result.failure, std::string("the connection was lost too often"));
 }
 
 TEST("a load that is stopped ends in the middle") {
   Server server;
   const Plan plan = plan_of(100'000'000);
-  const Finding finding = run(plan, shares_of(plan, server, 3), 2, 1000);
-  CHECK(succeeded(finding) >= 1000);
-  CHECK(succeeded(finding) < 100'000'000);
+  const Result result = run(plan, shares_of(plan, server, 3), 2, 1000);
+  CHECK(succeeded(result) >= 1000);
+  CHECK(succeeded(result) < 100'000'000);
 }
 
 int main() { return apex::test::run(); }

@@ -1,5 +1,5 @@
-// What a load is asked to do (src/cli/bench/plan.ts), in plain numbers: names are resolved and
-// flags are checked before.
+// A load's parameters (src/cli/bench/plan.ts) as numbers. The caller has resolved names and checked
+// flags.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// Replies mean the same whatever pieces they come in; what is no reply breaks the stream.
+// Replies parse the same however they are split. Invalid bytes fail the stream.
 #include <random>
 #include <string>
 #include <vector>
@@ -26,7 +26,7 @@ template <typename Replies>
 bool feed(const std::string& stream, size_t piece, std::vector<Seen>* seen) {
   Replies replies;
   for (size_t at = 0; at < stream.size(); at += piece) {
-    // A copy of its own size, so that a sanitizer sees who reads beyond it.
+    // An exact-size copy, so that ASan detects an overread.
     const std::string part = stream.substr(at, piece);
     const std::vector<uint8_t> exact(part.begin(), part.end());
     const auto take = [seen](const Reply& reply) {
@@ -85,7 +85,7 @@ TEST("client frames mean the same however they are cut") {
                                            {Answer::refused, "reply 20", 7}});
 }
 
-TEST("what no server of ours sends breaks the stream, behind what was sound") {
+TEST("a malformed frame fails the stream after the valid replies") {
   const std::string sound = frame(0x10, 1, "");
   breaks_however_cut<FrameReplies>(sound + "*2\r\n$3\r\nGET\r\n$1\r\nx\r\n", 1);
   breaks_however_cut<FrameReplies>(sound + frame(0x10, 2, "x"), 1);
@@ -114,24 +114,24 @@ TEST("RESP means the same however it is cut") {
                                           {Answer::refused, "MOVED", 0}});
 }
 
-TEST("what is no reply breaks a stream of RESP") {
+TEST("an invalid reply fails a RESP stream") {
   for (const char* junk : {"hello\r\n", "\r\n", "+OK\n", "$x\r\n", "$-2\r\n", ":\r\n",
                            "$1\r\nab\r\n", "$1\r\na\rx", "*1\r\n", "$9999999999\r\n", "_x\r\n"}) {
     breaks_however_cut<RespReplies>(std::string("+OK\r\n") + junk, 1);
   }
 }
 
-TEST("random bytes are taken in any pieces, and the same replies come of them") {
+TEST("random bytes give the same replies however they are split") {
   std::mt19937 random(1);
   const std::string alphabet = "+-:$_1203\r\nab";
   for (int turn = 0; turn < 3000; turn++) {
     std::string stream;
     for (int at = 0; at < 40; at++) stream += alphabet[random() % alphabet.size()];
     std::vector<Seen> whole;
-    const bool is_sound = feed<RespReplies>(stream, stream.size(), &whole);
+    const bool is_valid = feed<RespReplies>(stream, stream.size(), &whole);
     for (const size_t piece : {size_t{1}, size_t{2}, 1 + random() % 20}) {
       std::vector<Seen> seen;
-      CHECK_EQUAL(feed<RespReplies>(stream, piece, &seen), is_sound);
+      CHECK_EQUAL(feed<RespReplies>(stream, piece, &seen), is_valid);
       CHECK(seen == whole);
     }
   }

@@ -1,4 +1,4 @@
-// What a reply says, on either wire.
+// A parsed reply of either protocol.
 #pragma once
 
 #include <cstdint>
@@ -10,13 +10,13 @@ enum class Answer : uint8_t { done, missing, refused };
 
 struct Reply {
   Answer answer;
-  // Of a refusal: its code, or what else came. Good until the parser goes on.
+  // A refusal's code, or the name of an unexpected reply. Valid until the parser continues.
   std::string_view code;
   // Client frames only; 0 on RESP.
   uint32_t seq;
 };
 
-// The first word of an error's text, as kept by a parser that kept only its beginning.
+// The first word of an error text, which may be truncated.
 inline std::string_view first_word(std::string_view text) { return text.substr(0, text.find(' ')); }
 
 }  // namespace apex::load

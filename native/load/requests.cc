@@ -29,7 +29,7 @@ void append_u32(Bytes& bytes, size_t value) {
   }
 }
 
-// A key whose digits are still to come; answers where they go.
+// Appends a key with placeholder digits. Returns their offset.
 size_t append_key(Bytes& bytes) {
   append(bytes, kKeyPrefix);
   const size_t at = bytes.size();

@@ -1,7 +1,6 @@
-// Requests as templates: an operation's bytes, with the places of what changes from one to the
-// next.
+// Request templates: each operation's bytes, and the offsets of the parts that vary.
 //
-// So that a request costs one copy, twelve digits and a number, whichever wire it is for.
+// In either protocol a request costs one copy, twelve digits and a sequence number.
 #pragma once
 
 #include <array>
@@ -17,10 +16,10 @@ class Requests final {
  public:
   explicit Requests(const Plan& plan);
 
-  // The longest of them.
+  // The size of the longest request.
   size_t bytes_max() const { return bytes_max_; }
 
-  // Writes one; answers its length. There is room for `bytes_max`.
+  // Writes a request and returns its length. `into` must hold `bytes_max` bytes.
   size_t write(uint8_t* into, size_t operation, uint64_t key, uint32_t seq) const;
 
  private:

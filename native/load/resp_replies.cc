@@ -13,7 +13,7 @@ constexpr uint8_t kNewline = '\n';
 // Redis' own bound on a string.
 constexpr long long kBulkBytesMax = 512LL * 1024 * 1024;
 
-// False: no whole number.
+// False: not an integer.
 bool read_number(std::string_view text, long long* number) {
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *number);
   return error == std::errc() && end == text.data() + text.size();
@@ -40,7 +40,7 @@ size_t RespReplies::gather(const uint8_t* bytes, size_t size) {
 }
 
 void RespReplies::read_line() {
-  // A line that was kept whole ends with CR LF; one that was not has lost them.
+  // A truncated line has lost its CR LF.
   std::string_view line(line_.data(), used_);
   if (line.size() >= 2 && line.substr(line.size() - 2) == "\r\n") line.remove_suffix(2);
   const char kind = line.empty() ? '\0' : line[0];
@@ -83,7 +83,7 @@ void RespReplies::read_bulk_head(long long length) {
 size_t RespReplies::walk(const uint8_t* bytes, size_t size) {
   size_t at = bulk_left_ > 2 ? std::min(size, bulk_left_ - 2) : 0;
   bulk_left_ -= at;
-  // The last two; either may be the first of a piece.
+  // The final CR LF, which may be split across pieces.
   for (; at < size && bulk_left_ > 0 && bulk_left_ <= 2; at++, bulk_left_--) {
     if (bytes[at] != (bulk_left_ == 2 ? kReturn : kNewline)) is_broken_ = true;
   }

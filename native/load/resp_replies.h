@@ -1,5 +1,5 @@
-// Replies in RESP2, and RESP3's null, out of a stream that is cut anywhere: what GET, SET and DEL
-// may be answered with. Everything else breaks the stream.
+// Parses the replies to GET, SET and DEL in RESP2, plus RESP3's null, from a stream split at any
+// point. Anything else fails the stream.
 //
 //   +OK · -CODE text · :1 · $3 and that many bytes · $-1 and _ for nothing; each ends with CR LF
 #pragma once
@@ -40,7 +40,7 @@ class RespReplies final {
 
   std::array<char, kLineBytesMax> line_ = {};
   size_t used_ = 0;
-  // Of a bulk string, CR LF included.
+  // The remaining bytes of a bulk string, including CR LF.
   size_t bulk_left_ = 0;
   uint8_t last_ = 0;
   bool is_whole_ = false;

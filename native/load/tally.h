@@ -1,4 +1,4 @@
-// What came of the requests of one thread; made to be summed. The same as src/cli/bench/tally.ts.
+// One thread's request results, which can be summed. The same as src/cli/bench/tally.ts.
 #pragma once
 
 #include <array>

@@ -16,7 +16,7 @@ namespace {
 
 constexpr size_t kInputBytes = 256 * 1024;
 constexpr int kEventsMax = 64;
-// How often silence and orders to stop are looked for.
+// How often to check for timeouts and stop requests.
 constexpr uint64_t kTickNs = 20'000'000;
 constexpr int kTickMs = 20;
 
@@ -28,12 +28,12 @@ Worker::Worker(const Plan& plan, const std::vector<Share>& shares, std::atomic<b
       input_(kInputBytes),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       timer_(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)),
-      crew_{plan, requests_, tally_, input_, epoll_.get(), 0},
+      shared_{plan, requests_, tally_, input_, epoll_.get(), 0},
       is_stopping_(is_stopping),
       answered_(answered) {
   connections_.reserve(shares.size());
   for (const Share& share : shares) {
-    connections_.push_back(std::make_unique<Connection>(crew_, share));
+    connections_.push_back(std::make_unique<Connection>(shared_, share));
   }
 }
 
@@ -54,7 +54,7 @@ bool Worker::connect() {
   const auto is_connected = [](const auto& connection) { return connection->is_open(); };
   while (!is_stopping_->load(std::memory_order_relaxed)) {
     if (std::all_of(connections_.begin(), connections_.end(), is_connected)) return true;
-    if (!complaint().empty()) return false;
+    if (!failure().empty()) return false;
     wait();
   }
   return false;
@@ -68,7 +68,7 @@ void Worker::run() {
   cpu_ns_ = thread_cpu_ns() - cpu_before;
 }
 
-// One wake-up: what has come, and what is due by then.
+// One wake-up: handles events, then due timers.
 void Worker::wait() {
   arm(next_due());
   std::array<epoll_event, kEventsMax> events;
@@ -85,10 +85,10 @@ void Worker::wait() {
   const uint64_t now = now_ns();
   if (is_due) armed_for_ = 0;
   if (is_due || now - ticked_at_ > kTickNs) tick(now);
-  answered_->store(crew_.answered, std::memory_order_relaxed);
+  answered_->store(shared_.answered, std::memory_order_relaxed);
 }
 
-// Setting the timer anew also takes back that it has gone off.
+// Setting the timer also clears a pending expiry.
 void Worker::arm(uint64_t due_ns) {
   if (due_ns == armed_for_) return;
   armed_for_ = due_ns;
@@ -118,10 +118,10 @@ uint64_t Worker::next_due() const {
 
 void Worker::fail(const char* reason) { failure_ = reason; }
 
-std::string Worker::complaint() const {
+std::string Worker::failure() const {
   if (!failure_.empty()) return failure_;
   for (const auto& connection : connections_) {
-    if (connection->is_done() && connection->complaint() != nullptr) return connection->complaint();
+    if (connection->is_done() && connection->failure() != nullptr) return connection->failure();
   }
   return {};
 }

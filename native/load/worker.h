@@ -19,14 +19,14 @@ class Worker final {
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
-  // True: every connection stands.
+  // True: all connections are established.
   bool connect();
   // Does all the work.
   void run();
 
   const Tally& tally() const { return tally_; }
-  // Empty: nothing to complain of.
-  std::string complaint() const;
+  // Empty: no failure.
+  std::string failure() const;
   // UINT64_MAX and 0 where nothing happened.
   uint64_t started_at() const;
   uint64_t ended_at() const;
@@ -46,7 +46,7 @@ class Worker final {
   base::UniqueFd epoll_;
   // Wakes at a due time, more exactly than epoll's milliseconds.
   base::UniqueFd timer_;
-  Crew crew_;
+  Shared shared_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::atomic<bool>* is_stopping_;
   std::atomic<uint64_t>* answered_;

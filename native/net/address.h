@@ -1,4 +1,4 @@
-// Addresses as the kernel and as people write them. Names are resolved elsewhere.
+// Converts between socket addresses and text. Names are resolved elsewhere.
 #pragma once
 
 #include <netinet/in.h>

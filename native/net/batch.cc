@@ -26,7 +26,7 @@ void Batch::add_text(RecordKind kind, uint64_t id, const std::string& text) {
 void Batch::release() {
   count_ = 0;
   used_ = 0;
-  // Late records point at no bytes: whoever has bytes to tell of looks for room first.
+  // Late records have no bytes: callers check for space before they add bytes.
   std::vector<Late> late;
   late.swap(late_);
   for (const Late& row : late) add(row.kind, row.id, row.a, row.b);

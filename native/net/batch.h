@@ -1,13 +1,12 @@
-// What passes between the poller and whoever drives it: two pairs of tables, in memory that both
-// see.
+// The two pairs of tables that the poller shares with its driver.
 //
 //   in:   records [kind, id, a, b] as doubles, and the bytes they point at
 //   out:  orders  [kind, id, a, b] as doubles, and the bytes they point at
 //
-// 1. Records and bytes of the in-pair stay where they are until `release`; they are filled from the
-//    beginning again then, so a batch that fits the cache stays in it.
-// 2. A record that finds no room waits in `late_` and comes first in the next batch: none is lost.
-// 3. Doubles, because that is what the other side counts in: ids and offsets below 2^53 are exact.
+// 1. Input stays in place until `release`. The tables then refill from the start, so a batch that
+//    fits the CPU cache stays in it.
+// 2. No record is lost. One that does not fit waits in `late_` and starts the next batch.
+// 3. Numbers are doubles, as in JavaScript. Ids and offsets below 2^53 are exact.
 #pragma once
 
 #include <cstddef>
@@ -20,27 +19,27 @@ namespace apex::net {
 
 // src/runtime/native/net-binding.ts has the same numbers.
 enum class RecordKind : uint8_t {
-  connected = 1,      // id; a, b: where its address stands, as text
-  received = 2,       // id; a, b: where the bytes stand
-  closed = 3,         // id
-  unsent = 4,         // id; a: bytes that the kernel has not taken
-  peer_opened = 5,    // id; a: the node that calls
-  peer_received = 6,  // id; a, b: where the bytes stand
-  link_up = 7,        // id; a, b: where the address stands, as text
-  gossip = 8,         // a, b: where the datagram stands
-  gossip_failed = 9,  // a: errno
-  door_failed = 10,   // id: which listener; a: errno
-  half_closed = 11,   // id; the client sends no more, and stays until `close` or `reset`
+  connected = 1,         // id; a, b: offset and size of its address, as text
+  received = 2,          // id; a, b: offset and size of the bytes
+  closed = 3,            // id
+  unsent = 4,            // id; a: bytes that the kernel has not taken
+  peer_opened = 5,       // id; a: the node that calls
+  peer_received = 6,     // id; a, b: offset and size of the bytes
+  link_up = 7,           // id; a, b: offset and size of the address, as text
+  gossip = 8,            // a, b: offset and size of the datagram
+  gossip_failed = 9,     // a: errno
+  listener_failed = 10,  // id: which listener; a: errno
+  half_closed = 11,      // id; the client sends no more, and stays until `close` or `reset`
 };
 
 enum class OrderKind : uint8_t {
-  send = 1,    // id; a, b: where the bytes stand
+  send = 1,    // id; a, b: offset and size of the bytes
   pause = 2,   // id
   resume = 3,  // id
   close = 4,   // id
   reset = 5,   // id
-  gossip = 6,  // id: the target; a, b: where the datagram stands
-  dial = 7,    // id: from kDialledIds on; a, b: where port (u16 BE) and address (text) stand
+  gossip = 6,  // id: the target; a, b: offset and size of the datagram
+  dial = 7,    // id: from kDialledIds on; a, b: offset and size of port (u16 BE) and IP (text)
 };
 
 inline constexpr uint64_t kDialledIds = uint64_t{1} << 40;
@@ -59,7 +58,7 @@ struct Tables {
 };
 
 // Where records and their bytes go: the in-pair of Tables.
-struct Room {
+struct InTables {
   double* records;
   size_t records_max;
   uint8_t* in_bytes;
@@ -76,12 +75,12 @@ struct Orders {
 
 class Batch final {
  public:
-  explicit Batch(const Room& room) : tables_(room) {}
+  explicit Batch(const InTables& tables) : tables_(tables) {}
 
   size_t count() const { return count_; }
   bool has_late() const { return !late_.empty(); }
-  // Whether a wake-up's worth of records has room.
-  bool has_record_room() const { return count_ < tables_.records_max / 2 && late_.empty(); }
+  // Whether the records of another wake-up fit.
+  bool has_record_space() const { return count_ < tables_.records_max / 2 && late_.empty(); }
   size_t bytes_left() const { return tables_.in_bytes_max - used_; }
   size_t bytes_max() const { return tables_.in_bytes_max; }
   // Where the next bytes may be written.
@@ -89,7 +88,7 @@ class Batch final {
 
   void add(RecordKind kind, uint64_t id, uint64_t a = 0, uint64_t b = 0);
 
-  // `size` bytes stand at the cursor and stay there; answers where that is.
+  // Keeps the `size` bytes at the cursor. Returns their offset.
   size_t keep(size_t size) {
     const size_t at = used_;
     used_ += (size + 7) & ~size_t{7};
@@ -97,14 +96,14 @@ class Batch final {
     return at;
   }
 
-  // A record with a text; the text is cut where the room ends.
+  // Adds a record with a text, truncated to the free space.
   void add_text(RecordKind kind, uint64_t id, const std::string& text);
 
   // The other side is done with all records and bytes.
   void release();
-  // Goes on in another room, from its beginning.
-  void fill(const Room& room) {
-    tables_ = room;
+  // Switches to other tables and fills them from the start.
+  void fill(const InTables& tables) {
+    tables_ = tables;
     release();
   }
   size_t used_bytes() const { return used_; }
@@ -115,7 +114,7 @@ class Batch final {
     uint64_t id, a, b;
   };
 
-  Room tables_;
+  InTables tables_;
   size_t count_ = 0;
   size_t used_ = 0;
   std::vector<Late> late_;

@@ -1,7 +1,7 @@
-// What one connection has yet to send: appended at the end, taken from the front.
+// A FIFO of one connection's unsent bytes.
 //
-// One stretch of memory, so that it leaves in one piece of a gathered write. It is let go when it
-// is empty, so that a connection that waits for nothing holds nothing.
+// It is contiguous, so it needs one iovec. It frees its memory when empty, so an idle connection
+// holds none.
 #pragma once
 
 #include <cstddef>

@@ -1,9 +1,9 @@
 // One TCP connection, accepted or dialled.
 //
-//   sniffed ──first frame──► client | peer      what was accepted and has not yet told who it is
-//   link                                        what we dialled; it brings answers to our greeting
+//   sniffed ──first frame──► client | peer      accepted, and not yet identified
+//   link                                        dialled; it receives answers to our greeting
 //
-// A row with no behaviour of its own: the poller is the only one who touches it.
+// Plain data that only the poller uses.
 #pragma once
 
 #include <sys/uio.h>
@@ -35,13 +35,13 @@ struct Connection {
   uint64_t reported_unsent = 0;
   uint32_t interest = 0;
   Role role;
-  // The driver knows it under its number.
+  // Its id has been reported to the driver.
   bool is_known = false;
   bool is_connecting = false;
   bool is_paused = false;
   // The other end has sent its FIN. It may still read.
   bool is_read_ended = false;
-  // A flushing close: nothing is taken in or accepted for sending any more.
+  // A flushing close: input is discarded, and new sends are ignored.
   bool is_closing = false;
   bool is_shut = false;
 };

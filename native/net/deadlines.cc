@@ -37,7 +37,7 @@ bool Deadlines::take_due(Queue& queue, uint64_t now, uint64_t* id) {
 
 void Deadlines::arm() {
   uint64_t rings = 0;
-  // Reading is all that quiets it; whether it had rung does not matter.
+  // Reading clears the timerfd, whether or not it has fired.
   (void)!read(fd_.get(), &rings, sizeof rings);
   uint64_t next = 0;
   for (const Queue* queue : {&silent, &linger, &pause}) {
@@ -48,7 +48,7 @@ void Deadlines::arm() {
   armed_at_ = next;
   if (next == 0) return;
   const uint64_t now = monotonic_ms();
-  // A millisecond more than nothing: zero would disarm it.
+  // At least one millisecond, because zero would disarm it.
   set((next > now ? next - now : 1) * 1'000'000);
 }
 

@@ -1,8 +1,7 @@
-// What is due at some time, behind one descriptor that becomes readable then.
+// Deadline queues behind one timerfd.
 //
-// All entries of a queue wait for the same span, so the order in which they came is the order in
-// which they are due. An entry whose cause has gone is not searched for: it is found to mean
-// nothing when it is due.
+// All entries of a queue have the same delay, so they expire in insertion order. Entries are never
+// cancelled: an obsolete one is ignored when it expires.
 #pragma once
 
 #include <cstdint>
@@ -31,9 +30,9 @@ class Deadlines final {
   void add(Queue& queue, uint64_t id);
   // The next entry that is due, or false.
   bool take_due(Queue& queue, uint64_t now, uint64_t* id);
-  // The descriptor is quiet until the next entry is due.
+  // Sets the timer to the next deadline.
   void arm();
-  // Due again at once: there is work that found no room.
+  // Fires again at once, for work that did not fit the batch.
   void arm_now();
 
   Queue silent;

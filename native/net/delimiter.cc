@@ -64,7 +64,7 @@ size_t Delimiter::take(const uint8_t* bytes, size_t size) {
   return size;
 }
 
-// 0: this is no frame. The magic has been looked at.
+// Returns 0 for an invalid frame. The caller has checked the magic.
 size_t Delimiter::frame_bytes(const uint8_t* head) const {
   if (protocol_ == Protocol::client) {
     const uint32_t payload = u32be(head + 8);

@@ -1,12 +1,11 @@
-// Where frames end in the bytes of one connection.
+// Finds the frame boundaries in one connection's bytes.
 //
-// Its one purpose is that whole frames are handed over as they lie, so that nobody has to join
-// pieces: the beginning of a frame is held back until the rest has come. It judges nothing. What is
-// no frame, and what is too large to be held, is handed over as it comes, and the parser in
-// TypeScript, which takes bytes cut anywhere, says what is wrong with it.
+// It holds back a partial frame until the rest arrives, so that frames are delivered whole and in
+// place. It rejects nothing. Invalid bytes and very large frames are delivered as they arrive. The
+// TypeScript parser accepts bytes split at any point, and reports the errors.
 //
-//   client frame: u32 BE magic A9ECBD10 · command · flags · sender · u32 BE payload bytes at 8 ·
-//   seq peer frame:   u32 LE magic 525045A9 · version · kind · u16 · u32 LE bytes of the whole at 8
+//   client: u32 BE magic A9ECBD10 · command · flags · sender · u32 BE payload bytes at 8 · seq
+//   peer:   u32 LE magic 525045A9 · version · kind · u16 · u32 LE total bytes at 8
 #pragma once
 
 #include <cstddef>
@@ -20,9 +19,9 @@ enum class Protocol : uint8_t { client, peer };
 inline constexpr size_t kHeadBytes = 16;
 
 struct DelimiterLimits {
-  // A frame longer than this is never held, but passed on in pieces.
+  // A longer frame is not held back, but delivered in pieces.
   uint32_t held_bytes_max;
-  // A longer payload (client) or frame (peer) is no frame at all.
+  // A longer payload (client) or frame (peer) is invalid.
   uint32_t frame_bytes_max;
 };
 
@@ -30,36 +29,35 @@ class Delimiter final {
  public:
   Delimiter(Protocol protocol, DelimiterLimits limits) : limits_(limits), protocol_(protocol) {}
 
-  // Of the `size` bytes that follow what was handed over before: how many to hand over now.
-  // The rest is to be shown again, with more behind it.
+  // Returns how many of the next `size` bytes to deliver now. The caller passes the rest again when
+  // more has arrived.
   size_t take(const uint8_t* bytes, size_t size);
 
-  // How many bytes, from the first that was held back, are needed before more can be handed over.
-  // 0: nothing is held back.
+  // The bytes needed, counted from the first held one, to deliver more. 0: nothing is held.
   size_t wanted_bytes() const { return wanted_; }
 
-  // What comes are no frames any more: everything is handed over.
+  // The stream is no longer valid frames, so all bytes are delivered.
   bool is_raw() const { return is_raw_; }
 
  private:
   size_t frame_bytes(const uint8_t* head) const;
 
   DelimiterLimits limits_;
-  // Of a frame that is passed on in pieces: what is still to come.
+  // The remaining bytes of a frame that is delivered in pieces.
   uint64_t passing_ = 0;
   uint32_t wanted_ = 0;
   Protocol protocol_;
   bool is_raw_ = false;
 };
 
-// A peer's first words: a HELLO of role PEER in a version that is spoken here.
+// A peer's greeting: a HELLO of role PEER in a supported version.
 struct Hello {
   bool is_peer;
   uint16_t node;
   size_t bytes;
 };
 
-// `frame` is the beginning of a stream. What is not, or not yet, a peer's greeting is no peer's.
+// `frame` is the start of a stream. `is_peer` is true only for a complete peer greeting.
 Hello read_hello(const uint8_t* frame, size_t size, uint8_t peer_version);
 
 }  // namespace apex::net

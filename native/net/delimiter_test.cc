@@ -1,4 +1,4 @@
-// Frames are handed over whole, whatever pieces they come in; what is no frame is not held.
+// Frames are delivered whole however they are split. Invalid bytes are not held back.
 #include "net/delimiter.h"
 
 #include <algorithm>
@@ -41,8 +41,7 @@ Bytes joined(const std::vector<Bytes>& parts) {
   return all;
 }
 
-// Shows `stream` to a delimiter in pieces, holding back what it wants held; answers what it handed
-// over, piece by piece.
+// Feeds `stream` to a delimiter in pieces, as the poller does. Returns the delivered pieces.
 std::vector<Bytes> cut(Delimiter& delimiter, const Bytes& stream,
                        const std::vector<size_t>& pieces) {
   std::vector<Bytes> taken;
@@ -63,7 +62,7 @@ std::vector<Bytes> cut(Delimiter& delimiter, const Bytes& stream,
   return taken;
 }
 
-TEST("a frame that comes byte by byte is handed over once, whole") {
+TEST("a frame that arrives byte by byte is delivered once, whole") {
   for (const bool is_peer : {false, true}) {
     Delimiter delimiter(is_peer ? Protocol::peer : Protocol::client, kLimits);
     const Bytes frame = is_peer ? peer_frame(88) : client_frame(33);
@@ -73,7 +72,7 @@ TEST("a frame that comes byte by byte is handed over once, whole") {
   }
 }
 
-TEST("however the pieces fall, every piece handed over ends where a frame ends") {
+TEST("every delivered piece ends at a frame boundary") {
   std::mt19937 random(1);
   for (int round = 0; round < 2000; round++) {
     std::vector<Bytes> frames;
@@ -107,7 +106,7 @@ TEST("a frame too large to be held goes through in pieces, and the next one is w
   CHECK(!delimiter.is_raw());
 }
 
-TEST("what is no frame is handed over at the first byte that shows it") {
+TEST("an invalid frame is delivered at its first wrong byte") {
   Delimiter first(Protocol::client, kLimits);
   CHECK_EQUAL(first.take(reinterpret_cast<const uint8_t*>("G"), 1), size_t{1});
   CHECK(first.is_raw());
@@ -118,7 +117,7 @@ TEST("what is no frame is handed over at the first byte that shows it") {
   CHECK(second.is_raw());
 }
 
-TEST("a length that cannot be makes everything after it raw") {
+TEST("an invalid length makes everything after it raw") {
   for (const Bytes& bad : {client_frame(0), peer_frame(80)}) {
     const bool is_peer = bad[1] == 0x50;
     Bytes stream = bad;
@@ -130,7 +129,7 @@ TEST("a length that cannot be makes everything after it raw") {
   }
 }
 
-TEST("whole frames before garbage are handed over with it") {
+TEST("whole frames before garbage are delivered with it") {
   Bytes stream = joined({client_frame(4), client_frame(9)});
   stream.push_back(0);
   Delimiter delimiter(Protocol::client, kLimits);
@@ -138,7 +137,7 @@ TEST("whole frames before garbage are handed over with it") {
   CHECK(delimiter.is_raw());
 }
 
-TEST("only a peer's HELLO in a version that is spoken makes a peer") {
+TEST("only a peer's HELLO in a supported version identifies a peer") {
   Bytes hello = client_frame(44);
   hello[4] = 0x20;
   std::fill(hello.begin() + 16, hello.end(), 0);

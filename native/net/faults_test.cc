@@ -1,5 +1,4 @@
-// What a poller does with sockets that misbehave, and with a kernel that has nothing left. Every
-// fault has an end that is stated here.
+// Tests the poller with misbehaving sockets and exhausted kernel resources.
 #include <fcntl.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -31,10 +30,10 @@ extern "C" int __wrap_accept4(int fd, sockaddr* address, socklen_t* bytes, int f
 
 namespace {
 
-using namespace apex::net;           // NOLINT: the tests speak its language
+using namespace apex::net;           // NOLINT: for brevity in tests
 using namespace apex::net::testing;  // NOLINT
 
-TEST("a client that stalls in the middle of a frame holds nobody up, and its frame is kept") {
+TEST("a client that stalls within a frame blocks no other, and its frame is kept") {
   Bench bench;
   const uint16_t port = bench.open();
   Caller stalled(port);
@@ -49,7 +48,7 @@ TEST("a client that stalls in the middle of a frame holds nobody up, and its fra
   bench.until([&] { return bench.bytes_of(1) == frame; });
 }
 
-TEST("of a frame whose sender goes away nothing is handed over, only the end") {
+TEST("a partial frame is dropped when its sender disconnects") {
   Bench bench;
   Caller caller(bench.open());
   caller.say(client_frame(10));
@@ -85,7 +84,7 @@ TEST("resets in the middle of a batch end their own connections and no other") {
   }
 }
 
-TEST("a reset is noticed of a paused connection too, and of one that is only written to") {
+TEST("a reset is detected on a paused connection, and on one that is only written to") {
   Bench bench;
   const uint16_t port = bench.open();
   Caller paused(port);
@@ -103,7 +102,7 @@ TEST("a reset is noticed of a paused connection too, and of one that is only wri
   CHECK_EQUAL(bench.poller->stats().connections, uint64_t{0});
 }
 
-TEST("orders for what has gone, or never was, do nothing") {
+TEST("orders for closed or unknown connections do nothing") {
   Bench bench;
   Caller caller(bench.open());
   bench.until([&] { return bench.newest() == 1; });
@@ -123,7 +122,7 @@ TEST("orders for what has gone, or never was, do nothing") {
   });
 }
 
-TEST("a queue that nobody takes from ends its connection at its bound") {
+TEST("a connection is closed when its send queue exceeds the limit") {
   PollerConfig config = test_config();
   config.queue_bytes_max = 8 << 20;
   Bench bench(config);
@@ -149,7 +148,7 @@ TEST("a full batch reads nothing more, and loses nothing") {
   }
 }
 
-TEST("a storm of callers is taken in by and by, and the bound on sockets holds") {
+TEST("a burst of connections is accepted gradually, within the socket limit") {
   PollerConfig config = test_config();
   config.sockets_max = 100;
   config.accepts_per_wake_max = 8;
@@ -181,7 +180,7 @@ TEST("accept is retried after an error of the new connection, and the listener s
     bench.until([&] { return !bench.seen.empty(); });
     CHECK(bench.seen[0].kind == RecordKind::connected);
     CHECK_EQUAL(next_accept_error.load(), 0);
-    CHECK(bench.poller->is_door_open(DoorName::clients));
+    CHECK(bench.poller->is_listener_open(ListenerName::clients));
   }
 }
 
@@ -189,18 +188,18 @@ TEST("an error of the listener itself closes it and is reported") {
   Bench bench;
   next_accept_error = EINVAL;
   // Nothing is accepted before the start, so the listener cannot close during the connect.
-  const int port = bench.poller->open_door(DoorName::clients, loopback(0), false);
+  const int port = bench.poller->open_listener(ListenerName::clients, loopback(0), false);
   Caller caller(static_cast<uint16_t>(port));
   bench.poller->start();
   bench.until([&] { return !bench.seen.empty(); });
-  CHECK(bench.seen[0].kind == RecordKind::door_failed);
+  CHECK(bench.seen[0].kind == RecordKind::listener_failed);
   CHECK_EQUAL(bench.seen[0].number, uint64_t{EINVAL});
 }
 
-// Leaves this process no descriptor but those that it has, until its end.
-class Drought final {
+// While it exists, this process cannot open more descriptors.
+class DescriptorLimit final {
  public:
-  explicit Drought(int spare) {
+  explicit DescriptorLimit(int spare) {
     CHECK_EQUAL(getrlimit(RLIMIT_NOFILE, &before_), 0);
     const int next = dup(0);
     CHECK(next >= 0);
@@ -209,26 +208,26 @@ class Drought final {
     now.rlim_cur = static_cast<rlim_t>(next) + static_cast<rlim_t>(spare);
     CHECK_EQUAL(setrlimit(RLIMIT_NOFILE, &now), 0);
   }
-  ~Drought() { end(); }
+  ~DescriptorLimit() { end(); }
   void end() { setrlimit(RLIMIT_NOFILE, &before_); }
 
  private:
   rlimit before_;
 };
 
-TEST("without descriptors callers are turned away by being closed; those inside are served") {
-  // Who is to wait outside until there is a drought can only be held by hand.
+TEST("without descriptors, new connections are closed and existing ones are served") {
+  // Only a manually driven poller leaves connections in the backlog until descriptors run out.
   if (Bench::is_threaded()) return;
   Bench bench;
   const uint16_t port = bench.open();
   Caller inside(port);
   bench.until([&] { return bench.poller->stats().connections == 1; });
-  // The callers' own sockets are open before the drought begins.
+  // The clients open their sockets before descriptors run out.
   std::vector<std::unique_ptr<Caller>> callers;
   callers.reserve(5);
   for (int n = 0; n < 5; n++) callers.push_back(std::make_unique<Caller>(port));
   {
-    const Drought drought(0);
+    const DescriptorLimit shortage(0);
     bench.until([&] { return bench.poller->stats().refused == 5; });
     inside.say(client_frame(10));
     bench.until([&] { return bench.has(RecordKind::received, 1); });
@@ -241,8 +240,8 @@ TEST("without descriptors callers are turned away by being closed; those inside 
   bench.until([&] { return bench.poller->stats().connections == 2; });
 }
 
-TEST("when not even one descriptor can be spared, nobody is accepted for a while, and then again") {
-  // Who is to wait outside until there is a drought can only be held by hand.
+TEST("without a spare descriptor, accepting pauses and then resumes") {
+  // Only a manually driven poller leaves connections in the backlog until descriptors run out.
   if (Bench::is_threaded()) return;
   Bench bench;
   const uint16_t port = bench.open();
@@ -250,7 +249,7 @@ TEST("when not even one descriptor can be spared, nobody is accepted for a while
   callers.reserve(3);
   for (int n = 0; n < 3; n++) callers.push_back(std::make_unique<Caller>(port));
   {
-    // A limit below all that is open: what is given back cannot be had again either.
+    // The limit is below all open descriptors, so a closed one cannot be reopened.
     rlimit before = {};
     getrlimit(RLIMIT_NOFILE, &before);
     rlimit none = before;
@@ -263,7 +262,7 @@ TEST("when not even one descriptor can be spared, nobody is accepted for a while
       [&] { return bench.poller->stats().refused + bench.poller->stats().connections == 3; });
 }
 
-TEST("random and broken bytes on many connections crash nothing and are all handed over") {
+TEST("random and broken bytes on many connections crash nothing and are all delivered") {
   Bench bench;
   const uint16_t port = bench.open();
   std::mt19937 random(7);

@@ -1,9 +1,9 @@
-// What the one who owns the sockets offers to the one who decides: the poller itself, or the same
-// poller on a thread of its own (net_thread.h). Tables and rules are batch.h's.
+// The interface of the poller, used directly or on its own thread (net_thread.h). batch.h describes
+// the tables and their rules.
 //
-// 1. Records stand in the tables until `release`; `poll`, `exchange` and `release` answer how many
-//    there are now, those included that were there before.
-// 2. All functions are called from one thread, the one that reads the tables.
+// 1. Records stay in the tables until `release`. `poll`, `exchange` and `release` return the total
+//    number of records, including earlier ones.
+// 2. Only the thread that reads the tables calls these functions.
 #pragma once
 
 #include <cstddef>
@@ -16,19 +16,19 @@
 namespace apex::net {
 
 struct PollerConfig {
-  // Who has said nothing for so long is announced as a client.
+  // A connection that is silent for this long is announced as a client.
   uint32_t silent_ms;
   // A client that does not take its last bytes for so long loses them.
   uint32_t linger_ms;
-  // How long nobody is accepted when descriptors have run out and none could be spared.
+  // How long accepting pauses when not even the spare descriptor is available.
   uint32_t accept_pause_ms;
-  // A connection more is closed as soon as it comes.
+  // Further connections are closed at once.
   uint32_t sockets_max;
-  // A storm of callers does not keep the others waiting for longer than this.
+  // Limits how long a burst of new connections delays the others.
   uint32_t accepts_per_wake_max;
-  // Of one connection in one wake-up.
+  // Per connection and wake-up.
   uint32_t read_bytes_max;
-  // A connection with more that nobody takes is reset.
+  // A connection with more unsent bytes is reset.
   uint64_t queue_bytes_max;
   DelimiterLimits client_limits;
   DelimiterLimits peer_limits;
@@ -37,7 +37,7 @@ struct PollerConfig {
   uint16_t dialled_keep_alive_seconds;
 };
 
-enum class DoorName : uint8_t { clients = 0, peers = 1 };
+enum class ListenerName : uint8_t { clients = 0, peers = 1 };
 
 struct NetStats {
   uint64_t connections = 0;
@@ -59,13 +59,13 @@ class Net {
 
   // Readable while there is something to `poll` for.
   virtual int fd() const = 0;
-  // False: whoever moves the bytes is gone; nothing comes and nothing leaves any more.
+  // False: the thread has died, and all I/O has stopped.
   virtual bool is_up() = 0;
 
-  // The port, or a negative errno. Who calls waits in the kernel until `start`.
-  virtual int open_door(DoorName name, const Address& address, bool may_be_peer) = 0;
-  virtual void close_door(DoorName name) = 0;
-  virtual bool is_door_open(DoorName name) const = 0;
+  // Returns the port, or a negative errno. Connections wait in the backlog until `start`.
+  virtual int open_listener(ListenerName name, const Address& address, bool may_be_peer) = 0;
+  virtual void close_listener(ListenerName name) = 0;
+  virtual bool is_listener_open(ListenerName name) const = 0;
   virtual int open_gossip(const Address& address) = 0;
   virtual void close_gossip() = 0;
   virtual bool is_gossip_open() const = 0;
@@ -73,14 +73,14 @@ class Net {
   virtual void set_target(uint32_t number, const Address& address) = 0;
   virtual void start() = 0;
 
-  // Shows what has become ready.
+  // Adds records for the sockets that are ready.
   virtual size_t poll() = 0;
-  // Takes the orders over: their tables are free afterwards.
+  // Consumes the orders. Their tables are free afterwards.
   virtual size_t exchange(size_t orders) = 0;
-  // Records and bytes have been read.
+  // Frees the records and their bytes.
   virtual size_t release() = 0;
 
-  // Closes doors and gossip, and every connection: after what is queued has left, or at once.
+  // Closes listeners, gossip and all connections. `flush` sends queued bytes first.
   virtual void shut_down(bool flush) = 0;
   virtual NetStats stats() const = 0;
 };

@@ -1,4 +1,4 @@
-// The side of the one who decides, and what both share. The thread's side: net_thread_loop.cc.
+// The caller's side and the shared parts. net_thread_loop.cc has the thread's side.
 #include "net/net_thread.h"
 
 #include <algorithm>
@@ -10,8 +10,8 @@ namespace apex::net {
 
 namespace {
 
-// How often a caller that waits looks whether the thread still runs.
-constexpr auto kLookAgain = std::chrono::milliseconds(50);
+// How often a waiting caller checks that the thread still runs.
+constexpr auto kCheckInterval = std::chrono::milliseconds(50);
 
 bool has_in_bytes(double kind) {
   switch (static_cast<RecordKind>(kind)) {
@@ -30,11 +30,11 @@ bool has_in_bytes(double kind) {
 
 int NetThread::open(const PollerConfig& config, const Tables& tables, std::unique_ptr<Net>* net) {
   std::unique_ptr<NetThread> made(new NetThread(tables));
-  if (const int error = made->caller_bell_.open(); error != 0) return -error;
-  if (const int error = made->thread_bell_.open(); error != 0) return -error;
+  if (const int error = made->caller_notifier_.open(); error != 0) return -error;
+  if (const int error = made->thread_notifier_.open(); error != 0) return -error;
   if (const int error = Poller::open(config, tables, &made->poller_); error != 0) return error;
   for (size_t n = 0; n < kInBatches; n++) made->free_.push(std::make_unique<InBatch>(tables));
-  made->take_room();
+  made->acquire_batch();
   NetThread* const self = made.get();
   if (const int error = made->thread_.start("apex-net", [self] { self->run(); }); error != 0) {
     return -error;
@@ -47,7 +47,7 @@ NetThread::NetThread(const Tables& tables) : tables_(tables) {}
 
 NetThread::~NetThread() {
   is_stopping_.store(true, std::memory_order_release);
-  thread_bell_.ring();
+  thread_notifier_.notify();
   thread_.join();
 }
 
@@ -60,9 +60,9 @@ int NetThread::call(const std::function<int()>& body) {
   if (is_gone_) return -EIO;
   std::unique_lock<std::mutex> lock(call_mutex_);
   call_ = &body;
-  thread_bell_.ring();
+  thread_notifier_.notify();
   while (call_ != nullptr) {
-    const bool is_late = call_answered_.wait_for(lock, kLookAgain) == std::cv_status::timeout;
+    const bool is_late = call_answered_.wait_for(lock, kCheckInterval) == std::cv_status::timeout;
     if (!is_late || call_ == nullptr || is_up()) continue;
     call_ = nullptr;
     return -EIO;
@@ -70,19 +70,19 @@ int NetThread::call(const std::function<int()>& body) {
   return call_result_;
 }
 
-int NetThread::open_door(DoorName name, const Address& address, bool may_be_peer) {
-  return call([&] { return poller_->open_door(name, address, may_be_peer); });
+int NetThread::open_listener(ListenerName name, const Address& address, bool may_be_peer) {
+  return call([&] { return poller_->open_listener(name, address, may_be_peer); });
 }
 
-void NetThread::close_door(DoorName name) {
+void NetThread::close_listener(ListenerName name) {
   call([&] {
-    poller_->close_door(name);
+    poller_->close_listener(name);
     return 0;
   });
 }
 
-bool NetThread::is_door_open(DoorName name) const {
-  return !is_gone_ && published_.are_doors_open[static_cast<size_t>(name)];
+bool NetThread::is_listener_open(ListenerName name) const {
+  return !is_gone_ && published_.are_listeners_open[static_cast<size_t>(name)];
 }
 
 int NetThread::open_gossip(const Address& address) {
@@ -112,7 +112,7 @@ void NetThread::start() {
   });
 }
 
-// What was ordered before goes first, whether it has found room yet or not.
+// Executes earlier orders first, including those that did not fit the ring.
 void NetThread::shut_down(bool flush) {
   call([&] {
     std::unique_ptr<OutBatch> batch;
@@ -126,7 +126,7 @@ void NetThread::shut_down(bool flush) {
 }
 
 size_t NetThread::poll() {
-  caller_bell_.answer();
+  caller_notifier_.acknowledge();
   take_ready();
   submit_waiting();
   return count_;
@@ -142,18 +142,19 @@ size_t NetThread::release() {
 void NetThread::take_ready() {
   bool has_taken = false;
   while (next_ != nullptr || ready_.pop(next_)) {
-    const bool has_room = count_ + next_->count <= tables_.records_max &&
-                          used_bytes_ + next_->used_bytes <= tables_.in_bytes_max;
-    if (!has_room) break;
+    const bool has_space = count_ + next_->count <= tables_.records_max &&
+                           used_bytes_ + next_->used_bytes <= tables_.in_bytes_max;
+    if (!has_space) break;
     show(*next_);
     free_.push(std::move(next_));
     next_ = nullptr;
     has_taken = true;
   }
-  if (has_taken && is_starving_.exchange(false, std::memory_order_acq_rel)) thread_bell_.ring();
+  if (has_taken && is_starving_.exchange(false, std::memory_order_acq_rel))
+    thread_notifier_.notify();
 }
 
-// Behind what stands there already: its offsets move.
+// Appends a batch to the tables and adjusts its offsets.
 void NetThread::show(const InBatch& batch) {
   double* rows = tables_.records + count_ * kRecordDoubles;
   std::memcpy(rows, batch.records.get(), batch.count * kRecordDoubles * sizeof(double));
@@ -192,7 +193,7 @@ std::unique_ptr<NetThread::OutBatch> NetThread::copy_of(size_t orders) {
   return batch;
 }
 
-// The flag goes up before the last look: the thread that makes room after it sees the flag.
+// Sets the flag before the last attempt, so the thread sees it if it frees a slot later.
 void NetThread::submit_waiting() {
   bool has_submitted = false;
   while (!waiting_.empty()) {
@@ -203,7 +204,7 @@ void NetThread::submit_waiting() {
     waiting_.pop_front();
     has_submitted = true;
   }
-  if (has_submitted) thread_bell_.ring();
+  if (has_submitted) thread_notifier_.notify();
 }
 
 NetStats NetThread::stats() const {

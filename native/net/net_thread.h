@@ -1,22 +1,20 @@
-// The poller on a thread of its own, behind the same tables.
+// The poller on its own thread, behind the same tables.
 //
-//             net thread                                        the one who decides
+//             net thread                                     caller
 //   sockets ─▶ Poller ─▶ batch ─▶ [ready ring] ─▶ copied ─▶ records, in bytes
 //                  ▲       └───◀ [free ring] ◀─────┘
 //                  └─ batch ◀─ [orders ring] ◀─ copied ◀─ orders, out bytes
 //                       └─▶ [spent ring] ─▶ filled again
 //
-// 1. It moves bytes and answers nothing by itself: the same poller, in another place.
-// 2. A batch belongs to one side at a time, and to nobody while it is in a ring; it is used again.
-// 3. One wake-up a batch at most, never one a frame; who is awake already is not woken.
-// 4. Records find no batch when the other side has not read the last ones: then nothing is read
-// from
-//    any socket, and no order is carried out, until it has. The kernel stops the senders.
-// 5. Orders that find no room in their ring wait on the side of the one who gave them, in order.
-// 6. What needs an answer at once (doors, targets) is carried out by the thread while the caller
-//    waits; the thread waits for nobody, so that is one step of its.
-// 7. A thread that ends by itself is gone for good: `is_up` says so, everything answers EIO or
-//    nothing.
+// 1. Like the plain poller, it only moves bytes and never replies by itself.
+// 2. A batch belongs to one side at a time, and to neither while in a ring. Batches are reused.
+// 3. There is at most one wake-up per batch, and none for a side that is already awake.
+// 4. If the caller does not read its records, free batches run out. The thread then reads no socket
+//    and executes no order, and the kernel stops the senders.
+// 5. Orders that do not fit their ring wait on the caller's side, in order.
+// 6. For calls that need a result (listeners, targets), the caller waits for the thread. The thread
+//    never blocks, so that takes one step.
+// 7. A thread that dies is not restarted. `is_up` is false, and calls return EIO or do nothing.
 #pragma once
 
 #include <atomic>
@@ -27,7 +25,7 @@
 #include <mutex>
 #include <vector>
 
-#include "base/bell.h"
+#include "base/notifier.h"
 #include "base/spsc_ring.h"
 #include "base/thread.h"
 #include "net/net.h"
@@ -41,11 +39,11 @@ class NetThread final : public Net {
   static int open(const PollerConfig& config, const Tables& tables, std::unique_ptr<Net>* net);
   ~NetThread() override;
 
-  int fd() const override { return caller_bell_.fd(); }
+  int fd() const override { return caller_notifier_.fd(); }
   bool is_up() override;
-  int open_door(DoorName name, const Address& address, bool may_be_peer) override;
-  void close_door(DoorName name) override;
-  bool is_door_open(DoorName name) const override;
+  int open_listener(ListenerName name, const Address& address, bool may_be_peer) override;
+  void close_listener(ListenerName name) override;
+  bool is_listener_open(ListenerName name) const override;
   int open_gossip(const Address& address) override;
   void close_gossip() override;
   bool is_gossip_open() const override;
@@ -88,39 +86,39 @@ class NetThread final : public Net {
   bool sleep();
   void step();
   void answer_call();
-  bool take_room();
+  bool acquire_batch();
   void carry_out_orders();
   void carry_out(const OutBatch& batch);
-  void hand_over();
+  void deliver_batch();
   void publish();
 
   const Tables tables_;
-  base::Bell caller_bell_;
-  base::Bell thread_bell_;
+  base::Notifier caller_notifier_;
+  base::Notifier thread_notifier_;
   base::SpscRing<std::unique_ptr<InBatch>> ready_{kInBatches};
   base::SpscRing<std::unique_ptr<InBatch>> free_{kInBatches};
   base::SpscRing<std::unique_ptr<OutBatch>> orders_{kOutBatches};
   base::SpscRing<std::unique_ptr<OutBatch>> spent_{kOutBatches};
-  // The thread has no batch to fill; the caller has orders that found no room.
+  // The thread has no batch to fill; the caller has orders that did not fit the ring.
   std::atomic<bool> is_starving_{false};
   std::atomic<bool> has_waiting_{false};
   std::atomic<bool> is_stopping_{false};
 
-  // The caller's.
+  // Owned by the caller.
   size_t count_ = 0;
   size_t used_bytes_ = 0;
   bool is_gone_ = false;
-  // Taken from its ring, but the tables have no room for it.
+  // Taken from its ring, but does not fit the tables yet.
   std::unique_ptr<InBatch> next_;
   std::deque<std::unique_ptr<OutBatch>> waiting_;
 
-  // The thread's, and the caller's before it has started and after it has ended.
+  // Owned by the thread while it runs, otherwise by the caller.
   std::unique_ptr<Poller> poller_;
   std::unique_ptr<InBatch> filling_;
   bool has_more_orders_ = false;
   bool is_shut_down_ = false;
 
-  // What the caller has carried out while it waits.
+  // The synchronous call in progress (rule 6).
   std::mutex call_mutex_;
   std::condition_variable call_answered_;
   const std::function<int()>* call_ = nullptr;
@@ -128,7 +126,7 @@ class NetThread final : public Net {
 
   // Written by the thread after each of its steps.
   struct Published {
-    std::atomic<bool> are_doors_open[2] = {};
+    std::atomic<bool> are_listeners_open[2] = {};
     std::atomic<bool> is_gossip_open{false};
     std::atomic<uint64_t> connections{0}, accepted{0}, refused{0}, accept_pauses{0};
     std::atomic<uint64_t> queues_overflowed{0}, datagrams_sent{0}, datagrams_dropped{0};

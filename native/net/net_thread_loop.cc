@@ -7,30 +7,31 @@
 
 namespace apex::net {
 
-// A descriptor that cannot be waited for ends the thread; the caller notices.
+// A failed poll ends the thread, which the caller detects.
 void NetThread::run() {
   while (!is_stopping_.load(std::memory_order_acquire) && sleep()) step();
 }
 
-// With nothing to fill only the bell wakes it: sockets that are ready would do so all the time.
+// Without a free batch it waits only for the notifier: ready sockets would make it spin.
 bool NetThread::sleep() {
-  const bool has_room = take_room();
-  const bool is_busy = has_room && (has_more_orders_ || poller_->batch().count() > 0);
-  pollfd waiting[2] = {{thread_bell_.fd(), POLLIN, 0}, {has_room ? poller_->fd() : -1, POLLIN, 0}};
+  const bool has_space = acquire_batch();
+  const bool is_busy = has_space && (has_more_orders_ || poller_->batch().count() > 0);
+  pollfd waiting[2] = {{thread_notifier_.fd(), POLLIN, 0},
+                       {has_space ? poller_->fd() : -1, POLLIN, 0}};
   return ::poll(waiting, 2, is_busy ? 0 : -1) >= 0 || errno == EINTR;
 }
 
 void NetThread::step() {
-  thread_bell_.answer();
+  thread_notifier_.acknowledge();
   answer_call();
-  if (!take_room()) return;
+  if (!acquire_batch()) return;
   carry_out_orders();
   poller_->poll();
-  // First, so that who is told of an end does not find it counted still.
+  // Publish first, so that the caller never counts a connection that it saw close.
   publish();
-  hand_over();
-  // Its end is that no connection is left, of which no record need tell.
-  if (is_shut_down_) caller_bell_.ring();
+  deliver_batch();
+  // During shutdown the last connection may close without a record.
+  if (is_shut_down_) caller_notifier_.notify();
 }
 
 void NetThread::answer_call() {
@@ -42,8 +43,8 @@ void NetThread::answer_call() {
   call_answered_.notify_one();
 }
 
-// Says first that it starves, then looks again: who brings a batch after that sees it.
-bool NetThread::take_room() {
+// Sets the flag before the last attempt, so the caller sees it if it frees a batch later.
+bool NetThread::acquire_batch() {
   if (filling_ != nullptr) return true;
   if (!free_.pop(filling_)) {
     is_starving_.exchange(true, std::memory_order_acq_rel);
@@ -54,16 +55,16 @@ bool NetThread::take_room() {
   return true;
 }
 
-// Not beyond what there is room to report of.
+// Stops when the batch has no space for more records.
 void NetThread::carry_out_orders() {
   std::unique_ptr<OutBatch> batch;
   has_more_orders_ = false;
   while (orders_.pop(batch)) {
     carry_out(*batch);
-    // One too many is let go.
+    // If the ring is full, the batch is freed.
     spent_.push(std::move(batch));
-    if (has_waiting_.exchange(false, std::memory_order_acq_rel)) caller_bell_.ring();
-    has_more_orders_ = !poller_->batch().has_record_room();
+    if (has_waiting_.exchange(false, std::memory_order_acq_rel)) caller_notifier_.notify();
+    has_more_orders_ = !poller_->batch().has_record_space();
     if (has_more_orders_) return;
   }
 }
@@ -73,22 +74,22 @@ void NetThread::carry_out(const OutBatch& batch) {
                       batch.bytes.size()});
 }
 
-void NetThread::hand_over() {
+void NetThread::deliver_batch() {
   const Batch& batch = poller_->batch();
   if (batch.count() == 0) return;
   filling_->count = batch.count();
   filling_->used_bytes = batch.used_bytes();
-  // Never full: there are as many places as batches.
+  // Never full: the ring has a slot for every batch.
   ready_.push(std::move(filling_));
   filling_ = nullptr;
   poller_->fill({nullptr, 0, nullptr, 0});
-  caller_bell_.ring();
+  caller_notifier_.notify();
 }
 
 void NetThread::publish() {
   const NetStats counted = poller_->stats();
   for (size_t at = 0; at < 2; at++) {
-    published_.are_doors_open[at] = poller_->is_door_open(static_cast<DoorName>(at));
+    published_.are_listeners_open[at] = poller_->is_listener_open(static_cast<ListenerName>(at));
   }
   published_.is_gossip_open = poller_->is_gossip_open();
   published_.connections = counted.connections;

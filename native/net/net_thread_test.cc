@@ -1,6 +1,5 @@
-// What a thread adds to a poller: rings that fill up, an end that comes by itself, and speed that
-// must lose nothing. To be run under TSan too. The poller's own claims are tested on a thread by
-// poller_test and faults_test.
+// Tests what the thread adds to a poller: full rings, thread death and high load. Run it under TSan
+// too. poller_test and faults_test also run on a thread.
 #include "net/net_thread.h"
 
 #include <atomic>
@@ -28,7 +27,7 @@ extern "C" int __wrap_poll(pollfd* descriptors, nfds_t count, int wait_ms) {
 
 namespace {
 
-using namespace apex::net;           // NOLINT: the tests speak its language
+using namespace apex::net;           // NOLINT: for brevity in tests
 using namespace apex::net::testing;  // NOLINT
 
 Bytes numbered(size_t count) {
@@ -40,12 +39,12 @@ Bytes numbered(size_t count) {
   return all;
 }
 
-TEST("who does not read its records stops the senders, and misses nothing once it reads") {
+TEST("a caller that does not read its records stops the senders and loses nothing") {
   Bench bench(test_config(), 1 << 18);
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
   const Bytes all = numbered(20'000);
-  // Until nothing is taken any more: batches, tables and the kernel are full.
+  // Send until batches, tables and kernel buffers are full.
   size_t said = 0;
   for (int full = 0; full < 20 && said < all.size();) {
     const ssize_t sent = ::send(caller.fd(), all.data() + said, all.size() - said, MSG_DONTWAIT);
@@ -70,7 +69,7 @@ TEST("who does not read its records stops the senders, and misses nothing once i
   CHECK(bench.bytes_of(id) == all);
 }
 
-TEST("orders that find no room in their ring wait and leave in order") {
+TEST("orders that do not fit their ring wait and run in order") {
   Bench bench;
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
@@ -92,7 +91,7 @@ TEST("orders that find no room in their ring wait and leave in order") {
   CHECK(heard == all);
 }
 
-TEST("what waits when everything is shut down still leaves") {
+TEST("waiting orders are still sent at shutdown") {
   Bench bench;
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
@@ -141,7 +140,7 @@ TEST("echoes of many connections under load come back whole and in order") {
   for (const Bytes& one : heard) CHECK(one == all);
 }
 
-TEST("a thread that is ended with connections, batches and orders under way ends at once") {
+TEST("a thread stops at once, even with connections, batches and orders pending") {
   for (int round = 0; round < 20; round++) {
     Bench bench;
     Caller caller(bench.open());
@@ -152,7 +151,7 @@ TEST("a thread that is ended with connections, batches and orders under way ends
   }
 }
 
-TEST("a thread that ends by itself is noticed, and everything has an answer") {
+TEST("a dead thread is detected, and every call returns") {
   Bench bench;
   const uint16_t port = bench.open();
   CHECK(bench.poller->is_up());
@@ -161,8 +160,8 @@ TEST("a thread that ends by itself is noticed, and everything has an answer") {
   for (int n = 0; n < 2000 && bench.poller->is_up(); n++) bench.step(5);
   is_poll_broken = false;
   CHECK(!bench.poller->is_up());
-  CHECK(!bench.poller->is_door_open(DoorName::clients));
-  CHECK_EQUAL(bench.poller->open_door(DoorName::peers, loopback(0), true), -EIO);
+  CHECK(!bench.poller->is_listener_open(ListenerName::clients));
+  CHECK_EQUAL(bench.poller->open_listener(ListenerName::peers, loopback(0), true), -EIO);
   CHECK_EQUAL(bench.poller->stats().connections, uint64_t{0});
   bench.send(1, Bytes(10, 1));
   bench.poller->shut_down(true);

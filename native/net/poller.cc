@@ -45,7 +45,7 @@ int Poller::watch(int fd, uint64_t id, uint32_t interest, bool is_new) {
 }
 
 size_t Poller::poll() {
-  if (!batch_.has_record_room()) return batch_.count();
+  if (!batch_.has_record_space()) return batch_.count();
   epoll_event events[kEventsPerWake];
   // EINTR: nothing was ready as far as we know; the descriptor stays readable if something was.
   const int ready = epoll_wait(epoll_.get(), events, kEventsPerWake, 0);
@@ -53,14 +53,14 @@ size_t Poller::poll() {
   return batch_.count();
 }
 
-// Ids, never pointers: what an earlier event of the wake-up has ended is simply not found.
+// Uses ids, not pointers: an earlier event of this wake-up may have closed the connection.
 void Poller::dispatch(uint64_t id, uint32_t events) {
   if (id == kTimerId) {
     run_deadlines();
   } else if (id == kGossipId) {
     receive_datagrams();
-  } else if (id == kDoorId || id == kDoorId + 1) {
-    accept_some(static_cast<DoorName>(id - kDoorId));
+  } else if (id == kListenerId || id == kListenerId + 1) {
+    accept_some(static_cast<ListenerName>(id - kListenerId));
   } else if (Connection* connection = find(id)) {
     dispatch_connection(*connection, events);
   }
@@ -72,7 +72,7 @@ void Poller::dispatch_connection(Connection& connection, uint32_t events) {
     return;
   }
   const bool is_broken = (events & kBroken) != 0;
-  // Reading has stopped, so nobody would see the end in its place in the stream.
+  // Reading has stopped, so no read would detect the error.
   if (is_broken && (connection.is_read_ended || connection.is_paused)) {
     drop(connection);
     return;
@@ -93,7 +93,7 @@ Connection& Poller::insert(uint64_t id, base::UniqueFd fd, Role role) {
   return *(connections_[id] = std::move(made));
 }
 
-// The record comes first, so that nothing of a connection follows its end.
+// Reports the close and removes the connection, so no record can follow.
 void Poller::drop(Connection& connection) {
   if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
   connections_.erase(connection.id);
@@ -102,9 +102,9 @@ void Poller::drop(Connection& connection) {
 void Poller::update_interest(Connection& connection) {
   uint32_t wanted = 0;
   if (connection.is_connecting || !connection.queue.is_empty()) wanted |= EPOLLOUT;
-  const bool is_still =
+  const bool is_read_stopped =
       connection.is_read_ended || (connection.is_paused && !connection.is_closing);
-  if (!connection.is_connecting && !is_still) wanted |= EPOLLIN;
+  if (!connection.is_connecting && !is_read_stopped) wanted |= EPOLLIN;
   if (wanted == connection.interest) return;
   connection.interest = wanted;
   watch(connection.fd.get(), connection.id, wanted, false);
@@ -115,7 +115,7 @@ size_t Poller::release() {
   return batch_.count();
 }
 
-void Poller::fill(const Room& room) { batch_.fill(room); }
+void Poller::fill(const InTables& tables) { batch_.fill(tables); }
 
 NetStats Poller::stats() const {
   NetStats counted = stats_;
@@ -124,8 +124,8 @@ NetStats Poller::stats() const {
 }
 
 void Poller::shut_down(bool flushing) {
-  close_door(DoorName::clients);
-  close_door(DoorName::peers);
+  close_listener(ListenerName::clients);
+  close_listener(ListenerName::peers);
   close_gossip();
   std::vector<uint64_t> ids;
   ids.reserve(connections_.size());
@@ -144,8 +144,8 @@ void Poller::shut_down(bool flushing) {
 void Poller::run_deadlines() {
   const uint64_t now = monotonic_ms();
   uint64_t id = 0;
-  bool has_room = true;
-  while ((has_room = batch_.has_record_room()) &&
+  bool has_space = true;
+  while ((has_space = batch_.has_record_space()) &&
          deadlines_.take_due(deadlines_.silent, now, &id)) {
     Connection* connection = find(id);
     if (connection != nullptr && !connection->is_known) announce(*connection);
@@ -154,81 +154,83 @@ void Poller::run_deadlines() {
     if (Connection* connection = find(id)) drop(*connection);
   }
   while (deadlines_.take_due(deadlines_.pause, now, &id)) {
-    Door& door = doors_[id];
-    door.is_paused = false;
-    if (door.fd.is_open()) watch(door.fd.get(), kDoorId + id, EPOLLIN, false);
+    Listener& listener = listeners_[id];
+    listener.is_paused = false;
+    if (listener.fd.is_open()) watch(listener.fd.get(), kListenerId + id, EPOLLIN, false);
   }
   deadlines_.arm();
-  if (!has_room) deadlines_.arm_now();
+  if (!has_space) deadlines_.arm_now();
 }
 
-// ---- doors
+// ---- listeners
 
-int Poller::open_door(DoorName name, const Address& address, bool may_be_peer) {
-  Door door;
-  if (const int error = open_listener(address, &door.fd); error != 0) return error;
-  door.may_be_peer = may_be_peer;
-  const uint64_t id = kDoorId + static_cast<uint64_t>(name);
+int Poller::open_listener(ListenerName name, const Address& address, bool may_be_peer) {
+  Listener listener;
+  if (const int error = open_listening(address, &listener.fd); error != 0) return error;
+  listener.may_be_peer = may_be_peer;
+  const uint64_t id = kListenerId + static_cast<uint64_t>(name);
   const uint32_t interest = is_started_ ? uint32_t{EPOLLIN} : 0;
-  if (const int error = watch(door.fd.get(), id, interest, true); error != 0) return error;
+  if (const int error = watch(listener.fd.get(), id, interest, true); error != 0) return error;
   Address bound;
-  if (!local_address(door.fd.get(), &bound)) return -errno;
-  door_of(name) = std::move(door);
+  if (!local_address(listener.fd.get(), &bound)) return -errno;
+  listener_of(name) = std::move(listener);
   return port_of(bound);
 }
 
-void Poller::close_door(DoorName name) { door_of(name) = Door(); }
+void Poller::close_listener(ListenerName name) { listener_of(name) = Listener(); }
 
 void Poller::start() {
   is_started_ = true;
   for (uint64_t at = 0; at < 2; at++) {
-    if (doors_[at].fd.is_open()) watch(doors_[at].fd.get(), kDoorId + at, EPOLLIN, false);
+    if (listeners_[at].fd.is_open())
+      watch(listeners_[at].fd.get(), kListenerId + at, EPOLLIN, false);
   }
 }
 
-void Poller::accept_some(DoorName name) {
-  Door& door = door_of(name);
-  for (uint32_t n = 0; n < config_.accepts_per_wake_max && door.fd.is_open(); n++) {
+void Poller::accept_some(ListenerName name) {
+  Listener& listener = listener_of(name);
+  for (uint32_t n = 0; n < config_.accepts_per_wake_max && listener.fd.is_open(); n++) {
     Address address;
-    const int fd = accept_one(door.fd.get(), &address);
+    const int fd = accept_one(listener.fd.get(), &address);
     if (fd >= 0) {
-      adopt(fd, door.may_be_peer);
+      adopt(fd, listener.may_be_peer);
     } else if (fd == -EAGAIN) {
       return;
-    } else if (fd == -EMFILE && refuse_one(door)) {
+    } else if (fd == -EMFILE && refuse_one(listener)) {
       continue;
     } else if (fd == -EMFILE || fd == -ENFILE || fd == -ENOBUFS || fd == -ENOMEM) {
-      pause_door(name);
+      pause_listener(name);
       return;
     } else {
-      close_door(name);
-      batch_.add(RecordKind::door_failed, static_cast<uint64_t>(name), static_cast<uint64_t>(-fd));
+      close_listener(name);
+      batch_.add(RecordKind::listener_failed, static_cast<uint64_t>(name),
+                 static_cast<uint64_t>(-fd));
     }
   }
 }
 
-// No descriptor is left: the caller is told so by being closed, instead of waiting for ever while
-// the door is ready all the time. False: nobody could be turned away.
-bool Poller::refuse_one(Door& door) {
+// Uses the spare descriptor to accept and close a connection. Otherwise the client would wait
+// forever, and the listener would stay ready. False: the spare is unavailable.
+bool Poller::refuse_one(Listener& listener) {
   if (!reserve_.is_open()) {
     reserve_ = open_reserve();
     if (!reserve_.is_open()) return false;
   }
   reserve_.reset(-1);
   Address address;
-  base::UniqueFd caller(accept_one(door.fd.get(), &address));
+  base::UniqueFd caller(accept_one(listener.fd.get(), &address));
   if (caller.is_open()) stats_.refused++;
   caller.reset(-1);
   reserve_ = open_reserve();
   return reserve_.is_open();
 }
 
-void Poller::pause_door(DoorName name) {
-  Door& door = door_of(name);
+void Poller::pause_listener(ListenerName name) {
+  Listener& listener = listener_of(name);
   const auto at = static_cast<uint64_t>(name);
   stats_.accept_pauses++;
-  door.is_paused = true;
-  watch(door.fd.get(), kDoorId + at, 0, false);
+  listener.is_paused = true;
+  watch(listener.fd.get(), kListenerId + at, 0, false);
   deadlines_.add(deadlines_.pause, at);
 }
 

@@ -1,20 +1,16 @@
 // All sockets of a node behind one epoll descriptor: clients, peers, links, gossip.
 //
-//   doors ──accept──► connections ──read──► whole frames ──► records   (poll)
-//   orders ──► gathered writes ──► connections                         (exchange)
+//   listeners ──accept──► connections ──read──► whole frames ──► records   (poll)
+//   orders ──► gathered writes ──► connections                             (exchange)
 //
-// 1. It moves bytes and decides nothing: it answers no request, sends no heartbeat, dials only when
-//    it is told to, and reads only when it is driven. When its driver stands still, so does the
-//    node.
-// 2. One `poll` a wake-up, with all that was ready; one `exchange` a turn, with all that is sent.
-//    Nothing is read beyond the room that the batch has: the rest stays in the kernel, which stops
-//    the sender.
-// 3. `closed` is the last record of a connection and comes once; its number is never used again.
-// 4. It blocks nowhere and throws nothing. A descriptor that cannot be had costs the caller its
-//    connection, never the node its listener.
-// 5. One thread at a time.
-// 6. Connections that were accepted are numbered here, from 1; those that are dialled, by whoever
-//    orders it, from kDialledIds.
+// 1. It moves bytes and decides nothing. It answers no request, sends no heartbeat, dials only on
+//    an order, and reads only when polled. If its driver stalls, so does the node.
+// 2. One `poll` per wake-up reads all that is ready. One `exchange` per turn sends all output.
+//    Input that does not fit the batch stays in the kernel, which stops the sender.
+// 3. `closed` is the last record of a connection and comes once. Ids are never reused.
+// 4. It never blocks or throws. Lack of descriptors closes the new connection, never the listener.
+// 5. Only one thread uses it at a time.
+// 6. It numbers accepted connections from 1. The driver numbers dialled ones from kDialledIds.
 #pragma once
 
 #include <sys/epoll.h>
@@ -32,10 +28,10 @@
 
 namespace apex::net {
 
-// What epoll calls that which is no connection; connections count from 1.
+// The epoll ids of descriptors that are not connections. Connections count from 1.
 inline constexpr uint64_t kTimerId = ~uint64_t{0};
 inline constexpr uint64_t kGossipId = kTimerId - 1;
-inline constexpr uint64_t kDoorId = kTimerId - 3;  // and the one after it
+inline constexpr uint64_t kListenerId = kTimerId - 3;  // and the one after it
 
 class Poller final : public Net {
  public:
@@ -46,9 +42,9 @@ class Poller final : public Net {
   int fd() const override { return epoll_.get(); }
   bool is_up() override { return true; }
 
-  int open_door(DoorName name, const Address& address, bool may_be_peer) override;
-  void close_door(DoorName name) override;
-  bool is_door_open(DoorName name) const override { return door_of(name).fd.is_open(); }
+  int open_listener(ListenerName name, const Address& address, bool may_be_peer) override;
+  void close_listener(ListenerName name) override;
+  bool is_listener_open(ListenerName name) const override { return listener_of(name).fd.is_open(); }
   int open_gossip(const Address& address) override;
   void close_gossip() override { gossip_.reset(-1); }
   bool is_gossip_open() const override { return gossip_.is_open(); }
@@ -63,14 +59,14 @@ class Poller final : public Net {
 
   size_t connections() const { return connections_.size(); }
 
-  // The same, for who brings orders in memory of their own.
+  // Like `exchange`, for orders in the caller's own memory.
   void carry_out(const Orders& orders);
-  // From now on records and bytes go there; late ones at once. With no room nothing is read.
-  void fill(const Room& room);
+  // Switches the input tables and adds late records at once. Empty tables stop all reading.
+  void fill(const InTables& tables);
   const Batch& batch() const { return batch_; }
 
  private:
-  struct Door {
+  struct Listener {
     base::UniqueFd fd;
     bool may_be_peer = false;
     bool is_paused = false;
@@ -82,11 +78,13 @@ class Poller final : public Net {
   void dispatch(uint64_t id, uint32_t events);
   void dispatch_connection(Connection& connection, uint32_t events);
 
-  Door& door_of(DoorName name) { return doors_[static_cast<size_t>(name)]; }
-  const Door& door_of(DoorName name) const { return doors_[static_cast<size_t>(name)]; }
-  void accept_some(DoorName name);
-  bool refuse_one(Door& door);
-  void pause_door(DoorName name);
+  Listener& listener_of(ListenerName name) { return listeners_[static_cast<size_t>(name)]; }
+  const Listener& listener_of(ListenerName name) const {
+    return listeners_[static_cast<size_t>(name)];
+  }
+  void accept_some(ListenerName name);
+  bool refuse_one(Listener& listener);
+  void pause_listener(ListenerName name);
   void adopt(int fd, bool may_be_peer);
   Connection& insert(uint64_t id, base::UniqueFd fd, Role role);
   void announce(Connection& connection);
@@ -99,7 +97,7 @@ class Poller final : public Net {
   bool end_reading(Connection& connection);
 
   Connection* find(uint64_t id);
-  void obey(const double* order, const Orders& orders);
+  void apply_order(const double* order, const Orders& orders);
   void dial(uint64_t id, const uint8_t* bytes, size_t size);
   int begin_dial(uint64_t id, const Address& address);
   void enqueue(Connection& connection, const uint8_t* bytes, size_t size);
@@ -119,10 +117,10 @@ class Poller final : public Net {
   const Tables tables_;
   Deadlines deadlines_;
   base::UniqueFd epoll_;
-  // Spent to turn a caller away when no other descriptor is left.
+  // A spare descriptor, used to refuse a connection when no other is left.
   base::UniqueFd reserve_;
   base::UniqueFd gossip_;
-  Door doors_[2];
+  Listener listeners_[2];
   std::unordered_map<uint32_t, Address> targets_;
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<uint64_t> touched_;

@@ -13,8 +13,8 @@ constexpr size_t kDatagramBytesMax = 64 * 1024;
 constexpr int kDatagramsPerWake = 64;
 constexpr int kDiscardsPerWake = 16;
 
-// What the kernel tells of an earlier datagram (nobody listens there): no news of the socket.
-bool is_news_of_datagrams(ssize_t error) {
+// Errors about an earlier datagram, such as a closed remote port. The socket still works.
+bool is_datagram_error(ssize_t error) {
   switch (-error) {
     case ECONNREFUSED:
     case ECONNRESET:
@@ -30,17 +30,17 @@ bool is_news_of_datagrams(ssize_t error) {
 
 }  // namespace
 
-// What is read is put behind a gap of the size of what was held back, so that a frame that becomes
-// whole lies in one piece. While it does not become whole, only the new bytes are copied.
+// Leaves a gap for the held bytes before the new ones, so that a completed frame is contiguous.
+// While the frame is incomplete, only the new bytes are copied.
 bool Poller::read_some(Connection& connection) {
   const size_t gap = connection.held.size();
   const size_t wanted = std::max(connection.delimiter.wanted_bytes(), gap);
-  // Too little room is left in this batch; epoll will tell of the connection again.
+  // This batch is too full. epoll will report the connection again.
   if (batch_.bytes_left() < wanted + kReadBytesMin) return true;
-  const size_t room = std::min<size_t>(batch_.bytes_left() - gap,
-                                       std::max<size_t>(config_.read_bytes_max, wanted - gap));
+  const size_t capacity = std::min<size_t>(batch_.bytes_left() - gap,
+                                           std::max<size_t>(config_.read_bytes_max, wanted - gap));
   uint8_t* base = batch_.cursor();
-  const ssize_t got = receive(connection.fd.get(), base + gap, room);
+  const ssize_t got = receive(connection.fd.get(), base + gap, capacity);
   if (got == -EAGAIN) return true;
   if (got == 0) return end_reading(connection);
   if (got < 0) {
@@ -57,7 +57,7 @@ bool Poller::read_some(Connection& connection) {
   return true;
 }
 
-// `size` bytes stand at the cursor, the first of them where the delimiter left off.
+// The `size` bytes at the cursor start where the delimiter left off.
 void Poller::deliver(Connection& connection, size_t size) {
   const uint8_t* base = batch_.cursor();
   const size_t greeting = connection.role == Role::sniffed ? sniff(connection, base, size) : 0;
@@ -84,7 +84,7 @@ size_t Poller::sniff(Connection& connection, const uint8_t* bytes, size_t size) 
   if (!hello.is_peer) return 0;
   connection.role = Role::peer;
   connection.delimiter = Delimiter(Protocol::peer, config_.peer_limits);
-  // A slow peer that was taken for a client: that client has gone.
+  // A slow peer was announced as a client, so report that client as closed.
   if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
   connection.is_known = true;
   batch_.add(RecordKind::peer_opened, connection.id, hello.node);
@@ -106,8 +106,8 @@ bool Poller::end_reading(Connection& connection) {
   return true;
 }
 
-// Reads on only to see the end: a kernel that closes over unread bytes resets, and the reset may
-// overtake the last replies.
+// Discards input until the stream ends. Closing with unread bytes sends a reset, which may overtake
+// the last replies.
 bool Poller::discard(Connection& connection) {
   uint8_t bytes[kReadBytesMin * 4];
   for (int n = 0; n < kDiscardsPerWake; n++) {
@@ -146,7 +146,7 @@ void Poller::receive_datagrams() {
       continue;
     }
     stats_.datagrams_dropped++;
-    if (is_news_of_datagrams(got)) continue;
+    if (is_datagram_error(got)) continue;
     close_gossip();
     batch_.add(RecordKind::gossip_failed, 0, static_cast<uint64_t>(-got));
   }

@@ -1,4 +1,4 @@
-// What a poller does with sockets that behave.
+// Tests the poller with well-behaved sockets.
 #include "net/poller.h"
 
 #include "net/testing.h"
@@ -6,10 +6,10 @@
 
 namespace {
 
-using namespace apex::net;           // NOLINT: the tests speak its language
+using namespace apex::net;           // NOLINT: for brevity in tests
 using namespace apex::net::testing;  // NOLINT
 
-TEST("who says nothing is announced in time, with an address") {
+TEST("a silent connection is announced after the timeout, with an address") {
   Bench bench;
   Caller caller(bench.open());
   bench.announced();
@@ -17,7 +17,7 @@ TEST("who says nothing is announced in time, with an address") {
   CHECK(std::string(text.begin(), text.end()).rfind("127.0.0.1:", 0) == 0);
 }
 
-TEST("a frame that comes in pieces is handed over whole; pipelined ones in one piece") {
+TEST("a split frame is delivered whole, and pipelined frames in one piece") {
   Bench bench;
   Caller caller(bench.open());
   const Bytes frame = client_frame(1'000);
@@ -55,7 +55,7 @@ TEST("a frame larger than all tables goes through in pieces") {
   CHECK(bench.bytes_of(id) == frame);
 }
 
-TEST("what is sent in one exchange leaves in order; nobody hears of what has left at once") {
+TEST("one exchange sends in order, and a complete send makes no record") {
   Bench bench;
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
@@ -75,7 +75,7 @@ TEST("what is sent in one exchange leaves in order; nobody hears of what has lef
   CHECK(!bench.has(RecordKind::unsent, id));
 }
 
-TEST("what a slow reader leaves is counted, and told when it has been taken") {
+TEST("a slow reader's unsent bytes are reported, and so is their draining") {
   Bench bench;
   Caller caller(bench.open(), 4096);
   const uint64_t id = bench.announced();
@@ -98,7 +98,7 @@ TEST("what a slow reader leaves is counted, and told when it has been taken") {
   CHECK(heard == all);
 }
 
-TEST("a paused connection is not read, and is again once it is resumed") {
+TEST("a paused connection is not read until it is resumed") {
   Bench bench;
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
@@ -112,7 +112,7 @@ TEST("a paused connection is not read, and is again once it is resumed") {
   bench.until([&] { return bench.bytes_of(id).size() == 116; });
 }
 
-TEST("a flushing close lets everything out, takes nothing in, and ends once") {
+TEST("a flushing close sends everything, discards input, and ends once") {
   Bench bench;
   Caller caller(bench.open());
   const uint64_t id = bench.announced();
@@ -137,7 +137,7 @@ TEST("a flushing close lets everything out, takes nothing in, and ends once") {
   CHECK(bench.seen.back().kind == RecordKind::closed);
 }
 
-TEST("who does not take a flushing close is let go when its time is over") {
+TEST("a flushing close times out if the client does not read") {
   Bench bench;
   Caller caller(bench.open(), 4096);
   const uint64_t id = bench.announced();
@@ -177,7 +177,7 @@ TEST("a half-closed client gets all that is sent until the driver closes it") {
   bench.until([&] { return bench.has(RecordKind::closed, id); });
 }
 
-TEST("a peer's greeting makes a peer of it: its frames come whole, and no client is announced") {
+TEST("a greeting identifies a peer: its frames arrive whole, and no client is announced") {
   PollerConfig config = test_config();
   config.silent_ms = 60'000;
   Bench bench(config);
@@ -230,7 +230,7 @@ TEST("a link comes up, carries bytes, and is gone when the other end goes") {
   bench.until([&] { return bench.has(RecordKind::closed, id); });
 }
 
-TEST("a link to where nobody listens ends without having come up") {
+TEST("a link to a closed port ends without coming up") {
   Bench bench;
   uint16_t port = 0;
   {
@@ -259,28 +259,28 @@ TEST("datagrams go to their target and come as they were sent") {
   CHECK_EQUAL(one.poller->stats().datagrams_dropped, uint64_t{1});
 }
 
-TEST("a door that was closed can be opened again on its port; who was in stays") {
+TEST("a closed listener can be reopened on its port, and its connections stay") {
   Bench bench;
   const uint16_t port = bench.open();
   Caller caller(port);
   bench.announced();
-  bench.poller->close_door(DoorName::clients);
-  CHECK(!bench.poller->is_door_open(DoorName::clients));
-  CHECK_EQUAL(bench.poller->open_door(DoorName::clients, loopback(port), true), int{port});
+  bench.poller->close_listener(ListenerName::clients);
+  CHECK(!bench.poller->is_listener_open(ListenerName::clients));
+  CHECK_EQUAL(bench.poller->open_listener(ListenerName::clients, loopback(port), true), int{port});
   Caller second(port);
   bench.until([&] { return bench.poller->stats().connections == 2; });
   caller.say(client_frame(4));
   bench.until([&] { return bench.bytes_of(1).size() == 20; });
 }
 
-TEST("who calls before the start waits; a taken port is an error") {
+TEST("connections wait until the start; a port in use is an error") {
   Bench bench;
-  const int port = bench.poller->open_door(DoorName::clients, loopback(0), true);
+  const int port = bench.poller->open_listener(ListenerName::clients, loopback(0), true);
   CHECK(port > 0);
   Bench other;
-  CHECK_EQUAL(
-      other.poller->open_door(DoorName::clients, loopback(static_cast<uint16_t>(port)), true),
-      -EADDRINUSE);
+  CHECK_EQUAL(other.poller->open_listener(ListenerName::clients,
+                                          loopback(static_cast<uint16_t>(port)), true),
+              -EADDRINUSE);
   Caller caller(static_cast<uint16_t>(port));
   bench.step(10);
   CHECK_EQUAL(bench.poller->stats().connections, uint64_t{0});
@@ -288,7 +288,7 @@ TEST("who calls before the start waits; a taken port is an error") {
   bench.until([&] { return bench.poller->stats().connections == 1; });
 }
 
-TEST("a shut-down that flushes lets queued bytes out") {
+TEST("a flushing shutdown sends queued bytes") {
   Bench bench;
   Caller caller(bench.open());
   bench.announced();

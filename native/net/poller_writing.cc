@@ -1,4 +1,4 @@
-// The poller's writing side: orders of one turn, carried out at once.
+// The poller's writing side: executes the orders of one turn.
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -22,16 +22,17 @@ size_t Poller::exchange(size_t orders) {
 
 void Poller::carry_out(const Orders& orders) {
   touched_.clear();
-  for (size_t at = 0; at < orders.count; at++) obey(orders.rows + at * kRecordDoubles, orders);
+  for (size_t at = 0; at < orders.count; at++)
+    apply_order(orders.rows + at * kRecordDoubles, orders);
   for (const uint64_t id : touched_) {
     Connection* connection = find(id);
     if (connection != nullptr && !connection->gather.empty()) flush(*connection);
   }
-  // Nobody is woken for records that found no room; a timer sees to them.
+  // Records that did not fit cause no wake-up, so a timer delivers them.
   if (batch_.has_late()) deadlines_.arm_now();
 }
 
-void Poller::obey(const double* order, const Orders& orders) {
+void Poller::apply_order(const double* order, const Orders& orders) {
   const auto kind = static_cast<OrderKind>(order[0]);
   const auto id = static_cast<uint64_t>(order[1]);
   const auto at = static_cast<size_t>(order[2]);
@@ -74,7 +75,7 @@ void Poller::enqueue(Connection& connection, const uint8_t* bytes, size_t size) 
   connection.gather.push_back({const_cast<uint8_t*>(bytes), size});
 }
 
-// What was sent before it still leaves; then the other end is told, and has time to take it.
+// Sends the queued bytes, then a FIN. The other end has the linger time to read them.
 void Poller::start_closing(Connection& connection) {
   if (connection.is_closing) return;
   connection.is_closing = true;
@@ -82,7 +83,7 @@ void Poller::start_closing(Connection& connection) {
   if (flush(connection)) update_interest(connection);
 }
 
-// Tries what was queued and what was sent since. False: the connection is gone.
+// Writes queued bytes, then new ones. False: the connection is gone.
 bool Poller::flush(Connection& connection) {
   if (!write_queued(connection)) {
     drop(connection);
@@ -115,7 +116,7 @@ bool Poller::flush(Connection& connection) {
   return true;
 }
 
-// Writes until all has left or the kernel takes no more. False: it never will.
+// Writes until done or until the kernel's buffer is full. False: the write failed.
 bool Poller::write_queued(Connection& connection) {
   ByteQueue& queue = connection.queue;
   std::vector<iovec>& gather = connection.gather;
@@ -154,7 +155,7 @@ bool Poller::write_queued(Connection& connection) {
 
 void Poller::set_target(uint32_t number, const Address& address) { targets_[number] = address; }
 
-// Lost ones are no news: a failed send is counted and forgotten.
+// Datagram loss is normal, so a failed send is only counted.
 void Poller::send_datagram(uint64_t target, const uint8_t* bytes, size_t size) {
   const auto found = targets_.find(static_cast<uint32_t>(target));
   if (found == targets_.end() || !gossip_.is_open()) {

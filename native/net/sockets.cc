@@ -51,7 +51,7 @@ bool is_connection_error(int error) {
 
 }  // namespace
 
-int open_listener(const Address& address, base::UniqueFd* fd) {
+int open_listening(const Address& address, base::UniqueFd* fd) {
   base::UniqueFd opened;
   const int error = open_bound(address, SOCK_STREAM, &opened);
   if (error != 0) return error;

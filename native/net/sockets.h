@@ -1,6 +1,6 @@
-// The system calls on sockets, each in one place: EINTR is met here and nowhere else.
+// Wrappers for socket system calls. Only they handle EINTR.
 //
-// An int that may be an error is a negative errno.
+// Errors are negative errnos.
 #pragma once
 
 #include <sys/types.h>
@@ -15,9 +15,9 @@
 namespace apex::net {
 
 // Listening, non-blocking. SO_REUSEADDR, so that a restarted node gets its port back.
-int open_listener(const Address& address, base::UniqueFd* fd);
+int open_listening(const Address& address, base::UniqueFd* fd);
 
-// Bound, non-blocking; the port is nobody else's.
+// Bound exclusively, non-blocking.
 int open_datagrams(const Address& address, base::UniqueFd* fd);
 
 // Connecting; ready for writing when that has succeeded or failed (see `connect_result`).
@@ -27,7 +27,7 @@ int connect_result(int fd);
 // No delay, and keep-alive after `keep_alive_seconds` of silence.
 void tune(int fd, int keep_alive_seconds);
 
-// The connection, or a negative errno; -EAGAIN: nobody waits.
+// Returns the connection, or a negative errno; -EAGAIN: none is waiting.
 int accept_one(int listener, Address* address);
 
 // Bytes read, 0 at the end of the stream, or a negative errno.

@@ -8,14 +8,14 @@ apex_test(net delimiter)
 apex_test(net poller)
 apex_test(net faults)
 apex_test(net net_thread)
-# The same claims of a poller on a thread of its own.
+# The same tests, with the poller on its own thread.
 if(APEX_TESTS)
   foreach(name poller faults)
     add_test(NAME net/${name}_threaded COMMAND net_${name}_test)
     set_tests_properties(net/${name}_threaded PROPERTIES TIMEOUT 120
                          ENVIRONMENT APEX_TEST_NET_THREAD=on)
   endforeach()
-  # A descriptor that cannot be waited for: this test program's own poll.
+  # This test wraps poll to make it fail.
   target_link_options(net_net_thread_test PRIVATE -Wl,--wrap=poll)
   target_link_options(net_faults_test PRIVATE -Wl,--wrap=accept4)
 endif()

@@ -1,5 +1,4 @@
-// A poller, or one on a thread, with tables of its own and clients of the other kind: plain
-// blocking sockets on loopback.
+// Test fixtures: a poller, threaded or not, with its own tables, and blocking loopback clients.
 #pragma once
 
 #include <arpa/inet.h>
@@ -79,7 +78,7 @@ inline Bytes peer_hello(uint16_t node) {
   return hello;
 }
 
-// Drives a poller by hand, and keeps all that it was told.
+// Drives a poller manually and keeps all its records.
 class Bench final {
  public:
   explicit Bench(const PollerConfig& config = test_config(), size_t in_bytes = 1 << 20)
@@ -101,9 +100,9 @@ class Bench final {
   // The same tests are run for both (sources.cmake).
   static bool is_threaded() { return std::getenv("APEX_TEST_NET_THREAD") != nullptr; }
 
-  // A door where clients and peers come; its port.
+  // Opens a listener for clients and peers. Returns its port.
   uint16_t open(bool may_be_peer = true) {
-    const int port = poller->open_door(DoorName::clients, loopback(0), may_be_peer);
+    const int port = poller->open_listener(ListenerName::clients, loopback(0), may_be_peer);
     CHECK(port > 0);
     poller->start();
     return static_cast<uint16_t>(port);
@@ -119,7 +118,7 @@ class Bench final {
 
   void until(const std::function<bool()>& is_reached, int steps_max = 2000) {
     for (int n = 0; !is_reached(); n++) {
-      if (n == steps_max) apex::test::fail(__FILE__, __LINE__, "it does not come");
+      if (n == steps_max) apex::test::fail(__FILE__, __LINE__, "timed out waiting for a condition");
       step();
     }
   }
@@ -135,21 +134,21 @@ class Bench final {
     out_used_ += bytes.size();
   }
 
-  // Hands the orders over and looks at nothing.
+  // Submits the orders without reading records.
   void submit() {
     poller->exchange(orders_used_);
     orders_used_ = 0;
     out_used_ = 0;
   }
 
-  // A thread answers a call before it takes orders: by the second answer it has carried them out.
+  // The thread handles calls before orders, so the orders are done when the second call returns.
   void exchange() {
     submit();
     for (int n = 0; is_threaded() && n < 2; n++) poller->set_target(0, loopback(1));
     note();
   }
 
-  // A link under way; its number.
+  // Starts a link. Returns its id.
   uint64_t dial(uint16_t port) {
     Bytes where = {static_cast<uint8_t>(port >> 8), static_cast<uint8_t>(port)};
     for (const char letter : std::string("127.0.0.1"))
@@ -208,7 +207,7 @@ class Bench final {
     return id;
   }
 
-  // Waits until a connection is announced; its number.
+  // Waits until a connection is announced. Returns its id.
   uint64_t announced() {
     until([&] { return newest() != 0; });
     return newest();
@@ -275,7 +274,7 @@ class Caller final {
     }
   }
 
-  // What is there now, without waiting. `is_ended` tells of an end or a reset.
+  // Reads the available bytes without blocking. Sets `is_ended` on a close or a reset.
   Bytes hear() {
     Bytes all;
     uint8_t chunk[65536];

@@ -1,4 +1,4 @@
-// All that the tests need: claims that end the program when they do not hold, and tests with names.
+// A minimal test framework: named tests, and checks that exit the program on failure.
 //
 //   TEST("a ring holds what was put in") { CHECK(ring.pop(item)); CHECK_EQUAL(item, 7); }
 //   int main() { return apex::test::run(); }
@@ -25,8 +25,8 @@ struct Registration {
   Registration(const char* name, void (*body)()) { all().push_back({name, body}); }
 };
 
-[[noreturn]] inline void fail(const char* file, int line, const char* claim) {
-  std::fprintf(stderr, "%s:%d: does not hold: %s\n", file, line, claim);
+[[noreturn]] inline void fail(const char* file, int line, const char* condition) {
+  std::fprintf(stderr, "%s:%d: check failed: %s\n", file, line, condition);
   std::exit(1);
 }
 
@@ -49,8 +49,8 @@ inline int run() {
       name, APEX_JOIN(test_, __LINE__));                                    \
   static void APEX_JOIN(test_, __LINE__)()
 
-#define CHECK(claim) \
-  if (!(claim)) apex::test::fail(__FILE__, __LINE__, #claim)
+#define CHECK(condition) \
+  if (!(condition)) apex::test::fail(__FILE__, __LINE__, #condition)
 
 #define CHECK_EQUAL(found, expected)                                         \
   do {                                                                       \

@@ -1,4 +1,4 @@
-// A folder of the test's own, gone with it; and a disk on it that can be waited for.
+// A temporary directory for one test, and a blocking wrapper for a disk in it.
 #pragma once
 
 #include <unistd.h>
@@ -22,7 +22,7 @@ namespace apex::test {
 class Scratch final {
  public:
   Scratch() {
-    // Beside the test programs: temporary folders may be in memory, and no O_DIRECT there.
+    // Not in the system's temporary directory, which may be in memory and lack O_DIRECT.
     std::string pattern = "scratch-XXXXXX";
     if (::mkdtemp(pattern.data()) == nullptr) fail(__FILE__, __LINE__, "mkdtemp");
     path_ = pattern;

@@ -1,4 +1,4 @@
-/** The disks that the conformance suite is run on, behind one face. */
+/** The disks that the conformance suite runs on, behind one interface. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,9 +13,9 @@ import { DiskFixture } from '../world/disk-fixture.ts';
 
 export interface DiskUnderTest {
   readonly port: DiskPort;
-  /** In the order in which they came. */
+  /** In completion order. */
   readonly completions: readonly DiskCompletion[];
-  /** Submits under the next ticket, and answers it. */
+  /** Submits the operation and returns its ticket. */
   submit(operation: DiskOperation): number;
   /** Submits and waits for the completion. */
   run(operation: DiskOperation): Promise<DiskCompletion>;
@@ -45,7 +45,7 @@ export const diskWorlds: readonly DiskWorld[] = [
   ...realDiskWorlds,
 ];
 
-/** Why there is no native disk among them; null: there is one. */
+/** Why the native disk is unavailable; null: it is available. */
 export const noNativeDisk: string | null = native.reason;
 
 function nativeWorld(addon: Addon): DiskWorld<RealDisk> {

@@ -1,4 +1,6 @@
-/** The rules of src/core/disk.ts, and of the disk port, held by the fake, the plain and the native disk. */
+/**
+ * Tests the rules of src/core/disk.ts and the disk port on the simulated, plain and native disks.
+ */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { DiskCompletion, DiskOperation } from '../../src/core/disk.ts';
 import { type DiskUnderTest, diskWorlds, noNativeDisk } from './disk-worlds.ts';
@@ -66,7 +68,7 @@ describe.each(diskWorlds)('$name', ({ open }) => {
     expect(await bytesOf('a', 3_000, 10)).toEqual(bytes.subarray(1_766, 1_776));
   });
 
-  test('a gathered write lies back to back, empty parts and all', async () => {
+  test('a gathered write is contiguous, even with empty parts', async () => {
     await run(create('a', 0));
     const parts = [filled(3_000, 1), new Uint8Array(0), filled(5_000, 2), filled(1, 3)];
     await run(write('a', 700, ...parts));
@@ -134,7 +136,7 @@ describe.each(diskWorlds)('$name', ({ open }) => {
     expect(await bytesOf('b', 3, 2)).toEqual(Uint8Array.of(9, 8));
   });
 
-  test('a removed file is gone, and its name can be used anew', async () => {
+  test('a removed file is gone, and its name can be reused', async () => {
     await run(create('a', 10));
     await run(write('a', 0, filled(10, 9)));
     await run({ kind: 'remove', file: 'a' });
@@ -143,7 +145,7 @@ describe.each(diskWorlds)('$name', ({ open }) => {
     expect(await bytesOf('a', 0, 10)).toEqual(new Uint8Array(3));
   });
 
-  test('what is missing answers ENOENT, with nothing found', async () => {
+  test('a missing file gives ENOENT and no data', async () => {
     const operations: DiskOperation[] = [
       read('a', 0, 1),
       read('a', 0, 1, true),
@@ -189,7 +191,7 @@ describe.each(diskWorlds)('$name', ({ open }) => {
     expect(await bytesOf('a', 0, 1)).toEqual(Uint8Array.of(0));
   });
 
-  test('there is room on the disk, and the port knows', () => {
+  test('the port reports free space', () => {
     expect(disk.port.freeBytes()).toBeGreaterThan(0);
   });
 });

@@ -1,4 +1,6 @@
-/** The networks that the conformance suite is run on, behind one face: nodes 1 and 2, and clients. */
+/**
+ * The networks that the conformance suite runs on, behind one interface: two nodes, and clients.
+ */
 import net from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { concatBytes } from '../../src/base/bytes.ts';
@@ -7,7 +9,7 @@ import { nodeId } from '../../src/base/units.ts';
 import type { NetEvent, NetPort } from '../../src/ports/net.ts';
 import type { DaemonNet, DaemonNetOptions } from '../../src/runtime/daemon-net.ts';
 import {
-  type HttpDoor,
+  type HttpListener,
   type ListenerPorts,
   type Listeners,
   openListeners,
@@ -28,7 +30,7 @@ export interface TestClient {
   reset(): void;
   /** Sends a FIN, and goes on reading. */
   halfClose(): void;
-  /** All that has come so far, and how much that is. */
+  /** The bytes received so far, and their count. */
   received(): Uint8Array;
   receivedBytes(): number;
   isClosed(): boolean;
@@ -36,7 +38,7 @@ export interface TestClient {
 
 export interface NodeUnderTest {
   readonly port: NetPort;
-  /** All that the node was told, in order. */
+  /** The events delivered to the node, in order. */
   readonly events: NetEvent[];
 }
 
@@ -45,9 +47,9 @@ export interface NetUnderTest {
   readonly two: NodeUnderTest;
   /** A client of node 1, connected. */
   connect(): Promise<TestClient>;
-  /** Lets the world go on until `isReached`; throws if that takes for ever. */
+  /** Runs until `isReached`. Throws on a timeout. */
   until(isReached: () => boolean): Promise<void>;
-  /** Lets the world go on for as long as anything may still come of itself. */
+  /** Runs long enough for pending events to arrive. */
   rest(): Promise<void>;
   /** Node 2 dies. */
   stopTwo(): void;
@@ -56,7 +58,7 @@ export interface NetUnderTest {
 
 export interface NetWorld {
   readonly name: string;
-  /** Why it cannot be had here; null: it can. */
+  /** Why it is unavailable; null: it is available. */
   readonly missing: string | null;
   /** Real nodes listen on `host`; they always call each other at 127.0.0.1. */
   open(host?: string): Promise<NetUnderTest>;
@@ -138,11 +140,11 @@ async function connectFake(world: SimulatedNet, until: NetUnderTest['until']): P
 }
 
 const HOST = '127.0.0.1';
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const REST_MS = 100;
 
-/** A network of the machine's own sockets. */
-interface RealNet<Opened extends HttpDoor> {
+/** A network of real sockets. */
+interface RealNet<Opened extends HttpListener> {
   readonly listen: (host: string, wanted: ListenerPorts) => Promise<Opened | Failure>;
   readonly open: (listeners: Opened, options: DaemonNetOptions) => DaemonNet;
 }
@@ -157,7 +159,7 @@ const native = (isThreaded: boolean): RealNet<NativeListeners> => ({
   open: (listeners, options) => new NativeNet({ ...options, listeners }),
 });
 
-async function openReal<Opened extends HttpDoor>(
+async function openReal<Opened extends HttpListener>(
   real: RealNet<Opened>,
   host = HOST,
 ): Promise<NetUnderTest> {
@@ -188,12 +190,12 @@ async function openReal<Opened extends HttpDoor>(
   };
 }
 
-/** Received bytes are the port's; whoever looks later needs their own. */
+/** The port owns received bytes, so this copies them for later checks. */
 function kept(event: NetEvent): NetEvent {
   return event.kind === 'received' ? { ...event, bytes: event.bytes.slice() } : event;
 }
 
-async function openAnywhere<Opened extends HttpDoor>(
+async function openAnywhere<Opened extends HttpListener>(
   real: RealNet<Opened>,
   host: string,
 ): Promise<Opened> {
@@ -204,9 +206,9 @@ async function openAnywhere<Opened extends HttpDoor>(
 }
 
 async function untilReal(isReached: () => boolean): Promise<void> {
-  const giveUpAt = performance.now() + PATIENCE_MS;
+  const giveUpAt = performance.now() + TIMEOUT_MS;
   while (!isReached()) {
-    if (performance.now() > giveUpAt) throw new Error('it does not come');
+    if (performance.now() > giveUpAt) throw new Error('timed out waiting for a condition');
     await pause(1);
   }
 }

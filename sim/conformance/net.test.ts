@@ -1,4 +1,4 @@
-/** The rules of src/ports/net.ts, held by the fake, the plain and the native network. */
+/** Tests the rules of src/ports/net.ts on the simulated, plain and native networks. */
 import { networkInterfaces } from 'node:os';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
@@ -12,7 +12,7 @@ const HAS_IPV6 = Object.values(networkInterfaces())
   .flat()
   .some((one) => one?.address === '::1');
 
-/** Bytes that no shift, loss or repetition leaves the same. */
+/** A byte pattern that reveals any shift, loss or repetition. */
 function pattern(length: number, salt = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let at = 0; at < length; at++) bytes[at] = Math.imul(at + salt, 0x9e37_79b1) >>> 24;
@@ -71,14 +71,14 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
     const { events } = net.one;
     const before = events.length;
     const client = await net.connect();
-    const isNews = (event: NetEvent): boolean => event.kind === 'connected';
-    await net.until(() => events.slice(before).some(isNews));
-    const news = events.slice(before).find(isNews);
-    return { client, id: (news as { connection: ConnectionId }).connection };
+    const isConnected = (event: NetEvent): boolean => event.kind === 'connected';
+    await net.until(() => events.slice(before).some(isConnected));
+    const event = events.slice(before).find(isConnected);
+    return { client, id: (event as { connection: ConnectionId }).connection };
   }
 
   describe('clients', () => {
-    test('a client that says nothing is announced, with an address', async () => {
+    test('a silent client is announced, with an address', async () => {
       const { id } = await connected();
       const [event] = eventsOf(net.one, id);
       expect(event).toMatchObject({ kind: 'connected', address: expect.stringMatching(/./) });
@@ -95,7 +95,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       },
     );
 
-    test('what looks like the beginning of a peer is a client when it goes on as one', async () => {
+    test('a connection that only starts like a peer is a client', async () => {
       const { client, id } = await connected();
       const hello = Uint8Array.of(0xa9, 0xec, 0xbd, 0x10, 0x20, 0, 0, 0, 0, 0, 0, 12, 0, 0, 0, 1);
       const rest = Uint8Array.of(0, 2, 2, 0, 0, 0, 0, 0, 0, 0, 0, 0);
@@ -123,7 +123,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(same(client.received(), sent)).toBe(true);
     });
 
-    test('connections have numbers of their own, and none is used twice', async () => {
+    test('connection ids are never reused', async () => {
       const ids: ConnectionId[] = [];
       for (let n = 0; n < 3; n++) {
         const { client, id } = await connected();
@@ -134,7 +134,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(new Set(ids).size).toBe(3);
     });
 
-    test('a paused connection brings nothing in, and everything once it is resumed', async () => {
+    test('a paused connection delivers nothing until it is resumed', async () => {
       const { client, id } = await connected();
       net.one.port.pause(id);
       await net.rest();
@@ -147,10 +147,10 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(same(bytesOf(net.one, id), sent)).toBe(true);
     });
 
-    test('what a slow reader leaves is unsent; when it has taken it, the node is told', async () => {
+    test('a slow reader leaves unsent bytes, and the node learns when they drain', async () => {
       const { client, id } = await connected();
       client.read(false);
-      // How much the kernels hold for it is theirs to say, up to 36 MiB.
+      // The kernel's buffers may hold up to 36 MiB.
       const all = pattern(48 * MIB);
       let unsent = 0;
       let sentBytes = 0;
@@ -171,7 +171,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(same(client.received(), sent)).toBe(true);
     });
 
-    test('a flushing close lets everything out first, then ends both sides once', async () => {
+    test('a flushing close sends everything first, then ends both sides once', async () => {
       const { client, id } = await connected();
       client.send(pattern(100_000));
       const sent = pattern(4 * MIB);
@@ -246,7 +246,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(endsOf(id)).toEqual(['half-closed', 'closed']);
     });
 
-    test('whatever is asked of a connection that is gone does nothing', async () => {
+    test('calls on a closed connection do nothing', async () => {
       const { client, id } = await connected();
       client.reset();
       await net.until(() => kindsOf(net.one, id).includes('closed'));
@@ -280,14 +280,14 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
     const linked = (): Promise<void> =>
       net.until(() => linksOf(net.one).includes('2 up') && linksOf(net.two).includes('1 up'));
 
-    test('both ends of a link are told that it is up, and no client is', async () => {
+    test('both ends of a link report it up, and announce no client', async () => {
       await linked();
       await net.rest();
       expect([linksOf(net.one), linksOf(net.two)]).toEqual([['2 up'], ['1 up']]);
       expect(net.two.events.some(({ kind }) => kind === 'connected')).toBe(false);
     });
 
-    test('frames are handed over whole and unchanged, small and large', async () => {
+    test('frames are delivered whole and unchanged, small and large', async () => {
       await linked();
       const frames = [0, 8, 1_000, 65_536, 3 * MIB, 1, 16].map((bytes) => peerFrame(bytes));
       for (const frame of frames) net.one.port.sendPeer(nodeId(2), frame);
@@ -307,7 +307,7 @@ describe.each(netWorlds)('$name', ({ open, missing }) => {
       expect(same(framesOf(net.one, 'peer-frame')[0]!, peerFrame(100, 2))).toBe(true);
     });
 
-    test('a frame for nobody, or for a node that is down, is lost without a word', async () => {
+    test('a frame for an unknown or stopped node is dropped silently', async () => {
       await linked();
       net.stopTwo();
       await net.until(() => linksOf(net.one).at(-1) === '2 down');

@@ -1,14 +1,14 @@
 /**
- * Clients' connections over TCP: sockets by number, as the net port's rules want them.
+ * Client TCP connections, by id, under the net port's rules.
  *
- * 1. A number is never used twice. `closed` is the last event of a connection, and comes once.
- * 2. A paused socket is not read; Node keeps at most a buffer of it and the kernel stops the sender.
- * 3. A flushing close takes no more bytes in: it reads on only to see the other end close, because a
- *    kernel that closes over unread bytes resets, and the reset may overtake the last replies.
- *    A client that does not take them within `LINGER_MS` loses them.
+ * 1. An id is never reused. `closed` is the last event of a connection, and comes once.
+ * 2. A paused socket is not read. Node keeps at most one buffer, and the kernel stops the sender.
+ * 3. A flushing close discards input but reads on until the other end closes. Closing with unread
+ *    bytes sends a reset, which may overtake the last replies. A client that does not read them
+ *    within `LINGER_MS` loses them.
  * 4. A client's FIN ends only its own direction. Any other socket closes at the FIN.
  *
- * How many connections there may be, and how much may be unsent, is the node's to say.
+ * The node, not this file, limits connections and unsent bytes.
  */
 import type { Socket } from 'node:net';
 import { WriteQueue } from '../base/write-queue.ts';
@@ -25,7 +25,7 @@ class ClientSocket {
   readonly #deliver: Deliver;
   readonly #queue: WriteQueue;
   #isClosing = false;
-  #owesDrained = false;
+  #isDrainPending = false;
 
   constructor(id: ConnectionId, socket: Socket, deliver: Deliver) {
     this.#id = id;
@@ -56,7 +56,7 @@ class ClientSocket {
   send(bytes: Uint8Array): void {
     if (this.#isClosing || this.#socket.destroyed) return;
     this.#queue.send(bytes);
-    if (this.unsentBytes > 0) this.#owesDrained = true;
+    if (this.unsentBytes > 0) this.#isDrainPending = true;
   }
 
   #taken(): void {
@@ -64,8 +64,8 @@ class ClientSocket {
       this.#endOnceSent();
       return;
     }
-    if (!this.#owesDrained || this.unsentBytes > 0) return;
-    this.#owesDrained = false;
+    if (!this.#isDrainPending || this.unsentBytes > 0) return;
+    this.#isDrainPending = false;
     this.#deliver({ kind: 'drained', connection: this.#id });
   }
 
@@ -119,7 +119,7 @@ export class ClientSockets {
     return this.#rows.get(id) ?? null;
   }
 
-  /** From now on the socket is a client's; who reads it calls `received` and, once, `gone`. */
+  /** Registers a client's socket. The caller reads it, and calls `received` and, once, `gone`. */
   open(socket: Socket): ConnectionId {
     const id = ++this.#lastId;
     this.#rows.set(id, new ClientSocket(id, socket, this.#deliver));

@@ -16,18 +16,23 @@ function clockOf(cluster: Cluster, id: number): string {
 }
 
 test.each([
-  { wallOffset: DAY_MS, told: '86400 s ahead of' },
-  { wallOffset: -60_000, told: '60 s behind' },
-])('a leader whose clock is $told the others says so until it is set', ({ wallOffset, told }) => {
-  const cluster = story({ nodes: 3 });
-  cluster.machine(1).wallOffset = wallOffset;
-  cluster.elect(1);
-  cluster.run(100);
-  expect(clockOf(cluster, 1)).toContain(`CLOCK_SKEW: this leader's clock is ${told} the median`);
-  expect(clockOf(cluster, 2)).toBe("near the voters' median");
-  cluster.machine(1).wallOffset = 0;
-  expect(clockOf(cluster, 1)).toBe("near the voters' median");
-});
+  { wallOffset: DAY_MS, message: '86400 s ahead of' },
+  { wallOffset: -60_000, message: '60 s behind' },
+])(
+  'a leader whose clock is $message the others says so until it is set',
+  ({ wallOffset, message }) => {
+    const cluster = story({ nodes: 3 });
+    cluster.machine(1).wallOffset = wallOffset;
+    cluster.elect(1);
+    cluster.run(100);
+    expect(clockOf(cluster, 1)).toContain(
+      `CLOCK_SKEW: this leader's clock is ${message} the median`,
+    );
+    expect(clockOf(cluster, 2)).toBe("near the voters' median");
+    cluster.machine(1).wallOffset = 0;
+    expect(clockOf(cluster, 1)).toBe("near the voters' median");
+  },
+);
 
 test('a clock that was compared with no other is not called right', () => {
   expect(clockOf(story({ nodes: 3 }), 1)).toMatch(/^not compared/);

@@ -1,8 +1,8 @@
-/** The time that supervision goes by. The process has one; tests bring their own. */
+/** The supervisor's clock. Tests inject their own. */
 export interface Clock {
   /** Monotonic milliseconds. */
   readonly now: () => number;
-  /** Calls once, after `delayMs`; answers what calls it off. Keeps no process alive. */
+  /** Calls back once, after `delayMs`. Returns a cancel function. Keeps no process alive. */
   readonly after: (delayMs: number, ring: () => void) => () => void;
 }
 

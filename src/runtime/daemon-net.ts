@@ -1,6 +1,6 @@
 /**
- * What a daemon needs of its net beyond the port that the node sees. Two there are: on plain Node
- * (net.ts) and on the native helper (native/net.ts).
+ * What a daemon needs from its network beyond the net port. There are two implementations: plain
+ * Node (net.ts) and the native helper (native/net.ts).
  */
 import type { NodeId } from '../base/units.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
@@ -12,7 +12,7 @@ import type { PeerLink } from './peer-link.ts';
 
 export interface GossipStatus {
   readonly isUp: boolean;
-  /** Where datagrams come in; null: nowhere. */
+  /** The bound port; null: the socket is closed. */
   readonly port: number | null;
   readonly datagramsDropped: number;
 }
@@ -28,17 +28,17 @@ export interface DaemonNet extends NetPort {
   readonly socketsRefused: number;
   /** What the links show to be wrong with ids and addresses. */
   diagnosePeers(): PeerDiagnosis;
-  /** The doors and the gossip socket, supervised; `failed` is told from now on. */
+  /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
-  /** Takes no new connection any more. */
+  /** Stops accepting connections. */
   stopListening(): void;
   /**
-   * Everything ends, and no event comes any more. `flush`: what was sent still leaves, and clients have
-   * `LINGER_MS` to take it. Resolves when the last of them has gone.
+   * Closes everything and delivers no more events. With `flush`, queued bytes are still sent, and
+   * clients have `LINGER_MS` to read them. Resolves when the last client has gone.
    */
   shutDown(flush: boolean): Promise<void>;
-  /** Whether a client has not taken all that was sent to it. */
-  owesClients(): boolean;
+  /** Whether any client connection has unsent bytes. */
+  hasUnsentReplies(): boolean;
 }
 
 export interface DaemonNetOptions {

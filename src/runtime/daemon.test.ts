@@ -13,7 +13,7 @@ async function ask(member: Member, path: string): Promise<{ status: number; body
   return { status: response.status, body: await response.text() };
 }
 
-/** Of a GET of exactly this path. */
+/** The status of a GET of exactly this path. */
 function statusOf({ listeners }: Member, path: string): Promise<number> {
   const options = { host: '127.0.0.1', port: listeners.ports.httpPort, path, agent: false };
   return new Promise((resolve, reject) => {
@@ -31,7 +31,7 @@ const isReady = async (member: Member): Promise<boolean> =>
 describe('a cluster of one', () => {
   beforeEach(() => stage.boot(1));
 
-  test('forms, serves, and says so', async () => {
+  test('forms, serves, and reports ready', async () => {
     const [member] = stage.members;
     expect(await ask(member!, '/livez')).toEqual({ status: 200, body: 'ok\n' });
     await until(() => isReady(member!));
@@ -51,18 +51,18 @@ describe('a cluster of one', () => {
     });
   });
 
-  test('answers what it does not have, and changes nothing over HTTP', async () => {
+  test('rejects unknown paths and methods', async () => {
     const [member] = stage.members;
     expect((await ask(member!, '/')).status).toBe(404);
     const url = `http://127.0.0.1:${member!.listeners.ports.httpPort}/metrics`;
     expect((await fetch(url, { method: 'POST' })).status).toBe(405);
     const head = await fetch(url, { method: 'HEAD' });
     expect([head.status, await head.text()]).toEqual([200, '']);
-    // What `fetch` would never send: a path that is no address.
+    // `fetch` would never send an invalid URL.
     expect(await statusOf(member!, '//[')).toBe(400);
   });
 
-  test('has metrics that are right in form, all there from the first moment', async () => {
+  test('has well-formed metrics, all present from the start', async () => {
     const [member] = stage.members;
     const before = exposition((await ask(member!, '/metrics')).body);
     await until(() => isReady(member!));
@@ -121,7 +121,7 @@ describe('a cluster of three', () => {
     expect(new Set(chains).size).toBe(1);
   });
 
-  test('goes on when its leader goes, and two know that one is not connected', async () => {
+  test('survives the loss of its leader, and reports it as not connected', async () => {
     await stage.settle();
     const isLeader = ({ daemon }: Member): boolean =>
       daemon.node.state.groups[0]!.raft.role === 'leader';

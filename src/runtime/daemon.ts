@@ -3,13 +3,14 @@
  *
  *   listeners, data directory ─▶ ports ─▶ node ◀─turns─ loop ─▶ log, metrics, health
  *
- * 1. It ends in one of three ways, told once: stopped as asked; failed, for a reason with a code;
- *    or violated, an assertion of our own that did not hold. After the last two nothing is sent.
- * 2. A stop is asked of the node, which hands over and drains; who asks decides how long to wait. It
- *    is over when clients have taken their last replies: a process that ends before cuts them off.
- * 3. What it works with is supervised: opened anew when it fails, given up when that does not help.
- *    A node that must do without its listeners stops in good order, and ends as failed.
- * 4. Many of them may live in one process; nothing here is global.
+ * 1. It ends once, in one of three ways: stopped on request, failed with an error code, or violated
+ *    by a failed assertion. After the last two it sends nothing.
+ * 2. On a stop request the node transfers leadership and drains. The caller decides how long to
+ *    wait. The stop is complete when clients have read their last replies; an earlier exit cuts
+ *    them off.
+ * 3. Helpers are supervised: reopened after a failure, and abandoned if that does not help. A node
+ *    that loses its listeners stops gracefully and ends as failed.
+ * 4. Nothing here is global, so one process may run many daemons.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { hastenCrc32c } from '../base/crc32c.ts';
@@ -55,19 +56,19 @@ export interface DaemonOptions {
   readonly config: NodeConfig;
   readonly listeners: Listeners | NativeListeners;
   readonly directory: string;
-  /** What performs the operations on the directory. */
+  /** The disk implementation. */
   readonly disk: Choice;
   readonly peers: readonly PeerEndpoint[];
   readonly log: DaemonLog;
-  /** What supervision goes by; the node has its own time. */
+  /** The supervisor's clock. The node has its own time. */
   readonly clock: Clock;
-  /** What an operator should know although all is well. */
+  /** Warnings for the operator that do not affect readiness. */
   readonly warnings: readonly string[];
-  /** Replicated settings that a flag names; those that the cluster does not have are reported. */
+  /** Replicated settings given by flags. Those that differ from the cluster's are reported. */
   readonly asked: Partial<Settings>;
-  /** Records the run; null: not. */
+  /** Records the run; null: no recording. */
   readonly journal: Journal | null;
-  /** Takes Raft's events for an outside judge; who opened it closes it. Null: nobody wants them. */
+  /** Receives Raft events for an external checker. The caller closes it. Null: no trace. */
   readonly raftTrace: RaftTraceFile | null;
 }
 
@@ -76,7 +77,9 @@ export type DaemonEnd =
   | { readonly kind: 'failed'; readonly failure: Failure }
   | { readonly kind: 'violated'; readonly error: unknown };
 
-/** Who has all its replies and does not hang up, as an idle pool of connections, is not waited for longer. */
+/**
+ * How long to wait for a client that has all its replies but stays connected, like an idle pool.
+ */
 const HANG_UP_MS = 1000;
 
 const stopwatch = (): number => Math.floor(performance.now() * 1000);
@@ -84,7 +87,7 @@ const stopwatch = (): number => Math.floor(performance.now() * 1000);
 export class Daemon {
   readonly node: Node;
   readonly net: DaemonNet;
-  /** Resolves once, when the node is over and its clients are gone; only the HTTP door is open then. */
+  /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
   readonly ended: Promise<DaemonEnd>;
   readonly #options: DaemonOptions;
   readonly #disk: DaemonDisk;
@@ -95,7 +98,7 @@ export class Daemon {
   readonly #metrics: Metrics;
   readonly #supervisor: Supervisor;
   readonly #stopReleasing: () => void;
-  /** A helper was given up without which there is no use in going on. */
+  /** Set when a vital helper is down for good. */
   #loss: Failure | null = null;
   #isOver = false;
   #resolveEnded: (end: DaemonEnd) => void = () => {};
@@ -149,14 +152,14 @@ export class Daemon {
     return this.#supervisor.statuses();
   }
 
-  /** Asks the node to stop; `ended` tells when it has. Whoever connects from now on is refused. */
+  /** Asks the node to stop and refuses new connections. `ended` resolves when it has stopped. */
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
     this.net.stopListening();
     this.#loop.accept({ kind: 'admin', request: { kind: 'stop' } });
   }
 
-  /** Ends whatever is left, the HTTP door and files included. Nothing more is sent. */
+  /** Closes what is left, including the HTTP server and files. Sends nothing more. */
   async close(): Promise<void> {
     this.#end({ kind: 'stopped' });
     this.#supervisor.stopAll();
@@ -190,7 +193,7 @@ export class Daemon {
       clock,
       chance: () => Math.floor(Math.random() * 2 ** 32),
       log,
-      gaveUp: (helper, reason) => this.#gaveUp(helper, reason),
+      abandoned: (helper, reason) => this.#abandoned(helper, reason),
     });
   }
 
@@ -264,15 +267,15 @@ export class Daemon {
     }
   }
 
-  /** The machines say when the disk has failed them: only they know what rests on an operation. */
+  /** The machines decide that the disk has failed: only they know what depends on an operation. */
   #fail(reported: Failure): void {
     const failure = this.#diskErrors.explain(reported);
     if (reported.code === 'DISK_FAILED') this.#supervisor.failed('disk', failure.detail);
     this.#end({ kind: 'failed', failure });
   }
 
-  #gaveUp({ name, isVital }: Helper, reason: string): void {
-    // A disk that the machines gave up has ended the node by itself.
+  #abandoned({ name, isVital }: Helper, reason: string): void {
+    // A disk failure that the machines reported has already ended the node.
     if (!isVital || this.node.failure !== null) return;
     this.#loss ??= failure('HELPER_DOWN', `${name}: ${reason}`);
     this.stop();
@@ -286,15 +289,15 @@ export class Daemon {
     this.#stopReleasing();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';
-    void this.#letClientsGo(isClean).then(() => this.#resolveEnded(end));
+    void this.#drainClients(isClean).then(() => this.#resolveEnded(end));
   }
 
-  /** Resolves when clients have taken their last replies and hung up, or had the time for it. */
-  async #letClientsGo(flush: boolean): Promise<void> {
+  /** Resolves when clients have read their last replies and disconnected, or time is up. */
+  async #drainClients(flush: boolean): Promise<void> {
     const gone = this.net.shutDown(flush).then(() => true);
     for (let waitedMs = 0; waitedMs < LINGER_MS; waitedMs += HANG_UP_MS) {
       const areGone = await Promise.race([gone, sleep(HANG_UP_MS, false, { ref: false })]);
-      if (areGone || !this.net.owesClients()) return;
+      if (areGone || !this.net.hasUnsentReplies()) return;
     }
   }
 
@@ -302,14 +305,14 @@ export class Daemon {
     this.#diskErrors.record(operation, error as NodeJS.ErrnoException);
     const { kind } = operation;
     const line = { component: 'disk', event: 'disk.error', operation: kind, err: error } as const;
-    // A name that is not there is an ordinary answer.
+    // A missing file is a normal result.
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    if (isMissing) this.#options.log.debug(line, `the disk knows no such file: ${kind}`);
+    if (isMissing) this.#options.log.debug(line, `no such file: ${kind}`);
     else this.#options.log.error(line, `the disk failed: ${kind}`);
   }
 
   #reportNoise(peer: NodeId): void {
     const line = { component: 'net', event: 'peer.noise', peer } as const;
-    this.#options.log.warn(line, `a connection of node ${peer} carried no frames; it was closed`);
+    this.#options.log.warn(line, `closed a connection from node ${peer}: it sent invalid frames`);
   }
 }

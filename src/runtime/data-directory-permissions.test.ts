@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { LOCK_FILE } from './data-directory.ts';
 
-// Root may write any file, so the child gives that up.
+// Root may write any file, so the child drops its privileges.
 const OPEN = `
   const { openDataDirectory } = await import(process.argv[1]);
   if (process.getuid() === 0) process.setuid(65534);

@@ -9,7 +9,7 @@ import { good, removeDirectory, temporaryDirectory } from './testing/cluster.ts'
 const ELSEWHERE = ['unshare', '--map-root-user', '--net'];
 const mayUnshare = spawnSync(ELSEWHERE[0]!, [...ELSEWHERE.slice(1), 'true']).status === 0;
 /** Files may not grow by a byte, as on a full disk. */
-const WITHOUT_ROOM = ['sh', '-c', 'ulimit -f 0; exec "$@"', 'sh'];
+const WITHOUT_SPACE = ['sh', '-c', 'ulimit -f 0; exec "$@"', 'sh'];
 
 let walDirectory: string;
 const opened: DataDirectory[] = [];
@@ -27,7 +27,7 @@ function open(id: number): DataDirectory {
   return directory;
 }
 
-/** Opens node 1's directory, tells how that went, and goes on until it is killed. */
+/** Opens node 1's directory, prints the result, and runs until it is killed. */
 async function openInChild(wrapper: readonly string[] = []): Promise<[ChildProcess, string]> {
   const module = JSON.stringify(new URL('./data-directory.ts', import.meta.url).href);
   const script = `const { openDataDirectory } = await import(${module});
@@ -36,8 +36,8 @@ async function openInChild(wrapper: readonly string[] = []): Promise<[ChildProce
   const node = [process.execPath, '--input-type=module', '-e', script, walDirectory];
   const [command, ...rest] = [...wrapper, ...node];
   const child = spawn(command!, rest, { stdio: ['ignore', 'pipe', 'inherit'] });
-  const [told] = await once(child.stdout!, 'data');
-  return [child, String(told).trim()];
+  const [result] = await once(child.stdout!, 'data');
+  return [child, String(result).trim()];
 }
 
 async function kill(child: ChildProcess): Promise<void> {
@@ -48,7 +48,7 @@ async function kill(child: ChildProcess): Promise<void> {
 const expectRefusal = (): void =>
   expect(openDataDirectory(walDirectory, 1)).toMatchObject({ code: 'DATA_DIR_LOCKED' });
 
-test('the directory is made, and several nodes may share what lies above it', async () => {
+test('the directory is created, and several nodes may share its parent', async () => {
   const one = open(1);
   const two = open(2);
   expect([one.path, two.path]).toEqual([
@@ -58,7 +58,7 @@ test('the directory is made, and several nodes may share what lies above it', as
   expect(fs.statSync(one.path).isDirectory()).toBe(true);
 });
 
-test('the name of each directory that is made is durable before anything is written in it', () => {
+test('each new directory is durable before anything is written in it', () => {
   const synced: number[] = [];
   const sync = vi.spyOn(fs, 'fsyncSync').mockImplementation((descriptor) => {
     synced.push(fs.fstatSync(descriptor).ino);
@@ -69,7 +69,7 @@ test('the name of each directory that is made is durable before anything is writ
   sync.mockRestore();
 });
 
-test('a directory in use is refused, and the message names who uses it', async () => {
+test('a directory in use is refused, and the message names its owner', async () => {
   open(1);
   const refusal = openDataDirectory(walDirectory, 1);
   expect(refusal).toMatchObject({ code: 'DATA_DIR_LOCKED' });
@@ -79,30 +79,30 @@ test('a directory in use is refused, and the message names who uses it', async (
 test('of many processes that start at once exactly one gets the directory', async () => {
   const children = await Promise.all(Array.from({ length: 5 }, () => openInChild()));
   await Promise.all(children.map(([child]) => kill(child)));
-  const told = children.map(([, word]) => word).sort();
-  expect(told).toEqual([...Array(4).fill('DATA_DIR_LOCKED'), 'opened']);
+  const result = children.map(([, word]) => word).sort();
+  expect(result).toEqual([...Array(4).fill('DATA_DIR_LOCKED'), 'opened']);
 });
 
-test('a directory that was let go can be taken again', () => {
+test('a released directory can be locked again', () => {
   open(1).release();
   opened.length = 0;
   open(1);
 });
 
-test('a refused try of the same process leaves the lock where it is', async () => {
+test('a refused attempt by the same process keeps the lock', async () => {
   open(1);
   expectRefusal();
-  const [child, told] = await openInChild();
+  const [child, result] = await openInChild();
   await kill(child);
-  expect(told).toBe('DATA_DIR_LOCKED');
+  expect(result).toBe('DATA_DIR_LOCKED');
 });
 
-/** A paused owner keeps the directory, and a killed one holds nobody up, whatever the clock. */
+/** A paused owner keeps the lock and a killed one loses it, whatever the clock says. */
 async function pauseAndKill(wrapper: readonly string[]): Promise<void> {
   const { path, release } = good(openDataDirectory(walDirectory, 1));
   release();
-  const [child, told] = await openInChild(wrapper);
-  expect(told).toBe('opened');
+  const [child, result] = await openInChild(wrapper);
+  expect(result).toBe('opened');
   child.kill('SIGSTOP');
   for (const file of fs.readdirSync(path)) fs.utimesSync(join(path, file), 0, 0);
   expectRefusal();
@@ -115,15 +115,15 @@ async function pauseAndKill(wrapper: readonly string[]): Promise<void> {
 test('the lock lasts as long as its owner lives, however old its files are', () =>
   pauseAndKill([]));
 
-test.skipIf(!mayUnshare)('so it does where the owner is in another network namespace', () =>
+test.skipIf(!mayUnshare)('the lock also works across network namespaces', () =>
   pauseAndKill(ELSEWHERE),
 );
 
 test('a directory that was used before opens on a full disk', async () => {
   good(openDataDirectory(walDirectory, 1)).release();
-  const [child, told] = await openInChild(WITHOUT_ROOM);
+  const [child, result] = await openInChild(WITHOUT_SPACE);
   await kill(child);
-  expect(told).toBe('opened');
+  expect(result).toBe('opened');
 });
 
 test('a path that cannot be made is refused with the reason', async () => {

@@ -1,16 +1,16 @@
 /**
- * A node's data directory: `<wal-dir>/apex-<id>/`, made if it is not there, used by one process.
+ * A node's data directory, `<wal-dir>/apex-<id>/`: created if missing, used by one process.
  *
- * 1. The lock is one that the kernel keeps: on a file (POSIX, fcntl), taken by SQLite, since Node has
- *    no call for it. Taking it is atomic; it reaches every process of the machine, in whatever
- *    container; it stays with an owner that is paused or whose disk stalls, and goes when that dies.
- * 2. The file stays, empty, for good: without it, or with a new one in its place, two could hold "the"
- *    lock. It needs no room, so a node that stopped on a full disk starts again.
- * 3. This process opens the file by SQLite only: whoever closes a file lets go of all its POSIX locks.
- * 4. The file `owner` names the owner, for people; nothing is decided by it.
+ * 1. The lock is a POSIX file lock (fcntl), taken through SQLite because Node has no call for it.
+ *    It is atomic and covers every process on the machine, in any container. An owner keeps it
+ *    while paused or stalled on its disk, and loses it when it dies.
+ * 2. The empty lock file is never removed or replaced, or two processes could each hold a lock. It
+ *    needs no space, so a node that stopped on a full disk can restart.
+ * 3. Only SQLite opens the file in this process: closing any descriptor releases its POSIX locks.
+ * 4. The file `owner` names the owner for operators. No decision depends on it.
  *
- * Rejected: a file that its owner freshens (who was paused for long enough writes beside its
- * successor, and clocks jump), an abstract socket (another network namespace has its own).
+ * Rejected: a file that its owner refreshes (after a long pause the old owner writes beside the new
+ * one, and clocks jump), and an abstract socket (each network namespace has its own).
  */
 import fs from 'node:fs';
 import { hostname } from 'node:os';
@@ -37,7 +37,7 @@ export function openDataDirectory(walDirectory: string, id: number): DataDirecto
     // SQLite would not say why it cannot write.
     fs.accessSync(path, fs.constants.W_OK);
     const lock = takeLock(join(path, LOCK_FILE));
-    if (lock === null) return failure('DATA_DIR_LOCKED', `${path} is used${byWhom(path)}`);
+    if (lock === null) return failure('DATA_DIR_LOCKED', `${path} is used${describeOwner(path)}`);
     nameOwner(path);
     return { path, release: () => lock.close() };
   } catch (error) {
@@ -48,7 +48,7 @@ export function openDataDirectory(walDirectory: string, id: number): DataDirecto
   }
 }
 
-/** Not by `recursive`: where a file system makes no directories (/proc), Node tries again for ever. */
+/** Avoids `recursive`: Node retries forever where directories cannot be created (/proc). */
 function makeDirectory(path: string): void {
   const isThere = (): boolean =>
     fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
@@ -57,13 +57,13 @@ function makeDirectory(path: string): void {
   try {
     fs.mkdirSync(path);
   } catch (error) {
-    // Nodes that share what lies above their directories may start at once.
+    // Nodes that share a parent directory may start at the same time.
     if (!isThere()) throw error;
   }
   syncDirectory(dirname(path));
 }
 
-/** A directory whose own name is not durable is lost with all that was synced in it. */
+/** Until its entry is durable, a crash can lose a directory with all its synced files. */
 function syncDirectory(path: string): void {
   const directory = fs.openSync(path, 'r');
   try {
@@ -74,8 +74,8 @@ function syncDirectory(path: string): void {
 }
 
 /**
- * Null: another one has it. A transaction that writes nothing and never ends holds the lock. IMMEDIATE,
- * not EXCLUSIVE: of two that want the latter at once, each may be in the other's way.
+ * Returns null if the lock is taken. An empty transaction that never ends holds the lock. It is
+ * IMMEDIATE because two concurrent EXCLUSIVE attempts may both fail.
  */
 function takeLock(file: string): DatabaseSync | null {
   checkWritable(file);
@@ -105,11 +105,11 @@ function nameOwner(path: string): void {
   try {
     fs.writeFileSync(join(path, OWNER_FILE), text);
   } catch {
-    // A full disk has no room for the name, and the lock holds without it.
+    // The disk may be full. The lock works without this file.
   }
 }
 
-function byWhom(path: string): string {
+function describeOwner(path: string): string {
   try {
     const { pid, host } = JSON.parse(fs.readFileSync(join(path, OWNER_FILE), 'utf8'));
     return ` by process ${pid} on ${host}`;

@@ -1,4 +1,4 @@
-/** Links over plain Node. A name is resolved through the one that all links share. */
+/** Peer links over plain Node. All links share one name resolver. */
 import net, { type LookupFunction } from 'node:net';
 import { plainBytes } from './endpoints.ts';
 import type { DialLink } from './peer-link.ts';
@@ -17,7 +17,7 @@ export function plainDial(lookup: LookupFunction): DialLink {
     });
     socket.once('connect', () => connected(socket.remoteAddress ?? null));
     socket.once('close', closed);
-    // The reason is in what follows: the link is down and is dialled again.
+    // `close` follows, and the link redials.
     socket.on('error', () => {});
     socket.on('data', (chunk: Buffer) => received(plainBytes(chunk)));
     return {

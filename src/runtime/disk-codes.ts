@@ -1,4 +1,4 @@
-/** The machine's errors as the machines know them: no room, no such file, and EIO for all the rest. */
+/** Maps system errors to the codes that the machines know: ENOSPC, ENOENT, and EIO for the rest. */
 import type { DiskCode } from '../core/disk.ts';
 
 export function diskCodeOf(name: string | undefined): DiskCode {

@@ -21,7 +21,7 @@ export async function readPastCache(
   return (await readDirectly(path, offset, length)) ?? (await readAsUsual(path, offset, length));
 }
 
-/** Null when it cannot be done here; a real failure of the file is thrown. */
+/** Returns null if O_DIRECT is not supported. Throws on a real I/O error. */
 async function readDirectly(
   path: string,
   offset: number,
@@ -66,7 +66,7 @@ async function readAsUsual(path: string, offset: number, length: number): Promis
   }
 }
 
-/** EINVAL is how kernels say that O_DIRECT, or this alignment, is not for this file. */
+/** EINVAL means that this file does not support O_DIRECT, or this alignment. */
 async function unlessRefused<Value>(attempt: Promise<Value>): Promise<Value | null> {
   try {
     return await attempt;

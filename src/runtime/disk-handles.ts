@@ -1,8 +1,8 @@
 /**
- * Open files by name, at most `handlesMax` of them, the least recently used closed first.
+ * An LRU cache of at most `handlesMax` open files, by name.
  *
- * The caller sees to it that one file is used by one operation at a time; a handle in use is never
- * closed, so the bound is exceeded rather than an operation refused.
+ * The caller runs one operation per file at a time. A handle in use is never closed: the cache
+ * exceeds its limit rather than refuse an operation.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ export class FileHandles {
     return join(this.#directory, name);
   }
 
-  /** Runs `work` on the file, which is made if `create` says so, else must exist. */
+  /** Runs `work` on the file, which must exist unless `create` is set. */
   async use<Value>(
     name: string,
     create: boolean,

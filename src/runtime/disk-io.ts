@@ -1,7 +1,7 @@
 /**
- * File operations that finish what they begin: the kernel may read or write less than was asked.
+ * File operations that continue after short reads and writes.
  *
- * Everything goes through Node's thread pool, so no call here blocks the event loop.
+ * They use Node's thread pool, so none blocks the event loop.
  */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
@@ -14,7 +14,7 @@ export const statFile = promisify(fs.fstat);
 export const readOnce = promisify(fs.read);
 const writev = promisify(fs.writev);
 
-/** Zeros are written, never merely reserved: an unwritten extent costs a journal entry a flush. */
+/** Zeros are written, not just reserved: an unwritten extent costs a journal entry per flush. */
 const ZEROS = new Uint8Array(1024 * 1024);
 
 /** Up to `length` bytes from `offset`; fewer only at the end of the file. */
@@ -24,7 +24,7 @@ export async function readBytes(fd: number, offset: number, length: number): Pro
   return found === length ? bytes : bytes.subarray(0, found);
 }
 
-/** Fills `target` from `offset` on; answers how much there was. */
+/** Fills `target` from `offset`. Returns the number of bytes read. */
 async function readInto(fd: number, target: Uint8Array, offset: number): Promise<number> {
   let found = 0;
   while (found < target.length) {

@@ -1,4 +1,4 @@
-/** What the plain disk does where little is left; all else is in sim/conformance. */
+/** The plain disk when space is low. sim/conformance tests the rest. */
 import type fs from 'node:fs';
 import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -11,9 +11,9 @@ const left = vi.hoisted(() => ({ bytes: 0 }));
 
 vi.mock('node:fs', async (original) => {
   const { default: real } = await original<{ default: typeof fs }>();
-  const room = () => ({ bavail: left.bytes, bsize: 1 });
-  const statfs = (_: string, done: (error: null, found: object) => void) => done(null, room());
-  return { default: { ...real, statfs, statfsSync: room } };
+  const stats = () => ({ bavail: left.bytes, bsize: 1 });
+  const statfs = (_: string, done: (error: null, found: object) => void) => done(null, stats());
+  return { default: { ...real, statfs, statfsSync: stats } };
 });
 
 let directory: string;
@@ -22,7 +22,7 @@ beforeEach(async () => {
 });
 afterEach(() => rm(directory, { recursive: true }));
 
-test('a file that has no room as a whole takes none; what it has already counts', async () => {
+test('a file that does not fit takes no space; its existing bytes count', async () => {
   const waiting: ((code: DiskCode) => void)[] = [];
   const deliver = ({ code }: { code: DiskCode }): void => waiting.shift()!(code);
   const disk = new PlainDisk({ directory, deliver, report: () => {} });

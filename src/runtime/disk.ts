@@ -1,13 +1,12 @@
 /**
  * The disk port on plain Node: one data directory under the rules of core/disk.ts.
  *
- * 1. Operations on one file run in the order of submission, one at a time; different files run side
- *    by side in Node's thread pool. A rename waits for, and holds up, both of its names.
- * 2. Every operation completes exactly once, whatever happens to it.
- * 3. Errors are mapped to the machines' few (disk-codes.ts); their own words go to `report`.
- * 4. A failed sync is passed on like any failure and is not tried again: the node decides, and it
- *    decides to stop.
- * 5. The lock (data-directory.ts) is the port's own file and is not listed.
+ * 1. Operations on one file run one at a time, in submission order. Different files run in parallel
+ *    in Node's thread pool. A rename waits for, and blocks, both of its names.
+ * 2. Every operation completes exactly once.
+ * 3. Errors are mapped to a few codes (disk-codes.ts). The original error goes to `report`.
+ * 4. A failed sync is reported like any failure and never retried. The node then stops.
+ * 5. The lock file (data-directory.ts) is not listed.
  *
  * It does not know what the files mean.
  */
@@ -64,7 +63,7 @@ export class PlainDisk implements DaemonDisk {
     this.#directory = options.directory;
     this.#options = options;
     this.#handles = new FileHandles(options.directory, HANDLES_MAX);
-    this.#freeBytes = roomOf(fs.statfsSync(options.directory));
+    this.#freeBytes = freeBytesOf(fs.statfsSync(options.directory));
     this.#freeTimer = setInterval(() => void this.#refreshFree(), FREE_REFRESH_MS);
     this.#freeTimer.unref();
   }
@@ -145,12 +144,12 @@ export class PlainDisk implements DaemonDisk {
     }
   }
 
-  /** All or nothing: zeros up to the last free byte would take the room of whoever else writes. */
+  /** All or nothing: filling the disk with zeros would leave no space for other writers. */
   async #create(fd: number, bytes: number): Promise<void> {
     const { size } = await statFile(fd);
     await this.#refreshFree();
     if (bytes - size > this.#freeBytes) {
-      throw Object.assign(new Error(`no room for ${bytes} bytes`), { code: 'ENOSPC' });
+      throw Object.assign(new Error(`no space for ${bytes} bytes`), { code: 'ENOSPC' });
     }
     await extendWithZeros(fd, bytes);
   }
@@ -192,7 +191,7 @@ export class PlainDisk implements DaemonDisk {
     return files;
   }
 
-  /** A name may go between being listed and being looked at. */
+  /** A file may be removed between readdir and stat. */
   async #statIfThere(name: string): Promise<fs.Stats | null> {
     try {
       return await stat(this.#handles.pathOf(name));
@@ -202,19 +201,19 @@ export class PlainDisk implements DaemonDisk {
     }
   }
 
-  /** On failure the last word stands: free bytes are advice, and writes have errors of their own. */
+  /** Keeps the last value on failure: it is only advisory, and writes report their own errors. */
   async #refreshFree(): Promise<void> {
     try {
-      this.#freeBytes = roomOf(await statfs(this.#directory));
+      this.#freeBytes = freeBytesOf(await statfs(this.#directory));
     } catch (error) {
       this.#options.report({ kind: 'list' }, error);
     }
   }
 }
 
-const roomOf = ({ bavail, bsize }: fs.StatsFs): number => bavail * bsize;
+const freeBytesOf = ({ bavail, bsize }: fs.StatsFs): number => bavail * bsize;
 
-/** The files whose order an operation takes part in. */
+/** The files on which an operation must wait for earlier ones. */
 function namesOf(operation: DiskOperation): readonly string[] {
   switch (operation.kind) {
     case 'rename':

@@ -1,8 +1,8 @@
 /**
- * Distributions that the node keeps, as a histogram of Prometheus: read when somebody asks.
+ * Exposes the node's distributions as Prometheus histograms, read at scrape time.
  *
- * prom-client's own histogram counts by itself, an object and a hash of labels an observation; the
- * node counts in arrays, and its counts only have to be worded.
+ * prom-client's histogram costs an object and a label hash per observation. The node counts in
+ * arrays, which only need formatting.
  */
 import type { Metric, Registry } from 'prom-client';
 import type { Distribution } from '../base/distribution.ts';
@@ -15,7 +15,7 @@ export interface LabelledDistribution {
 export interface DistributionMetric {
   readonly name: string;
   readonly help: string;
-  /** What a value is divided by to be in the metric's unit. */
+  /** The divisor that converts a value to the metric's unit. */
   readonly scale: number;
   /** The same rows in the same order each time. */
   readonly read: () => readonly LabelledDistribution[];

@@ -3,9 +3,9 @@ import type { NodeId } from '../base/units.ts';
 
 export interface PeerEndpoint {
   readonly id: NodeId;
-  /** A name is resolved anew at each dial. */
+  /** A name is resolved again at each dial. */
   readonly host: string;
-  /** Peers' TCP. */
+  /** The TCP port for peers. */
   readonly port: number;
   readonly gossipPort: number;
 }

@@ -2,14 +2,14 @@
 import { getRandomValues } from 'node:crypto';
 import type { EntropyPort } from '../ports/entropy.ts';
 
-const WORDS_A_BATCH = 256;
+const WORDS_PER_BATCH = 256;
 
 export class SystemEntropy implements EntropyPort {
-  readonly #words = new Uint32Array(WORDS_A_BATCH);
-  #next = WORDS_A_BATCH;
+  readonly #words = new Uint32Array(WORDS_PER_BATCH);
+  #next = WORDS_PER_BATCH;
 
   word(): number {
-    if (this.#next === WORDS_A_BATCH) {
+    if (this.#next === WORDS_PER_BATCH) {
       getRandomValues(this.#words);
       this.#next = 0;
     }

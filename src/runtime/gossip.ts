@@ -1,10 +1,10 @@
 /**
- * SWIM's datagrams over UDP. Lost ones are no news: a failed send is counted and forgotten.
+ * SWIM's datagrams over UDP. Loss is normal, so a failed send is only counted.
  *
- * 1. A datagram goes to an address, never to a name: resolving one takes a thread of the pool that
- *    the disk needs. The address of a named peer is where its TCP link last led.
- * 2. A socket that ends, or whose reading fails, is told to `failed`, and another takes its place in
- *    time; what is sent while there is none is dropped and counted.
+ * 1. A datagram goes to an address, never to a name: a lookup would take a pool thread that the
+ *    disk needs. A named peer's address is that of its last TCP link.
+ * 2. A socket that closes or fails to read is reported to `failed`, and replaced later. Datagrams
+ *    sent meanwhile are dropped and counted.
  */
 import type { Socket } from 'node:dgram';
 import { isIP, isIPv4 } from 'node:net';
@@ -12,8 +12,8 @@ import type { NetEvent } from '../ports/net.ts';
 import { plainBytes } from './endpoints.ts';
 import type { PeerLink } from './peer-link.ts';
 
-/** What the kernel tells of an earlier datagram (nobody listens there): no news of the socket. */
-const NEWS_OF_DATAGRAMS = new Set([
+/** Errors about an earlier datagram, such as a closed remote port. The socket still works. */
+const DATAGRAM_ERRORS = new Set([
   ...['ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH', 'EMSGSIZE', 'EPERM'],
 ]);
 
@@ -21,7 +21,7 @@ export class Gossip {
   readonly #deliver: (event: NetEvent) => void;
   #socket: Socket | null = null;
   #isIPv6 = false;
-  /** Told that the socket does not work any more. */
+  /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
   datagramsSent = 0;
   datagramsDropped = 0;
@@ -35,12 +35,12 @@ export class Gossip {
     return this.#socket !== null;
   }
 
-  /** Where datagrams come in; null: nowhere. */
+  /** The bound port; null: the socket is closed. */
   get port(): number | null {
     return this.#socket?.address().port ?? null;
   }
 
-  /** From now on datagrams come and go here. */
+  /** Replaces the current socket. */
   adopt(socket: Socket): void {
     this.close();
     this.#socket = socket;
@@ -48,7 +48,7 @@ export class Gossip {
     socket.on('message', (message) => {
       this.#deliver({ kind: 'gossip', bytes: plainBytes(message) });
     });
-    socket.on('error', (error) => this.#erred(socket, error));
+    socket.on('error', (error) => this.#onError(socket, error));
     socket.on('close', () => {
       if (this.#socket === socket) this.#ended('closed');
     });
@@ -69,7 +69,7 @@ export class Gossip {
         if (error !== null) this.datagramsDropped++;
       });
     } catch (error) {
-      // A socket throws here once it is closed, which it may be before it has said so.
+      // A closed socket throws here, possibly before it has emitted `close`.
       this.datagramsDropped++;
       this.#ended(error);
     }
@@ -81,10 +81,10 @@ export class Gossip {
     if (socket !== null) closeSocket(socket);
   }
 
-  #erred(socket: Socket, error: NodeJS.ErrnoException): void {
+  #onError(socket: Socket, error: NodeJS.ErrnoException): void {
     this.datagramsDropped++;
-    const isNews = this.#socket === socket && !NEWS_OF_DATAGRAMS.has(error.code ?? '');
-    if (isNews) this.failed(error);
+    const isSocketError = this.#socket === socket && !DATAGRAM_ERRORS.has(error.code ?? '');
+    if (isSocketError) this.failed(error);
   }
 
   #ended(error: unknown): void {
@@ -93,7 +93,7 @@ export class Gossip {
   }
 }
 
-/** Node throws at whoever closes a socket that is closed; who closes wants no more than that. */
+/** Ignores the error that Node throws for a socket that is already closed. */
 function closeSocket(socket: Socket): void {
   try {
     socket.close();

@@ -1,5 +1,5 @@
 /**
- * The answer to a peer's greeting: who accepted the connection, and what it knows of the caller.
+ * The answer to a peer's greeting: which node accepted it, and what it knows of the caller.
  * docs/formats/peer-frame.md has the layout. Answers serve diagnosis and keep-alive, never Raft.
  */
 import { concatBytes, getU16BE, getU32BE, putU16BE, putU32BE } from '../base/bytes.ts';
@@ -23,7 +23,7 @@ export interface GreetingAnswer {
   readonly address: string | null;
   /** The sender hears the caller, but its own connections to `address` fail. */
   readonly isUnreachable: boolean;
-  /** Who answers the sender at `address`; null: nobody. */
+  /** The node that answers the sender at `address`; null: none. */
   readonly reached: Instance | null;
 }
 

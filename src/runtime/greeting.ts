@@ -1,8 +1,8 @@
 /**
- * Who is calling: the first bytes of an accepted connection tell a peer from a client.
+ * Tells a peer from a client by the first bytes of an accepted connection.
  *
- * A peer's first frame is a HELLO of role PEER (core/protocol/hello.ts). Everything else, a peer's
- * HELLO that no version of ours can answer included, is a client's, and the node answers it.
+ * A peer's first frame is a HELLO of role PEER (core/protocol/hello.ts). Anything else, including a
+ * peer's HELLO of an unsupported version, counts as a client, and the node replies to it.
  */
 import { getU32BE } from '../base/bytes.ts';
 import type { NodeId } from '../base/units.ts';
@@ -19,7 +19,7 @@ import {
 } from '../core/protocol/wire.ts';
 
 export type Greeting =
-  /** Too little has come to tell. */
+  /** More bytes are needed. */
   | { readonly kind: 'more' }
   | { readonly kind: 'client' }
   /** Frames follow after `bytes` bytes. */
@@ -28,7 +28,7 @@ export type Greeting =
 const MORE: Greeting = { kind: 'more' };
 const CLIENT: Greeting = { kind: 'client' };
 
-/** More than this is never looked at, so no more is ever kept. */
+/** The most bytes that are ever inspected or buffered. */
 export const GREETING_BYTES_MAX = FRAME_HEADER_BYTES + HELLO_BYTES_MAX;
 
 export function readGreeting(bytes: Uint8Array): Greeting {
@@ -43,7 +43,7 @@ export function readGreeting(bytes: Uint8Array): Greeting {
   return { kind: 'peer', node: hello.node as NodeId, bytes: size };
 }
 
-/** Whether what has come of the header is that of a HELLO with a payload. */
+/** Whether the bytes so far can start a HELLO with a payload. */
 function mayBeHello(bytes: Uint8Array): boolean {
   const known = Math.min(4, bytes.length);
   for (let at = 0; at < known; at++) {
@@ -53,7 +53,7 @@ function mayBeHello(bytes: Uint8Array): boolean {
   return bytes.length < FRAME_HEADER_BYTES || getU32BE(bytes, 8) > 0;
 }
 
-/** What a dialling node says first. Its frames name cluster and store themselves. */
+/** The first bytes that a dialling node sends. Its later frames carry cluster and store ids. */
 export function peerGreeting(self: NodeId): Uint8Array {
   const writer = new FrameWriter(self);
   writeHello(writer, 0, {

@@ -9,7 +9,7 @@ import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../core/protocol/replies.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { peerGreeting } from './greeting.ts';
-import type { HttpDoor } from './listeners.ts';
+import type { HttpListener } from './listeners.ts';
 import { openNativeListeners } from './native/listeners.ts';
 import { loadAddon } from './native/load.ts';
 import {
@@ -51,7 +51,7 @@ function requests(value: string, gets: number): Uint8Array {
 for (const { name, isMissing, open } of NETS) {
   describe.skipIf(isMissing)(`on ${name}`, () => {
     let directory: string;
-    let member: Member<HttpDoor>;
+    let member: Member<HttpListener>;
     beforeAll(async () => {
       directory = await temporaryDirectory();
       member = (await bootOn(directory, [await open()]))[0]!;

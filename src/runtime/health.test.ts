@@ -23,15 +23,21 @@ const around = {
   diagnosis,
 };
 
-interface Told {
+interface Announcement {
   readonly id: number;
   readonly store: string;
   readonly isEmpty: boolean;
   readonly at: number;
 }
 
-/** As much of node 1 as the explanation looks at. */
-function nodeOf({ cluster, heard }: { cluster: string | null; heard: readonly Told[] }): NodeState {
+/** The part of node 1's state that the explanation reads. */
+function nodeOf({
+  cluster,
+  heard,
+}: {
+  cluster: string | null;
+  heard: readonly Announcement[];
+}): NodeState {
   const voters = [1, 2, 3].map((id) => ({ id, store: `old-${id}` }));
   const configuration = { voters, outgoing: [], learners: [] };
   const words = heard.map(({ id, store, isEmpty, at }) => {
@@ -58,7 +64,12 @@ function nodeOf({ cluster, heard }: { cluster: string | null; heard: readonly To
 }
 
 const down = (...ids: number[]): NodeId[] => ids as NodeId[];
-const empty = (id: number, at = NOW): Told => ({ id, store: `new-${id}`, isEmpty: true, at });
+const empty = (id: number, at = NOW): Announcement => ({
+  id,
+  store: `new-${id}`,
+  isEmpty: true,
+  at,
+});
 
 describe('peers of another cluster', () => {
   test('are named, with both clusters', () => {
@@ -75,37 +86,39 @@ describe('peers of another cluster', () => {
 });
 
 describe('without a leader', () => {
-  test('the stores that are missing are named, and what heals it, and that nothing else does', () => {
+  test('the message names the missing stores and the only remedy', () => {
     const node = nodeOf({ cluster: 'c', heard: [empty(2)] });
-    const told = explainNoLeader(node, down(3));
-    expect(told).toMatch(/^QUORUM_LOST: missing: store old-2 of node 2 \(.*with an empty one\), /);
-    expect(told).toContain('store old-3 of node 3 (not connected)');
-    expect(told).toContain('Starting one of these on the directory it had heals it');
-    expect(told).toContain('no tool can make up what only they hold');
+    const message = explainNoLeader(node, down(3));
+    expect(message).toMatch(
+      /^QUORUM_LOST: missing: store old-2 of node 2 \(.*with an empty one\), /,
+    );
+    expect(message).toContain('store old-3 of node 3 (not connected)');
+    expect(message).toContain('Start one of these on its original directory to restore the quorum');
+    expect(message).toContain('no tool can recover data that only they hold');
   });
 
-  test('a store whose successor has no vote yet is missing, in either half of a change', () => {
+  test('a store whose replacement has no vote yet is missing, in either half of a change', () => {
     const node = nodeOf({ cluster: 'c', heard: [empty(2)] });
     const { raft } = node.groups[0]!;
     const old = raft.configurations[0]!.configuration;
-    const successor = { id: 3, store: 'new-3' } as Member;
-    const voters = [old.voters[0]!, old.voters[1]!, successor];
-    const learning = { ...old, learners: [successor] };
+    const replacement = { id: 3, store: 'new-3' } as Member;
+    const voters = [old.voters[0]!, old.voters[1]!, replacement];
+    const learning = { ...old, learners: [replacement] };
     const joint = { ...old, voters, outgoing: old.voters };
     for (const configuration of [learning, joint]) {
       raft.configurations = [{ index: 9 as LogIndex, configuration }];
       expect(explainNoLeader(node, down())).toBe(
-        'QUORUM_LOST: missing: store old-2 of node 2 (the node is there with an empty one), ' +
-          'store old-3 of node 3 (the node has a successor of it). ' +
-          'Starting one of these on the directory it had heals it; ' +
-          'no tool can make up what only they hold',
+        'QUORUM_LOST: missing: store old-2 of node 2 (the node runs with an empty one), ' +
+          'store old-3 of node 3 (the node runs with a replacement store). ' +
+          'Start one of these on its original directory to restore the quorum; ' +
+          'no tool can recover data that only they hold',
       );
     }
     raft.configurations = [{ index: 9 as LogIndex, configuration: { ...old, voters } }];
     expect(explainNoLeader(node, down())).toMatch(/^NO_LEADER: /);
   });
 
-  test('a minority that is missing does not stand in the way of an election', () => {
+  test('a missing minority does not prevent an election', () => {
     expect(explainNoLeader(nodeOf({ cluster: 'c', heard: [] }), down())).toBe(
       'NO_LEADER: an election is under way',
     );
@@ -121,44 +134,44 @@ describe('without a leader', () => {
     expect(explainNoLeader(node, down(2, 3), found)).toMatch(/^QUORUM_LOST: a wrong port\. Also /);
   });
 
-  test('a store that knows no voters yet waits for the first entry, and misses nobody', () => {
+  test('a store that knows no voters yet waits for the first entry, and reports none missing', () => {
     const node = nodeOf({ cluster: 'c', heard: [empty(2)] });
-    const nobody = { voters: [], outgoing: [], learners: [] };
-    node.groups[0]!.raft.configurations = [{ index: 0 as LogIndex, configuration: nobody }];
+    const noVoters = { voters: [], outgoing: [], learners: [] };
+    node.groups[0]!.raft.configurations = [{ index: 0 as LogIndex, configuration: noVoters }];
     expect(explainNoLeader(node, down(3))).toBe(
       'NO_LEADER: this store has no entry yet; a leader sends it the first one',
     );
   });
 
-  test('an old announcement says nothing: the store may be back on the directory it had', () => {
+  test('a stale announcement is ignored: the node may be back on its original directory', () => {
     const heard = [empty(2, NOW - 11 * ANNOUNCE_MS), empty(3, NOW - 11 * ANNOUNCE_MS)];
     expect(explainNoLeader(nodeOf({ cluster: 'c', heard }), down())).toMatch(/^NO_LEADER/);
   });
 
-  test('an empty node beside full ones waits to be taken in, and forms nothing', () => {
+  test('an empty node whose peers have data waits to be added, and forms no cluster', () => {
     const heard = [{ id: 2, store: 'old-2', isEmpty: false, at: NOW }];
-    const told = explainNoLeader(nodeOf({ cluster: null, heard }), down());
-    expect(told).toMatch(/^FORMATION_REFUSED: not empty: node 2\./);
-    expect(told).toContain('elected by a quorum of the stores with the data');
+    const message = explainNoLeader(nodeOf({ cluster: null, heard }), down());
+    expect(message).toMatch(/^FORMATION_REFUSED: not empty: node 2\./);
+    expect(message).toContain('elected by a quorum of the stores with the data');
   });
 
-  test('an empty node whose id the cluster does not have is told so', () => {
+  test('an empty node reports that the cluster does not have its id', () => {
     const node = nodeOf({
       cluster: null,
       heard: [{ id: 2, store: 'old-2', isEmpty: false, at: NOW }],
     });
     Object.assign(node.config, { id: 4, ids: [1, 2, 3, 4] });
-    const told = explainNoLeader(node, down());
-    expect(told).toMatch(/^NOT_A_MEMBER: the cluster of node 2 has no node 4, /);
+    const message = explainNoLeader(node, down());
+    expect(message).toMatch(/^NOT_A_MEMBER: the cluster of node 2 has no node 4, /);
   });
 
-  test('an empty node among silent ones says who has not answered', () => {
-    const told = explainNoLeader(nodeOf({ cluster: null, heard: [empty(2)] }), down());
-    expect(told).toBe('FORMATION_INCOMPLETE: no answer from node 3');
+  test('an empty node names the peers that have not answered', () => {
+    const message = explainNoLeader(nodeOf({ cluster: null, heard: [empty(2)] }), down());
+    expect(message).toBe('FORMATION_INCOMPLETE: no answer from node 3');
   });
 });
 
-test('a cluster that was formed is not called unformed while its log is not known to be committed', () => {
+test('a formed cluster is not reported as unformed while its commit index is unknown', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
   const formed = (): string => checksOf(node, around).find(({ name }) => name === 'formed')!.detail;
@@ -169,10 +182,10 @@ test('a cluster that was formed is not called unformed while its log is not know
   raft.configurations.push({ index: 3 as LogIndex, configuration });
   expect(formed()).toMatch(/^UNAVAILABLE: /);
   raft.commitIndex = 3 as LogIndex;
-  expect(formed()).toBe('every founder holds the first entry');
+  expect(formed()).toBe('every initial member holds the first entry');
 });
 
-test('a successor is not ready before it has the whole vote of its predecessor', () => {
+test('a replacement store is not ready until it is a full voter', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
@@ -207,7 +220,7 @@ test('a node that reaches no majority is not ready, in either half of a change',
   expect(isReadyWithout(2, 3)).toBe(true);
 });
 
-test('a voter whose address a node was not given is none that it reaches', () => {
+test('a voter without a known address counts as unreachable', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   Object.assign(node.config, { ids: [1] });
   const { raft } = node.groups[0]!;
@@ -215,11 +228,11 @@ test('a voter whose address a node was not given is none that it reaches', () =>
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   expect(checksOf(node, around).find(({ name }) => name === 'peers')).toMatchObject({
     isGood: false,
-    detail: expect.stringMatching(/no majority$/),
+    detail: expect.stringMatching(/cannot reach a majority/),
   });
 });
 
-test('a node is not ready while it lacks what was committed when it came, or for too long', () => {
+test('a node is not ready until it has caught up, or when it lags for too long', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft, freshness } = node.groups[0]!;
   const log = { log: { baseIndex: 2 }, commitIndex: 7, appliedIndex: 7 };
@@ -233,23 +246,23 @@ test('a node is not ready while it lacks what was committed when it came, or for
   expect(checksOf(node, around).find(({ name }) => name === 'apply')?.detail).toMatch(/^1 entries/);
 });
 
-test('a node that has no room for its log is not ready; one that is short of it says so', () => {
+test('a node without space for its log is not ready; one that is low on space warns', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
-  const room = (level: string) => {
+  const space = (level: string) => {
     Object.assign(node.room, { level });
     return checksOf(node, around).find(({ name }) => name === 'room');
   };
   Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 1 } });
-  expect(room('ample')).toMatchObject({ isGood: true, detail: 'ample' });
-  expect(room('short')).toMatchObject({
+  expect(space('ample')).toMatchObject({ isGood: true, detail: 'ample' });
+  expect(space('short')).toMatchObject({
     isGood: true,
     detail: 'DISK_FULL: short: 1 bytes are free',
   });
   expect(shortageWarnings(node)).toEqual(['DISK_FULL: short: 1 bytes are free']);
-  expect(room('exhausted')).toMatchObject({ isGood: false });
+  expect(space('exhausted')).toMatchObject({ isGood: false });
 });
 
-test('a wrong clock is told, and does not make a node unready by itself', () => {
+test('a wrong clock is reported, but does not make a node unready', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const raft = { isClockSkewed: true, leading: null, lastLeaderContact: NOW, leader: 2 };
   const log = { log: { baseIndex: 1 }, commitIndex: 1, appliedIndex: 1 };

@@ -1,8 +1,8 @@
 /**
- * How a node is doing, read off its state: for /readyz, /health, and the log.
+ * A node's health, computed on demand from its state, for /readyz, /health and the log.
  *
- * Ready is progress, not presence: the node serves, knows a leader that is heard from, reaches a quorum,
- * and its store keeps up with what is committed. Everything is computed when it is asked for.
+ * A node is ready when it makes progress: it serves, hears from a leader, reaches a quorum, and its
+ * store keeps up with the commit index.
  */
 import { type Failure, failure } from '../base/errors.ts';
 import { NOBODY, type NodeId } from '../base/units.ts';
@@ -14,13 +14,14 @@ import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
 import { checkClock } from './clock-check.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from './peer-diagnosis.ts';
+import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 import type { HelperStatus } from './supervisor.ts';
 
 /** Committed entries that a ready store may still have to apply. */
 const APPLY_LAG_MAX = 10_000;
-/** What a node without a seat said so many announcements ago says nothing about now. */
+/** A non-member's announcement is stale after this many announcement intervals. */
 const STALE_ANNOUNCEMENTS = 10;
-/** Without a word from the leader, or from a quorum, for so many election timeouts: not ready. */
+/** A node is not ready after this many election timeouts without its leader or a quorum. */
 const QUIET_TIMEOUTS_MAX = 4;
 
 const NO_NEW_IDS =
@@ -33,7 +34,7 @@ export interface Check {
   readonly detail: string;
 }
 
-/** What the node's outer side knows and the node does not. */
+/** What the runtime knows and the node does not. */
 export interface Surroundings {
   /** By `performance.now()`, as the node's own clock. */
   readonly now: number;
@@ -44,21 +45,26 @@ export interface Surroundings {
   readonly helpers: readonly HelperStatus[];
 }
 
+/** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */
 export function checksOf(node: NodeState, around: Surroundings): Check[] {
+  const voteCheck = vote(node);
+  const spaceCheck = diskSpace(node);
   return [
     serving(node),
     leader(node, around),
     formed(node),
-    seat(node),
+    { ...voteCheck, name: 'seat' },
     quorum(node, around.now),
     applied(node, around),
     stateCheck(node),
-    room(node),
+    { ...spaceCheck, name: 'room' },
     synced(around),
     peers(node, around),
     helpers(around),
     clock(node),
     cluster(node),
+    voteCheck,
+    spaceCheck,
   ];
 }
 
@@ -74,10 +80,10 @@ function serving(node: NodeState): Check {
 }
 
 function phaseText({ phase, mending }: NodeState): string {
-  if (mending === null) return phase;
+  if (mending === null) return phaseNames(phase).phase;
   const { missing, config } = mending;
-  const lost = config.isRepairable ? `${missing.length} entries` : 'more than can be named';
-  return `mending: WAL_DAMAGED: lost ${lost}; the peers are asked`;
+  const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown number of entries';
+  return `${REPAIR_NAMES.phase}: WAL_DAMAGED: lost ${lost}; repairing from peers`;
 }
 
 const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
@@ -91,51 +97,55 @@ function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check 
   return { name, isGood: true, detail: leaders.map((id) => `node ${id}`).join(', ') };
 }
 
-/** Commands are taken once every founder holds entry 1; until then the cluster is only a plan. */
+/** The cluster accepts commands once every initial member holds entry 1. */
 function formed({ groups }: NodeState): Check {
   const name = 'formed';
   if (groups.length === 0) return { name, isGood: false, detail: 'no group yet' };
   const unformed = groups.find(({ raft }) => !isFormed(raft));
   if (unformed === undefined) {
-    return { name, isGood: true, detail: 'every founder holds the first entry' };
+    return { name, isGood: true, detail: 'every initial member holds the first entry' };
   }
   return { name, isGood: false, detail: failureText(unformedFailure(unformed)) };
 }
 
 /**
- * A successor counts for nothing until the vote of its predecessor is its own: who takes "ready" as
- * leave to replace the next node would have lost a quorum.
+ * A replacement store is not ready until it is a full voter. Otherwise an operator might replace
+ * the next node too early and lose the quorum.
  */
-function seat({ groups, self }: NodeState): Check {
+function vote({ groups, self }: NodeState): Check {
   const isOurs = ({ store }: Member): boolean => store === self?.store;
   const hasVote = ({ raft }: Group): boolean => halvesOf(raft).every((half) => half.some(isOurs));
   const isGood = groups.length > 0 && groups.every(hasVote);
   const detail = isGood ? 'this store has a vote' : 'this store has no full vote yet';
-  return { name: 'seat', isGood, detail };
+  return { name: 'vote', isGood, detail };
 }
 
-/** Whose majorities decide: those of the voters and, while they change, of the outgoing ones. */
+/** The sets that each need a majority: the voters and, in joint consensus, the outgoing voters. */
 function halvesOf(raft: RaftState): (readonly Member[])[] {
   const { voters, outgoing } = currentConfiguration(raft);
   return outgoing.length === 0 ? [voters] : [voters, outgoing];
 }
 
-/** A leader writes a second configuration when all founders are there: it may not be committed yet. */
+/**
+ * The leader appends a second configuration once all initial members are present. It may not be
+ * committed yet.
+ */
 export function unformedFailure({ raft }: Group): Failure {
   if (raft.configurations.some(({ index }) => index > 1)) {
-    return failure('UNAVAILABLE', 'it is not known again yet what was committed');
+    return failure('UNAVAILABLE', 'the commit index is not known yet');
   }
-  return failure('STORES_MISSING', 'not every founder holds the first entry yet');
+  return failure('STORES_MISSING', 'not every initial member holds the first entry yet');
 }
 
-/** Why there is no leader, as far as this node can tell, with the code's own word first. */
+/** Why there is no leader, as far as this node knows. The text starts with an error code. */
 export function explainNoLeader(
   node: NodeState,
   linksDown: readonly NodeId[],
   { problems, unknownTo }: PeerDiagnosis = NO_PROBLEMS,
 ): string {
   const { formation, config } = node;
-  if (node.phase !== 'serving' || formation === null) return `UNAVAILABLE: ${node.phase}`;
+  if (node.phase !== 'serving' || formation === null)
+    return `UNAVAILABLE: ${phaseNames(node.phase).phase}`;
   const cause = problems.length === 0 ? null : problems.join('. Also, ');
   if (node.cluster !== null) return explainElection(node, linksDown, cause);
   if (unknownTo.length > 0) {
@@ -150,7 +160,7 @@ export function explainNoLeader(
     }
     return (
       `FORMATION_REFUSED: not empty: ${holders}. This node is empty: it forms no cluster and ` +
-      'waits until a leader, elected by a quorum of the stores with the data, takes it in'
+      'waits until a leader, elected by a quorum of the stores with the data, adds it'
     );
   }
   const unheard = config.ids.filter((id) => id !== config.id && !formation.heard.has(id));
@@ -158,12 +168,12 @@ export function explainNoLeader(
   if (unheard.length > 0) return `FORMATION_INCOMPLETE: no answer from ${listOf(unheard)}`;
   const differing = heard.filter(({ status }) => status.ids.join() !== formation.ids.join());
   if (differing.length > 0) {
-    return `FORMATION_LISTS_DIFFER: another list has ${listOf(differing.map(({ member }) => member.id))}`;
+    return `FORMATION_LISTS_DIFFER: --peers differs on ${listOf(differing.map(({ member }) => member.id))}`;
   }
   return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
 }
 
-/** Enough voters may be there, or stores that only they can replace are gone. */
+/** Tells an election in progress from a lost quorum. */
 function explainElection(
   node: NodeState,
   linksDown: readonly NodeId[],
@@ -178,7 +188,7 @@ function explainElection(
   const remedies: string[] = [];
   for (const half of halvesOf(group.raft)) {
     const absent = half.flatMap((voter) => {
-      const why = explainAbsence(node, voter, linksDown) ?? explainSuccession(group.raft, voter);
+      const why = explainAbsence(node, voter, linksDown) ?? explainReplacement(group.raft, voter);
       return why === null ? [] : [`store ${voter.store} of node ${voter.id} (${why})`];
     });
     for (const one of absent) missing.add(one);
@@ -187,7 +197,7 @@ function explainElection(
   }
   if (remedies.length > 0) {
     const first = cause === null ? '' : `${cause}. Also `;
-    return `QUORUM_LOST: ${first}${remedies.join('. Also ')}; no tool can make up what only they hold`;
+    return `QUORUM_LOST: ${first}${remedies.join('. Also ')}; no tool can recover data that only they hold`;
   }
   const without = missing.size === 0 ? '' : `; missing: ${[...missing].join(', ')}`;
   return `NO_LEADER: ${cause ?? 'an election is under way'}${without}`;
@@ -195,13 +205,13 @@ function explainElection(
 
 const remedyOf = (absent: readonly string[], wanted: number): string =>
   `missing: ${absent.join(', ')}. ` +
-  `Starting ${wanted === 1 ? 'one' : wanted} of these on the directory it had heals it`;
+  `Start ${wanted === 1 ? 'one' : wanted} of these on its original directory to restore the quorum`;
 
-/** A successor has stopped announcing itself: it is known by its place in the configuration. */
-function explainSuccession(raft: RaftState, { id, store }: Member): string | null {
+/** A replacement store no longer announces itself, so this looks for it in the configuration. */
+function explainReplacement(raft: RaftState, { id, store }: Member): string | null {
   const { voters, outgoing, learners } = currentConfiguration(raft);
   const newest = [...outgoing, ...voters, ...learners].findLast((member) => member.id === id);
-  return newest?.store === store ? null : 'the node has a successor of it';
+  return newest?.store === store ? null : 'the node runs with a replacement store';
 }
 
 /** Null: as far as we know the store is there. */
@@ -214,9 +224,11 @@ function explainAbsence(
   if (linksDown.includes(id)) return 'not connected';
   const heard = formation?.heard.get(id);
   if (heard === undefined || heard.member.store === store) return null;
-  // Whoever has a seat does not announce itself: an old word may be of a store that has gone again.
+  // Members do not announce themselves, so an old announcement may name a store that is gone.
   if (now - heard.at > STALE_ANNOUNCEMENTS * config.announceMs) return null;
-  return heard.status.isEmpty ? 'the node is there with an empty one' : 'the node has another one';
+  return heard.status.isEmpty
+    ? 'the node runs with an empty one'
+    : 'the node runs with another store';
 }
 
 const listOf = (ids: readonly NodeId[]): string =>
@@ -232,7 +244,7 @@ function quorum(node: NodeState, now: number): Check {
   return { name, isGood: oldest <= boundMs, detail };
 }
 
-/** For how long a leader has not heard from a quorum, or a follower not from its leader. */
+/** The time since a leader heard from a quorum, or a follower from its leader. */
 function quietMs({ raft }: Group, now: number): number {
   if (raft.leader === NOBODY) return Number.POSITIVE_INFINITY;
   const { leading } = raft;
@@ -264,19 +276,19 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
   return { name: 'apply', isGood, detail: `${lag} entries behind, ${last}` };
 }
 
-/** Short of room is told, not judged: reads and deletes are served. Without any, the log stands still. */
-function room(node: NodeState): Check {
+/** Low space passes, because reads and deletes still work. With no space the log stalls. */
+function diskSpace(node: NodeState): Check {
   const { level, freeBytes } = node.room;
   const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
-  return { name: 'room', isGood: level !== 'exhausted', detail };
+  return { name: 'space', isGood: level !== 'exhausted', detail };
 }
 
-/** What is said of a ready node that is short of room: others refuse writes on its account. */
+/** Warns about a ready node that is low on space: other nodes refuse writes because of it. */
 export function shortageWarnings(node: NodeState): string[] {
-  return node.room.level === 'short' ? [room(node).detail] : [];
+  return node.room.level === 'short' ? [diskSpace(node).detail] : [];
 }
 
-/** A group whose state is lost or wrong is served by others until a leader's snapshot came. */
+/** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
 export function stateCheck(node: NodeState): Check {
   const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
     if (rebuild !== null) return [`${rebuild.code}: group ${id}: ${rebuild.detail}`];
@@ -287,7 +299,7 @@ export function stateCheck(node: NodeState): Check {
   return { name: 'state', isGood: faults.length === 0, detail };
 }
 
-/** Told, not judged: a silent log has nothing to sync, and a failed sync stops the node. */
+/** Always passes: an idle log has nothing to sync, and a failed sync stops the node. */
 function synced({ now, lastSyncedAt }: Surroundings): Check {
   const detail =
     lastSyncedAt === null
@@ -296,12 +308,12 @@ function synced({ now, lastSyncedAt }: Surroundings): Check {
   return { name: 'fsync', isGood: true, detail };
 }
 
-/** Told, not judged: a node with a wrong clock serves, but does not campaign. */
+/** Always passes: a node with a wrong clock serves, but does not campaign. */
 function clock(node: NodeState): Check {
   return { name: 'clock', isGood: true, detail: checkClock(node).detail };
 }
 
-/** What a node says that hears peers of another cluster; null: none. */
+/** Describes the peers that belong to another cluster; null: there are none. */
 export function foreignText(node: NodeState): string | null {
   if (node.foreign.size === 0) return null;
   const ids = [...node.foreign.keys()].sort((left, right) => left - right);
@@ -312,7 +324,7 @@ export function foreignText(node: NodeState): string | null {
   );
 }
 
-/** Told, not judged: it may be the other one that is in the wrong place. */
+/** Always passes: the other node may be the misconfigured one. */
 function cluster(node: NodeState): Check {
   return {
     name: 'cluster',
@@ -322,24 +334,24 @@ function cluster(node: NodeState): Check {
 }
 
 /**
- * A quorum may do without some. Whom no quorum can hear follows, but could not vote or acknowledge: who
- * takes its "ready" as leave to stop the next node would lose the cluster.
+ * Passes if this node reaches a quorum. Otherwise it can follow, but cannot vote or acknowledge,
+ * and an operator who stops the next node would take the cluster down.
  */
 function peers({ groups, config }: NodeState, { linksDown }: Surroundings): Check {
   const isHeardBy = ({ id }: Member): boolean =>
     id === config.id || (config.ids.includes(id) && !linksDown.includes(id));
   const isGood = groups.every(({ raft }) => hasQuorum(currentConfiguration(raft), isHeardBy));
   const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
-  const detail = isGood ? down : `${down}; the voters that this node reaches are no majority`;
+  const detail = isGood ? down : `${down}; this node cannot reach a majority of the voters`;
   return { name: 'peers', isGood, detail };
 }
 
-/** A node that nobody can reach is not ready; one without gossip, or without this page, is. */
+/** An unreachable node is not ready. A node without gossip or HTTP is. */
 function helpers({ helpers: all }: Surroundings): Check {
   const out = all.filter(({ state }) => state !== 'running');
   const words = out.map(({ name, state, lastFailure }) =>
     lastFailure === null ? `${name} is ${state}` : `${name} is ${state}: ${lastFailure}`,
   );
-  const detail = words.length === 0 ? 'all work' : words.join('; ');
+  const detail = words.length === 0 ? 'all running' : words.join('; ');
   return { name: 'helpers', isGood: !out.some(({ isVital }) => isVital), detail };
 }

@@ -1,4 +1,4 @@
-/** Series of the helpers: whether each works, and how often it was opened anew. */
+/** Helper metrics: whether each helper is up, and how often it was restarted. */
 import { Counter, Gauge, type Registry } from 'prom-client';
 import type { HelperStatus } from './supervisor.ts';
 
@@ -21,7 +21,7 @@ export function registerHelperMetrics(
   });
   new Counter({
     name: 'apex_helper_restarts_total',
-    help: 'Times the helper was opened anew after a failure.',
+    help: 'Restarts of the helper after a failure.',
     labelNames,
     registers,
     collect() {

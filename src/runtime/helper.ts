@@ -1,12 +1,12 @@
 /**
- * What is supervised, as the supervisor sees it (docs/adr/0006-supervision.md).
+ * The supervisor's view of a helper (docs/adr/0006-supervision.md).
  *
- * A helper holds something of the operating system and works by itself. It is handed over open. When
- * it fails it says so, or is found closed; what it held is let go before it is opened anew.
+ * A helper holds an operating system resource and runs by itself. The supervisor receives it open.
+ * It reports its failure or is found closed, and is closed before it is reopened.
  *
- * 1. To open anew is to get the same address, and nothing else: no byte is sent again, no operation
- *    repeated, and connections that were accepted are not touched.
- * 2. A helper that cannot promise that is not restarted: its policy says so.
+ * 1. Reopening binds the same address and does nothing else. It resends no byte, repeats no
+ *    operation and leaves accepted connections alone.
+ * 2. A helper that cannot guarantee that has a policy without restarts.
  */
 import type { RestartPolicy } from '../node/supervision.ts';
 
@@ -15,11 +15,11 @@ export type HelperName = 'disk' | 'net-thread' | 'clients' | 'peers' | 'gossip' 
 export interface Helper {
   readonly name: HelperName;
   readonly policy: RestartPolicy;
-  /** Whether the node stops when it is given up. */
+  /** Whether the node stops when this helper is down for good. */
   readonly isVital: boolean;
   readonly isUp: () => boolean;
-  /** Rejects with the reason if it cannot be. Null: it is never opened anew. */
+  /** Rejects with the reason on failure. Null: the helper is never reopened. */
   readonly reopen: (() => Promise<void>) | null;
-  /** Lets go of what it holds. May be called when there is nothing. */
+  /** Releases its resources. Safe to call when already closed. */
   readonly close: () => void;
 }

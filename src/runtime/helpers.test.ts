@@ -1,4 +1,4 @@
-/** Helpers of running daemons, closed under them, come back and work. */
+/** A running daemon restarts helpers that were closed. */
 import net from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
@@ -40,7 +40,7 @@ async function sampleOf(member: Member, series: string): Promise<number> {
 const restartsOf = (member: Member, helper: string): Promise<number> =>
   sampleOf(member, `apex_helper_restarts_total{helper="${helper}"}`);
 
-describe('under a running node', () => {
+describe('in a running node', () => {
   test('a gossip socket that is destroyed comes back on its port, and gossip goes on', async () => {
     await boot(3);
     const [member] = stage.members;
@@ -54,10 +54,10 @@ describe('under a running node', () => {
     const before = await sampleOf(stage.members[0]!, heard);
     await until(async () => (await sampleOf(stage.members[0]!, heard)) > before);
     expect(gossip.port).toBe(gossipPort);
-    expect(await ask(member!, '/readyz?verbose')).toContain('[+] helpers: all work\n');
+    expect(await ask(member!, '/readyz?verbose')).toContain('[+] helpers: all running\n');
   });
 
-  test('a listener that is closed comes back on its port; who was connected stays so', async () => {
+  test('a closed listener comes back on its port, and its clients stay connected', async () => {
     await boot(1);
     const [member] = stage.members;
     const { listeners } = member!;
@@ -72,7 +72,7 @@ describe('under a running node', () => {
     expect(await restartsOf(member!, 'clients')).toBe(1);
   });
 
-  test('a listener that cannot accept for want of descriptors is opened anew', async () => {
+  test('a listener that runs out of descriptors is reopened', async () => {
     await boot(1);
     const [member] = stage.members;
     const { clients, ports } = member!.listeners;
@@ -93,7 +93,7 @@ describe('under a running node', () => {
     });
   });
 
-  test('the HTTP door comes back, and says that it was away', async () => {
+  test('the HTTP server comes back and reports its restart', async () => {
     await boot(1);
     const [member] = stage.members;
     const { http } = member!.listeners;
@@ -104,7 +104,7 @@ describe('under a running node', () => {
     expect(await sampleOf(member!, 'apex_helper_up{helper="http"}')).toBe(1);
   });
 
-  test('a datagram that finds nobody is no failure of the socket', async () => {
+  test('an undeliverable datagram does not fail the socket', async () => {
     await boot(1);
     const [member] = stage.members;
     const refused = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' });
@@ -115,8 +115,8 @@ describe('under a running node', () => {
   });
 });
 
-describe('what cannot be had back', () => {
-  /** Closes a port under the node and lets somebody else have it. */
+describe('a helper that cannot be reopened', () => {
+  /** Closes one of the node's ports and binds it with another server. */
   async function take(server: net.Server, port: number): Promise<void> {
     server.close();
     const stranger = net.createServer();
@@ -124,7 +124,7 @@ describe('what cannot be had back', () => {
     await listen(stranger, HOST, port);
   }
 
-  test('ends the node in good order when it is the listener, with a code', async () => {
+  test('stops the node gracefully, with a code, if it is the client listener', async () => {
     await boot(3, HASTY_CLOCK);
     const [member] = stage.members;
     await take(member!.listeners.clients, member!.listeners.ports.port);
@@ -135,7 +135,7 @@ describe('what cannot be had back', () => {
     await until(() => isSettled(stage.members.slice(1)));
   }, 30_000);
 
-  test('is done without when it is the HTTP door', async () => {
+  test('leaves the node running if it is the HTTP server', async () => {
     await boot(1, HASTY_CLOCK);
     const [member] = stage.members;
     const { http, ports } = member!.listeners;

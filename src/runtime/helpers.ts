@@ -1,14 +1,14 @@
 /**
- * The helpers of a daemon, made of what it has opened.
+ * Wraps a daemon's disk and sockets as supervised helpers.
  *
- * | helper | when it is given up |
+ * | helper | when it is down for good |
  * |---|---|
- * | disk | at its first failure, as the machines see it, and when its threads are gone; the node stops |
- * | clients, peers | the node hands over, drains and stops: nobody reaches it any more |
- * | gossip | the node goes on: nothing that must be right rests on gossip |
- * | http | the node goes on: who asks for health gets no answer, which is one |
+ * | disk | the node stops, at the first failure that the machines report or when a thread dies |
+ * | clients, peers | the node is unreachable, so it transfers leadership, drains and stops |
+ * | gossip | the node continues: correctness does not depend on gossip |
+ * | http | the node continues: health probes fail, which shows the problem |
  *
- * Links to peers are no helpers: each dials for as long as the node runs (peer-link.ts).
+ * Peer links are not helpers: each redials for as long as the node runs (peer-link.ts).
  */
 import type { Server } from 'node:net';
 import { NO_RESTART, RESTARTS } from '../node/supervision.ts';
@@ -16,32 +16,32 @@ import type { DaemonDisk } from './daemon-disk.ts';
 import type { DaemonNet } from './daemon-net.ts';
 import type { Gossip } from './gossip.ts';
 import type { Helper, HelperName } from './helper.ts';
-import { type HttpDoor, type Listeners, listen, reopenGossip } from './listeners.ts';
+import { type HttpListener, type Listeners, listen, reopenGossip } from './listeners.ts';
 
 type Failed = (name: HelperName, error: unknown) => void;
 
 export interface HelperParts {
-  readonly listeners: HttpDoor;
+  readonly listeners: HttpListener;
   readonly net: DaemonNet;
   readonly disk: DaemonDisk;
 }
 
-/** `failed` is told from now on, not before this returns. */
+/** `failed` is never called before this returns. */
 export function helpersOf({ listeners, net, disk }: HelperParts, failed: Failed): Helper[] {
   const { host, ports, http } = listeners;
-  const httpDoor = serverHelper('http', { server: http, host, port: ports.httpPort }, failed);
-  return [diskHelper(disk), ...net.helpers(failed), httpDoor];
+  const httpHelper = serverHelper('http', { server: http, host, port: ports.httpPort }, failed);
+  return [diskHelper(disk), ...net.helpers(failed), httpHelper];
 }
 
-/** Those of the plain net. */
+/** The helpers of the plain net. */
 export function plainNetHelpers(listeners: Listeners, gossip: Gossip, failed: Failed): Helper[] {
   const { host, ports, clients, peers } = listeners;
-  const doors = [serverHelper('clients', { server: clients, host, port: ports.port }, failed)];
+  const helpers = [serverHelper('clients', { server: clients, host, port: ports.port }, failed)];
   if (peers !== null) {
-    doors.push(serverHelper('peers', { server: peers, host, port: ports.peerPort! }, failed));
+    helpers.push(serverHelper('peers', { server: peers, host, port: ports.peerPort! }, failed));
   }
   gossip.failed = (error) => failed('gossip', error);
-  return [...doors, gossipHelper(listeners, gossip)];
+  return [...helpers, gossipHelper(listeners, gossip)];
 }
 
 function serverHelper(
@@ -61,7 +61,7 @@ function serverHelper(
   };
 }
 
-/** Its operations' failures are the machines' to judge; its end shows here. */
+/** The machines handle failed operations. This detects only dead threads. */
 function diskHelper(disk: DaemonDisk): Helper {
   return {
     name: 'disk',

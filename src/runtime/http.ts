@@ -1,26 +1,27 @@
 /**
- * The HTTP door: health, metrics and settings.
+ * The HTTP endpoints: health, metrics and settings.
  *
  *   /livez            200 while the process answers and has not failed
- *   /readyz           200 when the node makes progress, else 503; ?verbose says what of
+ *   /readyz           200 when the node makes progress, else 503; ?verbose lists all checks
  *   /health           the same as one JSON object, with roles and indices
  *   /metrics          Prometheus' text format
- *   /api/v1/config    the cluster's settings; the one page that takes a POST (config-door.ts)
+ *   /api/v1/config    the cluster's settings; the only route for a POST (config-endpoint.ts)
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { NOBODY } from '../base/units.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
-import { answerConfig, type ConfigDoor } from './config-door.ts';
+import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
 import { type Check, checksOf, isReady, type Surroundings } from './health.ts';
 import type { Metrics } from './metrics.ts';
+import { phaseNames } from './phase-names.ts';
 
-export interface HttpSources extends ConfigDoor {
+export interface HttpSources extends ConfigEndpoint {
   readonly version: string;
   readonly metrics: Metrics;
   readonly surroundings: () => Surroundings;
-  /** What an operator should know although all is well. */
+  /** Warnings for the operator that do not affect readiness. */
   readonly warnings: () => readonly string[];
 }
 
@@ -45,7 +46,7 @@ export function serveHttp(server: Server, sources: HttpSources): void {
 
 async function respond(sources: HttpSources, request: IncomingMessage): Promise<Answer> {
   const target = URL.parse(request.url ?? '/', 'http://localhost');
-  if (target === null) return text(400, 'no address\n');
+  if (target === null) return text(400, 'invalid URL\n');
   const { pathname, searchParams } = target;
   const isReading = request.method === 'GET' || request.method === 'HEAD';
   const mayChange = request.method === 'POST' && pathname === CONFIG_PATH;
@@ -66,7 +67,7 @@ async function respond(sources: HttpSources, request: IncomingMessage): Promise<
       return { status: 200, type: registry.contentType, body: await registry.metrics() };
     }
     default:
-      return text(404, `not here; there are /livez /readyz /health /metrics ${CONFIG_PATH}\n`);
+      return text(404, `not found; try /livez /readyz /health /metrics ${CONFIG_PATH}\n`);
   }
 }
 
@@ -98,7 +99,7 @@ function health({ node, version, surroundings, warnings }: HttpSources): Answer 
     version,
     cluster: node.cluster,
     store: node.self?.store ?? null,
-    phase: node.phase,
+    ...phaseNames(node.phase),
     failure: node.failure,
     groups: node.groups.map(groupHealth),
     helpers: around.helpers.map(({ name, state, restarts, lastFailure }) => {

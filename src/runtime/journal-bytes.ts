@@ -1,4 +1,4 @@
-/** The journal's alphabet: numbers, texts and byte strings, one after another. */
+/** The journal's encoding of numbers, texts and byte strings. */
 import { getU32, putU32 } from '../base/bytes.ts';
 
 const FIRST_BYTES = 64 * 1024;
@@ -21,7 +21,7 @@ export class JournalWriter {
     return this;
   }
 
-  /** Any number, to the last bit. */
+  /** Writes any number without loss. */
   number(value: number): this {
     this.#reserve(8);
     this.#view.setFloat64(this.#used, value, true);

@@ -1,8 +1,8 @@
 /**
- * Replays a recorded run into a fresh node, whose ports answer what the recorded ones did.
+ * Replays a recorded run into a fresh node, whose ports return the recorded values.
  *
- * A node that asks for something that was not asked for at that point, or does not ask, has gone
- * another way; the replay then says where instead of going on.
+ * If the node queries its ports at other points than in the recording, the replay stops and reports
+ * where it diverged.
  */
 import { millis } from '../base/units.ts';
 import type { NodeConfig } from '../node/config.ts';
@@ -17,10 +17,10 @@ export interface Replayed {
   readonly digest: ReturnType<OutputDigest['value']>;
 }
 
-/** Thrown where the node goes another way than the recorded one. */
+/** Thrown where the node diverges from the recording. */
 export class Diverged extends Error {
   constructor(position: number, what: string) {
-    super(`the replay goes another way at byte ${position}: ${what}`);
+    super(`the replay diverges at byte ${position}: ${what}`);
     this.name = 'Diverged';
   }
 }
@@ -66,7 +66,7 @@ function readStart(reader: JournalReader): NodeConfig {
   return decodeConfig(reader.text());
 }
 
-/** Outputs end here; answers come from the journal. */
+/** Ports that discard all output. Their results come from the journal. */
 function silentPorts(): NodePorts {
   const nothing = (): void => {};
   const none = (): number => 0;

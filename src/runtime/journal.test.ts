@@ -9,7 +9,7 @@ import { Diverged, replayJournal } from './journal-replay.ts';
 import { type Member, putAndGet } from './testing/cluster.ts';
 import { Stage } from './testing/stage.ts';
 
-describe('the alphabet', () => {
+describe('the encoding', () => {
   const events: NodeEvent[] = [
     { kind: 'connected', connection: 7, address: '127.0.0.1:5000' },
     { kind: 'received', connection: 7, bytes: Uint8Array.of(1, 2, 3) },
@@ -43,7 +43,7 @@ describe('the alphabet', () => {
     expect(reader.isAtEnd).toBe(true);
   });
 
-  test('a journal that was cut off says so', () => {
+  test('a truncated journal is reported', () => {
     const writer = new JournalWriter();
     writeEvent(writer, events[1]!);
     const bytes = writer.take();
@@ -66,7 +66,7 @@ describe('a recorded run', () => {
   beforeAll(async () => {
     const stage = new Stage();
     await stage.open();
-    // Whose hash is compared finds out by itself that a byte is another, and rebuilds.
+    // A hash check would detect the changed byte and rebuild the state.
     await stage.boot(3, { knobs: { hashMs: 3_600_000 } });
     await stage.settle();
     members = [...stage.members];

@@ -1,17 +1,15 @@
 /**
- * A recording of one node's run: everything that enters it, in order, as bytes.
+ * Records all inputs of one node's run, in order, as bytes.
  *
- *   start ─▶ { input | turn | answer }*      answer: what a port said when it was asked
+ *   start ─▶ { input | turn | answer }*      answer: a value that a port returned
  *
- * 1. A node is its config, its inputs, its turns' clocks and its ports' answers: random words, free
- *    bytes, unsent bytes. Nothing else enters it, so the recording replays it (journal-replay.ts).
- * 2. An answer stands where it was asked for: within the construction, the input or the turn before
- *    it.
- * 3. What leaves the node is not recorded, only digested: the replay's digest must be the same.
- * 4. Memory is not an input: the port hands out zeros.
+ * 1. A node depends only on its config, its inputs, its turns' clocks and its ports' answers:
+ *    random words, free bytes, unsent bytes. So the recording can replay it (journal-replay.ts).
+ * 2. An answer follows the start, input or turn during which the node asked for it.
+ * 3. Outputs are hashed, not recorded. The replay must produce the same digest.
+ * 4. Memory is not an input: the port returns zeros.
  *
- * For proving that a daemon's run is what its inputs make it, not for debugging at length: it grows
- * without bound.
+ * It proves that a daemon is deterministic. It grows without bound, so it does not suit long runs.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { NodeId } from '../base/units.ts';
@@ -24,7 +22,7 @@ export const RECORD = { START: 1, INPUT: 2, TURN: 3, ANSWER: 4 } as const;
 
 export const JOURNAL_VERSION = 1;
 
-/** Hashes what leaves a node, in order. */
+/** Hashes a node's outputs, in order. */
 export class OutputDigest {
   readonly #hash: Hash = createHash('sha256');
   #count = 0;
@@ -35,13 +33,13 @@ export class OutputDigest {
     for (const one of bytes) this.#hash.update(one);
   }
 
-  /** How much left so far, and its hash. */
+  /** The number of outputs so far, and their hash. */
   value(): { readonly outputs: number; readonly sha256: string } {
     return { outputs: this.#count, sha256: this.#hash.copy().digest('hex') };
   }
 }
 
-/** What port calls go through: `ask` supplies or records answers, `digest` sees what leaves. */
+/** Wraps the ports: `ask` supplies or records answers, and `digest` sees the outputs. */
 export function tappedPorts(
   ports: NodePorts,
   ask: (answer: () => number) => number,
@@ -96,7 +94,7 @@ export class Journal {
   readonly #sink: (bytes: Uint8Array) => void;
   readonly digest = new OutputDigest();
 
-  /** `sink` takes the recording's bytes in order, a piece a turn. */
+  /** `sink` receives the recording in order, one chunk per turn. */
   constructor(sink: (bytes: Uint8Array) => void) {
     this.#sink = sink;
   }

@@ -1,10 +1,9 @@
 /**
- * The ports of a node: TCP for clients (and peers, unless they have a port of their own), UDP for
- * gossip, TCP for HTTP. All are bound before anything else is begun, so that a port that is taken is
- * found before a byte is written.
+ * A node's sockets: TCP for clients (and peers, unless they have their own port), UDP for gossip,
+ * TCP for HTTP. All are bound first, so a port conflict shows before any byte is written.
  *
- * Until someone listens to the servers, who connects is turned away. A server that has closed can be
- * opened again as it is; a UDP socket cannot, another is made.
+ * A server closes new connections until it has a handler. A closed server can listen again, but a
+ * closed UDP socket must be replaced.
  */
 import dgram from 'node:dgram';
 import fs from 'node:fs';
@@ -15,29 +14,29 @@ import { type Failure, failure } from '../base/errors.ts';
 const GOSSIP_PORT_OFFSET = 1000;
 const HTTP_PORT_OFFSET = 2000;
 export const KEEP_ALIVE_MS = 60_000;
-/** A connection more is refused by closing it. Bounds descriptors; the node bounds clients below. */
+/** Further connections are closed at once. This limits descriptors; the client limit is lower. */
 export const SOCKETS_MAX = Math.min(16_384, descriptorsLeft());
-/** Clients never take these: peers need them, and whoever has not said yet that it is one. */
-const PLACES_KEPT = Math.min(256, Math.floor(SOCKETS_MAX / 4));
-export const CLIENTS_MAX = SOCKETS_MAX - PLACES_KEPT;
+/** Sockets reserved for peers, and for connections that have not identified themselves yet. */
+const RESERVED_SOCKETS = Math.min(256, Math.floor(SOCKETS_MAX / 4));
+export const CLIENTS_MAX = SOCKETS_MAX - RESERVED_SOCKETS;
 const HTTP_SOCKETS_MAX = 256;
 
 export interface ListenerPorts {
   readonly port: number;
-  /** Null: peers come to `port`. */
+  /** Null: peers connect to `port`. */
   readonly peerPort: number | null;
   readonly gossipPort: number;
   readonly httpPort: number;
 }
 
-/** What a node answers over HTTP with; its other sockets are the net's. */
-export interface HttpDoor {
+/** The node's HTTP server. The net owns its other sockets. */
+export interface HttpListener {
   readonly host: string;
   readonly ports: ListenerPorts;
   readonly http: http.Server;
 }
 
-export interface Listeners extends HttpDoor {
+export interface Listeners extends HttpListener {
   readonly clients: net.Server;
   readonly peers: net.Server | null;
   readonly gossip: dgram.Socket;
@@ -99,7 +98,7 @@ function newServer(): net.Server {
   return server;
 }
 
-/** Answers the port. The server is as it was before, but that it listens. */
+/** Returns the bound port. Leaves no event handler on the server. */
 export function listen(server: net.Server, host: string, port: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const begun = (): void => {
@@ -141,7 +140,7 @@ function bind(socket: dgram.Socket, host: string, port: number): Promise<number>
   });
 }
 
-/** `error.port`: the one that could not be had. */
+/** `error.port` is the port that could not be bound. */
 export function failureOf(error: NodeJS.ErrnoException & { port?: number }, host: string): Failure {
   const where = `${host}:${error.port ?? '?'}`;
   if (error.code === 'EADDRINUSE') return failure('PORT_TAKEN', `${where} is in use`);

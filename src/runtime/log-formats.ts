@@ -1,9 +1,9 @@
 /**
- * The same log lines in the words of those who collect them.
+ * Log formats for the common log collectors.
  *
  *   json     time, level, msg, service, version, cluster, node, component, event, … err
  *   ecs      Elastic Common Schema: @timestamp, log.level, message, service.*, event.code, error.*;
- *            what the schema has no name for stands under `apex`
+ *            other fields go under `apex`
  *   datadog  Datadog's standard attributes: timestamp, status, message, service, version, error.*
  *   pretty   `json`, made readable for a person
  */
@@ -12,8 +12,8 @@ import pino, { type LoggerOptions } from 'pino';
 export const LOG_FORMATS = ['json', 'pretty', 'ecs', 'datadog'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
-/** Who is speaking, on every line. */
-export interface Speaker {
+/** Identifies the node on every line. */
+export interface LogSource {
   readonly service: string;
   readonly version: string;
   readonly node: number;
@@ -25,19 +25,19 @@ type Fields = Record<string, unknown>;
 
 const ECS_VERSION = '8.11.0';
 
-export function formatOptions(format: LogFormat, speaker: Speaker): LoggerOptions {
+export function formatOptions(format: LogFormat, source: LogSource): LoggerOptions {
   switch (format) {
     case 'json':
     case 'pretty':
-      return jsonOptions(speaker);
+      return jsonOptions(source);
     case 'ecs':
-      return ecsOptions(speaker);
+      return ecsOptions(source);
     case 'datadog':
-      return datadogOptions(speaker);
+      return datadogOptions(source);
   }
 }
 
-function jsonOptions({ service, version, node }: Speaker): LoggerOptions {
+function jsonOptions({ service, version, node }: LogSource): LoggerOptions {
   return {
     base: { service, version, node },
     timestamp: pino.stdTimeFunctions.isoTime,
@@ -45,7 +45,7 @@ function jsonOptions({ service, version, node }: Speaker): LoggerOptions {
   };
 }
 
-function ecsOptions({ service, version, node }: Speaker): LoggerOptions {
+function ecsOptions({ service, version, node }: LogSource): LoggerOptions {
   const base = {
     'ecs.version': ECS_VERSION,
     service: { name: service, version, node: { name: String(node) } },
@@ -73,7 +73,7 @@ const ecsError = ({ name, message, stack }: Error): Fields => ({
   stack_trace: stack,
 });
 
-function datadogOptions({ service, version, node }: Speaker): LoggerOptions {
+function datadogOptions({ service, version, node }: LogSource): LoggerOptions {
   return {
     base: { ddsource: 'nodejs', service, version, node },
     messageKey: 'message',

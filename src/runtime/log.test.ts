@@ -11,8 +11,8 @@ const CLUSTER = 'c'.repeat(32);
 function linesOf(format: LogFormat, debug: boolean, speak: (log: DaemonLog) => void) {
   const lines: string[] = [];
   const destination = { write: (line: string) => lines.push(line) };
-  const who = { service: 'apex-kv', version: '1.2.3', node: 7 };
-  speak(DaemonLog.to(destination, { format, debug, ...who }));
+  const source = { service: 'apex-kv', version: '1.2.3', node: 7 };
+  speak(DaemonLog.to(destination, { format, debug, ...source }));
   return lines.map((line) => JSON.parse(line));
 }
 
@@ -94,7 +94,7 @@ test('datadog: its standard attributes, and ours beside them', () => {
   });
 });
 
-/** What a process says that speaks many lines at once, closes its log and exits. */
+/** The output of a process that logs many lines at once, closes its log and exits. */
 function saidBy(format: LogFormat): string[] {
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-log-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -103,10 +103,10 @@ function saidBy(format: LogFormat): string[] {
   const program = `
     import { pbkdf2 } from 'node:crypto';
     import { DaemonLog } from ${JSON.stringify(new URL('./log.ts', import.meta.url).href)};
-    const who = { format: '${format}', debug: false, service: '', version: '', node: 1 };
-    // The pool's only thread is busy: the first line is on its way when the last one is said.
+    const source = { format: '${format}', debug: false, service: '', version: '', node: 1 };
+    // The pool's only thread is busy, so the first line is in flight when the last is logged.
     pbkdf2('', '', 100_000, 64, 'sha512', () => {});
-    const log = DaemonLog.open(who);
+    const log = DaemonLog.open(source);
     const line = { component: 'node', event: 'a.b' };
     for (let at = 0; at < ${LINES}; at++) log.info(line, 'word ' + at + '.'.repeat(1000));
     log.fatal(line, 'the last word');
@@ -124,7 +124,7 @@ function saidBy(format: LogFormat): string[] {
 const LINES = 500;
 
 test.each(['json', 'pretty'] as const)(
-  '%s: the last line before the end is the last one said',
+  '%s: the last line logged is the last line written',
   (format) => {
     const lines = saidBy(format);
     expect(lines.at(-1)).toContain('the last word');
@@ -132,7 +132,7 @@ test.each(['json', 'pretty'] as const)(
   },
 );
 
-test('a disk that is full takes no line, and holds nobody up', () => {
+test('a full disk does not block logging', () => {
   const module = JSON.stringify(new URL('./log.ts', import.meta.url).href);
   const program = `const { DaemonLog } = await import(${module});
     const log = DaemonLog.open({ format: 'json', debug: false, service: 's', version: '1', node: 1 });

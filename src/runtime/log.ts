@@ -1,25 +1,25 @@
 /**
- * The daemon's log: one line an event on stdout.
+ * The daemon's log: one line per event on stdout.
  *
- * 1. Writing never waits: lines go through a bounded buffer that a thread of the pool empties; what
- *    does not fit is dropped and counted.
- * 2. `event` is a stable id for programs, `msg` is for people, `component` says who speaks.
+ * 1. Writing never blocks. Lines go through a bounded buffer that a pool thread empties. Lines that
+ *    do not fit are dropped and counted.
+ * 2. `event` is a stable id for programs, `msg` is for people, and `component` names the source.
  * 3. The cluster's id is on every line once it is known.
- * 4. Whoever ends the process closes the log first and waits: a line may be with the thread pool, and
- *    what is written past it arrives before it, or alone.
+ * 4. Close the log and wait before exiting. A line may still be in the thread pool: a direct write
+ *    would overtake it, and the exit would lose it.
  */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import pino, { type Logger } from 'pino';
 import pretty from 'pino-pretty';
-import { formatOptions, type LogFormat, type Speaker } from './log-formats.ts';
+import { formatOptions, type LogFormat, type LogSource } from './log-formats.ts';
 
 /** Characters that may wait for stdout. */
 const BUFFER_LENGTH_MAX = 1024 * 1024;
 const STDOUT = 1;
-/** Who does not read our stdout does not keep the process alive for longer than this. */
+/** The longest time that a blocked stdout may delay the exit. */
 const CLOSE_WITHIN_MS = 2000;
-/** What a person does not want to read on every line. */
+/** Fields that the pretty format hides. */
 const QUIET_FIELDS = 'service,version,cluster,component,event';
 
 export type Component = 'node' | 'disk' | 'net' | 'http';
@@ -41,13 +41,13 @@ export interface LogOptions {
 
 export class DaemonLog {
   readonly #logger: Logger;
-  readonly #speaker: Speaker;
+  readonly #source: LogSource;
   readonly #close: () => Promise<void>;
   linesDropped = 0;
 
-  private constructor(logger: Logger, speaker: Speaker, close: () => Promise<void>) {
+  private constructor(logger: Logger, source: LogSource, close: () => Promise<void>) {
     this.#logger = logger;
-    this.#speaker = speaker;
+    this.#source = source;
     this.#close = close;
   }
 
@@ -69,10 +69,10 @@ export class DaemonLog {
       const timer = new AbortController();
       await Promise.race([closed, sleep(CLOSE_WITHIN_MS, null, { signal: timer.signal })]);
       timer.abort();
-      // Else pino would try again at the exit, for as long as stdout takes nothing.
+      // Otherwise pino would retry at exit for as long as stdout is blocked.
       stdout.destroy();
     });
-    // A full disk, or a terminal that is gone: the line stays in the buffer, and goes with the next one.
+    // On a full disk or a closed terminal, the line stays buffered and is retried with the next.
     stdout.on('error', ({ code }: NodeJS.ErrnoException) => {
       // After a broken pipe, pino disables the stream, and it never emits 'close'.
       if (code === 'EPIPE') isOpen = false;
@@ -89,18 +89,18 @@ export class DaemonLog {
     { format, debug, service, version, node }: LogOptions,
     close: () => Promise<void> = async () => {},
   ): DaemonLog {
-    const speaker: Speaker = { service, version, node, cluster: null };
+    const source: LogSource = { service, version, node, cluster: null };
     const options = {
-      ...formatOptions(format, speaker),
+      ...formatOptions(format, source),
       level: debug ? 'debug' : 'info',
-      mixin: () => (speaker.cluster === null ? {} : { cluster: speaker.cluster }),
+      mixin: () => (source.cluster === null ? {} : { cluster: source.cluster }),
     };
-    // A bare one: pino flushes what it can at a fatal line, past what is on its way (rule 4).
+    // Exposes only `write`: on a fatal line pino would flush ahead of lines in flight (rule 4).
     const lines = { write: (line: string) => void destination.write(line) };
-    return new DaemonLog(pino(options, lines), speaker, close);
+    return new DaemonLog(pino(options, lines), source, close);
   }
 
-  /** Says nothing. For tests, and for whoever embeds a node. */
+  /** Logs nothing. For tests and embedded nodes. */
   static silent(): DaemonLog {
     const nowhere = { write: () => {} };
     const options: LogOptions = { format: 'json', debug: false, service: '', version: '', node: 0 };
@@ -108,7 +108,7 @@ export class DaemonLog {
   }
 
   joinCluster(cluster: string): void {
-    this.#speaker.cluster = cluster;
+    this.#source.cluster = cluster;
   }
 
   debug(line: LogLine, message: string): void {
@@ -131,7 +131,7 @@ export class DaemonLog {
     this.#logger.fatal(line, message);
   }
 
-  /** Resolves when everything said is out (rule 4). Nothing is said afterwards. */
+  /** Resolves when all lines are written (rule 4). Later lines are dropped. */
   async close(): Promise<void> {
     await this.#close();
   }

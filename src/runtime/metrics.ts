@@ -1,10 +1,10 @@
 /**
- * /metrics: what the node counts, in Prometheus' words, filled in when it is asked for.
+ * /metrics: the node's counters in Prometheus' format, read at scrape time.
  *
- * 1. Nothing here runs on the request path, but two histograms: one observation a sync, and ten a
- *    second for the event loop's lag. What the node counts by batch is read from its tables.
- * 2. A series exists from boot, with 0 where nothing has happened yet; those of a peer exist for
- *    each peer of the list.
+ * 1. Only two histograms are updated between scrapes: once per sync, and ten times a second for
+ *    event loop lag. The node's per-batch counts are read from its tables.
+ * 2. Every series exists from boot, at 0 until something happens. Per-peer series exist for each
+ *    listed peer.
  * 3. The daemon has one group, so no series names a group.
  */
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
@@ -58,12 +58,12 @@ export class Metrics {
     registerHelperMetrics(this.registry, sources.helpers);
     this.#fsync = this.#histogram(
       'apex_wal_fsync_duration_seconds',
-      'Time that a sync of file data took.',
+      'Duration of file data syncs.',
       FSYNC_BUCKETS,
     );
     const lag = this.#histogram(
       'apex_eventloop_lag_seconds',
-      'How late a timer of the event loop rang.',
+      'How late an event loop timer fired.',
       LAG_BUCKETS,
     );
     this.#lagTimer = sampleLag(lag);
@@ -82,15 +82,23 @@ export class Metrics {
     const raft = () => node.groups[0]?.raft;
     const wal = () => node.wal?.stats;
     return [
-      ['apex_raft_commits_total', 'Entries seen to be committed.', () => watch.commits],
+      ['apex_raft_commits_total', 'Entries that this node saw committed.', () => watch.commits],
       [
         'apex_state_hash_mismatch_total',
-        "State hashes seen to differ from the majority's, or with no majority at all.",
+        "State hashes that differed from the majority's, or had no majority.",
         () => node.counters.stateHashMismatches,
       ],
-      ['apex_raft_proposals_total', 'Entries proposed here.', () => node.counters.proposals],
-      ['apex_raft_elections_total', 'Elections begun here.', () => raft()?.electionsStarted ?? 0],
-      ['apex_raft_leader_changes_total', 'Leaders that came.', () => raft()?.leaderChanges ?? 0],
+      [
+        'apex_raft_proposals_total',
+        'Entries proposed by this node.',
+        () => node.counters.proposals,
+      ],
+      [
+        'apex_raft_elections_total',
+        'Elections started by this node.',
+        () => raft()?.electionsStarted ?? 0,
+      ],
+      ['apex_raft_leader_changes_total', 'Leader changes seen.', () => raft()?.leaderChanges ?? 0],
       ['apex_wal_bytes_total', 'Bytes written to the log.', () => wal()?.writtenBytes ?? 0],
       ['apex_wal_flushes_total', 'Flushes of the log.', () => wal()?.flushes ?? 0],
       ['apex_wal_records_total', 'Records written to the log.', () => wal()?.records ?? 0],
@@ -99,7 +107,7 @@ export class Metrics {
         'Requests refused with OVERLOADED.',
         () => node.counters.overloaded,
       ],
-      ['apex_bad_frames_total', 'Peer frames that were not right.', () => node.counters.badFrames],
+      ['apex_bad_frames_total', 'Invalid peer frames.', () => node.counters.badFrames],
       [
         'apex_foreign_frames_total',
         'Peer frames for another cluster or store.',
@@ -107,22 +115,22 @@ export class Metrics {
       ],
       [
         'apex_client_connections_refused_total',
-        'Connections beyond the limit.',
+        'Client connections refused at the connection limit.',
         () => node.connections.refused,
       ],
       [
         'apex_sockets_refused_total',
-        'Connections closed as they came: too many sockets, or no descriptor left.',
+        'Connections closed on accept: too many sockets, or no descriptor left.',
         () => net.socketsRefused,
       ],
       [
         'apex_slow_readers_closed_total',
-        'Clients closed because they took nothing.',
+        'Clients closed because they stopped reading.',
         () => node.connections.slowReadersClosed,
       ],
       [
         'apex_readers_evicted_total',
-        'Clients closed because too many bytes were unsent over all of them.',
+        'Clients closed because the total of unsent bytes was too high.',
         () => node.connections.evicted,
       ],
       [
@@ -130,7 +138,11 @@ export class Metrics {
         'Datagrams that could not be sent.',
         () => net.gossip.datagramsDropped,
       ],
-      ['apex_log_lines_dropped_total', 'Log lines without room.', () => log.linesDropped],
+      [
+        'apex_log_lines_dropped_total',
+        'Log lines dropped because the buffer was full.',
+        () => log.linesDropped,
+      ],
       ['apex_turns_total', 'Turns of the node.', turns],
       ['process_cpu_seconds_total', 'User and system CPU time spent.', cpuSeconds],
     ];
@@ -152,27 +164,31 @@ export class Metrics {
         'Entries proposed here that wait to be applied.',
         () => node.groups[0]?.waiting.length ?? 0,
       ],
-      ['apex_store_keys', 'Keys held.', () => mapped(store(), liveKeys)],
+      ['apex_store_keys', 'Keys in the store.', () => mapped(store(), liveKeys)],
       [
         'apex_store_bytes',
         'Bytes that count against the quota.',
         () => mapped(store(), logicalBytes),
       ],
-      ['apex_store_quota_bytes', 'The quota.', quota],
+      ['apex_store_quota_bytes', 'The store quota.', quota],
       ['apex_client_connections', 'Open client connections.', () => node.connections.count],
       [
         'apex_client_unsent_bytes',
-        'Reply bytes that clients have not taken yet, all together.',
+        'Unsent reply bytes over all clients.',
         () => node.connections.unsentBytes,
       ],
-      ['apex_disk_free_bytes', 'Room on the data disk.', freeBytes],
+      ['apex_disk_free_bytes', 'Free space on the data disk.', freeBytes],
       [
         'apex_wal_reserved_bytes',
-        'Log bytes with room made.',
+        'Bytes preallocated for the log.',
         () => mapped(node.wal, reservedBytes),
       ],
       ['process_resident_memory_bytes', 'Resident memory.', () => process.memoryUsage.rss()],
-      ['process_start_time_seconds', 'When the process began.', startSeconds],
+      [
+        'process_start_time_seconds',
+        'Start time of the process since the Unix epoch.',
+        startSeconds,
+      ],
     ];
   }
 
@@ -204,7 +220,7 @@ export class Metrics {
     const registers = [this.registry];
     new Counter({
       name: 'apex_ops_total',
-      help: 'Requests of clients.',
+      help: 'Client requests.',
       labelNames: ['op'],
       registers,
       collect() {
@@ -215,7 +231,7 @@ export class Metrics {
     });
     new Gauge({
       name: 'apex_raft_role',
-      help: 'One-hot: what this node is.',
+      help: 'The Raft role of this node: 1 for the current role, else 0.',
       labelNames: ['role'],
       registers,
       collect() {
@@ -225,7 +241,7 @@ export class Metrics {
     });
     new Gauge({
       name: 'apex_durability',
-      help: 'One-hot: what an acknowledged write has survived.',
+      help: 'The durability mode: 1 for the current mode, else 0.',
       labelNames: ['mode'],
       registers,
       collect() {
@@ -242,7 +258,7 @@ export class Metrics {
     build.set({ version, runtime: `node ${process.version}` }, 1);
     const ports = new Gauge({
       name: 'apex_port_info',
-      help: 'Always 1: what serves the port, native or node.',
+      help: 'Always 1. Names the implementation of each port: native or node.',
       labelNames: ['port', 'implementation'],
       registers,
     });
@@ -251,7 +267,7 @@ export class Metrics {
     }
     const thread = new Gauge({
       name: 'apex_net_thread',
-      help: 'Whether a thread of its own serves the sockets.',
+      help: 'Whether a dedicated thread serves the sockets.',
       registers,
     });
     thread.set(Number(this.#sources.net.isThreaded));
@@ -272,7 +288,7 @@ export class Metrics {
     });
     new Gauge({
       name: 'apex_peer_replication_lag_entries',
-      help: 'Entries that the peer lacks, as a leader knows it; 0 elsewhere.',
+      help: 'Committed entries that the peer lacks; 0 unless this node is the leader.',
       labelNames,
       registers,
       collect() {
@@ -284,7 +300,7 @@ export class Metrics {
     this.#peerCounter('apex_peer_frames_sent_total', 'Frames sent to the peer.', 'framesSent');
     this.#peerCounter(
       'apex_peer_frames_dropped_total',
-      'Frames that found no link or no room.',
+      'Frames dropped because the link was down or its queue was full.',
       'framesDropped',
     );
   }

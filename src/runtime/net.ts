@@ -3,11 +3,11 @@
  *
  *   accepted ──first bytes──► client: bytes to the node and back        (client-sockets.ts)
  *                        └──► peer: frames to the node                  (peer-streams.ts)
- *   dialled, one a peer ────► frames from the node                      (peer-link.ts)
+ *   dialled, one per peer ──► frames from the node                      (peer-link.ts)
  *
- * 1. A connection that has said nothing for `SILENT_MS` is announced as a client, so that the node
- *    counts it; should it turn out to be a slow peer, the node sees that client close.
- * 2. Nothing is decided here: bytes are moved, cut and counted.
+ * 1. A connection that sends nothing for `SILENT_MS` is announced as a client, so that the node
+ *    counts it. If it turns out to be a slow peer, the node sees that client close.
+ * 2. This file decides nothing. It moves, splits and counts bytes.
  */
 import type { Server, Socket } from 'node:net';
 import { concatBytes } from '../base/bytes.ts';
@@ -36,7 +36,7 @@ export interface PlainNetOptions extends DaemonNetOptions {
 /** An accepted connection. */
 interface Accepted {
   readonly socket: Socket;
-  /** What has come and does not tell yet who calls. */
+  /** The bytes received so far, too few to tell a peer from a client. */
   unread: Uint8Array;
   connection: ConnectionId | null;
   timer: NodeJS.Timeout | null;
@@ -52,7 +52,7 @@ export class PlainNet implements DaemonNet {
   readonly #servers: readonly Server[];
   readonly #accepted = new Set<Accepted>();
   readonly #listeners: Listeners;
-  /** Settled once no client is left after the end. */
+  /** Resolves when the last client has gone after shutdown. */
   readonly #clientsGone = Promise.withResolvers<void>();
   socketsRefused = 0;
   #isClosed = false;
@@ -126,27 +126,27 @@ export class PlainNet implements DaemonNet {
     this.stopListening();
     this.#links.close(!flush);
     for (const { socket, connection } of this.#accepted) {
-      // Only clients are owed what was sent to them.
+      // Only client connections are flushed.
       if (flush && connection !== null) this.close(connection, false);
       else socket.destroy();
     }
     this.gossip.close();
-    this.#lookWhoIsLeft();
+    this.#resolveIfNoClients();
     return this.#clientsGone.promise;
   }
 
-  owesClients(): boolean {
+  hasUnsentReplies(): boolean {
     return this.clients.hasUnsent();
   }
 
-  #lookWhoIsLeft(): void {
+  #resolveIfNoClients(): void {
     if (this.#isClosed && this.clients.count === 0) this.#clientsGone.resolve();
   }
 
   #accept(socket: Socket, mayBePeer: boolean): void {
     const accepted: Accepted = { socket, unread: new Uint8Array(0), connection: null, timer: null };
     this.#accepted.add(accepted);
-    // Whatever it is, `close` follows.
+    // `close` follows every error.
     socket.on('error', () => {});
     socket.once('close', () => this.#closed(accepted));
     if (!mayBePeer) {
@@ -200,7 +200,7 @@ export class PlainNet implements DaemonNet {
     stopTimer(accepted);
     this.#accepted.delete(accepted);
     if (accepted.connection !== null) this.clients.gone(accepted.connection);
-    this.#lookWhoIsLeft();
+    this.#resolveIfNoClients();
   }
 }
 

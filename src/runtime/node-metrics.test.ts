@@ -1,4 +1,4 @@
-/** Each series of what the node keeps in tables, moved by what it counts, in a scrape. */
+/** A scrape reflects what the node counts in its tables. */
 import { expect, test } from 'vitest';
 import { type Member, putAndGet, until } from './testing/cluster.ts';
 import { exposition } from './testing/exposition.ts';
@@ -40,7 +40,7 @@ test('requests, stages and batches have their durations and sizes', async () => 
   expect(moved(all)).toBe(20);
 });
 
-test('what the log has no room for is counted, as an entry and as requests', async () => {
+test('a proposal that does not fit the log is counted, as an entry and as requests', async () => {
   const member = await bootOne();
   Object.assign(member.daemon.node.state.wal!.config, { queueBytesMax: 0 });
   const replies = await putAndGet(member.listeners.ports.port, 3);
@@ -51,7 +51,7 @@ test('what the log has no room for is counted, as an entry and as requests', asy
   expect(value('apex_overloaded_total')).toBeGreaterThanOrEqual(3);
 });
 
-test('gossip knows the others, and how far they are', async () => {
+test('gossip reports members and round-trip times', async () => {
   await stage.boot(3);
   await stage.settle();
   await until(async () => {
@@ -68,19 +68,19 @@ test('gossip knows the others, and how far they are', async () => {
 
 const INTRODUCTION = `# Metrics
 
-\`http://HOST:P+2000/metrics\` of each node, in Prometheus' text format. Every series is there from boot,
-with 0 where nothing has happened yet. Durations are in seconds, sizes in bytes. A request is counted by
-the node that answered the client, an entry by the node that proposed it. What a stage is, and how finely
-it is measured, stands in \`src/node/stages.ts\`.
+Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Every series exists from boot,
+at 0 until something happens. Durations are in seconds, sizes in bytes. The node that replies to the client
+counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
+are defined in \`src/node/stages.ts\`.
 
-A test writes this page from a node's own answer, and fails while it is out of date; to rewrite it:
+A test generates this page from a running node, and fails when it is out of date. To update it:
 \`vitest run src/runtime/node-metrics.test.ts -u\`.
 
 | metric | type | labels | |
 |---|---|---|---|
 `;
 
-/** A row a family, by name; labels as its samples have them. */
+/** One row per metric family, sorted by name, with the labels of its samples. */
 function pageOf(text: string): string {
   const rows = new Map<string, { help: string; type: string; labels: Set<string> }>();
   for (const line of text.split('\n')) {

@@ -1,4 +1,4 @@
-/** Series of what the node keeps in tables: durations, batches, failures by reason, members. */
+/** Metrics from the node's tables: durations, batches, failures by reason, members. */
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { Distribution } from '../base/distribution.ts';
 import type { MemberState } from '../core/swim/state.ts';
@@ -9,14 +9,14 @@ import { registerDistribution } from './distribution-metric.ts';
 
 const MICROS = 1e6;
 const MEMBER_STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
-/** A node has no log before it has looked at its disk. */
+/** Used until the node has opened its log. */
 const NO_FLUSHES = new Distribution(FLUSH_ENTRIES_EDGES);
 
 export function registerNodeMetrics(registry: Registry, node: NodeState): void {
   registerDurations(registry, node);
   registerDistribution(registry, {
     name: 'apex_wal_batch_entries',
-    help: 'Entries that one flush of the log took with it.',
+    help: 'Entries per log flush.',
     scale: 1,
     read: () => [{ labels: {}, distribution: node.wal?.stats.flushEntries ?? NO_FLUSHES }],
   });
@@ -27,7 +27,7 @@ export function registerNodeMetrics(registry: Registry, node: NodeState): void {
 function registerDurations(registry: Registry, node: NodeState): void {
   registerDistribution(registry, {
     name: 'apex_request_duration_seconds',
-    help: 'From reading a request to writing its result, here; refusals are not in it.',
+    help: 'Time from reading a request to writing its result on this node, without refusals.',
     scale: MICROS,
     read: () =>
       node.connections.latencies.requests.map(({ op, isStale, durations }) => ({
@@ -37,14 +37,14 @@ function registerDurations(registry: Registry, node: NodeState): void {
   });
   registerDistribution(registry, {
     name: 'apex_stage_duration_seconds',
-    help: 'Where the time of requests goes, one observation a batch.',
+    help: 'Time spent in each request stage, observed once per batch.',
     scale: MICROS,
     read: () =>
       STAGES.map((stage) => ({ labels: { stage }, distribution: node.timings.stages[stage] })),
   });
   registerDistribution(registry, {
     name: 'apex_peer_rtt_seconds',
-    help: 'Round trips of gossip to the peer and back.',
+    help: 'Gossip round-trip time to the peer.',
     scale: MICROS,
     read: () =>
       [...node.timings.roundTrips].map(([peer, distribution]) => ({
@@ -72,7 +72,7 @@ function registerFailures(registry: Registry, node: NodeState): void {
 function registerMembers(registry: Registry, node: NodeState): void {
   new Gauge({
     name: 'apex_gossip_members',
-    help: 'Other nodes, by what gossip holds of them.',
+    help: 'Other nodes, by gossip state.',
     labelNames: ['state'],
     registers: [registry],
     collect() {

@@ -18,7 +18,7 @@ test('without the helper, or where its memory is not allowed, regions come from 
 });
 
 describe.skipIf(addon === null)(`native regions (skipped without the helper: ${reason})`, () => {
-  test('are zeroed, of their own, and writable to the last byte', () => {
+  test('are zeroed, separate, and writable to the last byte', () => {
     const memory = openMemory(addon);
     const [first, second] = [memory.allocate(3 * MIB), memory.allocate(3 * MIB)];
     expect(first).toHaveLength(3 * MIB);
@@ -28,7 +28,7 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
     expect(first.at(-1)).toBe(255);
   });
 
-  test('come with a scout, whose checksums are ours', () => {
+  test('come with a native key lookup whose checksums match ours', () => {
     const memory = openMemory(addon);
     const bytes = memory.allocate(4096).map((_, at) => at * 13);
     const from = Uint32Array.from({ length: 64 }, (_, at) => at);
@@ -41,7 +41,7 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
     expect(crcs[63]).toBe(0);
   });
 
-  test('hold records that the scout finds as the table does, of every shape', () => {
+  test('hold records of every shape, which the native lookup finds as the table does', () => {
     const pairs = [Replica.formed(), Replica.formed({}, openMemory(addon))] as const;
     const keys = Array.from({ length: 5_000 }, (_, at) => `${at} ${'k'.repeat(at % 97)}`);
     keys.push('', 'x', 'long '.repeat(5_000), 'longest!'.repeat(8_192));
@@ -58,8 +58,8 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
         );
       }
       const asked = [...keys, 'none', 'nothing'].map((key) => keyed(OPERATION.GET, key));
-      const [plain, scouted] = pairs.map((replica) => replica.read(asked));
-      expect(scouted).toEqual(plain);
+      const [plain, accelerated] = pairs.map((replica) => replica.read(asked));
+      expect(accelerated).toEqual(plain);
       expect(plain!.filter(({ status }) => status === STATUS.VALUE).length).toBeGreaterThan(4_000);
     }
   });
@@ -68,10 +68,10 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
     expect(() => openMemory(addon).allocate(2 ** 50)).toThrow(RangeError);
   });
 
-  test('that nobody holds are given back', async () => {
+  test('are freed when unreferenced', async () => {
     const memory = openMemory(addon);
     const before = process.memoryUsage().rss;
-    // 1.5 GiB written in turn: without giving back they would all be there.
+    // Writes 1.5 GiB in total, which would stay resident if regions were not freed.
     for (let n = 0; n < 24; n++) {
       memory.allocate(64 * MIB).fill(n);
       await new Promise((resolve) => setImmediate(resolve));

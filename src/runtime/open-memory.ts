@@ -1,8 +1,8 @@
 /**
- * The memory port: regions from the native helper where it runs, else from Node.
+ * The memory port: regions from the native helper if available, else from Node.
  *
- * The helper's come straight from the kernel and ask for huge pages, and with them comes a scout. A Node that allows no foreign
- * memory in its heap (V8's sandbox) is found out by asking once.
+ * The helper maps regions from the kernel, asks for huge pages, and provides the native key lookup.
+ * One test allocation detects a Node that forbids external buffers (V8's sandbox).
  */
 import type { MemoryPort } from '../ports/memory.ts';
 import type { Addon } from './native/addon.ts';

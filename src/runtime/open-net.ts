@@ -1,4 +1,4 @@
-/** The net that fits what was opened. */
+/** Opens the net that matches the listeners. */
 import type { DaemonNet, DaemonNetOptions } from './daemon-net.ts';
 import type { Listeners } from './listeners.ts';
 import type { NativeListeners } from './native/listeners.ts';

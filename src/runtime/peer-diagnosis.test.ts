@@ -80,17 +80,17 @@ const NETS = [
 ];
 
 describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open }) => {
-  test('a node on another port is told the one its peers have', async (context) => {
+  test('a node on the wrong port reports the port that its peers dial', async (context) => {
     const [a, b, port] = [await open(), await open(), await freePort(new Set())];
     const one = await boot(context, 1, a, [entry(1, a), { ...entry(2, b), port }]);
     const two = await boot(context, 2, b, [entry(1, a), entry(2, b)]);
-    const told = `at ${HOST}:${port}: it listens on ${HOST}:${b.ports.port}; correct --port`;
-    await two.says(told);
-    await two.logs(told);
+    const message = `at ${HOST}:${port}: it listens on ${HOST}:${b.ports.port}; correct --port`;
+    await two.says(message);
+    await two.logs(message);
     await one.says(`node 2 is running but cannot be reached at ${HOST}:${port}`);
   });
 
-  test('a node on another address is told of --listen', async (context) => {
+  test('a node on the wrong address suggests --listen', async (context) => {
     const [a, b] = [await open(), await open()];
     const peers = [entry(1, a), { ...entry(2, b), host: '127.0.0.2' }];
     await boot(context, 1, a, peers);
@@ -111,7 +111,7 @@ describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open 
     await twin.says(`two nodes have id 1: this one and the one at ${HOST}:${a.ports.port}`);
   });
 
-  test('a node with a new id is told that it is no member', async (context) => {
+  test('a node with a new id reports that it is not a member', async (context) => {
     const [a, b] = [await open(), await open()];
     await boot(context, 1, a, [entry(1, a)]);
     const four = await boot(context, 4, b, [entry(1, a), entry(4, b)]);
@@ -142,9 +142,10 @@ test('a node that no peer answers or calls checks its own flags', () => {
     isNeverCalled: true,
     links: [{ endpoint, answer: null, isUnreachable: false, remoteAddress: null }],
   };
-  const told = (change: Partial<PeerView>) => diagnosePeers({ ...view, ...change }).problems.join();
-  expect(told({})).toContain('start it with --listen');
-  expect(told({ listed: { host: 'kv1', port: 7002 } })).toContain('--peers has it at kv1:7002');
-  expect(told({ isNeverCalled: false })).toBe('');
-  expect(told({ listening: { host: '0.0.0.0', port: 7001 } })).toBe('');
+  const message = (change: Partial<PeerView>) =>
+    diagnosePeers({ ...view, ...change }).problems.join();
+  expect(message({})).toContain('start it with --listen');
+  expect(message({ listed: { host: 'kv1', port: 7002 } })).toContain('--peers has it at kv1:7002');
+  expect(message({ isNeverCalled: false })).toBe('');
+  expect(message({ listening: { host: '0.0.0.0', port: 7001 } })).toBe('');
 });

@@ -1,18 +1,18 @@
 /**
- * The link over which we send frames to one other node. Dialled for as long as we run.
+ * The link over which we send frames to one peer. It redials for as long as the node runs.
  *
  *   waiting ──dial──► dialling ──connected──► up ──lost, or recycled──► waiting (back-off, jitter)
  *
- * 1. Best effort: while the link is not up, or when its queue is full, a frame is dropped and
- *    counted. Raft repeats what matters; an old frame that waited is worth less than a new one.
- * 2. A partition does not break a TCP connection, it only slows its repetitions down, to minutes.
- *    So a link reconnects when we send and neither a frame nor an answer comes from that node.
- * 3. A node that dials us again has restarted, or has not heard us for a while. That it reaches us
- *    says nothing of our own link, which reconnects too unless it is young.
+ * 1. Best effort: a frame is dropped and counted if the link is down or its queue is full. Raft
+ *    resends what matters, and a new frame is worth more than an old one.
+ * 2. A partition does not break a TCP connection. It only slows retransmissions, to minutes. So a
+ *    link reconnects when we send and get neither a frame nor an answer from the peer.
+ * 3. A peer that dials us again has restarted, or has not heard us for a while. Our own link may be
+ *    dead, so it reconnects too, unless it is new.
  * 4. A name is resolved at each dial: a node may have moved.
  * 5. Rules 2 and 3 are precautions: the link is reported down only if the new connection fails.
  *
- * What carries the bytes is a `LinkSocket`, of Node (dial.ts) or of the native helper.
+ * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
  */
 import { PEER_FRAME_BYTES_MAX } from '../core/protocol/peer-frame.ts';
 import type { PeerEndpoint } from './endpoints.ts';
@@ -40,9 +40,9 @@ export interface LinkSocket {
   destroy(): void;
 }
 
-/** What becomes of an attempt; never told before `dial` has returned. */
-export interface LinkNews {
-  /** `address`: where it leads, without the port. */
+/** The events of one attempt. None fires before `dial` has returned. */
+export interface LinkEvents {
+  /** `address` is the remote address, without the port. */
   readonly connected: (address: string | null) => void;
   /** `bytes` are valid only during the call. */
   readonly received: (bytes: Uint8Array) => void;
@@ -50,11 +50,11 @@ export interface LinkNews {
   readonly closed: () => void;
 }
 
-export type DialLink = (endpoint: PeerEndpoint, news: LinkNews) => LinkSocket;
+export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents) => LinkSocket;
 
 export interface PeerLinkOptions {
   readonly endpoint: PeerEndpoint;
-  /** What is said first on every connection. */
+  /** Sent first on every connection. */
   readonly greeting: Uint8Array;
   readonly dial: DialLink;
   readonly changed: (up: boolean) => void;
@@ -64,7 +64,7 @@ export class PeerLink {
   readonly endpoint: PeerEndpoint;
   readonly #options: PeerLinkOptions;
   #socket: LinkSocket | null = null;
-  #patience: NodeJS.Timeout | null = null;
+  #dialTimer: NodeJS.Timeout | null = null;
   #redial: NodeJS.Timeout | null = null;
   #failures = 0;
   #failuresSinceHeard = 0;
@@ -73,14 +73,14 @@ export class PeerLink {
   #isRecycling = false;
   #isReportedUp = false;
   #isClosed = false;
-  /** The first send that nothing has come from the node since; null: none. */
+  /** The time of the first send since the peer was last heard; null: none. */
   #unansweredSince: number | null = null;
-  /** When the connection came about. */
+  /** When the connection was established. */
   #upSince = 0;
   isUp = false;
   framesSent = 0;
   framesDropped = 0;
-  /** Where the last connection led; null before the first. */
+  /** The remote address of the last connection; null before the first. */
   remoteAddress: string | null = null;
   /** The newest answer on this connection; null: none. Older versions never answer. */
   answer: GreetingAnswer | null = null;
@@ -109,7 +109,7 @@ export class PeerLink {
       closed: () => this.#lost(),
     });
     this.#socket = socket;
-    this.#patience = setTimeout(() => socket.destroy(), DIAL_WITHIN_MS);
+    this.#dialTimer = setTimeout(() => socket.destroy(), DIAL_WITHIN_MS);
   }
 
   send(frame: Uint8Array, now: number): void {
@@ -162,7 +162,7 @@ export class PeerLink {
   }
 
   #connected(socket: LinkSocket, address: string | null): void {
-    this.#endPatience();
+    this.#clearDialTimer();
     socket.write(this.#options.greeting);
     this.remoteAddress = address;
     this.#failures = 0;
@@ -174,13 +174,13 @@ export class PeerLink {
     this.#options.changed(true);
   }
 
-  #endPatience(): void {
-    if (this.#patience !== null) clearTimeout(this.#patience);
-    this.#patience = null;
+  #clearDialTimer(): void {
+    if (this.#dialTimer !== null) clearTimeout(this.#dialTimer);
+    this.#dialTimer = null;
   }
 
   #lost(): void {
-    this.#endPatience();
+    this.#clearDialTimer();
     this.#socket = null;
     this.#unansweredSince = null;
     if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)

@@ -5,7 +5,7 @@ import type { NetEvent } from '../ports/net.ts';
 import type { DaemonNetOptions } from './daemon-net.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance } from './greeting-answer.ts';
-import type { HttpDoor } from './listeners.ts';
+import type { HttpListener } from './listeners.ts';
 import {
   diagnosePeers,
   type HostPort,
@@ -33,7 +33,12 @@ export class PeerLinks {
 
   /** None is dialled yet. */
   constructor(
-    { self, peers, listeners, reportNoise }: DaemonNetOptions & { readonly listeners: HttpDoor },
+    {
+      self,
+      peers,
+      listeners,
+      reportNoise,
+    }: DaemonNetOptions & { readonly listeners: HttpListener },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
   ) {

@@ -1,15 +1,15 @@
 /**
- * Frames that come in from other nodes: each connection's bytes, cut where the frames say.
+ * Splits the bytes of incoming peer connections into frames.
  *
- * 1. A frame is handed over whole. Nothing of it is judged here but its length; it names its sender,
- *    store and cluster itself, and its CRCs are checked by whoever reads it.
- * 2. A length that cannot be ends the connection: nothing after it can be told from noise.
- * 3. Our own frames never go over incoming connections, but over our links (peer-links.ts).
- *    So neither side has to agree on who dials, and a half-open connection harms one direction only.
- * 4. Of one node at most `STREAMS_PER_NODE_MAX` connections are kept, the newest: a node that comes
- *    back may leave a dead one behind until keep-alive finds out.
- * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have come,
- *    so the caller knows that its link works even if its frames need no reply.
+ * 1. Frames are delivered whole. Only the length is checked here. A frame names its sender, store
+ *    and cluster, and its reader checks the CRCs.
+ * 2. An invalid length closes the connection, because the next frame cannot be found.
+ * 3. We send frames only over our own links (peer-links.ts). So nodes need not agree on which one
+ *    dials, and a half-open connection harms only one direction.
+ * 4. Only the newest `STREAMS_PER_NODE_MAX` connections of a node are kept. A restarted node may
+ *    leave a dead one behind until keep-alive detects it.
+ * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have
+ *    come, so the caller knows that its link works even if its frames need no reply.
  */
 import type { NodeId } from '../base/units.ts';
 import {
@@ -32,7 +32,7 @@ export class FrameCutter {
     this.#take = take;
   }
 
-  /** False: the bytes are not frames, and nothing more can be made of the connection. */
+  /** Returns false if the bytes are not frames. The connection is then unusable. */
   push(bytes: Uint8Array): boolean {
     let at = 0;
     while (at < bytes.length) {
@@ -43,7 +43,7 @@ export class FrameCutter {
     return true;
   }
 
-  /** No frame is open: takes the next where it lies, or begins to gather it. */
+  /** At a frame boundary: delivers the next frame in place, or starts to buffer it. */
   #takeHere(bytes: Uint8Array, at: number): number {
     const left = bytes.length - at;
     if (left < PEER_HEADER_BYTES) return gatherUpTo(this.#tail, left, bytes, at);
@@ -54,7 +54,7 @@ export class FrameCutter {
     return at + total;
   }
 
-  /** A frame is open: first its header is completed, then the whole of it. */
+  /** Within a frame: completes its header, then the rest. */
   #takeUp(bytes: Uint8Array, at: number): number {
     const tail = this.#tail;
     if (tail.used < PEER_HEADER_BYTES) return gatherUpTo(tail, PEER_HEADER_BYTES, bytes, at);

@@ -22,7 +22,7 @@ function frame(bytes: number): Uint8Array {
 describe('a greeting', () => {
   const greeting = peerGreeting(nodeId(513));
 
-  test('tells the node once it is whole, whatever follows', () => {
+  test('identifies the node once it is complete, whatever follows', () => {
     for (let bytes = 0; bytes < greeting.length; bytes++) {
       expect(readGreeting(greeting.subarray(0, bytes))).toEqual({ kind: 'more' });
     }
@@ -31,7 +31,7 @@ describe('a greeting', () => {
     expect(readGreeting(concatBytes([greeting, frame(8)]))).toEqual(expected);
   });
 
-  test('of other versions, of a client, or of nobody is a client', () => {
+  test('that is unsupported, from a client, or invalid means a client', () => {
     const changed = (at: number, byte: number): Uint8Array => {
       const bytes = greeting.slice();
       bytes[at] = byte;
@@ -84,7 +84,7 @@ describe('frames', () => {
     );
   });
 
-  test('end with the first header that cannot be one, cut or not', () => {
+  test('end at the first invalid header, split or not', () => {
     const noise = new Uint8Array(200).fill(0xa9);
     for (const size of [1, 79, 80, 200]) {
       const taken: Uint8Array[] = [];
@@ -168,7 +168,7 @@ describe('a link', () => {
     expect(changes).toEqual([true]);
   });
 
-  test('drops what its queue has no room for, and counts it', async () => {
+  test('drops and counts frames when its queue is full', async () => {
     const { server, sockets } = await listen(0);
     const { link } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);
@@ -181,7 +181,7 @@ describe('a link', () => {
     expect(link.framesSent * large.length).toBeGreaterThan(PEER_FRAME_BYTES_MAX);
   });
 
-  test('is dialled anew when it sends and hears nothing, and only then', async () => {
+  test('reconnects when it sends and hears nothing, and only then', async () => {
     const { server, sockets } = await listen(0);
     const { link } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);
@@ -196,7 +196,7 @@ describe('a link', () => {
     await until(() => sockets.length === 2 && link.isUp);
   });
 
-  test('is dialled anew when the other node dials us, unless it is young', async () => {
+  test('reconnects when the peer dials us, unless it is new', async () => {
     const { server, sockets } = await listen(0);
     const { link } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);

@@ -1,4 +1,4 @@
-/** A daemon's Raft trace, and what becomes of it when its disk does not take it. */
+/** A daemon's Raft trace, also on a failing or slow disk. */
 import { appendFile, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -30,7 +30,7 @@ async function openAt(path: string): Promise<RaftTraceFile> {
   return good(await RaftTraceFile.open({ path, log: DaemonLog.silent() })) as RaftTraceFile;
 }
 
-test('three daemons write traces that a judge can read, each by itself and together', async () => {
+test('three daemons write traces that a checker can read, alone and merged', async () => {
   const paths = [1, 2, 3].map((id) => join(stage.directory, `raft-${id}.jsonl`));
   const traces = await Promise.all(paths.map(openAt));
   await stage.boot(3, { traces });
@@ -51,7 +51,7 @@ test('three daemons write traces that a judge can read, each by itself and toget
   expect(texts.join('')).toContain('"name":"BecomeLeader"');
 });
 
-test('a node that starts again goes on in the same file', async () => {
+test('a restarted node appends to the same file', async () => {
   const path = join(stage.directory, 'raft.jsonl');
   for (const _ of [1, 2]) {
     const trace = await openAt(path);
@@ -63,7 +63,7 @@ test('a node that starts again goes on in the same file', async () => {
   expect(traceProblems(text)).toEqual([]);
 });
 
-test('a file that cannot be written is told before the node begins', async () => {
+test('an unwritable file is reported before the node starts', async () => {
   const path = join(stage.directory, 'no', 'such', 'folder');
   const answer = await RaftTraceFile.open({ path, log: DaemonLog.silent() });
   expect(answer).toMatchObject({ code: 'BAD_FLAG', detail: expect.stringContaining('ENOENT') });
@@ -82,7 +82,7 @@ describe('a trace ends, and the log says so once', () => {
     expect(lines).toMatchObject([{ event: 'raft-trace.ended', reason: 'ENOSPC' }]);
   });
 
-  test('when its disk stands still and its queue is full; what it has is whole', async () => {
+  test('when its disk stalls and its queue is full; the written lines are complete', async () => {
     const { lines, log } = newLog();
     const path = join(stage.directory, 'slow.jsonl');
     let go = (): void => {};

@@ -1,11 +1,10 @@
 /**
- * A node's Raft trace in a file (docs/formats/raft-trace.md), written as it happens.
+ * Writes a node's Raft trace to a file (docs/formats/raft-trace.md).
  *
- * 1. The node never waits for it: lines go to a bounded queue, one write is under way at a time.
- * 2. A trace with a gap would accuse the node of what it did not do. So when the queue is full, or a
- *    write fails, the trace ends there, with its last line whole if the disk allows it, and the log
- *    says so; the node goes on.
- * 3. It is appended to: a node that starts again goes on in the same file, with InitState.
+ * 1. The node never waits: lines go to a bounded queue, with one write in flight.
+ * 2. A gap in the trace would look like a Raft violation. So a full queue or a failed write ends
+ *    the trace, after a complete line if the disk allows. The node logs that and continues.
+ * 3. A restarted node appends to the same file, starting with InitState.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import { type Failure, failure } from '../base/errors.ts';
@@ -66,7 +65,7 @@ export class RaftTraceFile {
     this.#writing ??= this.#write();
   }
 
-  /** Everything taken so far is written, or given up. */
+  /** Resolves when all queued lines are written or discarded. */
   async close(): Promise<void> {
     this.#isEnded = true;
     while (this.#writing !== null) await this.#writing;
@@ -75,7 +74,7 @@ export class RaftTraceFile {
 
   /** Never rejects. */
   async #write(): Promise<void> {
-    // What the rest of this turn brings goes with the same write.
+    // Batches the rest of this turn's events into the same write.
     await new Promise((resolve) => setImmediate(resolve));
     const text = this.#waiting.join('');
     this.#waiting = [];

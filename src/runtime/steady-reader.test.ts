@@ -1,4 +1,4 @@
-/** Plain Node's sockets tell the node how a client gets on that reads slowly. */
+/** Plain Node's sockets report the progress of a slow reader to the node. */
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
@@ -18,21 +18,21 @@ const stage = stageOfTest();
 /** Reads about 2 MiB each 100 ms, until all has come or the node has closed. */
 async function readSteadily(socket: net.Socket, allBytes: number): Promise<number> {
   let got = 0;
-  let room = 0;
+  let budget = 0;
   socket.on('data', ({ length }) => {
     got += length;
-    room -= length;
-    if (room <= 0) socket.pause();
+    budget -= length;
+    if (budget <= 0) socket.pause();
   });
   while (!socket.closed && got < allBytes) {
     await sleep(100);
-    room = 2 * MIB;
+    budget = 2 * MIB;
     socket.resume();
   }
   return got;
 }
 
-test('who reads all the time, if slowly, is not closed as one who takes nothing', async () => {
+test('a client that reads slowly but steadily is not closed', async () => {
   // Ten times as fast as by default.
   const limits = { ...NODE_DEFAULTS.limits, slowReaderMs: 1000 };
   await stage.boot(1, { knobs: { limits } });

@@ -1,10 +1,11 @@
 /**
- * Drives the life of each helper: hears of failures, opens anew when that is due, gives up.
+ * Supervises helpers: detects failures, reopens after a back-off, and abandons those that keep
+ * failing.
  *
- * 1. A failure is counted while the helper works; what a socket says while it is closed or opened
- *    anew is part of that.
- * 2. Not every end is announced: now and then each helper is asked whether it is up.
- * 3. Each change is told to the log. What a helper's end means for the node is for `gaveUp` to say.
+ * 1. A reported failure counts only while the helper runs. Errors during closing or reopening
+ *    belong to that failure.
+ * 2. Some failures are silent, so each helper is also polled.
+ * 3. Each change is logged. `abandoned` decides what the loss of a helper means for the node.
  */
 import { assert } from '../base/assert.ts';
 import { type Millis, millis } from '../base/units.ts';
@@ -35,11 +36,11 @@ const COMPONENTS: Record<HelperName, Component> = {
 export interface SupervisorOptions {
   readonly helpers: readonly Helper[];
   readonly clock: Clock;
-  /** Any whole number, for pauses. */
+  /** A random integer, for back-off jitter. */
   readonly chance: () => number;
   readonly log: DaemonLog;
   /** A helper is down for good. */
-  readonly gaveUp: (helper: Helper, reason: string) => void;
+  readonly abandoned: (helper: Helper, reason: string) => void;
 }
 
 export interface HelperStatus {
@@ -47,7 +48,7 @@ export interface HelperStatus {
   readonly state: HelperState;
   readonly isVital: boolean;
   readonly restarts: number;
-  /** In the machine's own words; null: it has not failed. */
+  /** The system's error; null: it has not failed. */
   readonly lastFailure: string | null;
 }
 
@@ -73,7 +74,7 @@ export class Supervisor {
     this.#cancelLook = options.clock.after(LOOK_MS, () => this.#look());
   }
 
-  /** In the order in which they were handed over. */
+  /** In the order of `options.helpers`. */
   statuses(): readonly HelperStatus[] {
     return this.#rows.map(({ helper, supervised, lastFailure }) => ({
       name: helper.name,
@@ -84,20 +85,20 @@ export class Supervisor {
     }));
   }
 
-  /** A helper says, or somebody noticed, that it does not work any more. */
+  /** Reports that a helper has stopped working. */
   failed(name: HelperName, error: unknown): void {
     const row = this.#row(name);
     if (row.supervised.life.state === 'running') this.#failed(row, reasonOf(error));
   }
 
-  /** The node does without it from now on. */
+  /** Stops supervising these helpers. */
   stop(names: readonly HelperName[]): void {
     for (const { helper, supervised } of this.#rows) {
       if (names.includes(helper.name)) stopHelper(supervised);
     }
   }
 
-  /** Nothing is opened any more. */
+  /** Stops all supervision. */
   stopAll(): void {
     this.#cancelLook();
     for (const { supervised } of this.#rows) stopHelper(supervised);
@@ -105,7 +106,7 @@ export class Supervisor {
 
   #row(name: HelperName): Row {
     const row = this.#rows.find(({ helper }) => helper.name === name);
-    assert(row !== undefined, 'internal', 'a helper that nobody handed over');
+    assert(row !== undefined, 'internal', 'unknown helper');
     return row;
   }
 
@@ -121,21 +122,21 @@ export class Supervisor {
     row.lastFailure = reason;
     helper.close();
     if (helperFailed(supervised, this.#now(), this.#options.chance()) === 'down') {
-      this.#gaveUp(row, reason);
+      this.#abandoned(row, reason);
       return;
     }
     const inMs = supervised.dueAt - this.#now();
     const line = { ...headOf(helper, 'helper.failed'), reason, inMs };
-    this.#options.log.warn(line, `${helper.name} failed: ${reason}; again in ${inMs} ms`);
+    this.#options.log.warn(line, `${helper.name} failed: ${reason}; retrying in ${inMs} ms`);
     this.#plan(row);
   }
 
-  #gaveUp({ helper, supervised }: Row, reason: string): void {
+  #abandoned({ helper, supervised }: Row, reason: string): void {
     const failures = supervised.failures.length;
     const line = { ...headOf(helper, 'helper.down'), reason, failures };
     const remains = helper.isVital ? 'the node stops' : 'the node goes on without it';
-    this.#options.log.error(line, `${helper.name} is given up: ${reason}; ${remains}`);
-    this.#options.gaveUp(helper, reason);
+    this.#options.log.error(line, `${helper.name} failed permanently: ${reason}; ${remains}`);
+    this.#options.abandoned(helper, reason);
   }
 
   #plan(row: Row): void {
@@ -149,7 +150,7 @@ export class Supervisor {
 
   #restart(row: Row): void {
     const { helper } = row;
-    assert(helper.reopen !== null, 'internal', 'a helper that has no restart was to be restarted');
+    assert(helper.reopen !== null, 'internal', 'this helper cannot be restarted');
     helper.reopen().then(
       () => this.#reopened(row),
       (error: unknown) => {

@@ -36,7 +36,7 @@ function loopOf(driver: FakeDriver) {
   return { loop, deaths };
 }
 
-test('all that one pass of the event loop brings is one turn', async () => {
+test('all input of one event loop pass makes one turn', async () => {
   const driver = new FakeDriver();
   const { loop } = loopOf(driver);
   for (let n = 0; n < 100; n++) loop.accept(closed(n));
@@ -60,7 +60,7 @@ test('without input there is a turn when the deadline comes, not before', async 
   loop.end();
 });
 
-test('a deadline that moves away while the alarm is set costs no turn', async () => {
+test('a postponed deadline causes no early turn', async () => {
   const driver = new FakeDriver();
   let due = 30;
   driver.nextDeadline = () => driver.turns[0]!.now + due;
@@ -73,7 +73,7 @@ test('a deadline that moves away while the alarm is set costs no turn', async ()
   loop.end();
 });
 
-test('a deadline that moves nearer is kept', async () => {
+test('a deadline that moves earlier is met', async () => {
   const driver = new FakeDriver();
   driver.nextDeadline = (now) => (driver.turns.length === 1 ? now + 60_000 : now + 5);
   const { loop } = loopOf(driver);
@@ -84,7 +84,7 @@ test('a deadline that moves nearer is kept', async () => {
   loop.end();
 });
 
-test('what the driver throws ends the loop, once and for good', async () => {
+test('an exception from the driver ends the loop permanently', async () => {
   const driver = new FakeDriver();
   const { loop, deaths } = loopOf(driver);
   const violation = new InvariantViolation('internal', 'broken on purpose');

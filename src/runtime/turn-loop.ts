@@ -1,12 +1,12 @@
 /**
- * Drives a node on Node's event loop: one turn for all that one pass of the loop brought.
+ * Drives a node on Node's event loop: one turn for all input of one pass.
  *
- * 1. What comes in is handed to the driver at once and makes a turn due; the turn runs after the
- *    poll phase (`setImmediate`), when all sockets and completions that were ready have spoken.
- * 2. Clocks are read once a turn.
- * 3. One timer, for the driver's deadline; it is set anew only when the deadline comes earlier than
- *    it would ring. Ringing early costs a look, never a turn.
- * 4. What a driver throws is our own bug: it ends the loop for good, before anything else runs.
+ * 1. Input goes to the driver at once and schedules a turn. The turn runs after the poll phase
+ *    (`setImmediate`), when all ready sockets and completions have been handled.
+ * 2. Clocks are read once per turn.
+ * 3. One timer covers the driver's deadline. It is reset only when the deadline moves earlier. If
+ *    it fires early, that costs a check, never a turn.
+ * 4. An exception from the driver is our bug. It ends the loop before anything else runs.
  */
 import { type Millis, millis } from '../base/units.ts';
 import type { NodeDriver, NodeEvent } from '../node/contract.ts';
@@ -16,7 +16,7 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 export interface TurnLoopOptions {
   readonly driver: NodeDriver;
-  /** After each turn that the driver survived. */
+  /** Called after each turn that did not throw. */
   readonly afterTurn: (now: number) => void;
   readonly died: (error: unknown) => void;
 }
@@ -33,7 +33,7 @@ export class TurnLoop {
     this.#options = options;
   }
 
-  /** The first turn; a driver may have to begin something without being asked. */
+  /** Schedules the first turn: a driver may have work before any input. */
   start(): void {
     this.#plan();
   }

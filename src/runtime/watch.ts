@@ -1,6 +1,6 @@
 /**
- * Looks at a node after each turn and tells the log what changed: its phase, its cluster, who leads,
- * what it is itself. Counts what only shows between two turns.
+ * Inspects a node after each turn and logs changes of its phase, cluster, leader and role. Also
+ * counts what only shows by comparing two turns.
  */
 import { NOBODY, type NodeId } from '../base/units.ts';
 import type { Settings } from '../core/types.ts';
@@ -9,6 +9,7 @@ import { checkClock } from './clock-check.ts';
 import { explainNoLeader, foreignText, stateCheck } from './health.ts';
 import type { DaemonLog } from './log.ts';
 import type { PeerDiagnosis } from './peer-diagnosis.ts';
+import { phaseNames } from './phase-names.ts';
 
 /** Without a leader the log says why, this often. */
 const EXPLAIN_EVERY_MS = 5000;
@@ -16,7 +17,7 @@ const EXPLAIN_EVERY_MS = 5000;
 const CHECK_EVERY_MS = 1000;
 
 const DISK_STALLED =
-  'the disk does not answer: what this node leads is handed over to whoever holds more of it';
+  'the disk is stalled: if this node leads, it transfers leadership to a node with more of the log';
 
 export interface WatchOptions {
   readonly node: NodeState;
@@ -76,7 +77,7 @@ export class Watch {
     this.#lookAtRaft(now);
     this.#lookAtSettings();
     this.#lookAtDisk();
-    this.#lookForStrangers();
+    this.#lookAtForeignPeers();
     this.#lookAtState();
     this.#explain(now);
     if (now < this.#checkAt) return;
@@ -98,7 +99,8 @@ export class Watch {
     const { phase } = this.#node;
     if (phase === this.#phase) return;
     this.#phase = phase;
-    this.#log.info({ component: 'node', event: 'node.phase', phase }, `the node is ${phase}`);
+    const line = { component: 'node', event: 'node.phase', ...phaseNames(phase) } as const;
+    this.#log.info(line, `the node is ${line.phaseName}`);
   }
 
   #lookAtCluster(): void {
@@ -122,9 +124,9 @@ export class Watch {
     this.#role = role;
     this.#leader = leader;
     this.#term = term;
-    const who = leader === NOBODY ? 'nobody leads' : `node ${leader} leads`;
+    const leads = leader === NOBODY ? 'no node leads' : `node ${leader} leads`;
     const line = { component: 'node', event: 'raft.role', role, leader, term, index } as const;
-    this.#log.info(line, `${who} term ${term}; this node is ${role}`);
+    this.#log.info(line, `${leads} term ${term}; this node is ${role}`);
   }
 
   #lookAtSettings(): void {
@@ -152,10 +154,10 @@ export class Watch {
     this.#isDiskStalled = isStalled;
     const line = { component: 'node', event: 'disk.stalled', stalled: isStalled } as const;
     if (isStalled) this.#log.warn(line, DISK_STALLED);
-    else this.#log.info(line, 'the disk answers again');
+    else this.#log.info(line, 'the disk is no longer stalled');
   }
 
-  #lookForStrangers(): void {
+  #lookAtForeignPeers(): void {
     const foreign = foreignText(this.#node);
     if (foreign === this.#foreign) return;
     this.#foreign = foreign;
@@ -167,14 +169,14 @@ export class Watch {
   #lookAtState(): void {
     const { detail, isGood } = stateCheck(this.#node);
     if (detail === this.#state) return;
-    const wasTold = this.#state !== '';
+    const wasLogged = this.#state !== '';
     this.#state = detail;
     const line = { component: 'node', event: 'node.state' } as const;
     if (!isGood) this.#log.warn(line, detail);
-    else if (wasTold) this.#log.info(line, 'the state of every group is sound again');
+    else if (wasLogged) this.#log.info(line, 'the state of every group is valid again');
   }
 
-  /** The first word comes after the while that an ordinary election takes. */
+  /** The first warning waits longer than a normal election takes. */
   #explain(now: number): void {
     const isLed = this.#leader !== NOBODY || this.#node.phase !== 'serving';
     if (isLed || this.#explainAt === null) this.#explainAt = isLed ? null : now + EXPLAIN_EVERY_MS;

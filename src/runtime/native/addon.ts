@@ -1,20 +1,20 @@
 /**
- * What crosses the border to the native helper's addon (native/addon). Arguments are checked on this
- * side; the addon trusts them, and ends the process where they are of the wrong kind.
+ * The interface of the native addon (native/addon). TypeScript validates the arguments. The addon
+ * trusts them, and aborts the process on a wrong type.
  */
 
 import type { FoundKeys, Scout, ScoutedTable } from '../../base/scout.ts';
 import type { NetBinding } from './net-binding.ts';
 
 declare const diskHandle: unique symbol;
-/** An open disk of the addon's. */
+/** A disk that the addon has opened. */
 export type DiskHandle = { readonly [diskHandle]: true };
 
 declare const loadHandle: unique symbol;
-/** A running load of the addon's. */
+/** A running load generator. */
 export type LoadHandle = { readonly [loadHandle]: true };
 
-/** What Scout's `find` is told of keys. */
+/** The arguments of the key lookup's `find` that describe the keys. */
 type SoughtKeys =
   Parameters<Scout['find']> extends [...infer Keys, ScoutedTable, FoundKeys] ? Keys : never;
 
@@ -26,9 +26,9 @@ export interface Addon {
   wyhash(bytes: Uint8Array, seedHigh: number, seedLow: number, into: Uint8Array): void;
   readonly checksum: Scout['checksum'];
   readonly placeOf: Scout['placeOf'];
-  /** Scout's `find`, told of the table's places alone. */
+  /** The key lookup's `find`, with the table and the results as flat arguments. */
   findKeys(
-    ...told: [
+    ...args: [
       ...keys: SoughtKeys,
       slotPlaces: Float64Array,
       capacities: Float64Array,
@@ -41,13 +41,13 @@ export interface Addon {
       addresses: Uint32Array,
     ]
   ): void;
-  /** Null: no memory, or this Node allows none that is not its own. */
+  /** Null: out of memory, or this Node forbids external buffers. */
   allocateRegion(bytes: number): ArrayBuffer | null;
   /** Returns the whole pages of 2 MiB within `bytes` to the kernel; they read as zeros afterwards. */
   discardPages(bytes: Uint8Array): void;
   /** Returns the free pages of malloc's heap to the kernel. */
   trimHeap(): void;
-  /** A number is the machine's number of an error. Flat arrays and rows: native/addon/disk.cc. */
+  /** Returns an errno on failure. native/addon/disk.cc describes the arrays. */
   diskOpen(
     directory: string,
     hiddenFile: string,
@@ -58,22 +58,22 @@ export interface Addon {
   diskFreeBytes(handle: DiskHandle): number;
   /** 1 while all its threads run. */
   diskIsUp(handle: DiskHandle): number;
-  /** Durable writes that went past the page cache. */
+  /** Durable writes that bypassed the page cache. */
   diskDirectWrites(handle: DiskHandle): number;
-  /** Waits for what is running. The handle is void afterwards. */
+  /** Waits for running operations. The handle is invalid afterwards. */
   diskClose(handle: DiskHandle): void;
-  /** A number is the machine's number of an error. Flat arrays: native/addon/load.cc. */
+  /** Returns an errno on failure. native/addon/load.cc describes the arrays. */
   loadStart(
     plan: Float64Array,
     shares: Float64Array,
     hosts: readonly string[],
     onEnd: () => void,
   ): LoadHandle | number;
-  /** Requests that have found their end so far. */
+  /** Requests completed so far. */
   loadAnswered(handle: LoadHandle): number;
-  /** Once `onEnd` was called. */
+  /** Call only after `onEnd`. */
   loadRead(handle: LoadHandle, into: Float64Array): readonly (string | number)[];
-  /** Ends what still runs. The handle is void afterwards. */
+  /** Stops the load. The handle is invalid afterwards. */
   loadClose(handle: LoadHandle): void;
   readonly net: NetBinding;
 }

@@ -7,7 +7,7 @@ const addon = { version: 1 } as Addon;
 const there = (): LoadedAddon => ({ addon, reason: null });
 const missing = (): LoadedAddon => ({ addon: null, reason: 'it is not built' });
 
-test('unset: native where it is there, else plain Node, and why', () => {
+test('unset: native if available, else plain Node with a reason', () => {
   expect(chooseImplementation('--disk', null, there)).toMatchObject({ implementation: 'native' });
   expect(chooseImplementation('--disk', null, missing)).toEqual({
     implementation: 'node',
@@ -16,7 +16,7 @@ test('unset: native where it is there, else plain Node, and why', () => {
   });
 });
 
-test('the thread: auto goes by the cores, and nobody who asked for one is left without', () => {
+test('net thread: auto depends on the cores, and on never falls back', () => {
   const isThreaded = (thread: NetThread, cores: number) => {
     const choice = chooseNet(null, thread, cores, there);
     return 'code' in choice ? choice : choice.isThreaded;
@@ -30,12 +30,12 @@ test('the thread: auto goes by the cores, and nobody who asked for one is left w
   }
 });
 
-test('plain Node by name: nobody looks for the addon', () => {
+test('explicit plain Node does not load the addon', () => {
   const looked = chooseImplementation('--disk', 'node', () => expect.fail('looked'));
   expect(looked).toEqual({ implementation: 'node', addon: null, reason: null });
 });
 
-test('native by name: that or an error with a code, never plain Node in its place', () => {
+test('explicit native fails with a code rather than fall back', () => {
   expect(chooseImplementation('--disk', 'native', there)).toMatchObject({ addon });
   expect(chooseImplementation('--disk', 'native', missing)).toEqual({
     code: 'BAD_FLAG',

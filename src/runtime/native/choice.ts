@@ -1,8 +1,8 @@
 /**
- * Which implementation serves a port: the native helper, or plain Node.
+ * Chooses the implementation of a port: the native helper or plain Node.
  *
- * Nobody asked: native where the addon is there and fits, else plain Node, which is told at the start.
- * Whoever asked for native by name gets it or an error: a bench that runs on something else is none.
+ * The default is native if a matching addon exists, else plain Node, which is logged at start. An
+ * explicit `native` never falls back, because that would invalidate a benchmark.
  */
 import { type Failure, failure } from '../../base/errors.ts';
 import type { Addon } from './addon.ts';
@@ -36,7 +36,7 @@ export type NetThread = (typeof NET_THREADS)[number];
 /** With fewer cores the hop from thread to thread costs more than it gives. */
 const THREAD_CORES_MIN = 4;
 
-/** Who serves the sockets, and whether on a thread of its own. */
+/** The net implementation, and whether it has its own thread. */
 export type NetChoice = Choice & { readonly isThreaded: boolean };
 
 /** `cores`: how many this process may use. */
@@ -55,7 +55,7 @@ export function chooseNet(
   return failure('BAD_FLAG', `--net-thread on: there is no native helper for sockets: ${why}`);
 }
 
-/** For whoever takes what there is. */
+/** Native if available, else plain Node. */
 export function bestImplementation(): Choice {
   const { addon, reason } = loadAddon();
   if (addon !== null) return { implementation: 'native', addon, reason: null };

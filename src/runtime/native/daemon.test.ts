@@ -5,7 +5,7 @@ import { InvariantViolation } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { Node } from '../../node/node.ts';
 import { replayJournal } from '../journal-replay.ts';
-import type { HttpDoor, Listeners } from '../listeners.ts';
+import type { HttpListener, Listeners } from '../listeners.ts';
 import {
   bootOn,
   closeCluster,
@@ -20,7 +20,7 @@ import {
 } from '../testing/cluster.ts';
 import { type NativeListeners, openNativeListeners } from './listeners.ts';
 import { loadAddon } from './load.ts';
-import { DOOR, type NetBinding } from './net-binding.ts';
+import { LISTENER, type NetBinding } from './net-binding.ts';
 
 const HOST = '127.0.0.1';
 const ANYWHERE = { port: 0, peerPort: null, gossipPort: 0, httpPort: 0 };
@@ -34,7 +34,7 @@ const THREADS = [
   { place: 'on a thread', isThreaded: true },
 ] as const;
 
-const metrics = async ({ listeners }: Member<HttpDoor>): Promise<string> =>
+const metrics = async ({ listeners }: Member<HttpListener>): Promise<string> =>
   (await fetch(`http://${HOST}:${listeners.ports.httpPort}/metrics`)).text();
 
 describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded }) => {
@@ -53,7 +53,7 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
     await removeDirectory(directory);
   });
 
-  /** Whoever leads stays it, also where a machine is busy with other things for a while. */
+  /** Keeps the leader stable on a busy machine. */
   async function boot(listeners: (Listeners | NativeListeners)[]): Promise<void> {
     members = await bootOn(directory, listeners, { knobs: { electionTimeoutMs: 3_000 } });
     await until(() => isSettled(members));
@@ -116,14 +116,14 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
     expect(digest).toEqual(member.journal.digest.value());
   });
 
-  test('come back on their ports when they are closed; who was connected stays so', async () => {
+  test('come back on their ports when closed, and clients stay connected', async () => {
     const { member, port } = await bootNative();
     const { poller } = member.listeners;
     const kept = net.connect({ port, host: HOST });
     await until(() => member.daemon.node.state.connections.count === 1);
-    poller.closeDoor(DOOR.CLIENTS);
+    poller.closeListener(LISTENER.CLIENTS);
     poller.closeGossip();
-    await until(() => poller.isDoorOpen(DOOR.CLIENTS) && poller.isGossipOpen());
+    await until(() => poller.isListenerOpen(LISTENER.CLIENTS) && poller.isGossipOpen());
     expect(await putAndGet(port, 1)).toEqual(['OK', 'VALUE value 0']);
     expect(kept.destroyed).toBe(false);
     kept.destroy();
@@ -143,7 +143,7 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
     expect(await member.daemon.ended).toEqual({ kind: 'violated', error: violation });
   });
 
-  test('let the last replies out when the node is asked to stop', async () => {
+  test('send the last replies when the node is asked to stop', async () => {
     const { member, port } = await bootNative();
     const replies = putAndGet(port, 100);
     await until(() => member.daemon.node.state.counters.puts > 0);
@@ -153,7 +153,7 @@ describe.skipIf(addon === null).each(THREADS)(`${name}, $place,`, ({ isThreaded 
     await expect(putAndGet(port, 1)).rejects.toThrow();
   });
 
-  test('whose thread is gone, or does not start, are the end of the node, with a code', async () => {
+  test('fail the node with a code if their thread dies or does not start', async () => {
     let isUp = true;
     const mortal = { ...native.binding, isUp: () => isUp };
     const opened = await openNativeListeners({ ...native, binding: mortal }, HOST, ANYWHERE);

@@ -1,4 +1,4 @@
-/** What only the native disk has: threads that end, and a border that is crossed at once. */
+/** What is specific to the native disk: threads that die, and immediate submission. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -93,7 +93,7 @@ describe.skipIf(addon === null)(`the native disk (skipped without it: ${reason})
     await later.close();
   });
 
-  test('a failure is reported in the machine’s own words', async () => {
+  test('a failure is reported with the system error', async () => {
     const disk = open();
     disk.submit(1, write('a', true));
     await until(() => completions.length === 1);
@@ -107,7 +107,7 @@ describe.skipIf(addon === null)(`the native disk (skipped without it: ${reason})
     expect(() => new NativeDisk(addon!, nowhere)).toThrow('ENOENT in start');
   });
 
-  test('when its threads are gone everything answers EIO, once, then and later', async () => {
+  test('after its threads die, each pending or new operation fails once with EIO', async () => {
     let isUp = 1;
     const mortal: Addon = { ...addon!, diskIsUp: () => isUp, diskSubmit: () => {} };
     const disk = open(mortal);

@@ -1,13 +1,13 @@
 /**
  * The disk port on the native helper: one data directory under the rules of core/disk.ts.
  *
- * 1. A submission crosses the border at once, not at the end of its turn: the disk works while the
- *    turn goes on. It is a whole flush of the log, so there are about as many as there are turns.
- * 2. Its threads read and write the memory of a submission itself, so the submission is kept here
- *    until it completes; a read's memory is made here.
- * 3. Every operation completes exactly once. When the threads are gone, it does so with EIO: nothing
- *    is known of what they were doing, which is what a failed sync means anyway.
- * 4. The order of operations, the ways of writing and what a failed sync entails: native/disk.
+ * 1. A submission goes to the addon at once, so the disk works while the turn continues. It holds a
+ *    whole log flush, so there is about one per turn.
+ * 2. The threads use a submission's memory directly, so it is kept alive here until it completes.
+ *    Read buffers are allocated here.
+ * 3. Every operation completes exactly once. If the threads die, it fails with EIO: its result is
+ *    unknown, as after a failed sync.
+ * 4. native/disk defines the order of operations, the write paths and the effect of a failed sync.
  *
  * It does not know what the files mean.
  */
@@ -57,7 +57,7 @@ interface InFlight {
 }
 
 interface Ending {
-  /** The machine's number of an error; 0: none. */
+  /** An errno; 0: none. */
   readonly error: number;
   readonly call: number;
   readonly foundBytes: number;
@@ -150,7 +150,7 @@ export class NativeDisk implements DaemonDisk {
     for (const ticket of [...this.#inFlight.keys()]) this.#complete(ticket, LOST);
   }
 
-  /** One that was given up for lost may come after all: it has been answered. */
+  /** Ignores the late completion of an operation that was already failed as lost. */
   #complete(ticket: number, { error, call, foundBytes, files }: Ending): void {
     const found = this.#inFlight.get(ticket);
     if (found === undefined) return;

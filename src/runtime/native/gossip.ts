@@ -1,7 +1,7 @@
 /**
- * SWIM's datagrams through the native poller. Lost ones are no news: a failed send is counted and
- * forgotten. As in ../gossip.ts a datagram goes to an address, never to a name; the address of a
- * named peer is where its TCP link last led.
+ * SWIM's datagrams through the native poller. Loss is normal, so a failed send is only counted. As
+ * in ../gossip.ts, a datagram goes to an address, never to a name. A named peer's address is that
+ * of its last TCP link.
  */
 import { isIP } from 'node:net';
 import type { GossipStatus } from '../daemon-net.ts';
@@ -12,12 +12,12 @@ import { type NativePoller, systemError } from './poller.ts';
 export class NativeGossip implements GossipStatus {
   readonly #poller: NativePoller;
   readonly #ip: string;
-  /** Its own: what the kernel chose the first time is asked for again. */
+  /** The port that was bound first. A reopened socket binds it again. */
   readonly #port: number;
-  /** The address that each target number stands for now. */
+  /** The current address of each target number. */
   readonly #targets = new Map<number, string>();
   #dropped = 0;
-  /** Told that the socket does not work any more. */
+  /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
 
   constructor(poller: NativePoller, { ip, port }: { readonly ip: string; readonly port: number }) {

@@ -1,13 +1,13 @@
 /**
- * Links over the native poller: each attempt is a connection with a number.
+ * Peer links over the native poller. Each attempt is a connection with its own id.
  *
- * A name is resolved through the one lookup that all links share; when it has several addresses they
- * are tried one after the other, and the link is lost when the last of them has failed.
+ * All links share one name resolver. A name's addresses are tried in order, and the link is lost
+ * when the last one fails.
  */
 import { isIP } from 'node:net';
 import type { PeerEndpoint } from '../endpoints.ts';
 import type { NameLookup } from '../name-lookup.ts';
-import type { DialLink, LinkNews, LinkSocket } from '../peer-link.ts';
+import type { DialLink, LinkEvents, LinkSocket } from '../peer-link.ts';
 import { ORDER } from './net-binding.ts';
 import type { NativePoller } from './poller.ts';
 
@@ -21,8 +21,8 @@ export class NativeLinks {
     this.#names = names;
   }
 
-  readonly dial: DialLink = (endpoint, news) => {
-    const socket = new NativeLinkSocket(this.#poller, this.#sockets, { endpoint, news });
+  readonly dial: DialLink = (endpoint, events) => {
+    const socket = new NativeLinkSocket(this.#poller, this.#sockets, { endpoint, events });
     if (isIP(endpoint.host) > 0) socket.attempt([endpoint.host]);
     else {
       this.#names.resolve(endpoint.host).then(
@@ -41,7 +41,7 @@ export class NativeLinks {
     this.#sockets.get(id)?.received(bytes);
   }
 
-  /** False: it was no link's. */
+  /** Returns false if `id` is not a link. */
   closed(id: number): boolean {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return false;
@@ -55,7 +55,7 @@ class NativeLinkSocket implements LinkSocket {
   readonly #poller: NativePoller;
   readonly #sockets: Map<number, NativeLinkSocket>;
   readonly #endpoint: PeerEndpoint;
-  readonly #news: LinkNews;
+  readonly #events: LinkEvents;
   /** The connection under way or up; null: none now. */
   #id: number | null = null;
   /** Addresses not tried yet. */
@@ -66,12 +66,12 @@ class NativeLinkSocket implements LinkSocket {
   constructor(
     poller: NativePoller,
     sockets: Map<number, NativeLinkSocket>,
-    { endpoint, news }: { readonly endpoint: PeerEndpoint; readonly news: LinkNews },
+    { endpoint, events }: { readonly endpoint: PeerEndpoint; readonly events: LinkEvents },
   ) {
     this.#poller = poller;
     this.#sockets = sockets;
     this.#endpoint = endpoint;
-    this.#news = news;
+    this.#events = events;
   }
 
   get unsentBytes(): number {
@@ -90,7 +90,7 @@ class NativeLinkSocket implements LinkSocket {
     if (this.#isOver) return;
     this.#isOver = true;
     if (this.#id !== null) this.#poller.order(ORDER.RESET, this.#id);
-    else this.#tellClosed();
+    else this.#reportClosed();
   }
 
   attempt(addresses: readonly string[]): void {
@@ -101,16 +101,16 @@ class NativeLinkSocket implements LinkSocket {
 
   up(address: string | null): void {
     this.#isUp = true;
-    this.#news.connected(address);
+    this.#events.connected(address);
   }
 
   received(bytes: Uint8Array): void {
-    this.#news.received(bytes);
+    this.#events.received(bytes);
   }
 
   closed(): void {
     this.#id = null;
-    if (this.#isUp || this.#isOver) this.#news.closed();
+    if (this.#isUp || this.#isOver) this.#events.closed();
     else this.#next();
   }
 
@@ -118,7 +118,7 @@ class NativeLinkSocket implements LinkSocket {
     const ip = this.#left.shift();
     if (ip === undefined) {
       this.#isOver = true;
-      this.#tellClosed();
+      this.#reportClosed();
       return;
     }
     this.#id = this.#poller.dial(ip, this.#endpoint.port);
@@ -127,7 +127,7 @@ class NativeLinkSocket implements LinkSocket {
   }
 
   /** Never before `dial` has returned. */
-  #tellClosed(): void {
-    setImmediate(this.#news.closed);
+  #reportClosed(): void {
+    setImmediate(this.#events.closed);
   }
 }

@@ -1,7 +1,6 @@
 /**
- * The ports of a node whose sockets the native helper owns. HTTP stays with Node. As in
- * ../listeners.ts, all are bound before anything else is begun; who calls waits in the kernel until
- * the net starts.
+ * Binds a node's ports in the native helper. HTTP stays with Node. As in ../listeners.ts, all are
+ * bound first. Connections wait in the kernel's backlog until the net starts.
  */
 import dns from 'node:dns';
 import { isIP } from 'node:net';
@@ -9,13 +8,13 @@ import { type Failure, failure } from '../../base/errors.ts';
 import { LINGER_MS } from '../client-sockets.ts';
 import {
   failureOf,
-  type HttpDoor,
+  type HttpListener,
   type ListenerPorts,
   listen,
   newHttpServer,
 } from '../listeners.ts';
 import { SILENT_MS } from '../net.ts';
-import { DOOR, type NetBinding } from './net-binding.ts';
+import { LISTENER, type NetBinding } from './net-binding.ts';
 import { NativePoller } from './poller.ts';
 
 export interface NativeNetBinding {
@@ -24,9 +23,9 @@ export interface NativeNetBinding {
   readonly isThreaded: boolean;
 }
 
-export interface NativeListeners extends HttpDoor {
+export interface NativeListeners extends HttpListener {
   readonly poller: NativePoller;
-  /** What `host` was resolved to; doors are opened again there. */
+  /** The resolved `host`. Listeners are reopened on it. */
   readonly ip: string;
 }
 
@@ -40,7 +39,7 @@ export async function openNativeListeners(
   const http = newHttpServer();
   try {
     const ip = isIP(host) > 0 ? host : (await dns.promises.lookup(host)).address;
-    const bound = openDoors(poller, ip, wanted);
+    const bound = bindPorts(poller, ip, wanted);
     const httpPort = await listen(http, host, wanted.httpPort);
     return { host, ip, ports: { ...bound, httpPort }, poller, http };
   } catch (error) {
@@ -56,16 +55,20 @@ function openPoller(binding: NetBinding, isThreaded: boolean): NativePoller | Fa
     return new NativePoller(binding, options);
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    return failure('HELPER_DOWN', `the poller of the sockets does not start: ${reason}`);
+    return failure('HELPER_DOWN', `cannot start the socket poller: ${reason}`);
   }
 }
 
-function openDoors(poller: NativePoller, ip: string, wanted: ListenerPorts) {
+function bindPorts(poller: NativePoller, ip: string, wanted: ListenerPorts) {
   const isShared = wanted.peerPort === null;
-  const port = poller.openDoor(DOOR.CLIENTS, { ip, port: wanted.port, mayBePeer: isShared });
+  const port = poller.openListener(LISTENER.CLIENTS, {
+    ip,
+    port: wanted.port,
+    mayBePeer: isShared,
+  });
   const peerPort = isShared
     ? null
-    : poller.openDoor(DOOR.PEERS, { ip, port: wanted.peerPort!, mayBePeer: true });
+    : poller.openListener(LISTENER.PEERS, { ip, port: wanted.peerPort!, mayBePeer: true });
   const gossipPort = poller.openGossip(ip, wanted.gossipPort);
   return { port, peerPort, gossipPort };
 }

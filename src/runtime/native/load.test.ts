@@ -8,20 +8,20 @@ import { loadAddon, loadAddonFrom } from './load.ts';
 
 const { addon, reason } = loadAddon();
 
-test('an addon that is missing, damaged or of another number is not used, for a reason', () => {
+test('an addon that is missing, damaged or of another version is rejected with a reason', () => {
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-addon-'));
   try {
     expect(loadAddonFrom(join(folder, 'none.node')).reason).toContain('not built');
     writeFileSync(join(folder, 'damaged.node'), 'nothing that could be loaded');
     expect(loadAddonFrom(join(folder, 'damaged.node'))).toMatchObject({ addon: null });
     writeFileSync(join(folder, 'other.cjs'), 'exports.version = 0;');
-    expect(loadAddonFrom(join(folder, 'other.cjs')).reason).toContain('number 0');
+    expect(loadAddonFrom(join(folder, 'other.cjs')).reason).toContain('version 0');
   } finally {
     rmSync(folder, { recursive: true });
   }
 });
 
-test('an addon that is built fits the sources beside it', () => {
+test('a built addon matches its sources', () => {
   if (addon === null) expect(reason).toContain('not built');
 });
 

@@ -1,10 +1,10 @@
 /**
- * The native helper's addon, if there is one that fits.
+ * Loads the native addon, if a matching one exists.
  *
- * 1. It is built by `npm install`, or by hand (docs/hacking.md), into native/build/apex.node. Who has
- *    built another one, with a sanitizer, names it in APEX_ADDON.
- * 2. An addon of another number than ours is not used: its functions may take other arguments.
- * 3. That there is none is no error here. Who was told to use it says so.
+ * 1. `npm install` or a manual build (docs/hacking.md) creates native/build/apex.node. APEX_ADDON
+ *    names another build, such as one with a sanitizer.
+ * 2. An addon of another version is not used: its functions may take other arguments.
+ * 3. A missing addon is not an error here. A caller that requires it reports one.
  */
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import type { Addon } from './addon.ts';
 
 /** native/addon/version.h has the same number. */
-const ADDON_VERSION = 11;
+const ADDON_VERSION = 12;
 
 const ADDON_FILE = fileURLToPath(new URL('../../../native/build/apex.node', import.meta.url));
 
@@ -30,7 +30,7 @@ export function loadAddonFrom(file: string): LoadedAddon {
   try {
     const addon = createRequire(import.meta.url)(file) as Addon;
     if (addon.version === ADDON_VERSION) return { addon, reason: null };
-    return none(`it is number ${addon.version}, not ${ADDON_VERSION}: build it anew`);
+    return none(`it is version ${addon.version}, not ${ADDON_VERSION}: rebuild it`);
   } catch (error) {
     return none(error instanceof Error ? error.message : String(error));
   }

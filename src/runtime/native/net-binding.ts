@@ -1,12 +1,12 @@
 /**
- * native/net as JavaScript sees it (native/addon/net.cc): a poller and its four tables.
+ * The JavaScript binding of native/net (native/addon/net.cc): a poller and its four tables.
  *
- *   records, inBytes   what came in; filled by `open`'s callback, `exchange` and `release`
- *   orders, outBytes   what is to go out; carried out by `exchange`
+ *   records, inBytes   input; filled by `open`'s callback, `exchange` and `release`
+ *   orders, outBytes   output; executed by `exchange`
  *
- * The poller is driven from the event loop, or has a thread of its own (native/net/net_thread.h);
- * that shows in nothing but when records come. A record and an order are four numbers: kind, id, a, b.
- * An error is a negative errno.
+ * The poller runs on the event loop or on its own thread (native/net/net_thread.h). Only the timing
+ * of records differs. A record or an order is four numbers: kind, id, a, b. An error is a negative
+ * errno.
  */
 
 import { PEER_FRAME_BYTES_MAX, PEER_VERSION } from '../../core/protocol/peer-frame.ts';
@@ -35,8 +35,8 @@ export const RECORD = {
   GOSSIP: 8,
   /** a: errno */
   GOSSIP_FAILED: 9,
-  /** id: a DOOR; a: errno */
-  DOOR_FAILED: 10,
+  /** id: a LISTENER; a: errno */
+  LISTENER_FAILED: 10,
   HALF_CLOSED: 11,
 } as const;
 
@@ -54,13 +54,13 @@ export const ORDER = {
   DIAL: 7,
 } as const;
 
-/** Connections that are dialled are numbered by whoever orders it, the others by the poller. */
+/** The caller numbers dialled connections from here. The poller numbers accepted ones. */
 export const DIALLED_IDS = 2 ** 40;
 
 export const ROW_NUMBERS = 4;
 
-export const DOOR = { CLIENTS: 0, PEERS: 1 } as const;
-export type Door = (typeof DOOR)[keyof typeof DOOR];
+export const LISTENER = { CLIENTS: 0, PEERS: 1 } as const;
+export type Listener = (typeof LISTENER)[keyof typeof LISTENER];
 
 /** What `stats` writes, in this order. */
 export const STAT = {
@@ -82,18 +82,18 @@ export const IN_BYTES = 2 * MIB;
 export const OUT_BYTES = MIB;
 
 const LINK_KEEP_ALIVE_SECONDS = 10;
-/** A reply each for a connection's largest pipeline of middling requests; the node stops earlier. */
+/** Fits the replies to a full pipeline of medium requests. The node's own limit is lower. */
 const QUEUE_BYTES_MAX = 1024 * MIB;
 
-/** How the poller is opened; native/net/poller.h says what each means. */
+/** The poller's configuration. native/net/net.h describes each field. */
 export const pollerConfig = (silentMs: number, lingerMs: number): Float64Array =>
   Float64Array.of(
     silentMs,
     lingerMs,
     100, // accept pause
     SOCKETS_MAX,
-    64, // accepts a wake-up
-    128 * KIB, // read of one connection a wake-up
+    64, // accepts per wake-up
+    128 * KIB, // bytes read per connection and wake-up
     QUEUE_BYTES_MAX,
     Math.min(64 * KIB, KEPT_FRAME_BYTES_MAX), // client frames that are held back until whole
     PAYLOAD_BYTES_MAX,
@@ -104,7 +104,7 @@ export const pollerConfig = (silentMs: number, lingerMs: number): Float64Array =
     LINK_KEEP_ALIVE_SECONDS,
   );
 
-/** A poller's handle; good until `close`. */
+/** A poller's handle, valid until `close`. */
 export type PollerHandle = { readonly brand: 'poller' };
 
 export interface NetBinding {
@@ -120,22 +120,28 @@ export interface NetBinding {
   close(poller: PollerHandle): void;
   /** Accepts from now on. */
   start(poller: PollerHandle): void;
-  /** Answers the port. */
-  openDoor(poller: PollerHandle, door: Door, ip: string, port: number, mayBePeer: boolean): number;
-  closeDoor(poller: PollerHandle, door: Door): void;
-  isDoorOpen(poller: PollerHandle, door: Door): boolean;
-  /** Answers the port. */
+  /** Returns the port. */
+  openListener(
+    poller: PollerHandle,
+    listener: Listener,
+    ip: string,
+    port: number,
+    mayBePeer: boolean,
+  ): number;
+  closeListener(poller: PollerHandle, listener: Listener): void;
+  isListenerOpen(poller: PollerHandle, listener: Listener): boolean;
+  /** Returns the port. */
   openGossip(poller: PollerHandle, ip: string, port: number): number;
   closeGossip(poller: PollerHandle): void;
   isGossipOpen(poller: PollerHandle): boolean;
   setTarget(poller: PollerHandle, target: number, ip: string, port: number): number;
-  /** False: the thread has ended by itself; nothing comes and nothing leaves any more. */
+  /** False: the thread has died, and all I/O has stopped. */
   isUp(poller: PollerHandle): boolean;
-  /** Carries out the first `orders` rows; answers how many records there are. */
+  /** Executes the first `orders` rows. Returns the number of records. */
   exchange(poller: PollerHandle, orders: number): number;
-  /** The records and their bytes have been read; answers how many there are now. */
+  /** Frees the records and their bytes. Returns the number of new records. */
   release(poller: PollerHandle): number;
-  /** Ends doors, gossip and connections; `flush`: what was sent still leaves. */
+  /** Closes listeners, gossip and connections. `flush` sends queued bytes first. */
   shutDown(poller: PollerHandle, flush: boolean): void;
   stats(poller: PollerHandle, into: Float64Array): void;
 }

@@ -1,13 +1,13 @@
 /**
- * The net port on the native helper: native/net moves the bytes, and cuts them where frames end.
+ * The net port on the native helper: native/net moves the bytes and splits them at frame ends.
  *
  *   accepted ──first frame──► client: bytes to the node and back
  *                        └──► peer: frames to the node              (../peer-streams.ts)
- *   dialled, one a peer ────► frames from the node                  (links.ts, ../peer-link.ts)
+ *   dialled, one per peer ──► frames from the node                  (links.ts, ../peer-link.ts)
  *
- * 1. As src/runtime/net.ts, whose rules it keeps; sim/conformance holds the two side by side.
- * 2. `received` bytes are shown where they stand and are good until the turn is over; frames of
- *    peers and datagrams are copied out, a wake-up's worth at a time: a node keeps what it is sent.
+ * 1. It follows the rules of src/runtime/net.ts. sim/conformance tests both.
+ * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
+ *    are copied, one wake-up's worth at a time, because the node keeps them.
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -23,7 +23,7 @@ import type { PeerStream } from '../peer-streams.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';
-import { DOOR, type Door, ORDER, RECORD, STAT } from './net-binding.ts';
+import { LISTENER, type Listener, ORDER, RECORD, STAT } from './net-binding.ts';
 import { type NativePoller, systemError } from './poller.ts';
 
 export interface NativeNetOptions extends DaemonNetOptions {
@@ -36,7 +36,10 @@ interface Client {
 
 type Failed = (name: HelperName, error: unknown) => void;
 
-const DOOR_NAMES: Record<Door, HelperName> = { [DOOR.CLIENTS]: 'clients', [DOOR.PEERS]: 'peers' };
+const LISTENER_NAMES: Record<Listener, HelperName> = {
+  [LISTENER.CLIENTS]: 'clients',
+  [LISTENER.PEERS]: 'peers',
+};
 
 export class NativeNet implements DaemonNet {
   readonly implementation = 'native';
@@ -49,7 +52,7 @@ export class NativeNet implements DaemonNet {
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #peers = new Map<ConnectionId, PeerStream>();
   #failed: Failed = () => {};
-  /** Settled once no client is left after the end. */
+  /** Resolves when the last client has gone after shutdown. */
   readonly #clientsGone = Promise.withResolvers<void>();
   #isClosed = false;
 
@@ -118,8 +121,8 @@ export class NativeNet implements DaemonNet {
     this.#failed = failed;
     this.gossip.failed = (error) => failed('gossip', error);
     const { port, peerPort } = this.#options.listeners.ports;
-    const doors = [this.#doorHelper(DOOR.CLIENTS, port)];
-    if (peerPort !== null) doors.push(this.#doorHelper(DOOR.PEERS, peerPort));
+    const helpers = [this.#listenerHelper(LISTENER.CLIENTS, port)];
+    if (peerPort !== null) helpers.push(this.#listenerHelper(LISTENER.PEERS, peerPort));
     const gossip: Helper = {
       name: 'gossip',
       policy: RESTARTS,
@@ -128,12 +131,12 @@ export class NativeNet implements DaemonNet {
       reopen: async () => this.gossip.reopen(),
       close: () => this.gossip.close(),
     };
-    return [...this.#threadHelper(), ...doors, gossip];
+    return [...this.#threadHelper(), ...helpers, gossip];
   }
 
   stopListening(): void {
-    this.#poller.closeDoor(DOOR.CLIENTS);
-    this.#poller.closeDoor(DOOR.PEERS);
+    this.#poller.closeListener(LISTENER.CLIENTS);
+    this.#poller.closeListener(LISTENER.PEERS);
   }
 
   shutDown(flush: boolean): Promise<void> {
@@ -141,21 +144,21 @@ export class NativeNet implements DaemonNet {
     this.#isClosed = true;
     this.#links.close(!flush);
     if (flush) for (const id of this.#clients.keys()) this.close(id, false);
-    // Links to nodes that hang end late: nobody waits for them.
+    // Links to hung nodes close late, so this waits only for clients.
     const ended = this.#poller.end(flush, (kind, id) => {
       if (kind === RECORD.CLOSED) this.#clients.delete(id);
-      this.#lookWhoIsLeft();
+      this.#resolveIfNoClients();
     });
     void ended.then(this.#clientsGone.resolve);
-    this.#lookWhoIsLeft();
+    this.#resolveIfNoClients();
     return this.#clientsGone.promise;
   }
 
-  owesClients(): boolean {
+  hasUnsentReplies(): boolean {
     return [...this.#clients.keys()].some((id) => this.#poller.unsentBytes(id) > 0);
   }
 
-  #lookWhoIsLeft(): void {
+  #resolveIfNoClients(): void {
     if (this.#clients.size === 0) this.#clientsGone.resolve();
   }
 
@@ -167,7 +170,7 @@ export class NativeNet implements DaemonNet {
     if (!this.#isClosed) this.#options.deliver(event);
   }
 
-  /** Never restarted: nobody knows what it has sent of what it was given. */
+  /** Never restarted: it is unknown which bytes the thread had sent. */
   #threadHelper(): Helper[] {
     if (!this.isThreaded) return [];
     const isUp = (): boolean => this.#poller.isUp();
@@ -175,16 +178,16 @@ export class NativeNet implements DaemonNet {
     return [{ name: 'net-thread', policy, isVital: true, isUp, reopen: null, close: () => {} }];
   }
 
-  #doorHelper(door: Door, port: number): Helper {
+  #listenerHelper(listener: Listener, port: number): Helper {
     const { ip, ports } = this.#options.listeners;
-    const mayBePeer = door === DOOR.PEERS || ports.peerPort === null;
+    const mayBePeer = listener === LISTENER.PEERS || ports.peerPort === null;
     return {
-      name: DOOR_NAMES[door],
+      name: LISTENER_NAMES[listener],
       policy: RESTARTS,
       isVital: true,
-      isUp: () => this.#poller.isDoorOpen(door),
-      reopen: async () => void this.#poller.openDoor(door, { ip, port, mayBePeer }),
-      close: () => this.#poller.closeDoor(door),
+      isUp: () => this.#poller.isListenerOpen(listener),
+      reopen: async () => void this.#poller.openListener(listener, { ip, port, mayBePeer }),
+      close: () => this.#poller.closeListener(listener),
     };
   }
 
@@ -221,11 +224,11 @@ export class NativeNet implements DaemonNet {
       case RECORD.GOSSIP_FAILED:
         this.gossip.ended(a);
         break;
-      case RECORD.DOOR_FAILED:
-        this.#failed(DOOR_NAMES[id as Door], systemError('accept', -a));
+      case RECORD.LISTENER_FAILED:
+        this.#failed(LISTENER_NAMES[id as Listener], systemError('accept', -a));
         break;
       default:
-        assert(false, 'internal', 'a record of no known kind');
+        assert(false, 'internal', 'unknown record kind');
     }
   }
 

@@ -1,4 +1,4 @@
-/** When a poller lets go of what it has shown, on a binding that is made up. */
+/** Tests when the poller releases delivered records, on a fake binding. */
 import { expect, test } from 'vitest';
 import { type Millis, millis } from '../../base/units.ts';
 import type { NodeEvent } from '../../node/contract.ts';
@@ -45,7 +45,7 @@ class TwoWakeUps {
     this.#wake(1);
   }
 
-  /** As a thread does it, whatever has come meanwhile is shown at once, from the beginning. */
+  /** Like the net thread, delivers new records at once, at the start of the table. */
   #release(): number {
     this.#releases++;
     if (this.#releases > 1) {
@@ -62,7 +62,7 @@ class TwoWakeUps {
   }
 }
 
-test('received bytes stand until the turn that they made due, whenever a release was planned', async () => {
+test('received bytes stay valid until their turn, whenever a release was scheduled', async () => {
   const { binding } = new TwoWakeUps();
   const poller = new NativePoller(binding, { silentMs: 1, lingerMs: 1, isThreaded: true });
   const seen = await new Promise<number[]>((resolve) => {

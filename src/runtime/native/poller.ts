@@ -1,16 +1,15 @@
 /**
- * A native poller's tables: rows are read from one pair, orders are written to the other.
+ * A native poller's tables: reads records from one pair and writes orders to the other.
  *
- *   wake-up ─▶ records ─▶ taker … the turn … ─▶ orders ─▶ exchange (a microtask after the turn)
- *                                            └▶ release  (an immediate after the turn's)
+ *   wake-up ─▶ records ─▶ handler … the turn … ─▶ orders ─▶ exchange (a microtask after the turn)
+ *                                               └▶ release  (an immediate after the turn's)
  *
- * 1. One call in a wake-up, one call out a turn; a turn that sends more than the tables hold takes
- *    more.
- * 2. Nobody is told anything from within a call of theirs: what an exchange brings to light is told
- *    once the turn is over.
- * 3. Bytes of records stay where they are until the turn that a wake-up made due has run: turns are
- *    planned by `setImmediate` (turn-loop.ts), and so is the release, after them. One that was planned
- *    before the wake-up would come before its turn: it is planned anew.
+ * 1. One call from the addon per wake-up, and one call into it per turn. A turn that overflows the
+ *    tables makes more.
+ * 2. Callbacks are never reentrant: the records of an exchange are delivered after the turn.
+ * 3. A record's bytes stay valid until the turn for its wake-up has run. `setImmediate` schedules
+ *    the turn (turn-loop.ts) and then the release. A release scheduled before the wake-up would run
+ *    too early, so it is rescheduled.
  */
 import { getSystemErrorName } from 'node:util';
 import { assert } from '../../base/assert.ts';
@@ -18,8 +17,8 @@ import { concatBytes } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import {
   DIALLED_IDS,
-  type Door,
   IN_BYTES,
+  type Listener,
   type NetBinding,
   ORDER,
   ORDERS_MAX,
@@ -33,8 +32,8 @@ import {
   STAT_COUNT,
 } from './net-binding.ts';
 
-/** Told each record: its kind and its three numbers. */
-export type Taker = (kind: number, id: number, a: number, b: number) => void;
+/** Called with each record: its kind and its three numbers. */
+export type RecordHandler = (kind: number, id: number, a: number, b: number) => void;
 
 export interface PollerOptions {
   readonly silentMs: number;
@@ -51,12 +50,12 @@ export class NativePoller {
   readonly #orders = new Float64Array(ORDERS_MAX * ROW_NUMBERS);
   readonly #outBytes = new Uint8Array(OUT_BYTES);
   readonly #stats = new Float64Array(STAT_COUNT);
-  /** Bytes that the kernel has not taken, by connection; those with none are not there. */
+  /** Unsent bytes by connection. A connection with none has no entry. */
   readonly #unsent = new Map<number, number>();
   #handle: PollerHandle | null;
-  #taker: Taker = () => {};
-  /** Records told of, and records looked at for `unsentBytes`. */
-  #told = 0;
+  #handler: RecordHandler = () => {};
+  /** Records delivered, and records scanned for `unsentBytes`. */
+  #delivered = 0;
   #noted = 0;
   #count = 0;
   #orderCount = 0;
@@ -85,28 +84,28 @@ export class NativePoller {
     this.#handle = handle;
   }
 
-  /** From now on connections are accepted, and `taker` is told what happens. */
-  start(taker: Taker): void {
-    this.#taker = taker;
+  /** Starts accepting connections and delivering records to `handler`. */
+  start(handler: RecordHandler): void {
+    this.#handler = handler;
     this.#net.start(this.#open());
   }
 
-  /** Answers the port, or throws. */
-  openDoor(door: Door, at: { ip: string; port: number; mayBePeer: boolean }): number {
-    const port = this.#net.openDoor(this.#open(), door, at.ip, at.port, at.mayBePeer);
+  /** Returns the port, or throws. */
+  openListener(listener: Listener, at: { ip: string; port: number; mayBePeer: boolean }): number {
+    const port = this.#net.openListener(this.#open(), listener, at.ip, at.port, at.mayBePeer);
     if (port < 0) throw systemError('listen', port, at.port);
     return port;
   }
 
-  closeDoor(door: Door): void {
-    if (this.#handle !== null) this.#net.closeDoor(this.#handle, door);
+  closeListener(listener: Listener): void {
+    if (this.#handle !== null) this.#net.closeListener(this.#handle, listener);
   }
 
-  isDoorOpen(door: Door): boolean {
-    return this.#handle !== null && this.#net.isDoorOpen(this.#handle, door);
+  isListenerOpen(listener: Listener): boolean {
+    return this.#handle !== null && this.#net.isListenerOpen(this.#handle, listener);
   }
 
-  /** Answers the port, or throws. */
+  /** Returns the port, or throws. */
   openGossip(ip: string, port: number): number {
     const bound = this.#net.openGossip(this.#open(), ip, port);
     if (bound < 0) throw systemError('bind', bound, port);
@@ -126,7 +125,7 @@ export class NativePoller {
     return this.#handle !== null && this.#net.setTarget(this.#handle, target, ip, port) === 0;
   }
 
-  /** The connection's number, of which LINK_UP or CLOSED will be told; null: the poller has ended. */
+  /** Returns the connection's id, or null after the end. LINK_UP or CLOSED follows. */
   dial(ip: string, port: number): number | null {
     if (this.#handle === null || this.#isEnding) return null;
     const id = DIALLED_IDS + this.#dialled++;
@@ -135,7 +134,7 @@ export class NativePoller {
     return id;
   }
 
-  /** False: its thread is gone; nothing comes and nothing leaves any more. */
+  /** False: the thread has died, and all I/O has stopped. */
   isUp(): boolean {
     return this.#handle === null || this.#net.isUp(this.#handle);
   }
@@ -166,7 +165,7 @@ export class NativePoller {
     return this.#unsent.get(id) ?? 0;
   }
 
-  /** A record's bytes where they stand: good until the turn is over. */
+  /** A view of a record's bytes, valid until the turn ends. */
   bytes(at: number, size: number): Uint8Array {
     return this.#inBytes.subarray(at, at + size);
   }
@@ -186,13 +185,13 @@ export class NativePoller {
   }
 
   /**
-   * Only `taker` is told from now on. `flush`: what was sent still leaves. Resolves when no connection
-   * is left, of which not every end need have been told.
+   * Shuts down, and delivers further records only to `handler`. `flush` sends queued bytes first.
+   * Resolves when no connection is left; some may close without a record.
    */
-  end(flush: boolean, taker: Taker = () => {}): Promise<void> {
+  end(flush: boolean, handler: RecordHandler = () => {}): Promise<void> {
     if (this.#handle === null || this.#isEnding) return this.#ended.promise;
     this.#isEnding = true;
-    this.#taker = taker;
+    this.#handler = handler;
     if (flush) this.#exchange();
     this.#net.shutDown(this.#handle, flush);
     this.#closeIfIdle();
@@ -231,7 +230,7 @@ export class NativePoller {
   #flush(): void {
     this.#isFlushPlanned = false;
     this.#exchange();
-    this.#tell();
+    this.#deliver();
   }
 
   #exchange(): void {
@@ -247,7 +246,7 @@ export class NativePoller {
     this.#note();
     if (this.#plannedRelease !== null) clearImmediate(this.#plannedRelease);
     this.#plannedRelease = null;
-    this.#tell();
+    this.#deliver();
     this.#planRelease();
     if (this.#isEnding) this.#closeIfIdle();
   }
@@ -265,12 +264,12 @@ export class NativePoller {
     }
   }
 
-  #tell(): void {
-    if (this.#told === this.#count) return;
+  #deliver(): void {
+    if (this.#delivered === this.#count) return;
     const records = this.#records;
-    while (this.#told < this.#count) {
-      const row = this.#told++ * ROW_NUMBERS;
-      this.#taker(records[row]!, records[row + 1]!, records[row + 2]!, records[row + 3]!);
+    while (this.#delivered < this.#count) {
+      const row = this.#delivered++ * ROW_NUMBERS;
+      this.#handler(records[row]!, records[row + 1]!, records[row + 2]!, records[row + 3]!);
     }
     this.#planRelease();
   }
@@ -282,13 +281,13 @@ export class NativePoller {
   #release(): void {
     this.#plannedRelease = null;
     if (this.#handle === null) return;
-    // An exchange may have left records that a microtask is about to tell.
-    this.#tell();
+    // An exchange may have left records that a microtask is about to deliver.
+    this.#deliver();
     this.#count = this.#net.release(this.#handle);
-    this.#told = 0;
+    this.#delivered = 0;
     this.#noted = 0;
     this.#note();
-    this.#tell();
+    this.#deliver();
   }
 
   #closeIfIdle(): void {

@@ -18,16 +18,16 @@ import { type Clock, SYSTEM_CLOCK } from '../clock.ts';
 import { Daemon } from '../daemon.ts';
 import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
 import { Journal } from '../journal.ts';
-import { type HttpDoor, type Listeners, openListeners } from '../listeners.ts';
+import { type HttpListener, type Listeners, openListeners } from '../listeners.ts';
 import { DaemonLog } from '../log.ts';
 import { bestImplementation, type Choice } from '../native/choice.ts';
 import type { NativeListeners } from '../native/listeners.ts';
 import type { RaftTraceFile } from '../raft-trace-file.ts';
 
 const HOST = '127.0.0.1';
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
-export interface Member<Opened extends HttpDoor = Listeners> {
+export interface Member<Opened extends HttpListener = Listeners> {
   readonly id: NodeId;
   readonly listeners: Opened;
   readonly directory: DataDirectory;
@@ -38,14 +38,14 @@ export interface Member<Opened extends HttpDoor = Listeners> {
 }
 
 export async function until(isReached: () => boolean | Promise<boolean>): Promise<void> {
-  const giveUpAt = performance.now() + PATIENCE_MS;
+  const giveUpAt = performance.now() + TIMEOUT_MS;
   while (!(await isReached())) {
-    if (performance.now() > giveUpAt) throw new Error('it does not come');
+    if (performance.now() > giveUpAt) throw new Error('timed out waiting for a condition');
     await pause(5);
   }
 }
 
-/** Throws what has gone wrong instead of answering it. */
+/** Returns the value, or throws if it is a failure. */
 export function good<Value extends object>(value: Value | Failure): Value {
   if (isFailure(value)) throw new Error(`${value.code}: ${value.detail}`);
   return value;
@@ -77,11 +77,11 @@ function configOf(id: NodeId, ports: ReadonlyMap<NodeId, number>): NodeConfig {
 
 export interface BootOptions {
   readonly clock?: Clock;
-  /** One a node. */
+  /** One per node. */
   readonly traces?: readonly RaftTraceFile[];
-  /** Unset: what a user gets who asks for nothing. */
+  /** Unset: the default implementation. */
   readonly disk?: Choice;
-  /** Other than the daemon's own. */
+  /** Overrides of the daemon's defaults. */
   readonly knobs?: Partial<NodeConfig>;
 }
 
@@ -131,13 +131,13 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
   return members;
 }
 
-export async function closeCluster(members: readonly Member<HttpDoor>[]): Promise<void> {
+export async function closeCluster(members: readonly Member<HttpListener>[]): Promise<void> {
   for (const { daemon } of members) await daemon.close();
   for (const { directory } of members) directory.release();
 }
 
 /** Whether the cluster is formed, and every node has applied what the one leader has committed. */
-export function isSettled(members: readonly Member<HttpDoor>[]): boolean {
+export function isSettled(members: readonly Member<HttpListener>[]): boolean {
   const rafts = members.map(({ daemon }) => daemon.node.state.groups[0]?.raft);
   const leader = rafts.find((raft) => raft?.role === 'leader');
   if (leader === undefined || !isFormed(leader)) return false;
@@ -146,14 +146,14 @@ export function isSettled(members: readonly Member<HttpDoor>[]): boolean {
   );
 }
 
-/** A reply as a word: OK, a value, or whatever else was said. */
+/** A reply as text: its name and its value. */
 export function wordOf(reader: ReplyReader, row: number): string {
   const names = Object.entries(REPLY).find(([, byte]) => byte === reader.command[row]);
   const name = names?.[0] ?? '?';
   return `${name} ${decodeUtf8(reader.value(row))}`.trim();
 }
 
-/** Sends PUTs, then GETs, for `keys` keys in one go; answers the replies in words. */
+/** Pipelines PUTs, then GETs, for `keys` keys. Returns the replies as text. */
 export function putAndGet(port: number, keys: number): Promise<string[]> {
   const writer = new FrameWriter(0);
   const request = newRequestView();
@@ -169,7 +169,7 @@ export function putAndGet(port: number, keys: number): Promise<string[]> {
   return exchange(port, writer.take(), keys * 2);
 }
 
-/** Sends `bytes` and answers the first `replies` replies in words. */
+/** Sends `bytes` and returns the first `replies` replies as text. */
 export function exchange(port: number, bytes: Uint8Array, replies: number): Promise<string[]> {
   const reader = new ReplyReader();
   const socket = net.connect({ port, host: HOST });

@@ -1,7 +1,4 @@
-/**
- * A strict reader of Prometheus' text format, for tests: what `promtool check metrics` would refuse
- * or frown at.
- */
+/** A strict parser of Prometheus' text format. Reports what `promtool check metrics` would. */
 
 export interface Exposition {
   /** By series, name and labels as written. */

@@ -1,8 +1,7 @@
 /**
  * Free ports for a node: P and P + 2000 over TCP, P + 1000 over UDP.
  *
- * Drawn from below the range from which kernels give outgoing connections their ports: there nobody
- * takes one while a node that was killed is down.
+ * They are below the ephemeral range, so no outgoing connection takes one while a node is down.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';

@@ -1,4 +1,4 @@
-/** A cluster of daemons in a directory of its own, gone when its test or its file is over. */
+/** A cluster of daemons in a temporary directory, removed after its test or test file. */
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest';
 import {
   type BootOptions,

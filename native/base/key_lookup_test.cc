@@ -1,4 +1,4 @@
-#include "base/scout.h"
+#include "base/key_lookup.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -27,7 +27,7 @@ TEST("every range gets its checksum, an empty one too") {
   CHECK_EQUAL(crcs[3], 77U);
 }
 
-TEST("many bytes are checksummed alike, by the pool") {
+TEST("the pool gives the same checksums for large inputs") {
   std::vector<std::uint8_t> bytes(4 << 20);
   for (std::size_t at = 0; at < bytes.size(); at++)
     bytes[at] = static_cast<std::uint8_t>(at * 7 >> 3);
@@ -80,7 +80,7 @@ struct Table {
     return static_cast<double>(reinterpret_cast<std::uintptr_t>(memory));
   }
 
-  // A record of `key` at this unit of a region; its address.
+  // Writes a record for `key` at this unit of a region. Returns its address.
   std::uint32_t put(std::uint32_t region, std::uint32_t unit, const std::string& key,
                     bool has_deadline) {
     std::uint8_t* record = (region == 1 ? first : second).data() + std::size_t{unit} * 16;
@@ -92,7 +92,7 @@ struct Table {
     return region << kUnitShift | unit;
   }
 
-  // Slots as they would stand with so many homes: each key's address, by its hash.
+  // Lays out the slots for this many home slots: each key's address, by its hash.
   void place(std::size_t shard, std::size_t homes, std::vector<std::uint32_t> words) {
     slots = std::move(words);
     const std::size_t count = slots.size() / 2;
@@ -101,7 +101,7 @@ struct Table {
     lengths[shard] = static_cast<double>(count);
   }
 
-  // What is found of so many keys, all the same.
+  // Looks up the same key several times in one batch.
   std::vector<Place> find(const std::string& key, std::size_t count = 1) {
     regions = {0, place_of(first.data()), place_of(second.data())};
     const std::vector<std::uint32_t> from(count, 0);
@@ -126,7 +126,7 @@ struct Table {
 
 }  // namespace
 
-TEST("a key is found behind others of its home, and behind others of its hash") {
+TEST("a key is found after others with the same home slot or hash") {
   const std::string key = "the key";
   const std::uint32_t high = high_of(key);
   for (const bool has_deadline : {false, true}) {
@@ -141,7 +141,7 @@ TEST("a key is found behind others of its home, and behind others of its hash") 
   }
 }
 
-TEST("a key that is not there has a place behind those that are less") {
+TEST("a missing key gets the slot after the smaller hashes") {
   const std::string key = "the key";
   const std::uint32_t high = high_of(key);
   Table table;
@@ -152,7 +152,7 @@ TEST("a key that is not there has a place behind those that are less") {
   CHECK((table.find(key)[0] == Place{1, 0}));
 }
 
-TEST("a search ends with the slots") {
+TEST("a search stops at the last slot") {
   const std::string key = "the key";
   const std::uint32_t high = high_of(key);
   Table table;
@@ -163,7 +163,7 @@ TEST("a search ends with the slots") {
   CHECK((table.find(key)[0] == Place{2, 0}));
 }
 
-TEST("home is a share of the homes that there are") {
+TEST("the home slot scales with the capacity") {
   const std::string key = "the key";
   const std::uint32_t high = high_of(key);
   Table table;
@@ -177,7 +177,7 @@ TEST("home is a share of the homes that there are") {
   CHECK((table.find(key)[0] == Place{static_cast<std::uint32_t>(home), mine}));
 }
 
-TEST("more keys than are looked for together") {
+TEST("a lookup may have more keys than one batch") {
   const std::string key = "the key";
   const std::uint32_t high = high_of(key);
   Table table;

@@ -1,9 +1,8 @@
-// What goes ahead of look-ups, held against plain ways to the same answers: checksums of ranges (of
-// blocks and of values), and keys in tables of the fuzzer's making.
+// Fuzzes the native key lookup, and the checksums of blocks and values, against naive models.
 //
-// Input: one byte of choice (homes, and how records are shaped), then keys, each behind a byte that
-// says how long it is (0 to 15) and what becomes of it: stored, only asked for, or stored behind a
-// record that has the upper half of its hash and another key.
+// Input: one option byte (home slots, record shape), then keys. A byte before each key gives its
+// length (0 to 15) and its use: stored, only looked up, or stored after another key with the same
+// upper hash half.
 #include <algorithm>
 #include <array>
 #include <cstddef>
@@ -13,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "base/scout.h"
+#include "base/key_lookup.h"
 #include "base/wyhash.h"
 
 namespace {
@@ -27,8 +26,8 @@ constexpr std::size_t kUnitBytes = 16;
 constexpr std::uint8_t kStored = 0x10;
 constexpr std::uint8_t kShadowed = 0x20;
 
-void must(bool claim) {
-  if (!claim) std::abort();
+void must(bool condition) {
+  if (!condition) std::abort();
 }
 
 std::uint32_t plain_crc(const std::uint8_t* from, const std::uint8_t* to) {
@@ -45,7 +44,7 @@ struct Slot {
   std::uint32_t address;
 };
 
-// One region, and shards whose slots lie in the order of their hashes, each at its home or behind.
+// One region, and shards whose slots are sorted by hash, each at or after its home slot.
 class Table {
  public:
   Table(std::uint8_t choice, const std::map<std::string, std::uint8_t>& keys)
@@ -59,7 +58,7 @@ class Table {
       addresses_[key] = put(key);
       shard.push_back({hash, addresses_[key]});
     }
-    // Exactly as long as it must be, so that reading past the last record is found.
+    // Exact size, so that ASan detects a read past the last record.
     region_.shrink_to_fit();
     for (std::size_t at = 0; at < kShards; at++) place(at, shards[at]);
     region_places_[1] = place_of(region_.data());
@@ -131,8 +130,7 @@ class Table {
   std::array<double, 2> region_places_{};
 };
 
-// Where a key that is not there would be put in: behind all that are less, before all that are
-// more.
+// A missing key's insertion slot is after all smaller hashes and before all larger ones.
 void check_place(const std::vector<std::uint32_t>& slots, std::uint32_t high, std::uint32_t slot) {
   bool is_hash_there = false;
   for (std::size_t at = 0; at < slots.size(); at += 2) {
@@ -164,7 +162,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
                  bytes[at]);
     at = end;
   }
-  // Addresses of one region: so many records fit.
+  // This many records fit in one region.
   if (keys.size() > 600) return 0;
   const std::size_t count = from.size();
 

@@ -1,4 +1,4 @@
-#include "base/scout.h"
+#include "base/key_lookup.h"
 
 #include <algorithm>
 #include <array>
@@ -12,7 +12,7 @@
 namespace apex::base {
 namespace {
 
-// Below this nobody can be woken in time to be of use.
+// Below this size, pool threads wake too late to help.
 constexpr std::uint64_t kSharedBytes = 512 * 1024;
 
 std::uint64_t total_bytes(const Ranges& ranges) {
@@ -21,9 +21,9 @@ std::uint64_t total_bytes(const Ranges& ranges) {
   return bytes;
 }
 
-// As many as the cache and a processor's outstanding loads have a use for.
-constexpr std::size_t kTogether = 64;
-// A slot and those behind it; a small record's head, key and value.
+// Keys per batch: as many as the cache and the CPU's outstanding loads can use.
+constexpr std::size_t kBatchKeys = 64;
+// Bytes to prefetch: a slot and the next ones; a small record's header, key and value.
 constexpr std::size_t kNearSlotBytes = 64;
 constexpr std::size_t kNearRecordBytes = 192;
 
@@ -34,11 +34,11 @@ constexpr std::uint32_t kDeadlineBytes = 12;
 constexpr std::uint32_t kHasDeadline = 1U << 30;
 constexpr std::uint32_t kKeyBit16 = 1U << 29;
 
-void draw(const void* place, std::size_t bytes) {
+void prefetch(const void* place, std::size_t bytes) {
   const auto start = reinterpret_cast<std::uintptr_t>(place);
   const std::uintptr_t first = start / kCacheLineBytes * kCacheLineBytes;
   for (std::uintptr_t line = first; line < start + bytes; line += kCacheLineBytes) {
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): nothing is read there; a place beyond is no fault.
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): a prefetch never faults, even out of bounds.
     __builtin_prefetch(reinterpret_cast<const void*>(line));
   }
 }
@@ -65,7 +65,7 @@ bool has_key(const std::uint8_t* record, const std::uint8_t* key, std::uint32_t 
   return std::memcmp(record + head, key, bytes) == 0;
 }
 
-// Slots from the one that a look-up has come to, up to the last.
+// A lookup's position among the slots of a shard.
 struct Walk {
   const std::uint32_t* first;
   const std::uint32_t* at;
@@ -76,8 +76,8 @@ struct Walk {
   std::uint32_t slot() const { return static_cast<std::uint32_t>((at - first) / 2); }
 };
 
-// The slot at which a key of this hash is at home. In floating point, as JavaScript does it
-// (src/core/store/shard.ts): beyond 2^21 slots the product is rounded.
+// Starts at the hash's home slot. Uses floating point to match src/core/store/shard.ts, where the
+// product is rounded beyond 2^21 slots.
 Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   const std::size_t shard = high >> 26;
   const double share = static_cast<double>(high << 6) * shards.capacities[shard];
@@ -87,22 +87,22 @@ Walk begin_at_home(const Shards& shards, std::uint32_t high) {
   return {slots, slots + 2 * home, slots + 2 * count, high};
 }
 
-// Each pass begins what the next one waits for: slots, then records.
+// Each pass prefetches what the next one reads: slots, then records.
 void find_some(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
                const Found& found) {
-  std::array<Walk, kTogether> walks;
+  std::array<Walk, kBatchKeys> walks;
   for (std::size_t at = 0; at < keys.count; at++) {
     const std::uint32_t from = keys.from[at];
     const std::uint64_t hash = wyhash(keys.bytes + from, keys.to[at] - from, seed);
     found.high[at] = static_cast<std::uint32_t>(hash >> 32);
     found.low[at] = static_cast<std::uint32_t>(hash);
     walks[at] = begin_at_home(shards, found.high[at]);
-    draw(walks[at].at, kNearSlotBytes);
+    prefetch(walks[at].at, kNearSlotBytes);
   }
   for (std::size_t at = 0; at < keys.count; at++) {
     Walk& walk = walks[at];
     while (walk.at < walk.end && walk.at[1] != 0 && walk.at[0] < walk.high) walk.at += 2;
-    if (walk.is_at_hash()) draw(record_at(regions, walk.at[1]), kNearRecordBytes);
+    if (walk.is_at_hash()) prefetch(record_at(regions, walk.at[1]), kNearRecordBytes);
   }
   for (std::size_t at = 0; at < keys.count; at++) {
     Walk& walk = walks[at];
@@ -137,8 +137,8 @@ void checksum(const Ranges& ranges, std::uint32_t* crcs) {
 
 void find_keys(const Ranges& keys, std::uint64_t seed, const Shards& shards, const Regions& regions,
                const Found& found) {
-  for (std::size_t first = 0; first < keys.count; first += kTogether) {
-    const std::size_t count = std::min(kTogether, keys.count - first);
+  for (std::size_t first = 0; first < keys.count; first += kBatchKeys) {
+    const std::size_t count = std::min(kBatchKeys, keys.count - first);
     find_some(
         {keys.bytes, count, keys.from + first, keys.to + first}, seed, shards, regions,
         {found.high + first, found.low + first, found.slots + first, found.addresses + first});

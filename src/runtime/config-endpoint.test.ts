@@ -1,4 +1,4 @@
-/** The settings over HTTP: read anywhere, changed at the leader, and by no web page. */
+/** Settings over HTTP: any node serves them, the leader changes them, web pages cannot. */
 import { request as httpRequest } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { type Member, until } from './testing/cluster.ts';
@@ -46,7 +46,7 @@ const leaderOf = (members: readonly Member[]): Member =>
 const leader = (): Member => leaderOf(stage.members);
 const follower = (): Member => stage.members.find((member) => roleOf(member) === 'follower')!;
 
-test('a change at the leader is in force everywhere, and answered as it is', async () => {
+test('a change at the leader applies everywhere and returns the new settings', async () => {
   const body = JSON.stringify({ quota: 5_000_000, durability: 'strict' });
   const changed = await ask(leader(), 'POST', { headers: OURS, body });
   expect(changed).toMatchObject({ status: 200, body: { quota: 5_000_000, durability: 'strict' } });
@@ -54,7 +54,7 @@ test('a change at the leader is in force everywhere, and answered as it is', asy
   expect((await ask(follower(), 'GET')).body.durability).toBe('strict');
 });
 
-test('a follower says who leads', async () => {
+test('a follower names the leader', async () => {
   const body = JSON.stringify({ quota: 6_000_000 });
   const answer = await ask(follower(), 'POST', { headers: OURS, body });
   expect(answer).toMatchObject({ status: 503, body: { code: 'UNAVAILABLE', leader: leader().id } });
@@ -69,7 +69,7 @@ test.each([
   ['{}'],
   ['quota=1'],
   [`{"quota":1,"${'x'.repeat(5000)}":1}`],
-])('%.30s is no change', async (body) => {
+])('%.30s is rejected', async (body) => {
   const answer = await ask(leader(), 'POST', { headers: OURS, body });
   expect(answer).toMatchObject({ status: 400, body: { code: 'BAD_SETTING' } });
 });
@@ -77,17 +77,17 @@ test.each([
 test.each([
   ['without our header', {}],
   ['from a page', { ...OURS, origin: 'http://127.0.0.1' }],
-  ["for somebody else's name", { ...OURS, host: 'evil.example:9001' }],
+  ['for a foreign host name', { ...OURS, host: 'evil.example:9001' }],
 ])('a change %s is forbidden', async (_, headers) => {
   const answer = await ask(leader(), 'POST', { headers, body: '{"quota":1}' });
   expect(answer).toMatchObject({ status: 403, body: { code: 'HTTP_FORBIDDEN' } });
 });
 
-describe('a leader that nobody answers', () => {
+describe('an isolated leader', () => {
   const alone = stageOfTest();
 
-  test('cannot say that a change is in force, though the settings are as wanted', async () => {
-    // Long enough to lead for a while without a word from the others, and to answer before that ends.
+  test('does not confirm a change, even if the settings already match', async () => {
+    // Long enough for the isolated leader to reply before it steps down.
     const knobs = { electionTimeoutMs: 5_000, requestTimeoutMs: 100 };
     await alone.boot(3, { knobs });
     await alone.settle();

@@ -1,15 +1,15 @@
 /**
- * /api/v1/config: the cluster's settings, and the one thing that HTTP may change.
+ * /api/v1/config: the cluster's settings, the only thing that HTTP may change.
  *
- * 1. GET answers the settings in force here.
+ * 1. GET returns the settings in force on this node.
  * 2. POST {"quota": bytes, "durability": "…"}, either or both, proposes a change at the leader and
- *    answers when it is in force there: 400 BAD_SETTING, 503 where this node does not lead (the
- *    leader's id is in the answer), 504 UNCERTAIN when it was proposed and did not come in time.
- *    That the settings are as wanted proves nothing: a change that was asked for before may be in the
- *    log still. What was proposed must be applied in the term in which it was.
- * 3. No web page may do that: a POST must carry our own header, which no form can, no Origin, and a
- *    Host that is an address, localhost or a name of the cluster, so that no name of somebody else's
- *    leads here (DNS rebinding).
+ *    replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
+ *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
+ *    settings prove nothing, because an earlier change may still be in the log. So the proposal
+ *    must be applied in the term in which it was made.
+ * 3. Web pages must not change settings. A POST needs our own header, which a form cannot send, and
+ *    no Origin. Its Host must be an address, localhost or a name of the cluster, which prevents DNS
+ *    rebinding.
  */
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
@@ -38,7 +38,7 @@ export const CONFIG_HEADER = 'x-apex-kv';
 const BODY_BYTES_MAX = 4096;
 const LOOK_EVERY_MS = 10;
 
-export interface ConfigDoor {
+export interface ConfigEndpoint {
   readonly node: NodeState;
   readonly ask: (request: AdminRequest) => void;
 }
@@ -49,25 +49,25 @@ export interface ConfigAnswer {
 }
 
 export async function answerConfig(
-  door: ConfigDoor,
+  endpoint: ConfigEndpoint,
   request: IncomingMessage,
 ): Promise<ConfigAnswer> {
-  if (request.method !== 'POST') return inForce(door.node);
-  if (!isAllowed(door.node, request)) {
+  if (request.method !== 'POST') return inForce(endpoint.node);
+  if (!isAllowed(endpoint.node, request)) {
     return refusal(403, 'HTTP_FORBIDDEN', 'this request might come from a web page');
   }
   const changes = readChanges(await bodyOf(request));
   if ('code' in changes) return refusal(400, changes.code, changes.detail);
-  return change(door, changes);
+  return change(endpoint, changes);
 }
 
 function inForce(node: NodeState): ConfigAnswer {
   const settings = node.groups[0]?.store.settings ?? null;
   if (settings === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
-  return { status: 200, body: wordsOf(settings) };
+  return { status: 200, body: settingsJson(settings) };
 }
 
-const wordsOf = ({ quotaBytes, durability, groupCount, ...rest }: Settings): object => ({
+const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings): object => ({
   quota: quotaBytes,
   durability,
   groups: groupCount,
@@ -125,11 +125,14 @@ function changeOf(name: string, value: unknown): SettingChange | null {
   return name === 'durability' && place >= 0 ? { name, value: place } : null;
 }
 
-async function change(door: ConfigDoor, changes: readonly SettingChange[]): Promise<ConfigAnswer> {
-  const { node, ask } = door;
+async function change(
+  endpoint: ConfigEndpoint,
+  changes: readonly SettingChange[],
+): Promise<ConfigAnswer> {
+  const { node, ask } = endpoint;
   const group = node.groups[0];
   const settings = group?.store.settings ?? null;
-  if (group === undefined || settings === null || !isLeading(group)) return elsewhere(group);
+  if (group === undefined || settings === null || !isLeading(group)) return notLeader(group);
   if (!isFormed(group.raft)) {
     const { code, detail } = unformedFailure(group);
     return refusal(503, code, detail);
@@ -146,7 +149,7 @@ async function change(door: ConfigDoor, changes: readonly SettingChange[]): Prom
   await afterTurn();
   const through = lastIndex(raft.log);
   if (through === before && isLeadingIn(group, term)) {
-    return refusal(503, 'UNAVAILABLE', 'the leader takes no changes now');
+    return refusal(503, 'UNAVAILABLE', 'the leader accepts no changes right now');
   }
   const giveUpAt = performance.now() + node.config.requestTimeoutMs;
   while (isLeadingIn(group, term) && performance.now() <= giveUpAt) {
@@ -159,13 +162,13 @@ async function change(door: ConfigDoor, changes: readonly SettingChange[]): Prom
 const isLeadingIn = (group: Group, term: Term): boolean =>
   isLeading(group) && group.raft.currentTerm === term;
 
-function elsewhere(group: Group | undefined): ConfigAnswer {
+function notLeader(group: Group | undefined): ConfigAnswer {
   const leader = group === undefined || group.raft.leader === NOBODY ? null : group.raft.leader;
-  const detail = leader === null ? 'nobody leads' : `node ${leader} leads`;
+  const detail = leader === null ? 'there is no leader' : `node ${leader} leads`;
   return { status: 503, body: { code: 'UNAVAILABLE', detail, leader } };
 }
 
-/** A durability is in force when it holds for all that was acknowledged, too. */
+/** A durability mode is in force once it also covers all acknowledged writes. */
 function isInForce({ raft, store }: Group, changes: readonly SettingChange[]): boolean {
   const { settings } = store;
   if (settings === null || raft.durability !== settings.durability || !isCommitHeld(raft)) {

@@ -1,4 +1,4 @@
-// What each part of the addon puts into its exports.
+// Each binding registers its functions in the addon's exports.
 #pragma once
 
 #include <node_api.h>

@@ -8,12 +8,13 @@
  * 2. Only after a value that did find room: each time somebody gets his answer, so it comes to an end.
  * 3. Whoever has not taken what a leader would answer in one turn is refused, as there.
  */
+
 import { newCommandView, readCommand } from '../core/command.ts';
 import { isRead } from '../core/types.ts';
-import type { Rows } from './batch.ts';
-import type { Outstanding } from './forward-stream.ts';
-import type { Routed } from './gather.ts';
+import type { Routed, Rows } from './batch.ts';
+import type { Outstanding } from './forwarding.ts';
 import type { Group } from './group.ts';
+import type { Requester } from './owners.ts';
 import { park } from './park.ts';
 import type { NodeState } from './state.ts';
 
@@ -39,26 +40,27 @@ export function askAgain(
   if (later.length < nextSequence - 1 - batch.sequence) return;
   const reads: Asked[] = [];
   /** By connection: the first of `reads` that is asked again. */
-  const first = new Map<number, number>();
+  const first = new Map<Requester, number>();
   for (const asked of requestsOf([batch, ...later])) {
-    const { owner, operation } = asked.request;
+    const { requester, operation } = asked.request;
     if (!isRead(operation)) {
-      first.delete(owner);
+      first.delete(requester);
       continue;
     }
     const isRefused = asked.rows === batch.requests.rows && refused.has(asked.row);
-    if (isRefused && !first.has(owner) && isReading(node, owner)) first.set(owner, reads.length);
-    if (first.has(owner)) reads.push(asked);
+    if (isRefused && !first.has(requester) && isReading(node, requester))
+      first.set(requester, reads.length);
+    if (first.has(requester)) reads.push(asked);
   }
   for (const [at, { rows, row, request }] of reads.entries()) {
-    if (at < (first.get(request.owner) ?? reads.length)) continue;
+    if (at < (first.get(request.requester) ?? reads.length)) continue;
     rows.slot[row] = ASKED_AGAIN;
     park(node, group, request);
   }
 }
 
-function isReading({ connections, config }: NodeState, owner: number): boolean {
-  const connection = connections.find(owner);
+function isReading({ connections, config }: NodeState, requester: Requester): boolean {
+  const connection = connections.find(requester.id);
   return connection !== null && connection.unsent < config.turnValueBytesMax;
 }
 
@@ -71,10 +73,10 @@ function* requestsOf(batches: readonly Outstanding[]): Generator<Asked> {
     let at = 0;
     for (let row = 0; row < rows.count && readCommand(source, at, source.length, command); row++) {
       const { size: bytes, operation } = command;
-      const owner = rows.owner[row]!;
+      const requester = rows.requester[row]!;
       const slot = rows.slot[row]!;
       if (slot !== ASKED_AGAIN) {
-        yield { rows, row, request: { owner, slot, operation, source, at, bytes } };
+        yield { rows, row, request: { requester, slot, operation, source, at, bytes } };
       }
       at += bytes;
     }

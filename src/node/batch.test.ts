@@ -3,7 +3,10 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../core/entry.ts';
 import { ReadGather, WriteGather } from './batch.ts';
+import type { Requester } from './owners.ts';
 
+const WRITER = { kind: 'client', id: 1 } as Requester;
+const READER = { kind: 'client', id: 2 } as Requester;
 const SOURCES = [0, 1, 2].map((at) => Uint8Array.from({ length: 4096 }, (_, n) => n * 7 + at));
 const anyPiece = fc.record({
   source: fc.nat(2),
@@ -35,9 +38,9 @@ describe('a gather', () => {
           for (let batch = 0; batch < 4; batch++) {
             pieces.forEach(({ bytes, at, size }, row) => {
               writes.append(bytes, at, size);
-              writes.rows.push(1, row);
+              writes.rows.push(WRITER, row);
               reads.append(bytes, at, size, row);
-              reads.rows.push(2, row);
+              reads.rows.push(READER, row);
             });
             const whole = pieces.flatMap(({ bytes, at, size }) => [
               ...bytes.subarray(at, at + size),
@@ -47,7 +50,7 @@ describe('a gather', () => {
             expect([...write.bytes.subarray(ENTRY_HEADER_BYTES)]).toEqual(whole);
             expect(write.rows.count).toBe(pieces.length);
             const { batch: read, rows } = reads.take();
-            expect([rows.count, rows.owner[0]]).toEqual([pieces.length, 2]);
+            expect([rows.count, rows.requester[0]]).toEqual([pieces.length, READER]);
             expect([...read.bytes.subarray(0, read.used)]).toEqual(whole);
             expect([...read.ordinals.subarray(0, read.count)]).toEqual(pieces.map((_, row) => row));
             expect(writes.bodyBytes).toBe(0);
@@ -66,7 +69,7 @@ describe('a gather', () => {
     const source = Uint8Array.of(1, 2, 3, 4);
     const reads = new ReadGather();
     reads.append(source, 0, 4, 0);
-    reads.rows.push(1, 0);
+    reads.rows.push(READER, 0);
     const { batch } = reads.take();
     source.fill(9);
     expect([...batch.bytes]).toEqual([1, 2, 3, 4]);

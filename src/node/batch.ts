@@ -1,28 +1,40 @@
 /**
  * One group's commands of one turn, gathered as the body of the entry they become, and its reads.
  *
- * 1. Each row remembers who asked: `owner` is a connection's number, or -1 - n for stream n of
- *    another node's forwarded requests; `slot` is the request's number with that owner.
+ * 1. Each row remembers who asked: `requester` is a connection's number, or -1 - n for stream n of
+ *    another node's forwarded requests; `slot` is the request's number with that requester.
  * 2. Commands that stand behind each other where they come from are copied at once, when something
  *    else follows: a turn of one kind of request is one copy. Until `take` their bytes must stand.
  * 3. Who has answered what was taken may give it back: the next but one is gathered in its memory.
  */
+
 import { ENTRY_HEADER_BYTES } from '../core/entry.ts';
 import type { ReadBatch } from '../core/store/state.ts';
+import type { Requester } from './owners.ts';
 
 const BYTES_FIRST = 16 * 1024;
 /** An array of 32 bytes: a longer one costs a small turn more than all that it does with it. */
 const ORDINALS_FIRST = 8;
 const NONE = new Uint8Array(0);
 
+/** Filled in anew for the next request: nobody keeps it. */
+export interface Routed {
+  requester: Requester;
+  slot: number;
+  operation: number;
+  source: Uint8Array;
+  at: number;
+  bytes: number;
+}
+
 /** No typed arrays: what comes out of one of doubles is none of the engine's small integers any more. */
 export class Rows {
   count = 0;
-  readonly owner: number[] = [];
+  readonly requester: Requester[] = [];
   readonly slot: number[] = [];
 
-  push(owner: number, slot: number): void {
-    this.owner[this.count] = owner;
+  push(requester: Requester, slot: number): void {
+    this.requester[this.count] = requester;
     this.slot[this.count] = slot;
     this.count++;
   }

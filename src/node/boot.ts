@@ -12,7 +12,7 @@ import { formation } from '../core/formation/step.ts';
 import type { Identity } from '../core/identity/state.ts';
 import { defaultWalConfig, type WalRecovery } from '../core/wal/state.ts';
 import { wal } from '../core/wal/step.ts';
-import { isUnwritten, noteSeat } from './forming.ts';
+import { isUnwritten } from './forming.ts';
 import { startGossip } from './gossip.ts';
 import { addGroup, newStore, openFiles } from './groups.ts';
 import { beginMending } from './mending.ts';
@@ -21,6 +21,7 @@ import { stepWal } from './persist.ts';
 import { beginRebuild } from './rebuild.ts';
 import { obeySettings } from './settings.ts';
 import { advance, type NodeState } from './state.ts';
+import { noteSeat } from './update.ts';
 
 /** The next steps of booting, as far as the disk's answers allow. */
 export function continueBoot(node: NodeState): void {

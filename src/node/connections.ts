@@ -21,28 +21,94 @@ import {
   ZERO_INDEX,
 } from '../base/units.ts';
 import { ProtocolOut } from '../core/protocol/requests.ts';
+import type { ProtocolState } from '../core/protocol/state.ts';
+import { protocol } from '../core/protocol/step.ts';
 import { commandRow, FEATURE } from '../core/protocol/wire.ts';
 import type { WireFailure } from '../core/protocol/writer.ts';
 import type { ResultLane } from '../core/results.ts';
 import { isRead } from '../core/types.ts';
 import type { ConnectionId, NetPort } from '../ports/net.ts';
 import type { ConnectionLimits } from './config.ts';
-import {
-  type Connection,
-  isFinished,
-  newConnection,
-  noteReplies,
-  unsentLimit,
-} from './connection-state.ts';
 import type { Latencies } from './latencies.ts';
+import type { Requester } from './owners.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
-import { SLOT } from './slots.ts';
-
-export type { Connection };
+import { SLOT, Slots } from './slots.ts';
 
 /** Who has its answers and asks nothing for so long is let go when the node stops. */
 const QUIET_MS = 100;
+
+/** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
+const COUNT_DELAY_MS = 100;
+const LARGE_REPLIES_BYTES = 64 * 1024;
+
+export interface Connection {
+  readonly id: ConnectionId;
+  readonly requester: Requester;
+  readonly protocol: ProtocolState;
+  readonly slots: Slots;
+  isPaused: boolean;
+  /** Not read for a while, whatever the limits say: it writes, and the log is long. */
+  isSlowed: boolean;
+  isClosing: boolean;
+  /** The client sends no more, and may still read. */
+  isHalfClosed: boolean;
+  /** From this time on, the port's count of unsent bytes includes the last large replies. */
+  countedAt: number;
+  isDirty: boolean;
+  /** When something last came from the client, or was answered. */
+  activeAt: Millis;
+  /** Since when the client has owed us reading; 0 while it does not. */
+  stuckSince: number;
+  /** The newest entry of each group that a request of this connection is executed with, by group. */
+  readonly lastEntries: LogIndex[];
+  /** The newest of them with a write of it. */
+  readonly lastWrites: LogIndex[];
+  unsentBefore: number;
+  /** What was owed to it when it was last looked at: answers that it has not taken, or that wait for earlier ones. */
+  unsent: number;
+}
+
+function newConnection(requester: Requester, now: Millis): Connection {
+  const { id } = requester;
+  return {
+    id,
+    requester,
+    protocol: protocol.init({ connection: id, mode: 'unknown' }),
+    slots: new Slots(),
+    isPaused: false,
+    isSlowed: false,
+    isClosing: false,
+    isHalfClosed: false,
+    countedAt: 0,
+    isDirty: false,
+    activeAt: now,
+    stuckSince: 0,
+    lastEntries: [],
+    lastWrites: [],
+    unsentBefore: 0,
+    unsent: 0,
+  };
+}
+
+function noteReplies(connection: Connection, bytes: number, now: Millis): void {
+  connection.activeAt = now;
+  if (bytes >= LARGE_REPLIES_BYTES) connection.countedAt = now + COUNT_DELAY_MS;
+}
+
+/**
+ * Whether a half-closed client has taken all its replies. Closing earlier would cut off a slow but
+ * steady reader, since a port flushes a closed connection for a few seconds only.
+ */
+function isFinished(connection: Connection, now: Millis): boolean {
+  const { isHalfClosed, slots, unsent, countedAt } = connection;
+  return isHalfClosed && slots.pending === 0 && unsent === 0 && now >= countedAt;
+}
+
+/** With this many bytes unsent, a client must make progress or be closed. */
+export function unsentLimit({ isHalfClosed }: Connection, limits: ConnectionLimits): number {
+  return isHalfClosed ? 1 : limits.unsentBytesMax;
+}
 
 export class Connections {
   readonly out = new ProtocolOut();
@@ -132,7 +198,7 @@ export class Connections {
       this.#net.close(id, true);
       return;
     }
-    this.#rows.set(id, newConnection(id, now));
+    this.#rows.set(id, newConnection(new ClientRequester(this, id), now));
   }
 
   /** Bytes of a connection; its requests are rows of `out.requests` afterwards. */
@@ -172,29 +238,11 @@ export class Connections {
     return this.#dirty.length > 0;
   }
 
-  /** Whether the request still waits for its answer. */
-  isOpen(id: ConnectionId, slot: number): boolean {
-    return this.find(id)?.slots.isOpen(slot) ?? false;
-  }
-
   /** The request is on its way: losing it leaves its outcome unknown. */
   markSent(id: ConnectionId, slot: number): void {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(slot)) return;
     connection.slots.isSent[connection.slots.at(slot)] = 1;
-  }
-
-  /** A request of the connection is executed with the group's entry at `index`. */
-  noteEntry(id: ConnectionId, group: GroupId, index: LogIndex): void {
-    const connection = this.find(id);
-    if (connection === null) return;
-    while (connection.lastEntries.length <= group) connection.lastEntries.push(ZERO_INDEX);
-    connection.lastEntries[group] = index;
-  }
-
-  /** What the connection's reads of the group must see. */
-  lastEntry(id: ConnectionId, group: GroupId): LogIndex {
-    return this.find(id)?.lastEntries[group] ?? ZERO_INDEX;
   }
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
@@ -377,5 +425,48 @@ export class Connections {
       this.slowReadersClosed++;
       this.#cutOff(connection.id);
     }
+  }
+}
+
+class ClientRequester implements Requester {
+  readonly kind = 'client';
+  readonly id: ConnectionId;
+  readonly #connections: Connections;
+
+  constructor(connections: Connections, id: ConnectionId) {
+    this.id = id;
+    this.#connections = connections;
+  }
+
+  isOpen(slot: number): boolean {
+    return this.#connections.find(this.id)?.slots.isOpen(slot) ?? false;
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    this.#connections.complete(this.id, slot, lane, row);
+  }
+
+  refuse(slot: number, code: ErrorCode): void {
+    this.#connections.refuse(this.id, slot, { code, detail: null });
+  }
+
+  endUnknown(slot: number): void {
+    this.#connections.endUnknown(this.id, slot);
+  }
+
+  noteEntry(group: GroupId, index: LogIndex): void {
+    const connection = this.#connections.find(this.id);
+    if (connection === null) return;
+    while (connection.lastEntries.length <= group) connection.lastEntries.push(ZERO_INDEX);
+    connection.lastEntries[group] = index;
+  }
+
+  noteWrite(group: GroupId, index: LogIndex): void {
+    const connection = this.#connections.find(this.id);
+    if (connection !== null) connection.lastWrites[group] = index;
+  }
+
+  lastEntry(group: GroupId): LogIndex {
+    return this.#connections.find(this.id)?.lastEntries[group] ?? ZERO_INDEX;
   }
 }

@@ -5,8 +5,12 @@
  * latest when `deadline` has come. Everything that enters a node passes `input` or `turn`, so a
  * recording of both replays the node.
  */
+
 import type { GroupId, Millis, NodeId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
+import type { RaftEvent } from '../core/raft/event.ts';
+import type { RaftOut } from '../core/raft/out.ts';
+import type { RaftState } from '../core/raft/state.ts';
 import type { Member } from '../core/types.ts';
 import type { DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
@@ -52,4 +56,10 @@ export interface NodeDriver {
    */
   turn(now: Millis, wall: number, micros?: number): void;
   deadline(): Millis;
+}
+
+/** Watches a node's Raft machines, for example to write a trace. It sees each machine at its start and after every step. It must not change or keep its arguments. */
+export interface StepObserver {
+  began(raft: RaftState): void;
+  stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void;
 }

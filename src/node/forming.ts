@@ -10,7 +10,7 @@ import { ENTRY_HEADER_BYTES } from '../core/entry.ts';
 import { encodeStatus, STATUS_TYPE } from '../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../core/formation/state.ts';
 import { formation } from '../core/formation/step.ts';
-import { allMembers, includesMember } from '../core/members.ts';
+import { allMembers } from '../core/members.ts';
 import { CHANNEL } from '../core/protocol/peer-frame.ts';
 import { lastIndex } from '../core/raft/log.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
@@ -19,11 +19,10 @@ import type { Configuration, Member, Settings } from '../core/types.ts';
 import { hasFlush } from '../core/wal/state.ts';
 import { stepRaft } from './drain.ts';
 import { startGossip } from './gossip.ts';
-import { type Group, isLeading } from './group.ts';
 import { ensureGroup } from './groups.ts';
 import { stepIdentity } from './identify.ts';
 import { ANY_STORE } from './peers.ts';
-import { noteSeekers, SILENT_TIMEOUTS } from './replacement.ts';
+import { noteSeekers } from './replacement.ts';
 import type { NodeState } from './state.ts';
 
 export function stepFormation(node: NodeState, event: FormationEvent): void {
@@ -116,25 +115,4 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
     bytes.set(body, ENTRY_HEADER_BYTES);
     stepRaft(node, group, { kind: 'form', configuration, bytes });
   }
-}
-
-/** Whether every group's configuration, as far as we know them, names our store. Once a sweep. */
-export function noteSeat(node: NodeState): void {
-  const isSeated = hasSeats(node);
-  if (isSeated === node.formation!.isSeeking) stepFormation(node, { kind: 'seat', isSeated });
-}
-
-function hasSeats(node: NodeState): boolean {
-  const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings ?? null;
-  if (settings === null || node.groups.length < settings.groupCount) return false;
-  return node.groups.every((group) => isHeeded(node, group) && isNamed(node, group));
-}
-
-const isNamed = (node: NodeState, { raft }: Group): boolean =>
-  includesMember(allMembers(currentConfiguration(raft)), node.self!);
-
-/** What our log says of our seat may have been cut off, or changed since, where no leader tells us. */
-function isHeeded({ now, config }: NodeState, group: Group): boolean {
-  const silence = now - group.raft.lastLeaderContact;
-  return isLeading(group) || silence < SILENT_TIMEOUTS * config.electionTimeoutMs;
 }

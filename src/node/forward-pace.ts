@@ -14,7 +14,7 @@ import {
   PAUSE_NONCE,
 } from '../core/forward/codec.ts';
 import { CHANNEL } from '../core/protocol/peer-frame.ts';
-import type { ForwardStream } from './forward-stream.ts';
+import type { ForwardStream } from './forwarding.ts';
 import type { NodeState } from './state.ts';
 
 const PAUSE_ELECTION_TIMEOUTS = 2;

@@ -12,9 +12,10 @@
  *    is full, later batches wait here and clients that write are not read (forward-pace.ts).
  * 5. Bounded: batches and bytes without an answer; beyond that requests are refused.
  */
+
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
 import { decodeUtf8 } from '../base/text.ts';
-import { NOBODY } from '../base/units.ts';
+import { type Millis, NOBODY, type Term } from '../base/units.ts';
 import {
   encodeRequestHead,
   FORWARD_TYPE,
@@ -32,41 +33,103 @@ import { sameMember } from '../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../core/types.ts';
 import { ASKED_AGAIN, askAgain } from './ask-again.ts';
-import type { ReadRows } from './batch.ts';
+import { ReadGather, type ReadRows, type Routed } from './batch.ts';
 import { receivePause } from './forward-pace.ts';
-import {
-  type ForwardStream,
-  newStream,
-  type Outstanding,
-  outlastsSilence,
-  windowOf,
-} from './forward-stream.ts';
-import type { Routed } from './gather.ts';
 import type { Group } from './group.ts';
-import { endUnknown, markForwarded, refuseOne } from './owners.ts';
+import { endUnknown, markSent, refuseOne } from './owners.ts';
 import { receiveLeaderAddress } from './redirect-address.ts';
 import { receiveRequest } from './served.ts';
 import { findGroup, type NodeState } from './state.ts';
 
 const ASK_HEARTBEATS = 2;
 
+/** From this fraction of the window on, the bytes in flight count as large. */
+const LARGE_PER_WINDOW = 16;
+
+export interface Outstanding {
+  readonly sequence: number;
+  readonly since: Millis;
+  sentAt: Millis;
+  /** The last question that was asked before it was sent. */
+  question: number;
+  readonly requests: ReadRows;
+}
+
+export interface ForwardStream {
+  /** Tells the leader this stream from others of ours, whatever became of them. */
+  readonly nonce: number;
+  readonly leader: Member;
+  readonly term: Term;
+  nextSequence: number;
+  /** The last batch that was sent. Later ones wait for room in the window. */
+  sentSequence: number;
+  /** How often the leader was asked how far it is, and when it last was. */
+  questions: number;
+  askedAt: Millis;
+  outstanding: Outstanding[];
+  gathered: ReadGather;
+  gatheredBytes: number;
+  /** Of all requests that have no answer yet. */
+  waitingBytes: number;
+  /** The part of `waitingBytes` that was sent. */
+  sentBytes: number;
+  /** The leader has asked us not to read from writing clients until then. */
+  pausedUntil: Millis;
+}
+
+/**
+ * Batches from the oldest without an answer on: the leader remembers its answers to all of these, for
+ * it learns only with the next batch which of them we need no more.
+ */
+export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
+  const oldest = outstanding[0];
+  return oldest === undefined ? 0 : nextSequence - oldest.sequence;
+}
+
+/**
+ * Whether the stream goes on although its leader has been silent for an election timeout. Heartbeats queue
+ * behind large entries, so the leader is probably still there unless the term has changed. Small requests
+ * explain no silence: they end at once, and their clients can try another node.
+ */
+export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: number): boolean {
+  return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
+}
+
+function newStream(leader: Member, term: Term, nonce: number): ForwardStream {
+  return {
+    nonce,
+    leader,
+    term,
+    nextSequence: 1,
+    sentSequence: 0,
+    questions: 0,
+    askedAt: 0 as Millis,
+    outstanding: [],
+    gathered: new ReadGather(),
+    gatheredBytes: 0,
+    waitingBytes: 0,
+    sentBytes: 0,
+    pausedUntil: 0 as Millis,
+  };
+}
+
 export function forward(node: NodeState, group: Group, request: Routed): void {
   const leader = group.raft.leaderMember;
   if (leader === null) {
-    refuseOne(node, request.owner, request.slot, 'UNAVAILABLE');
+    refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
     return;
   }
   const stream = openStream(node, group, leader);
   const { forwardsMax, waitingBytesMax } = node.config;
   if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
-    refuseOne(node, request.owner, request.slot, 'OVERLOADED');
+    refuseOne(node, request.requester, request.slot, 'OVERLOADED');
     return;
   }
   const isFull = stream.gathered.rows.count >= node.config.forwardRowsMax;
   const bytes = stream.gatheredBytes + request.bytes;
   if (isFull || bytes > ENTRY_BODY_BYTES_MAX) sendGathered(node, group);
   stream.gathered.append(request.source, request.at, request.bytes, 0);
-  stream.gathered.rows.push(request.owner, request.slot);
+  stream.gathered.rows.push(request.requester, request.slot);
   stream.gatheredBytes += request.bytes;
   stream.waitingBytes += request.bytes;
   if (stream.waitingBytes >= node.config.forwardWindowBytes) node.slowSince ??= node.now;
@@ -91,7 +154,7 @@ export function endStaleStreams(node: NodeState): void {
     if (isSameLeader && raft.currentTerm === stream.term && raft.leader !== NOBODY) continue;
     if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) continue;
     group.stream = null;
-    for (const { requests } of stream.outstanding) endUnknown(node, requests.rows);
+    for (const { requests } of stream.outstanding) endUnknown(requests.rows);
   }
 }
 
@@ -109,7 +172,7 @@ function sendGathered(node: NodeState, group: Group): void {
   const stream = group.stream!;
   const requests = stream.gathered.take();
   stream.gatheredBytes = 0;
-  markForwarded(node, requests.rows);
+  markSent(node, requests.rows);
   const sequence = stream.nextSequence++;
   const batch = { sequence, since: node.now, sentAt: node.now, question: 0, requests };
   stream.outstanding.push(batch);
@@ -263,21 +326,21 @@ function takeRow(
   n: number,
   { row, bytes }: { readonly row: ReplyRow; readonly bytes: Uint8Array },
 ): void {
-  const owner = rows.owner[n]!;
+  const requester = rows.requester[n]!;
   const slot = rows.slot[n]!;
   if (slot === ASKED_AGAIN) return;
   switch (row.kind) {
     case ROW_KIND.RESULT: {
       const lane = node.forwarded;
       lane.push(row.status, row.revision, bytes, row.at, row.bytes);
-      node.connections.complete(owner, slot, lane, lane.count - 1);
+      requester.complete(slot, lane, lane.count - 1);
       break;
     }
     case ROW_KIND.REFUSED:
-      refuseOne(node, owner, slot, codeOf(row, bytes));
+      refuseOne(node, requester, slot, codeOf(row, bytes));
       break;
     default:
-      node.connections.endUnknown(owner, slot);
+      requester.endUnknown(slot);
   }
 }
 
@@ -291,7 +354,7 @@ export function expireForwards(node: NodeState, before: number): void {
   for (const group of node.groups) {
     const { stream } = group;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
-    for (const { requests } of stream.outstanding) endUnknown(node, requests.rows);
+    for (const { requests } of stream.outstanding) endUnknown(requests.rows);
     // The leader may still execute them. Its numbers may have a gap now: another stream begins.
     group.stream = null;
   }

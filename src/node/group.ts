@@ -4,6 +4,7 @@
  *   gathered this turn → proposed (waiting, by index) → applied → answered
  *                      ↘ reads asked (by id) → safe (by index) → answered
  */
+
 import {
   type GroupId,
   type LogIndex,
@@ -19,9 +20,10 @@ import type { SnapshotsState } from '../core/snapshots/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
 import { ReadGather, type ReadRows, type Rows, WriteGather } from './batch.ts';
-import type { ForwardStream } from './forward-stream.ts';
+import type { ForwardStream } from './forwarding.ts';
 import type { Freshness } from './freshness.ts';
 import { Held } from './held.ts';
+import type { Requester } from './owners.ts';
 import type { Plea } from './pleas.ts';
 
 /** A proposed entry whose askers wait for it to be applied. */
@@ -52,7 +54,7 @@ export interface SafeReads {
 /** Requests that came while nobody knew the leader. */
 export interface Parked {
   readonly since: Millis;
-  readonly owner: number;
+  readonly requester: Requester;
   readonly slot: number;
   readonly operation: number;
   readonly command: Uint8Array;

@@ -8,12 +8,13 @@
  *    anything of these, so only who wrote them has to see them.
  * 3. Until something is committed again, reads wait for the writes of their own connections only.
  */
+
 import { newCommandView, readCommand } from '../core/command.ts';
 import { lastIndex } from '../core/raft/log.ts';
 import { ReadGather, type Rows } from './batch.ts';
 import { stepRaft } from './drain.ts';
 import type { Group } from './group.ts';
-import { forgetReads, lastEntryOf, refuse } from './owners.ts';
+import { forgetReads, type Requester, refuse } from './owners.ts';
 import { sortReads } from './reads.ts';
 import type { NodeState } from './state.ts';
 
@@ -32,35 +33,36 @@ export function endHeldUp(node: NodeState, group: Group): void {
   forgetReads(node, group);
 }
 
-export const isHeldUp = ({ raft, heldUpAt }: Group): boolean => raft.commitIndex === heldUpAt;
+export const areReadsBlocked = ({ raft, heldUpAt }: Group): boolean =>
+  raft.commitIndex === heldUpAt;
 
 /** Takes the reads out of the turn's that wait for nothing: their connections write nothing in it. */
-export function takeFree(node: NodeState, group: Group): ReadGather {
+export function takeFree(group: Group): ReadGather {
   const free = new ReadGather();
   if (group.reads.rows.count === 0) return free;
   const { batch, rows } = group.reads.take();
-  const bound = boundOwners(node, group, rows);
+  const bound = boundOwners(group, rows);
   const command = newCommandView();
   let at = 0;
   for (let row = 0; row < rows.count; row++) {
     readCommand(batch.bytes, at, batch.used, command);
-    const gather = bound.has(rows.owner[row]!) ? group.reads : free;
+    const gather = bound.has(rows.requester[row]!) ? group.reads : free;
     gather.append(batch.bytes, at, command.size, batch.ordinals[row]!);
-    gather.rows.push(rows.owner[row]!, rows.slot[row]!);
+    gather.rows.push(rows.requester[row]!, rows.slot[row]!);
     at += command.size;
   }
   return free;
 }
 
 /** Whose reads must see an entry that is not committed. All that another node passes on is one stream. */
-function boundOwners(node: NodeState, group: Group, { count, owner }: Rows): Set<number> {
+function boundOwners(group: Group, reads: Rows): Set<Requester> {
   const writes = group.writes.rows;
-  const writers = new Set(writes.owner.slice(0, writes.count));
-  const isStreamWriting = [...writers].some((writer) => writer < 0);
-  const bound = new Set<number>();
-  for (const asker of new Set(owner.slice(0, count))) {
-    const isWriting = writers.has(asker) || (asker < 0 && isStreamWriting);
-    if (isWriting || lastEntryOf(node, asker, group) > group.raft.commitIndex) bound.add(asker);
+  const writers = new Set(writes.requester.slice(0, writes.count));
+  const isStreamWriting = [...writers].some((writer) => writer.kind === 'peer');
+  const bound = new Set<Requester>();
+  for (const requester of new Set(reads.requester.slice(0, reads.count))) {
+    const isWriting = writers.has(requester) || (requester.kind === 'peer' && isStreamWriting);
+    if (isWriting || requester.lastEntry(group.id) > group.raft.commitIndex) bound.add(requester);
   }
   return bound;
 }

@@ -34,7 +34,7 @@ import { isForwardingPaused, paceFollowers } from './forward-pace.ts';
 import type { Group } from './group.ts';
 import { isTied } from './hashes.ts';
 import type { NodeState } from './state.ts';
-import { isHeldUp } from './vouching.ts';
+import { isConfirmationStalled } from './vouching.ts';
 
 const SEGMENTS_ON_TOP = 3;
 /** Times the entries that call for a snapshot. */
@@ -82,7 +82,7 @@ function canShorten(node: NodeState): boolean {
   // Deletes must go on until there is room.
   if (isRoomless(node)) return false;
   return node.groups.some((group) => {
-    if (isSaving(group.files)) return !isHeldUp(node, group);
+    if (isSaving(group.files)) return !isConfirmationStalled(node, group);
     return isMarking(node, group) || (maySnapshot(group) && isLogLong(node, group));
   });
 }

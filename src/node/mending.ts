@@ -15,7 +15,6 @@ import { stepIdentity } from './identify.ts';
 import { ANY_STORE } from './peers.ts';
 import { stepWal } from './persist.ts';
 import { advance, failNode, type NodeState } from './state.ts';
-import { stoppingDeadline } from './stopping.ts';
 
 const FRUITLESS_ROUNDS_MAX = 12;
 const PATIENCE_MS = 60_000;
@@ -72,7 +71,6 @@ function startOver(node: NodeState): void {
 }
 
 export function tickMending(node: NodeState): void {
-  if (node.phase !== 'mending') return;
   if (node.now >= mending.deadline(node.mending!)) stepMending(node, { kind: 'tick' });
   if (node.phase === 'mending' && node.now >= wal.deadline(node.wal!)) {
     stepWal(node, { kind: 'tick' });
@@ -80,6 +78,5 @@ export function tickMending(node: NodeState): void {
 }
 
 export function mendingDeadline(node: NodeState): Millis {
-  const machines = Math.min(mending.deadline(node.mending!), wal.deadline(node.wal!));
-  return millis(Math.min(machines, stoppingDeadline(node)));
+  return millis(Math.min(mending.deadline(node.mending!), wal.deadline(node.wal!)));
 }

@@ -17,7 +17,7 @@ import { newWalOut } from '../core/wal/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
 import type { NodeConfig } from './config.ts';
 import { Connections } from './connections.ts';
-import type { NodeDriver, NodeEvent, NodePorts } from './contract.ts';
+import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import { DiskDesk } from './disk-desk.ts';
 import { startIdentity } from './identify.ts';
 import { redirectAddress } from './redirect-address.ts';
@@ -26,7 +26,6 @@ import { Served } from './served.ts';
 import { newTimings } from './stages.ts';
 import { newDiskPace } from './stalled-disk.ts';
 import type { Counters, NodeState } from './state.ts';
-import type { StepObserver } from './step-observer.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
 
@@ -95,6 +94,7 @@ export class Node implements NodeDriver {
       promisedBytes: 0,
       lastTicket: ZERO_TICKET,
       nextSweep: 0 as Millis,
+      nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
       slowSince: null,
       pace: newDiskPace(),

@@ -2,23 +2,50 @@
  * Telling whoever asked what came of it: a client's connection, or another node that passed the
  * request on.
  */
+
 import type { ErrorCode } from '../base/errors.ts';
-import type { LogIndex } from '../base/units.ts';
+import type { GroupId, LogIndex } from '../base/units.ts';
 import type { ResultLane } from '../core/results.ts';
 import { STATUS } from '../core/types.ts';
 import type { Rows } from './batch.ts';
 import type { Group } from './group.ts';
+import { notePart, readStopwatch } from './stages.ts';
 import type { NodeState } from './state.ts';
+
+/**
+ * Where a request came from, and where its reply goes. `slot` is the request's number there.
+ *
+ * There is one requester for each connection and for each forwarded batch. It is a small handle that
+ * keeps no buffer alive. Once its connection or batch is gone, calls have no effect.
+ */
+export interface Requester {
+  /** A client connection of this node, or a batch that a peer forwarded. */
+  readonly kind: 'client' | 'peer';
+  /** The number of the connection or batch. It is unique within its kind. */
+  readonly id: number;
+  /** Whether the request still waits for its reply. */
+  isOpen(slot: number): boolean;
+  /** Replies with the result in `row` of `lane`. */
+  complete(slot: number, lane: ResultLane, row: number): void;
+  /** Replies that the request was not applied. */
+  refuse(slot: number, code: ErrorCode): void;
+  /** Replies that the request may or may not be applied. */
+  endUnknown(slot: number): void;
+  /** Records that one of its requests runs with the group's entry at `index`. */
+  noteEntry(group: GroupId, index: LogIndex): void;
+  /** Records that this entry holds one of its writes. */
+  noteWrite(group: GroupId, index: LogIndex): void;
+  /** The newest entry of the group that its next read must see. */
+  lastEntry(group: GroupId): LogIndex;
+}
 
 /** The rows are answered by as many of `lane`, from `first` on. */
 export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {
-  const { count, owner, slot } = rows;
+  const { count, requester, slot } = rows;
   for (let row = 0; row < count; row++) {
-    const asker = owner[row]!;
     if (lane.isShort(first + row) && !isTold(node, lane, first + row)) {
-      refuseOne(node, asker, slot[row]!, 'OVERLOADED');
-    } else if (asker >= 0) node.connections.complete(asker, slot[row]!, lane, first + row);
-    else node.served.complete(-1 - asker, slot[row]!, lane, first + row);
+      refuseOne(node, requester[row]!, slot[row]!, 'OVERLOADED');
+    } else requester[row]!.complete(slot[row]!, lane, first + row);
   }
 }
 
@@ -35,49 +62,46 @@ function isTold({ storeOut }: NodeState, lane: ResultLane, row: number): boolean
 /** None of these was applied. */
 export function refuse(node: NodeState, rows: Rows, code: ErrorCode): void {
   for (let row = 0; row < rows.count; row++) {
-    refuseOne(node, rows.owner[row]!, rows.slot[row]!, code);
+    refuseOne(node, rows.requester[row]!, rows.slot[row]!, code);
   }
 }
 
-export function refuseOne(node: NodeState, owner: number, slot: number, code: ErrorCode): void {
+export function refuseOne(
+  node: NodeState,
+  requester: Requester,
+  slot: number,
+  code: ErrorCode,
+): void {
   if (code === 'OVERLOADED') node.counters.overloaded++;
-  if (owner >= 0) node.connections.refuse(owner, slot, { code, detail: null });
-  else node.served.refuse(-1 - owner, slot, code);
+  requester.refuse(slot, code);
 }
 
 /** Nobody here can tell whether these were or will be applied. */
-export function endUnknown(node: NodeState, rows: Rows): void {
-  for (let row = 0; row < rows.count; row++) {
-    const owner = rows.owner[row]!;
-    if (owner >= 0) node.connections.endUnknown(owner, rows.slot[row]!);
-    else node.served.endUnknown(-1 - owner, rows.slot[row]!);
-  }
+export function endUnknown(rows: Rows): void {
+  for (let row = 0; row < rows.count; row++) rows.requester[row]!.endUnknown(rows.slot[row]!);
 }
 
 /** The rows are part of the group's entry at `index`: losing it leaves their outcome unknown. */
 export function markProposed(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
-  for (let row = 0; row < rows.count; row++) {
-    const owner = rows.owner[row]!;
-    if (owner >= 0) node.connections.markSent(owner, rows.slot[row]!);
-  }
-  noteEntry(node, rows, group, index);
-  noteWrites(node, rows, group, index);
+  markSent(node, rows);
+  noteEntry(rows, group, index);
+  noteWrites(rows, group, index);
 }
 
 /** The rows, reads or writes, are executed with the group's entry at `index`. */
-export function noteEntry(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
+export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
   for (let row = 0; row < rows.count; row++) {
-    const owner = rows.owner[row]!;
-    if (row > 0 && owner === rows.owner[row - 1]) continue;
-    if (owner >= 0) node.connections.noteEntry(owner, group.id, index);
-    else node.served.noteEntry(-1 - owner, index);
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    requester.noteEntry(group.id, index);
   }
 }
 
 /** The rows went to another node. */
-export function markForwarded(node: NodeState, rows: Rows): void {
+export function markSent(node: NodeState, rows: Rows): void {
   for (let row = 0; row < rows.count; row++) {
-    node.connections.markSent(rows.owner[row]!, rows.slot[row]!);
+    const { kind, id } = rows.requester[row]!;
+    if (kind === 'client') node.connections.markSent(id, rows.slot[row]!);
   }
 }
 
@@ -85,32 +109,23 @@ export function markForwarded(node: NodeState, rows: Rows): void {
  * The newest entry of the group that anything of these askers is executed with: what they ask now is
  * executed after it, so that no read shows less than the one before it.
  */
-export function lastEntry(node: NodeState, rows: Rows, group: Group): LogIndex {
+export function lastEntry(rows: Rows, group: Group): LogIndex {
   let last = 0;
   for (let row = 0; row < rows.count; row++) {
-    const owner = rows.owner[row]!;
-    if (row > 0 && owner === rows.owner[row - 1]) continue;
-    const index = lastEntryOf(node, owner, group);
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    const index = requester.lastEntry(group.id);
     if (index > last) last = index;
   }
   return last as LogIndex;
 }
 
-export function lastEntryOf(node: NodeState, owner: number, group: Group): LogIndex {
-  if (owner >= 0) return node.connections.lastEntry(owner, group.id);
-  return node.served.lastEntry(-1 - owner);
-}
-
 /** The writes among the rows are part of the entry: that lasts, whatever becomes of reads. */
-function noteWrites(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
+function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
   for (let row = 0; row < rows.count; row++) {
-    const owner = rows.owner[row]!;
-    if (row > 0 && owner === rows.owner[row - 1]) continue;
-    if (owner < 0) node.served.noteWrite(-1 - owner, index);
-    else {
-      const connection = node.connections.find(owner);
-      if (connection !== null) connection.lastWrites[group.id] = index;
-    }
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    requester.noteWrite(group.id, index);
   }
 }
 
@@ -122,4 +137,11 @@ export function forgetReads(node: NodeState, group: Group): void {
     lastEntries[id] = Math.min(lastEntries[id]!, lastWrites[id] ?? 0) as LogIndex;
   }
   node.served.forgetReads(group);
+}
+
+export function sendReplies(node: NodeState): void {
+  const isAny = node.connections.hasReplies;
+  const since = isAny ? readStopwatch(node) : 0;
+  node.connections.flush(node.now);
+  if (isAny) notePart(node, 'reply', since);
 }

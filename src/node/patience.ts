@@ -5,12 +5,10 @@
  * still be: its outcome is unknown, and it is not tried again.
  */
 import { millis } from '../base/units.ts';
-import { noteSeat } from './forming.ts';
 import { expireForwards } from './forwarding.ts';
 import type { Group } from './group.ts';
 import { endHeldUp } from './held-up.ts';
 import { endUnknown, refuse, refuseOne } from './owners.ts';
-import { settleSuccessors } from './replacement.ts';
 import type { NodeState } from './state.ts';
 
 const SWEEP_MS = 100;
@@ -22,10 +20,12 @@ export function expireRequests(node: NodeState): void {
   for (const group of node.groups) expireGroup(node, group, before);
   expireForwards(node, before);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);
-  settleSuccessors(node);
-  noteSeat(node);
   node.connections.closeSlowReaders(node.now);
 }
+
+/** Only a node with clients wakes up for the sweep. */
+export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
+  connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
 
 function expireGroup(node: NodeState, group: Group, before: number): void {
   const hasReadExpired =
@@ -34,7 +34,7 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   while (group.waiting.length > 0 && group.waiting[0]!.since < before) {
     const { index, term, writes, reads } = group.waiting.shift()!;
     group.givenUp = { index, term };
-    endUnknown(node, writes);
+    endUnknown(writes);
     if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
   }
   while (group.asked.length > 0 && group.asked[0]!.since < before) {
@@ -46,8 +46,8 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
     refuse(node, group.safe.shift()!.reads.rows, 'UNAVAILABLE');
   }
   while (group.parked.length > 0 && group.parked[0]!.since < before) {
-    const { owner, slot, command } = group.parked.shift()!;
+    const { requester, slot, command } = group.parked.shift()!;
     group.parkedBytes -= command.length;
-    refuseOne(node, owner, slot, 'NO_LEADER');
+    refuseOne(node, requester, slot, 'NO_LEADER');
   }
 }

@@ -4,20 +4,49 @@
  * A turn that writes needs no read round: its reads are evaluated between the commands of its
  * entry, and that the entry was committed in this term proves that we led when they were asked.
  */
+
 import type { ErrorCode } from '../base/errors.ts';
 import { ENTRY_KIND } from '../core/entry.ts';
 import type { Refusal } from '../core/raft/out.ts';
+import { ENTRY_BODY_BYTES_MAX, isRead } from '../core/types.ts';
 import { queueRoomBytes } from '../core/wal/state.ts';
-import type { ReadRows, Rows, WriteBatch } from './batch.ts';
+import type { ReadRows, Routed, Rows, WriteBatch } from './batch.ts';
 import { stepRaft } from './drain.ts';
 import type { Group } from './group.ts';
-import { isHeldUp, takeFree } from './held-up.ts';
+import { isTied } from './hashes.ts';
+import { areReadsBlocked, takeFree } from './held-up.ts';
 import { hasLogRoom, promisedBytes } from './log-room.ts';
-import { lastEntry, markProposed, noteEntry, refuse } from './owners.ts';
+import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './owners.ts';
 import { evaluate } from './reads.ts';
-import { hasDiskRoom } from './room.ts';
+import { hasDiskRoom, isPastBound, isRefusedForRoom } from './room.ts';
 import { noteStage } from './stages.ts';
 import type { NodeState } from './state.ts';
+
+/** Into the turn's entry, or among the reads at this point of it. */
+export function gather(node: NodeState, group: Group, request: Routed): void {
+  const { source, at, bytes, requester, slot } = request;
+  const code = refusalOf(node, group, request.operation);
+  if (code !== null) {
+    refuseOne(node, requester, slot, code);
+    return;
+  }
+  if (isRead(request.operation)) {
+    group.reads.append(source, at, bytes, group.writes.rows.count);
+    group.reads.rows.push(requester, slot);
+    return;
+  }
+  if (group.writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
+  group.writes.append(source, at, bytes);
+  group.writes.rows.push(requester, slot);
+  if (group.raft.durability === 'strict') proposeGroup(node, group);
+}
+
+/** Why a leader cannot take the command now; null: it can. */
+function refusalOf(node: NodeState, group: Group, operation: number): ErrorCode | null {
+  if (isTied(group)) return 'STATE_DIVERGED';
+  if (isPastBound(group, operation)) return 'QUOTA_EXCEEDED';
+  return isRefusedForRoom(node, group, operation) ? 'DISK_FULL' : null;
+}
 
 export function proposeGathered(node: NodeState): void {
   for (const group of node.groups) {
@@ -34,8 +63,8 @@ function readStale(node: NodeState, group: Group): void {
 
 /** Closes what was gathered so far; called early when an entry is full. */
 export function proposeGroup(node: NodeState, group: Group): void {
-  if (isHeldUp(group)) {
-    const free = takeFree(node, group);
+  if (areReadsBlocked(group)) {
+    const free = takeFree(group);
     if (free.rows.count > 0) askReads(node, group, free.take());
   }
   if (group.writes.rows.count > 0) proposeWrites(node, group, group.writes.take());
@@ -61,13 +90,14 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
   group.waiting.push({ index, term, since: node.now, proposedAt, writes: rows, reads });
   noteQueue(node, rows);
   markProposed(node, rows, group, index);
-  if (reads !== null) noteEntry(node, reads.rows, group, index);
+  if (reads !== null) noteEntry(reads.rows, group, index);
 }
 
 /** The first of an entry's requests has waited longest, as a rule. */
 function noteQueue(node: NodeState, rows: Rows): void {
-  const owner = rows.owner[0]!;
-  const cameAt = owner < 0 ? null : node.connections.cameAt(owner, rows.slot[0]!);
+  const requester = rows.requester[0]!;
+  const cameAt =
+    requester.kind === 'peer' ? null : node.connections.cameAt(requester.id, rows.slot[0]!);
   if (cameAt !== null) noteStage(node, 'queue', cameAt);
 }
 
@@ -129,9 +159,9 @@ function askReads(node: NodeState, group: Group, reads: ReadRows): void {
     return;
   }
   const id = group.nextReadId++;
-  const minIndex = lastEntry(node, reads.rows, group);
+  const minIndex = lastEntry(reads.rows, group);
   // All of them see what the one among them must see: what they ask next must not show less.
-  if (minIndex > group.raft.commitIndex) noteEntry(node, reads.rows, group, minIndex);
+  if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
   group.asked.push({ id, since: node.now, reads });
   stepRaft(node, group, { kind: 'read', id, minIndex });
 }

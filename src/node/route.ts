@@ -9,42 +9,46 @@ import type { Failure } from '../base/errors.ts';
 import { NOBODY } from '../base/units.ts';
 import { FLAG } from '../core/protocol/wire.ts';
 import { isRead } from '../core/types.ts';
+import type { Routed } from './batch.ts';
 import type { Connection } from './connections.ts';
 import { endStaleStreams, forward } from './forwarding.ts';
 import { ageOf } from './freshness.ts';
-import { gather, type Routed } from './gather.ts';
 import { type Group, isLeading } from './group.ts';
 import { isTied } from './hashes.ts';
 import { isSlowing } from './log-room.ts';
 import { refuseOne } from './owners.ts';
 import { park } from './park.ts';
+import { gather } from './propose.ts';
 import { findGroup, type NodeState } from './state.ts';
-import { isClosing } from './stopping-state.ts';
+import { isClosing } from './stopping.ts';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
   for (const group of node.groups) unpark(node, group);
   const { out } = node.connections;
   const { requests } = out;
-  const source = requests.commands;
-  const request: Routed = { owner: 0, slot: 0, operation: 0, source, at: 0, bytes: 0 };
-  for (let row = 0; row < requests.count; row++) routeRow(node, row, request);
+  let request: Routed | null = null;
+  for (let row = 0; row < requests.count; row++) {
+    const connection = node.connections.find(requests.connection[row]!);
+    if (connection === null) continue;
+    const { requester } = connection;
+    request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
+    routeRow(node, connection, row, request);
+  }
   for (const { connection } of out.closes) node.connections.close(connection);
   out.clear();
 }
 
-function routeRow(node: NodeState, row: number, request: Routed): void {
+function routeRow(node: NodeState, connection: Connection, row: number, request: Routed): void {
   const { requests } = node.connections.out;
-  const connection = node.connections.find(requests.connection[row]!);
-  if (connection === null) return;
   const slot = node.connections.openSlot(connection, row);
   const error = requests.error[row] ?? null;
   if (error !== null) {
-    refuseOne(node, connection.id, slot, error);
+    refuseOne(node, connection.requester, slot, error);
   } else if (requests.operation[row] === 0) {
     node.connections.answerLocally(connection, slot);
   } else {
-    request.owner = connection.id;
+    request.requester = connection.requester;
     request.slot = slot;
     request.operation = requests.operation[row]!;
     request.at = requests.at[row]!;
@@ -95,7 +99,8 @@ function faultOf(group: Group): Failure | null {
 export function execute(node: NodeState, group: Group, request: Routed): void {
   if (group.parked.length > 0) park(node, group, request);
   else if (isLeading(group)) gather(node, group, request);
-  else if (group.raft.leader !== NOBODY && request.owner >= 0) forward(node, group, request);
+  else if (group.raft.leader !== NOBODY && request.requester.kind === 'client')
+    forward(node, group, request);
   else park(node, group, request);
 }
 
@@ -108,7 +113,7 @@ function readStale(node: NodeState, group: Group, connection: Connection, reques
   }
   slots.staleMs[slots.at(request.slot)] = ageOf(node, group);
   group.staleReads.append(request.source, request.at, request.bytes, 0);
-  group.staleReads.rows.push(request.owner, request.slot);
+  group.staleReads.rows.push(request.requester, request.slot);
 }
 
 /** Somebody leads again: what waited goes first. */
@@ -118,10 +123,10 @@ function unpark(node: NodeState, group: Group): void {
   const waiting = group.parked;
   group.parked = [];
   group.parkedBytes = 0;
-  for (const { owner, slot, operation, command } of waiting) {
+  for (const { requester, slot, operation, command } of waiting) {
     // Whoever has been told "not applied" meanwhile must not be proved wrong.
-    if (!node.connections.isOpen(owner, slot)) continue;
-    const request = { owner, slot, operation, source: command, at: 0, bytes: command.length };
+    if (!requester.isOpen(slot)) continue;
+    const request = { requester, slot, operation, source: command, at: 0, bytes: command.length };
     execute(node, group, request);
   }
 }

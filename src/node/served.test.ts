@@ -30,13 +30,13 @@ function replyTo(valueBytes: readonly number[], kind: 'read' | 'write' = 'read')
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
   const stream = served.stream(from, { id: 0 } as Group, LEADER_STREAM)!;
-  const number = -1 - served.open(stream, 1, valueBytes.length);
+  const requester = served.open(stream, 1, valueBytes.length);
   const value = new Uint8Array(VALUE_BYTES_MAX);
   for (const [slot, bytes] of valueBytes.entries()) {
     const lane = new ResultLane();
     lane.push(STATUS.VALUE, 1, value, 0, bytes);
-    if (kind === 'read') served.markRead(number, slot);
-    served.complete(number, slot, lane, 0);
+    if (kind === 'read') served.markRead(requester.id, slot);
+    requester.complete(slot, lane, 0);
   }
   const sent: Uint8Array[] = [];
   const peers = { send: (_to: unknown, _head: unknown, [body]: Uint8Array[]) => sent.push(body!) };
@@ -123,12 +123,12 @@ test('what was asked in a stream that was given up is not answered in the next o
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
   const group = { id: 0 } as Group;
-  const number = -1 - served.open(served.stream(from, group, LEADER_STREAM)!, 1, 1);
+  const requester = served.open(served.stream(from, group, LEADER_STREAM)!, 1, 1);
   const next = served.stream(from, group, { nonce: 2, term: 1 })!;
   // The write of the old one is under way: what is asked in the new one comes after it.
-  served.noteEntry(number, logIndex(9));
-  expect(served.lastEntry(-1 - served.open(next, 1, 1))).toBe(9);
-  served.endUnknown(number, 0);
+  requester.noteEntry(group.id, logIndex(9));
+  expect(served.open(next, 1, 1).lastEntry(group.id)).toBe(9);
+  requester.endUnknown(0);
   const peers = { send: () => expect.unreachable() };
   served.flush({ peers } as unknown as NodeState);
 });

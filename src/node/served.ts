@@ -18,7 +18,7 @@ import { assert } from '../base/assert.ts';
 import type { ErrorCode } from '../base/errors.ts';
 import { clearList } from '../base/lists.ts';
 import { encodeUtf8 } from '../base/text.ts';
-import { type LogIndex, type Millis, ZERO_INDEX } from '../base/units.ts';
+import { type GroupId, type LogIndex, type Millis, ZERO_INDEX } from '../base/units.ts';
 import { newCommandView, readCommand } from '../core/command.ts';
 import {
   encodeRequestHead,
@@ -36,21 +36,84 @@ import {
 import { CHANNEL, type PeerFrameView } from '../core/protocol/peer-frame.ts';
 import type { ResultLane } from '../core/results.ts';
 import { isRead, type Member, STATUS } from '../core/types.ts';
-import { gather } from './gather.ts';
 import { type Group, isLeading } from './group.ts';
-import {
-  checkStream,
-  newServedStream,
-  type ServedBatch,
-  type ServedRow,
-  type ServedStream,
-  type StreamName,
-} from './served-stream.ts';
+import type { Requester } from './owners.ts';
+import { gather } from './propose.ts';
 import type { NodeState } from './state.ts';
 
 /** The longest code of an error fits, and every number. */
 export const ROOMY_BYTES = 48;
 const NO_BYTES = new Uint8Array(0);
+
+interface ServedRow {
+  kind: number;
+  status: number;
+  revision: number;
+  value: Uint8Array;
+  isDone: boolean;
+}
+
+export interface ServedBatch {
+  readonly stream: ServedStream;
+  readonly nonce: number;
+  readonly sequence: number;
+  /** None once there is a reply. */
+  readonly rows: ServedRow[];
+  open: number;
+  /** By row, 1: it changes nothing, whatever comes of it. */
+  readonly isRead: Uint8Array;
+  /** Of a frame, beyond ROOMY_BYTES for each row. */
+  spareBytes: number;
+  /** What its values have taken of that. */
+  valueBytes: number;
+  /** The encoded reply, once every row is done. */
+  reply: Uint8Array | null;
+}
+
+/** The newest stream of one boot, for one group, in one term. */
+export interface ServedStream {
+  readonly from: Member;
+  readonly group: Group;
+  readonly term: number;
+  nonce: number;
+  lastSequence: number;
+  /** Of all its streams: a newer one begins while writes of the one before are under way. */
+  lastEntry: LogIndex;
+  /** The newest with a write. */
+  lastWrite: LogIndex;
+  lastHeard: Millis;
+  /** Of all requests that were executed for it. */
+  requestBytes: number;
+  /** Of the values in its batches; counted anew with each request. */
+  valueBytes: number;
+  readonly batches: Map<number, ServedBatch>;
+}
+
+export type StreamName = Pick<ForwardRequest, 'nonce' | 'term'>;
+
+function newServedStream(from: Member, group: Group, { nonce, term }: StreamName): ServedStream {
+  return {
+    from,
+    group,
+    term,
+    nonce,
+    lastSequence: 0,
+    lastEntry: ZERO_INDEX,
+    lastWrite: ZERO_INDEX,
+    lastHeard: 0 as Millis,
+    requestBytes: 0,
+    valueBytes: 0,
+    batches: new Map(),
+  };
+}
+
+/** What is kept for a stream is what is counted: with too much of it, its next values are refused. */
+function checkStream({ batches, valueBytes }: ServedStream): void {
+  if (batches.size === 0) return;
+  let kept = 0;
+  for (const batch of batches.values()) kept += batch.valueBytes;
+  assert(kept === valueBytes, 'queue-bound', 'values kept for another node are miscounted');
+}
 
 export class Served {
   readonly #streams = new Map<string, ServedStream>();
@@ -86,8 +149,8 @@ export class Served {
     return this.#streams.values();
   }
 
-  isOpen(number: number, slot: number): boolean {
-    return this.#batches.get(number)?.rows[slot]?.isDone === false;
+  isOpen(batchId: number, slot: number): boolean {
+    return this.#batches.get(batchId)?.rows[slot]?.isDone === false;
   }
 
   /** The last batch of a stream that was taken up; 0: nothing is known of it. */
@@ -107,8 +170,8 @@ export class Served {
     return stream;
   }
 
-  /** Answers the owner number of the batch's rows. */
-  open(stream: ServedStream, sequence: number, count: number): number {
+  /** Answers the requester number of the batch's rows. */
+  open(stream: ServedStream, sequence: number, count: number): Requester {
     const rows: ServedRow[] = [];
     for (let row = 0; row < count; row++) {
       rows.push({ kind: ROW_KIND.UNKNOWN, status: 0, revision: 0, value: NO_BYTES, isDone: false });
@@ -128,15 +191,15 @@ export class Served {
     };
     stream.batches.set(sequence, batch);
     this.#batches.set(this.#nextBatch, batch);
-    return -1 - this.#nextBatch++;
+    return new PeerRequester(this, this.#nextBatch++);
   }
 
-  complete(number: number, slot: number, lane: ResultLane, at: number): void {
-    if (!this.#takesRoom(number, lane.valueBytes[at]!)) {
-      this.#completeWithout(number, slot, lane, at);
+  complete(batchId: number, slot: number, lane: ResultLane, at: number): void {
+    if (!this.#takesRoom(batchId, lane.valueBytes[at]!)) {
+      this.#completeWithout(batchId, slot, lane, at);
       return;
     }
-    this.#done(number, slot, {
+    this.#done(batchId, slot, {
       kind: ROW_KIND.RESULT,
       status: lane.status[at]!,
       revision: lane.revision[at]!,
@@ -146,8 +209,8 @@ export class Served {
   }
 
   /** Whether a value of so many bytes still fits; if so it has its place. */
-  #takesRoom(number: number, bytes: number): boolean {
-    const batch = this.#batches.get(number);
+  #takesRoom(batchId: number, bytes: number): boolean {
+    const batch = this.#batches.get(batchId);
     if (batch === undefined || bytes <= ROOMY_BYTES) return true;
     const wanted = replyRowBytes(bytes) - replyRowBytes(ROOMY_BYTES);
     const { stream } = batch;
@@ -161,16 +224,16 @@ export class Served {
   }
 
   /** The same, without the value. */
-  #completeWithout(number: number, slot: number, lane: ResultLane, at: number): void {
+  #completeWithout(batchId: number, slot: number, lane: ResultLane, at: number): void {
     const isApplied =
-      this.#batches.get(number)!.isRead[slot] === 0 && lane.status[at] !== STATUS.CONDITION_FAILED;
+      this.#batches.get(batchId)!.isRead[slot] === 0 && lane.status[at] !== STATUS.CONDITION_FAILED;
     if (!isApplied) {
-      this.refuse(number, slot, 'OVERLOADED');
+      this.refuse(batchId, slot, 'OVERLOADED');
       return;
     }
     const status = STATUS.APPLIED_RESULT_DROPPED;
     const revision = lane.revision[at]!;
-    this.#done(number, slot, {
+    this.#done(batchId, slot, {
       kind: ROW_KIND.RESULT,
       status,
       revision,
@@ -180,13 +243,13 @@ export class Served {
   }
 
   /** The command in `slot` changes nothing, whatever comes of it. */
-  markRead(number: number, slot: number): void {
-    this.#batches.get(number)!.isRead[slot] = 1;
+  markRead(batchId: number, slot: number): void {
+    this.#batches.get(batchId)!.isRead[slot] = 1;
   }
 
-  refuse(number: number, slot: number, code: ErrorCode): void {
+  refuse(batchId: number, slot: number, code: ErrorCode): void {
     const value = encodeUtf8(code);
-    this.#done(number, slot, {
+    this.#done(batchId, slot, {
       kind: ROW_KIND.REFUSED,
       status: 0,
       revision: 0,
@@ -195,9 +258,9 @@ export class Served {
     });
   }
 
-  endUnknown(number: number, slot: number): void {
+  endUnknown(batchId: number, slot: number): void {
     const value = NO_BYTES;
-    this.#done(number, slot, {
+    this.#done(batchId, slot, {
       kind: ROW_KIND.UNKNOWN,
       status: 0,
       revision: 0,
@@ -206,13 +269,13 @@ export class Served {
     });
   }
 
-  #done(number: number, slot: number, row: ServedRow): void {
-    const batch = this.#batches.get(number);
+  #done(batchId: number, slot: number, row: ServedRow): void {
+    const batch = this.#batches.get(batchId);
     if (batch === undefined || batch.rows[slot]!.isDone) return;
     batch.rows[slot] = row;
     batch.open--;
     if (batch.open > 0) return;
-    this.#batches.delete(number);
+    this.#batches.delete(batchId);
     // Nobody waits for an answer in a stream that was given up.
     if (batch.nonce !== batch.stream.nonce) return;
     batch.reply = encodeReply(batch);
@@ -223,14 +286,9 @@ export class Served {
     this.#ready.push(batch);
   }
 
-  noteEntry(number: number, index: LogIndex): void {
-    const stream = this.#batches.get(number)?.stream;
-    if (stream !== undefined && index > stream.lastEntry) stream.lastEntry = index;
-  }
-
-  noteWrite(number: number, index: LogIndex): void {
-    const stream = this.#batches.get(number)?.stream;
-    if (stream !== undefined && index > stream.lastWrite) stream.lastWrite = index;
+  /** Null once the batch is fully answered. */
+  streamOf(batchId: number): ServedStream | null {
+    return this.#batches.get(batchId)?.stream ?? null;
   }
 
   /** Reads of the group's entries are over. */
@@ -238,10 +296,6 @@ export class Served {
     for (const stream of this.#streams.values()) {
       if (stream.group === group) stream.lastEntry = stream.lastWrite;
     }
-  }
-
-  lastEntry(number: number): LogIndex {
-    return this.#batches.get(number)?.stream.lastEntry ?? ZERO_INDEX;
   }
 
   /** Sends the answers that were completed in this turn. */
@@ -259,6 +313,48 @@ export class Served {
       if (stream.group.raft.currentTerm !== stream.term) this.#streams.delete(key);
       else if (stream.lastHeard < before) stream.batches.clear();
     }
+  }
+}
+
+/** A stream belongs to one group, so the `group` arguments are not needed. */
+class PeerRequester implements Requester {
+  readonly kind = 'peer';
+  readonly id: number;
+  readonly #served: Served;
+
+  constructor(served: Served, id: number) {
+    this.id = id;
+    this.#served = served;
+  }
+
+  isOpen(slot: number): boolean {
+    return this.#served.isOpen(this.id, slot);
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    this.#served.complete(this.id, slot, lane, row);
+  }
+
+  refuse(slot: number, code: ErrorCode): void {
+    this.#served.refuse(this.id, slot, code);
+  }
+
+  endUnknown(slot: number): void {
+    this.#served.endUnknown(this.id, slot);
+  }
+
+  noteEntry(_group: GroupId, index: LogIndex): void {
+    const stream = this.#served.streamOf(this.id);
+    if (stream !== null && index > stream.lastEntry) stream.lastEntry = index;
+  }
+
+  noteWrite(_group: GroupId, index: LogIndex): void {
+    const stream = this.#served.streamOf(this.id);
+    if (stream !== null && index > stream.lastWrite) stream.lastWrite = index;
+  }
+
+  lastEntry(_group: GroupId): LogIndex {
+    return this.#served.streamOf(this.id)?.lastEntry ?? ZERO_INDEX;
   }
 }
 
@@ -341,18 +437,18 @@ function execute(
   source: Uint8Array,
   range: { readonly at: number; readonly end: number },
 ): void {
-  const owner = node.served.open(stream, request.sequence, request.count);
+  const requester = node.served.open(stream, request.sequence, request.count);
   stream.requestBytes += range.end - range.at;
   const command = newCommandView();
   let at = range.at;
   for (let slot = 0; slot < request.count; slot++) {
     if (!readCommand(source, at, range.end, command)) {
-      node.served.refuse(-1 - owner, slot, 'MALFORMED');
+      requester.refuse(slot, 'MALFORMED');
       continue;
     }
     const { size, operation } = command;
-    if (isRead(operation)) node.served.markRead(-1 - owner, slot);
-    gather(node, stream.group, { owner, slot, operation, source, at, bytes: size });
+    if (isRead(operation)) node.served.markRead(requester.id, slot);
+    gather(node, stream.group, { requester, slot, operation, source, at, bytes: size });
     at += size;
   }
 }

@@ -214,7 +214,7 @@ function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
   group.waiting = waiting.filter(({ index }) => index > meta.index);
   for (const { index, writes, reads } of waiting) {
     if (index > meta.index) continue;
-    endUnknown(node, writes);
+    endUnknown(writes);
     if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
   }
 }

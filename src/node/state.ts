@@ -17,7 +17,7 @@ import type { WalEvent, WalOut, WalRecovery, WalState } from '../core/wal/state.
 import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle.ts';
 import type { NodeConfig } from './config.ts';
 import type { Connections } from './connections.ts';
-import type { NodeEvent, NodePorts } from './contract.ts';
+import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { DiskDesk } from './disk-desk.ts';
 import type { Group } from './group.ts';
 import type { Peers } from './peers.ts';
@@ -25,8 +25,7 @@ import type { Room } from './room.ts';
 import type { Served } from './served.ts';
 import type { Timings } from './stages.ts';
 import type { DiskPace } from './stalled-disk.ts';
-import type { StepObserver } from './step-observer.ts';
-import type { Stopping } from './stopping-state.ts';
+import type { Stopping } from './stopping.ts';
 
 /** From nothing to serving, and out of it: the outermost states of charts/lifecycle.ts. */
 export type Phase =
@@ -132,6 +131,7 @@ export interface NodeState {
   promisedBytes: number;
   lastTicket: Ticket;
   nextSweep: Millis;
+  nextMembershipUpdate: Millis;
   nextReclaim: Millis;
   /** Since when a long log or a busy leader has slowed writers down; null: neither does. */
   slowSince: Millis | null;

@@ -7,13 +7,12 @@
  * Every stage has a bound: a stop never waits for a cluster that cannot take over. The stages are
  * those of charts/lifecycle.ts; a boot that is told to stop goes straight to closing.
  */
-import { millis } from '../base/units.ts';
+import { type Millis, millis } from '../base/units.ts';
 import type { Member } from '../core/types.ts';
 import { stepRaft } from './drain.ts';
 import { stepGossip } from './gossip.ts';
 import { refuseParked } from './park.ts';
 import { advance, type NodeState } from './state.ts';
-import type { Stopping } from './stopping-state.ts';
 import { successorIn } from './successor.ts';
 
 /** Waiting for a successor, in election timeouts; then for answers. Clients take them from the net. */
@@ -22,6 +21,15 @@ const CLOSE_MS = 1000;
 /** For so long of it requests are still read, and refused: most clients go elsewhere at the first refusal. */
 const REFUSE_MS = 200;
 const LOOK_MS = 10;
+
+export interface Stopping {
+  readonly handOverUntil: Millis;
+  closeUntil: Millis | null;
+}
+
+/** Whoever asks for something new now is sent elsewhere. */
+export const isClosing = (stopping: Stopping | null): boolean =>
+  stopping !== null && stopping.closeUntil !== null;
 
 export function beginStopping(node: NodeState): void {
   if (node.stopping !== null) return;

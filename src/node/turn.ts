@@ -6,6 +6,7 @@
  * Control flow only; each line is a page of its own. There is no branch on a role or a command
  * here: machines decide, this page carries.
  */
+
 import type { Millis } from '../base/units.ts';
 import { applyCommitted } from './apply.ts';
 import { continueBoot } from './boot.ts';
@@ -14,11 +15,11 @@ import { sendForwards } from './forwarding.ts';
 import { noteSleep } from './freshness.ts';
 import { takeInputs } from './inputs.ts';
 import { measureLog } from './log-room.ts';
+import { sendReplies } from './owners.ts';
 import { expireRequests } from './patience.ts';
 import { persistRecords } from './persist.ts';
 import { proposeGathered } from './propose.ts';
 import { reclaimMemory } from './reclaim.ts';
-import { sendReplies } from './replies.ts';
 import { watchRoom } from './room.ts';
 import { routeRequests } from './route.ts';
 import { obeySettings } from './settings.ts';
@@ -27,6 +28,7 @@ import { leaveStalledOffices } from './stalled-disk.ts';
 import type { NodeState } from './state.ts';
 import { continueStopping } from './stopping.ts';
 import { tickMachines } from './tick.ts';
+import { updateMembership } from './update.ts';
 
 export interface TurnTime {
   readonly now: Millis;
@@ -55,6 +57,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   obeySettings(node); // what came into force, whoever goes by it is told
   takeSnapshots(node); // a slice of each snapshot under way
   expireRequests(node); // who has waited too long is told so
+  updateMembership(node); // promote or remove the replacements of lost stores
   continueStopping(node); // a stop that was asked for goes on
   node.served.flush(node); // answers to other nodes leave
   sendReplies(node); // replies leave

@@ -37,7 +37,7 @@ export function isVouched(node: NodeState, { hashes, vouching }: Group): boolean
  * A follower is judged where its leader stands, so it must not wait in front of that with a log that
  * takes no more.
  */
-export function isHeldUp(node: NodeState, group: Group): boolean {
+export function isConfirmationStalled(node: NodeState, group: Group): boolean {
   if (!isAwaited(group) || isLeading(group)) return false;
   const { hashes, store, vouching } = group;
   const isBehind = hashes.awaited !== null && hashes.awaited.chain.index > store.appliedIndex;

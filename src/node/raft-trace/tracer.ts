@@ -19,7 +19,7 @@ import type { Message } from '../../core/raft/message.ts';
 import type { RaftOut } from '../../core/raft/out.ts';
 import type { RaftState } from '../../core/raft/state.ts';
 import type { Member, WalRecord } from '../../core/types.ts';
-import type { StepObserver } from '../step-observer.ts';
+import type { StepObserver } from '../contract.ts';
 import type { TraceDetail, TraceEvent, TraceName } from './event.ts';
 import { newMessage, tracedMessage } from './message.ts';
 import { changeBetween, eventOf, type View, viewOf, voteOf } from './view.ts';

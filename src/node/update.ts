@@ -1,0 +1,40 @@
+/** The turn's membership step: promotes or removes learners, and checks this node's membership. */
+
+import { millis } from '../base/units.ts';
+import { allMembers, includesMember } from '../core/members.ts';
+import { currentConfiguration } from '../core/raft/state.ts';
+import { stepFormation } from './forming.ts';
+import { type Group, isLeading } from './group.ts';
+import { SILENT_TIMEOUTS, settleSuccessors } from './replacement.ts';
+import type { NodeState } from './state.ts';
+
+const UPDATE_MS = 100;
+
+/** Needs no deadline: the timers of Raft and of formation cause enough turns. */
+export function updateMembership(node: NodeState): void {
+  if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
+  node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
+  settleSuccessors(node);
+  noteSeat(node);
+}
+
+/** Whether every group's configuration, as far as we know them, names our store. Once a sweep. */
+export function noteSeat(node: NodeState): void {
+  const isSeated = hasSeats(node);
+  if (isSeated === node.formation!.isSeeking) stepFormation(node, { kind: 'seat', isSeated });
+}
+
+function hasSeats(node: NodeState): boolean {
+  const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings ?? null;
+  if (settings === null || node.groups.length < settings.groupCount) return false;
+  return node.groups.every((group) => isHeeded(node, group) && isNamed(node, group));
+}
+
+const isNamed = (node: NodeState, { raft }: Group): boolean =>
+  includesMember(allMembers(currentConfiguration(raft)), node.self!);
+
+/** What our log says of our seat may have been cut off, or changed since, where no leader tells us. */
+function isHeeded({ now, config }: NodeState, group: Group): boolean {
+  const silence = now - group.raft.lastLeaderContact;
+  return isLeading(group) || silence < SILENT_TIMEOUTS * config.electionTimeoutMs;
+}

@@ -1,4 +1,4 @@
-/** What an operator asks of a node. */
+/** Carries out an operator's requests. */
 import { unreachable } from '../base/assert.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
@@ -40,7 +40,7 @@ export function obey(node: NodeState, request: AdminRequest): void {
   }
 }
 
-/** An entry for which nobody waits. */
+/** Proposes an entry that has no requester. */
 function propose(node: NodeState, group: Group, command: Uint8Array): void {
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + command.length);
   bytes.set(command, ENTRY_HEADER_BYTES);

@@ -1,9 +1,9 @@
 /**
- * Committed entries change the store, in order; their askers are answered.
+ * Applies committed entries to the store in order, and answers their requesters.
  *
- * Before each entry the confirmed reads that must not see it are evaluated. An entry at an awaited
- * index with another term is another leader's: what was proposed there was not and will not be
- * applied.
+ * Before each entry, the confirmed reads that must not see it are evaluated. If the entry at an
+ * awaited index has another term, another leader wrote it. Our proposal for that index will then
+ * never be applied.
  */
 import { assert } from '../base/assert.ts';
 import { logIndex } from '../base/units.ts';
@@ -35,7 +35,7 @@ function applyAll(node: NodeState, group: Group): void {
   assert(
     state.appliedIndex >= raft.log.baseIndex,
     'state-machine-safety',
-    'a state too old for its log',
+    'the store is older than the start of its log',
   );
   const since = readStopwatch(node);
   while (group.store.appliedIndex < group.applyThrough) {
@@ -65,9 +65,9 @@ function applyNext(node: NodeState, group: Group): void {
 const NOBODY_WAITS: readonly WaitingEntry[] = [];
 
 /**
- * Whoever waits for `index`. There may be several: what was proposed there in an older term, lost
- * with our office, and what we proposed there when we led again. Only now that an entry is
- * committed at the index is it certain which of them never will be.
+ * Removes and returns the proposals that wait for `index`. There are several if this node proposed
+ * at that index, stepped down, and proposed there again in a later term. Only the committed entry
+ * shows which of them failed.
  */
 function takeWaiting(group: Group, index: number): readonly WaitingEntry[] {
   const { waiting } = group;

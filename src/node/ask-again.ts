@@ -1,12 +1,13 @@
 /**
- * Reads that the leader refused since the answers before them filled its message are asked again, so that
- * a node that does not lead answers whatever the leader would.
+ * Retries reads that the leader refused because earlier values filled its reply. A follower can
+ * then answer everything that the leader could.
  *
- * 1. A connection's requests of one group are executed in their order. With such a read go all reads behind
- *    it, and what the leader answers to those is not looked at. Where a write of the connection is behind it, or
- *    a later message was answered before, the refusal stands: the read would see too much.
- * 2. Only after a value that did find room: each time somebody gets his answer, so it comes to an end.
- * 3. Whoever has not taken what a leader would answer in one turn is refused, as there.
+ * 1. A connection's requests to one group run in order. So its later reads are retried too, and
+ *    their first results are ignored. There is no retry if a write of the connection follows, or if
+ *    a later batch was already answered: the read would see too much.
+ * 2. A read is retried only if an earlier value did fit. Each round answers a request, so the
+ *    retries end.
+ * 3. A client with a full turn's worth of unsent replies is refused, as it would be on the leader.
  */
 
 import { newCommandView, readCommand } from '../core/command.ts';
@@ -18,7 +19,7 @@ import type { Requester } from './owners.ts';
 import { park } from './park.ts';
 import type { NodeState } from './state.ts';
 
-/** The slot of a row whose answer nobody waits for any more. */
+/** Replaces the slot of a retried row, so that its first result is ignored. */
 export const ASKED_AGAIN = -1;
 
 interface Asked {
@@ -27,7 +28,7 @@ interface Asked {
   readonly request: Routed;
 }
 
-/** `refused`: the rows of `batch`, just answered, that were refused for want of room. */
+/** `refused`: the rows of `batch` whose values did not fit into the leader's reply. */
 export function askAgain(
   node: NodeState,
   group: Group,
@@ -39,7 +40,7 @@ export function askAgain(
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
   const reads: Asked[] = [];
-  /** By connection: the first of `reads` that is asked again. */
+  /** For each requester, the position in `reads` of its first read to retry. */
   const first = new Map<Requester, number>();
   for (const asked of requestsOf([batch, ...later])) {
     const { requester, operation } = asked.request;
@@ -64,7 +65,7 @@ function isReading({ connections, config }: NodeState, requester: Requester): bo
   return connection !== null && connection.unsent < config.turnValueBytesMax;
 }
 
-/** In the order in which they are executed. */
+/** Yields the requests in execution order. */
 function* requestsOf(batches: readonly Outstanding[]): Generator<Asked> {
   const command = newCommandView();
   for (const { requests } of batches) {

@@ -1,4 +1,4 @@
-/** What a turn gathers: copied late, and in as few pieces as there are runs. */
+/** A batch copies its commands late, with one copy for each contiguous run. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../core/entry.ts';
@@ -14,7 +14,7 @@ const anyPiece = fc.record({
   size: fc.integer({ min: 1, max: 40 }),
 });
 
-/** Pieces of a source stand behind each other unless something is skipped. */
+/** Pieces of one source are adjacent unless bytes are skipped. */
 function piecesOf(drawn: readonly { source: number; skip: number; size: number }[]) {
   const ends = [0, 0, 0];
   return drawn.map(({ source, skip, size }) => {
@@ -24,7 +24,7 @@ function piecesOf(drawn: readonly { source: number; skip: number; size: number }
   });
 }
 
-describe('a gather', () => {
+describe('a batch builder', () => {
   test('holds the commands in order, wherever they came from', () => {
     fc.assert(
       fc.property(
@@ -65,7 +65,7 @@ describe('a gather', () => {
     );
   });
 
-  test('takes its bytes: what their source becomes later changes nothing', () => {
+  test('returns a copy that later changes to the source do not affect', () => {
     const source = Uint8Array.of(1, 2, 3, 4);
     const reads = new ReadGather();
     reads.append(source, 0, 4, 0);

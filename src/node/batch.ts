@@ -1,11 +1,10 @@
 /**
- * One group's commands of one turn, gathered as the body of the entry they become, and its reads.
+ * Collects one group's requests of one turn: the writes as the body of an entry, and the reads.
  *
- * 1. Each row remembers who asked: `requester` is a connection's number, or -1 - n for stream n of
- *    another node's forwarded requests; `slot` is the request's number with that requester.
- * 2. Commands that stand behind each other where they come from are copied at once, when something
- *    else follows: a turn of one kind of request is one copy. Until `take` their bytes must stand.
- * 3. Who has answered what was taken may give it back: the next but one is gathered in its memory.
+ * 1. Each row records its requester and its slot, the request's number at that requester.
+ * 2. Commands that are adjacent in their source are copied together when the run ends. A turn with
+ *    one kind of request needs one copy. The source bytes must not change until `take`.
+ * 3. The caller may recycle a batch after answering it. The batch after the next reuses its memory.
  */
 
 import { ENTRY_HEADER_BYTES } from '../core/entry.ts';
@@ -13,11 +12,11 @@ import type { ReadBatch } from '../core/store/state.ts';
 import type { Requester } from './owners.ts';
 
 const BYTES_FIRST = 16 * 1024;
-/** An array of 32 bytes: a longer one costs a small turn more than all that it does with it. */
+/** 32 bytes. Allocating a longer array costs a small turn more than its other work on it. */
 const ORDINALS_FIRST = 8;
 const NONE = new Uint8Array(0);
 
-/** Filled in anew for the next request: nobody keeps it. */
+/** One request. The object is reused for the next request, so callees must not keep it. */
 export interface Routed {
   requester: Requester;
   slot: number;
@@ -27,7 +26,7 @@ export interface Routed {
   bytes: number;
 }
 
-/** No typed arrays: what comes out of one of doubles is none of the engine's small integers any more. */
+/** Uses plain arrays, because V8 does not treat a number from a Float64Array as a small integer. */
 export class Rows {
   count = 0;
   readonly requester: Requester[] = [];
@@ -44,7 +43,7 @@ export class Rows {
   }
 }
 
-/** Bytes that grow; the last run of them is still where it comes from. */
+/** A growing buffer. The last appended run stays in its source until it must be copied. */
 class Bytes {
   #bytes: Uint8Array = NONE;
   #copied = 0;
@@ -65,12 +64,12 @@ class Bytes {
     this.#to = at + size;
   }
 
-  /** All of it as bytes of their own, behind `reserved` free ones; empty afterwards. */
+  /** Empties the buffer into a new array, after `reserved` free bytes. */
   take(reserved: number): Uint8Array {
     return this.takeInto(new Uint8Array(reserved + this.used), reserved);
   }
 
-  /** The same in `bytes`, which have room for it. */
+  /** Like `take`, into `bytes`, which must be large enough. */
   takeInto(bytes: Uint8Array, reserved: number): Uint8Array {
     if (this.#copied > 0) bytes.set(this.#bytes.subarray(0, this.#copied), reserved);
     bytes.set(this.#source.subarray(this.#from, this.#to), reserved + this.#copied);
@@ -95,7 +94,7 @@ class Bytes {
 }
 
 export interface WriteBatch {
-  /** Room for the header, then the commands: what Raft's `propose` takes. */
+  /** Space for the entry header, then the commands, as Raft's `propose` expects. */
   readonly bytes: Uint8Array;
   readonly rows: Rows;
 }
@@ -113,7 +112,7 @@ export class WriteGather {
     this.#body.append(source, at, size);
   }
 
-  /** What was gathered, in bytes of its own; the gather is empty afterwards. */
+  /** Returns a copy of the collected writes and starts a new batch. */
   take(): WriteBatch {
     const { rows } = this;
     this.rows = this.#spare ?? new Rows();
@@ -121,14 +120,14 @@ export class WriteGather {
     return { bytes: this.#body.take(ENTRY_HEADER_BYTES), rows };
   }
 
-  /** Nobody has a use for these rows any more. */
+  /** Reuses `rows`. The caller must not use them again. */
   giveBack(rows: Rows): void {
     rows.clear();
     this.#spare = rows;
   }
 }
 
-/** Room for as many reads as this batch had, and a few more: the next one is much like it. */
+/** The next batch is probably about as large as this one, so allow for a quarter more. */
 const roomAfter = (count: number): number => Math.max(ORDINALS_FIRST, count + (count >>> 2));
 
 export interface ReadRows {
@@ -163,7 +162,7 @@ export class ReadGather {
     return { batch, rows };
   }
 
-  /** Nobody has a use for these reads any more. */
+  /** Reuses the memory of `reads`. The caller must not use them again. */
   giveBack(reads: ReadRows): void {
     reads.rows.clear();
     this.#spare = reads;

@@ -1,12 +1,12 @@
 /**
- * From nothing to serving: whose directory this is, what its log holds, what its snapshots hold.
+ * Boots a node: reads its identity, recovers its log, and loads its snapshots.
  *
  *   identifying → recovering → loading → serving
- *        ▲            ↘ mending ↗
- *        └─ given up ─────┘
+ *        ▲           ↘ repairing ↗
+ *        └─ discarded ────┘
  *
- * Each step waits for the disk; a step that cannot go on says so with a code and fails the node.
- * The steps and what may interrupt them are a chart: charts/lifecycle.ts.
+ * Each step waits for the disk. A step that cannot continue fails the node with an error code. The
+ * states and transitions are in charts/lifecycle.ts.
  */
 import { formation } from '../core/formation/step.ts';
 import type { Identity } from '../core/identity/state.ts';
@@ -23,7 +23,7 @@ import { obeySettings } from './settings.ts';
 import { advance, type NodeState } from './state.ts';
 import { noteSeat } from './update.ts';
 
-/** The next steps of booting, as far as the disk's answers allow. */
+/** Advances the boot as far as the completed disk operations allow. */
 export function continueBoot(node: NodeState): void {
   if (node.phase === 'identifying' && node.known !== null) identified(node, node.known);
   if (node.phase === 'recovering' && node.recovery !== null) walRecovered(node, node.recovery);
@@ -31,7 +31,7 @@ export function continueBoot(node: NodeState): void {
   if (node.phase === 'loading') takeLoaded(node);
 }
 
-/** The log was made whole, or the store's successor has its name. */
+/** Continues once the log is repaired, or once the replacement store has its id. */
 function continueMending(node: NodeState): void {
   const { known, recovery } = node;
   if (recovery !== null && recovery.damage === null) loadGroups(node, recovery);
@@ -67,13 +67,13 @@ function identified(node: NodeState, { storeId, clusterId, hasLog }: Identity): 
   stepWal(node, { kind: 'open' });
 }
 
-/** The WAL has read itself. */
+/** WAL recovery has finished. */
 function walRecovered(node: NodeState, recovery: WalRecovery): void {
   if (recovery.damage !== null) beginMending(node, recovery.damage);
   else loadGroups(node, recovery);
 }
 
-/** The log is whole, or whole again. */
+/** The log is intact or repaired. */
 function loadGroups(node: NodeState, recovery: WalRecovery): void {
   advance(node, node.mending === null ? 'recovered' : 'mended');
   node.mending = null;
@@ -86,7 +86,7 @@ function loadGroups(node: NodeState, recovery: WalRecovery): void {
   }
 }
 
-/** When every group has its state the node serves. */
+/** Starts serving once every group has loaded its state. */
 function takeLoaded(node: NodeState): void {
   if (node.loading.some(({ isDone }) => !isDone) || node.failure !== null) return;
   for (const loading of node.loading) {
@@ -94,7 +94,7 @@ function takeLoaded(node: NodeState): void {
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
   }
   node.loading = [];
-  // It holds every entry that the log had; Raft's log lets go of them one day.
+  // Drop the references to the recovered entries, so that log compaction can free them.
   if (node.recovery !== null) node.recovery = { ...node.recovery, groups: [] };
   obeySettings(node);
   serve(node);

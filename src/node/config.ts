@@ -1,4 +1,4 @@
-/** What a node is started with. Only the first value of a replicated setting comes from here. */
+/** A node's configuration. For a replicated setting it gives only the initial value. */
 import type { NodeId } from '../base/units.ts';
 import { FORWARD_ROWS_MAX } from '../core/forward/codec.ts';
 import {
@@ -13,40 +13,40 @@ import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
-  /** Requests of one connection without a reply; at this many, reading pauses. */
+  /** Unanswered requests per connection. At this limit, reading pauses. */
   readonly pipelineMax: number;
-  /** Reply bytes that the client has not taken; at this many, reading pauses. */
+  /** Unsent reply bytes per connection. At this limit, reading pauses. */
   readonly unsentBytesMax: number;
-  /** The same, of all connections together; beyond, those that owe most reading are closed. */
+  /** Unsent bytes of all connections. Above this limit, those with the most are closed. */
   readonly unsentTotalBytesMax: number;
-  /** Large requests of which only a part has come, of all connections; beyond, some are refused. */
+  /** Bytes of large, partly received requests on all connections. Above it, some are refused. */
   readonly partialTotalBytesMax: number;
-  /** A client that takes nothing for so long while replies wait is closed. */
+  /** A client that reads none of its waiting replies for this long is closed. */
   readonly slowReaderMs: number;
 }
 
 export interface NodeConfig extends RaftTuning {
   readonly id: NodeId;
-  /** The address list's ids, our own included. After formation it is only an address book. */
+  /** The ids in the peer list, including ours. After formation the list only gives addresses. */
   readonly ids: readonly NodeId[];
-  /** Client addresses, `host:port`, by id: what REDIRECT names if the leader advertises none. */
+  /** Client addresses (`host:port`) by id. REDIRECT uses them if the leader advertises none. */
   readonly addresses: ReadonlyMap<NodeId, string>;
   /** The `host:port` that other nodes redirect to while we lead. Null: they use their own list. */
   readonly advertised: string | null;
-  /** Name and version, for people. */
+  /** The server's name and version, for display. */
   readonly server: string;
   readonly settings: Omit<Settings, 'clusterId' | 'tableSeed'>;
   readonly segmentBytes: number;
-  /** With less room than this on the disk nothing is taken in that makes the state grow. */
+  /** With less free disk space than this, commands that grow the state are refused. */
   readonly diskReserveBytes: number;
   readonly flushesInFlightMax: number;
   readonly idleMarkMs: number;
   readonly logSizes: WalSizes;
-  /** What the log may take on disk, or as much as the content if that is more. */
+  /** The log's size limit on disk. If the stored data is larger, its size is the limit. */
   readonly logDiskBytesMax: number;
-  /** Bytes of entries since the last snapshot that call for the next. */
+  /** A snapshot is due after this many bytes of entries. */
   readonly snapshotLogBytes: number;
-  /** So do so many entries, over all groups; the log takes no more than four times as many. */
+  /** It is also due after this many entries in all groups. The log holds four times as many. */
   readonly snapshotLogEntries: number;
   /** Bytes of a snapshot that one turn encodes. */
   readonly snapshotSliceBytes: number;
@@ -54,7 +54,7 @@ export interface NodeConfig extends RaftTuning {
   readonly regionBytes: number;
   readonly expiredPerEntryMax: number;
   readonly preimageBytesMax: number;
-  /** Memory is looked after this often, in slices of about so many records. */
+  /** The interval of memory reclamation. Each slice covers about `reclaimRecords` records. */
   readonly reclaimMs: number;
   readonly reclaimRecords: number;
   readonly announceMs: number;
@@ -62,25 +62,25 @@ export interface NodeConfig extends RaftTuning {
   readonly hashMs: number;
   /** SWIM's protocol period. */
   readonly probePeriodMs: number;
-  /** A request without an answer for so long ends: unknown if it is a write that was sent on, else refused. */
+  /** After this long, a proposed or forwarded write ends as unknown. Others are refused. */
   readonly requestTimeoutMs: number;
-  /** Messages with requests to the leader of a group, from the oldest without an answer on. */
+  /** Forwarded batches per group, counted from the oldest unanswered one. */
   readonly forwardsMax: number;
-  /** With this many bytes of them unanswered, later ones wait and writing clients are not read. */
+  /** With this many forwarded bytes unanswered, batches wait and writing clients are not read. */
   readonly forwardWindowBytes: number;
-  /** Requests in one such message. */
+  /** Requests per forwarded batch. */
   readonly forwardRowsMax: number;
-  /** The leader forgets its answers to a node that has passed nothing on for so long. */
+  /** The leader drops its cached replies for a follower that forwards nothing for this long. */
   readonly forwardIdleMs: number;
-  /** The answers to one message with requests: what a frame to a peer has room for, or less. */
+  /** The size limit of the reply to one batch. It must fit into a peer frame. */
   readonly forwardReplyBytesMax: number;
-  /** Values that a leader keeps for one other node, until it has them; no less than one message. */
+  /** Value bytes that a leader caches per follower until acknowledged. At least one reply. */
   readonly forwardKeptBytesMax: number;
-  /** Bytes of values that reads, and as many that writes, may answer in one turn, over all clients. */
+  /** Value bytes that all reads of one turn may return. Writes have a budget of the same size. */
   readonly turnValueBytesMax: number;
   /** Requests that may wait for a leader to be known. */
   readonly parkedMax: number;
-  /** What the requests of one group may hold while they wait for a leader, or for its answers. */
+  /** Request bytes per group that may wait for a leader, or for its replies. */
   readonly waitingBytesMax: number;
   readonly limits: ConnectionLimits;
 }
@@ -108,7 +108,7 @@ export const NODE_DEFAULTS = {
   logSizes: WAL_SIZES,
   logDiskBytesMax: 256 * MIB,
   snapshotLogBytes: 64 * MIB,
-  // About 300 bytes of heap each, besides their own.
+  // Each entry has about 300 bytes of heap overhead.
   snapshotLogEntries: 1_000_000,
   snapshotSliceBytes: 256 * 1024,
   snapshotSizes: SNAPSHOT_SIZES,

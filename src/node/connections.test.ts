@@ -1,4 +1,4 @@
-/** Who is closed, when, and who is not: by what clients take, and by what they still wait for. */
+/** When connections are closed, depending on their unsent bytes and open requests. */
 import { expect, test } from 'vitest';
 import { millis } from '../base/units.ts';
 import { newRequestView, writeRequest } from '../core/protocol/client.ts';
@@ -16,7 +16,7 @@ const limits = {
 };
 const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
 
-/** `owed`: what each client has not taken, as the port would say. */
+/** `unsent`: each client's unsent bytes, as the port reports them. */
 function bench(...ids: number[]) {
   const owed = new Map<number, number>();
   const closed: number[] = [];
@@ -45,7 +45,7 @@ function bench(...ids: number[]) {
   return { connections, owed, closed, ask, answer };
 }
 
-test('who goes on taking is not closed, however long it takes; who takes nothing is', () => {
+test('a slow client stays open while it reads; a client that stops reading is closed', () => {
   const { connections, owed, closed } = bench(1, 2);
   for (const id of [1, 2]) {
     owed.set(id, 900);
@@ -58,11 +58,11 @@ test('who goes on taking is not closed, however long it takes; who takes nothing
   expect(closed).toEqual([2]);
 });
 
-test('when too much is owed to all together those go who are owed most by now', () => {
+test('above the total limit, the clients with the most unsent bytes are closed', () => {
   const { owed, closed, ask, answer } = bench(1, 2, 3);
   owed.set(1, 600);
   answer(1, ask(1));
-  // It takes nearly everything, and nobody looks.
+  // The client reads nearly everything before the node measures again.
   owed.set(1, 50);
   owed.set(2, 500);
   answer(2, ask(2));
@@ -72,7 +72,7 @@ test('when too much is owed to all together those go who are owed most by now', 
   expect(closed).toEqual([3]);
 });
 
-test('of requests that have come in part those are refused that have stood still for longest', () => {
+test('the partial requests that have stalled longest are refused', () => {
   const { connections } = bench(1, 2, 3);
   const writer = new FrameWriter(0);
   const value = new Uint8Array(200_000);
@@ -94,7 +94,7 @@ test('of requests that have come in part those are refused that have stood still
   expect(connections.partialBytes).toBe(0);
 });
 
-test('a connection that is to be closed is closed when its last request is answered', () => {
+test('a closing connection closes when its last request is answered', () => {
   const { connections, closed, ask, answer } = bench(1);
   const slots = [ask(1), ask(1)];
   connections.close(1);
@@ -104,7 +104,7 @@ test('a connection that is to be closed is closed when its last request is answe
   expect(closed).toEqual([1]);
 });
 
-test('a half-closed client stays until it has taken its replies, or stops taking them', () => {
+test('a half-closed client stays until it has read its replies, or stops reading', () => {
   const [idle, stalled, steady] = [1, 2, 3];
   const { connections, owed, closed, ask, answer } = bench(idle, stalled, steady);
   connections.halfClosed(idle);

@@ -1,14 +1,14 @@
 /**
- * Client connections: what came in and is not answered, what is answered and has not left.
+ * Client connections, with their unanswered requests and unsent replies.
  *
- * 1. Replies leave in request order; HELLO may agree on completion order.
- * 2. When a request ends unknown, the later writes of its connection that were already sent on end
- *    unknown too, and the rest is refused as not applied: nothing overtakes a lost write.
- * 3. Bounds: requests in flight per connection (then reading pauses), unsent reply bytes (then
- *    reading pauses; whoever takes nothing for too long is closed), connections.
- * 4. All of them together may owe clients so many bytes; beyond, those to whom most is owed are closed
- *    until it is less, whether they would have taken it or not.
- * 5. A client that half-closes is closed once it has taken all its replies, or stops taking them.
+ * 1. Replies are sent in request order, unless HELLO negotiated completion order.
+ * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
+ *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write.
+ * 3. The number of connections is limited. Reading from one pauses at its limit of requests in
+ *    flight or of unsent bytes. A client that reads nothing for too long is closed.
+ * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
+ *    even if their clients are still reading.
+ * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
  */
 
 import type { ErrorCode } from '../base/errors.ts';
@@ -35,7 +35,7 @@ import { PartialRequests } from './partial-requests.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
 import { SLOT, Slots } from './slots.ts';
 
-/** Who has its answers and asks nothing for so long is let go when the node stops. */
+/** A stopping node closes a connection that has all its replies and is idle for this long. */
 const QUIET_MS = 100;
 
 /** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
@@ -48,7 +48,7 @@ export interface Connection {
   readonly protocol: ProtocolState;
   readonly slots: Slots;
   isPaused: boolean;
-  /** Not read for a while, whatever the limits say: it writes, and the log is long. */
+  /** Reading is paused because the client writes faster than the log or the leader allows. */
   isSlowed: boolean;
   isClosing: boolean;
   /** The client sends no more, and may still read. */
@@ -56,16 +56,16 @@ export interface Connection {
   /** From this time on, the port's count of unsent bytes includes the last large replies. */
   countedAt: number;
   isDirty: boolean;
-  /** When something last came from the client, or was answered. */
+  /** The time of the last request bytes or reply. */
   activeAt: Millis;
-  /** Since when the client has owed us reading; 0 while it does not. */
+  /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
   stuckSince: number;
-  /** The newest entry of each group that a request of this connection is executed with, by group. */
+  /** By group: the newest entry that a request of this connection runs with. */
   readonly lastEntries: LogIndex[];
-  /** The newest of them with a write of it. */
+  /** By group: the newest entry that holds a write of this connection. */
   readonly lastWrites: LogIndex[];
   unsentBefore: number;
-  /** What was owed to it when it was last looked at: answers that it has not taken, or that wait for earlier ones. */
+  /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
   unsent: number;
 }
 
@@ -114,7 +114,7 @@ export class Connections {
   readonly out = new ProtocolOut();
   readonly #rows = new Map<ConnectionId, Connection>();
   readonly #partial: PartialRequests;
-  /** Found last: requests of one connection come, and are answered, one after the other. */
+  /** Caches the last lookup, because requests of one connection come in runs. */
   #found: Connection | null = null;
   readonly #net: NetPort;
   readonly #limits: ConnectionLimits;
@@ -124,7 +124,7 @@ export class Connections {
   /** Sum of `unsent` over all connections. */
   #unsent = 0;
   slowReadersClosed = 0;
-  /** Closed because too much was owed to all together. */
+  /** Connections closed because of the total limit on unsent bytes. */
   evicted = 0;
   refused = 0;
 
@@ -157,17 +157,17 @@ export class Connections {
     return this.#rows.size;
   }
 
-  /** What clients have not taken yet, as each was last looked at. */
+  /** Unsent bytes of all connections, as last measured. */
   get unsentBytes(): number {
     return this.#unsent;
   }
 
-  /** What has come of large requests that are not whole. */
+  /** Bytes of large requests that are only partly received. */
   get partialBytes(): number {
     return this.#partial.bytes;
   }
 
-  /** Those that are open, oldest first. */
+  /** The open connections, oldest first. */
   all(): Iterable<Connection> {
     return this.#rows.values();
   }
@@ -201,7 +201,7 @@ export class Connections {
     this.#rows.set(id, newConnection(new ClientRequester(this, id), now));
   }
 
-  /** Bytes of a connection; its requests are rows of `out.requests` afterwards. */
+  /** Parses received bytes into rows of `out.requests`. */
   receive(id: ConnectionId, bytes: Uint8Array, now: Millis): void {
     const connection = this.find(id);
     if (connection === null || connection.isClosing) return;
@@ -228,7 +228,7 @@ export class Connections {
     return slot;
   }
 
-  /** When a request came, in microseconds; null: it waits no more. */
+  /** When a request arrived, in microseconds. Null: it is no longer open. */
   cameAt(id: ConnectionId, slot: number): number | null {
     const slots = this.find(id)?.slots;
     return slots?.isOpen(slot) === true ? slots.since[slots.at(slot)]! : null;
@@ -238,7 +238,7 @@ export class Connections {
     return this.#dirty.length > 0;
   }
 
-  /** The request is on its way: losing it leaves its outcome unknown. */
+  /** The request was proposed or forwarded. If it is lost now, its outcome is unknown. */
   markSent(id: ConnectionId, slot: number): void {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(slot)) return;
@@ -255,7 +255,7 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** `leader`: of the group that the request belongs to; NOBODY while it is not known. */
+  /** `leader`: the leader of the request's group, or NOBODY if it is unknown. */
   redirect(connection: Connection, slot: number, leader: NodeId): void {
     connection.slots.setRedirect(slot, leader);
     this.#markDirty(connection);
@@ -269,7 +269,7 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** Nobody can say whether the request was or will be applied (rule 2). */
+  /** Ends a request that may or may not be applied, and all later ones (rule 2). */
   endUnknown(id: ConnectionId, from: number): void {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(from)) return;
@@ -284,7 +284,7 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** Answers what is still open, then closes. */
+  /** Closes the connection once its open requests are answered. */
   close(id: ConnectionId): void {
     const connection = this.find(id);
     if (connection === null) return;
@@ -292,12 +292,12 @@ export class Connections {
     this.#markDirty(connection);
   }
 
-  /** Closes every connection once its replies have left. */
+  /** Closes every connection once its replies are sent. */
   closeAll(): void {
     for (const id of this.#rows.keys()) this.close(id);
   }
 
-  /** The same for those who ask nothing more: what is on its way from the others can be refused. */
+  /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
   closeQuiet(now: Millis): void {
     for (const { id, slots, activeAt } of this.#rows.values()) {
       if (slots.pending === 0 && now - activeAt >= QUIET_MS) this.close(id);
@@ -310,7 +310,7 @@ export class Connections {
     this.#dirty.push(connection);
   }
 
-  /** Sends every reply that may leave, and keeps a copy of those that must wait. */
+  /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
     for (const connection of this.#dirty) {
       connection.isDirty = false;
@@ -328,7 +328,7 @@ export class Connections {
     clearList(this.#dirty);
   }
 
-  /** Some have taken what was owed to them since they were looked at; of the others the worst go. */
+  /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */
   #evict(): void {
     for (const connection of this.#rows.values()) this.#look(connection);
     while (this.#unsent > this.#limits.unsentTotalBytesMax) {
@@ -341,7 +341,7 @@ export class Connections {
     }
   }
 
-  /** Answers what the client has not taken; answers that wait for earlier ones are owed to it, too. */
+  /** Updates `connection.unsent`. Returns only the part that is queued in the port. */
   #look(connection: Connection): number {
     const unsent = this.#net.unsentBytes(connection.id);
     const owed = unsent + connection.slots.keptBytes;
@@ -390,7 +390,7 @@ export class Connections {
     this.#net.pause(connection.id);
   }
 
-  /** Reads no more from the connection until `readOn`. */
+  /** Stops reading from the connection until `unthrottleAll`. */
   slow(connection: Connection, now: Millis): void {
     if (connection.isSlowed) return;
     connection.isSlowed = true;
@@ -398,7 +398,7 @@ export class Connections {
     this.#applyBackPressure(connection, now);
   }
 
-  /** Reads again from all that were slowed. */
+  /** Resumes reading from all throttled connections. */
   readOn(now: Millis): void {
     for (const connection of this.#slowed) {
       connection.isSlowed = false;
@@ -407,13 +407,13 @@ export class Connections {
     clearList(this.#slowed);
   }
 
-  /** The client took what was unsent. */
+  /** The client has read all unsent bytes. */
   drained(id: ConnectionId, now: Millis): void {
     const connection = this.find(id);
     if (connection !== null) this.#applyBackPressure(connection, now);
   }
 
-  /** Closes those who have taken nothing for too long; the next flush checks the half-closed. */
+  /** Closes clients that have read nothing for too long. The next flush checks the half-closed. */
   closeSlowReaders(now: Millis): void {
     for (const connection of this.#rows.values()) {
       if (connection.isHalfClosed) this.#markDirty(connection);

@@ -1,9 +1,9 @@
 /**
- * A node as its driver sees it: the daemon's event loop and the simulator's world drive the same.
+ * The interface between a node and its driver, which is the daemon's event loop or the simulator.
  *
- * The driver calls `input` any number of times, then `turn` once; it calls `turn` again at the
- * latest when `deadline` has come. Everything that enters a node passes `input` or `turn`, so a
- * recording of both replays the node.
+ * The driver calls `input` any number of times, then `turn` once. It calls `turn` again no later
+ * than `deadline`. Everything enters a node through `input` or `turn`, so a recording of both
+ * replays the node.
  */
 
 import type { GroupId, Millis, NodeId } from '../base/units.ts';
@@ -20,15 +20,15 @@ import type { NetEvent, NetPort } from '../ports/net.ts';
 export type NodeEvent =
   | NetEvent
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
-  /** Somebody asks the node to do something; what came of it shows in its state. */
+  /** An operator's request. It has no reply; the result shows in the node's state. */
   | { readonly kind: 'admin'; readonly request: AdminRequest };
 
 export type AdminRequest =
-  /** Hand leadership over, answer what is open, then stop. */
+  /** Transfer leadership, answer open requests, then stop. */
   | { readonly kind: 'stop' }
   | { readonly kind: 'transfer'; readonly group: GroupId; readonly target: NodeId }
   | { readonly kind: 'snapshot'; readonly group: GroupId }
-  /** Commands for the group that this node leads; nobody waits for what they answer. */
+  /** Commands for a group that this node leads. Their results are dropped. */
   | {
       readonly kind: 'propose';
       readonly group: GroupId;
@@ -58,7 +58,10 @@ export interface NodeDriver {
   deadline(): Millis;
 }
 
-/** Watches a node's Raft machines, for example to write a trace. It sees each machine at its start and after every step. It must not change or keep its arguments. */
+/**
+ * Watches a node's Raft machines, for example to write a trace. It sees each machine at its start
+ * and after every step. It must not change or keep its arguments.
+ */
 export interface StepObserver {
   began(raft: RaftState): void;
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void;

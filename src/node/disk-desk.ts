@@ -1,12 +1,12 @@
 /**
- * Several machines, one disk port: each machine numbers its own submissions, the port sees numbers
- * that are unique on this node.
+ * Shares one disk port among several machines. Each machine numbers its own submissions; the port
+ * sees numbers that are unique on this node.
  */
 import { assert } from '../base/assert.ts';
 import type { DiskCompletion, DiskSubmission } from '../core/disk.ts';
 import type { DiskPort } from '../ports/disk.ts';
 
-/** `snapshots` of group g is 'snapshots' with that group. */
+/** Each group has its own snapshots machine, so 'snapshots' comes with a group number. */
 export type DiskUser = 'identity' | 'wal' | 'snapshots';
 
 export interface Routed {
@@ -36,10 +36,10 @@ export class DiskDesk {
     }
   }
 
-  /** Whose completion this is, in that machine's own numbering. */
+  /** Finds the machine that submitted the operation, and restores that machine's ticket. */
   route(completion: DiskCompletion): Routed {
     const user = this.#users.get(completion.ticket);
-    assert(user !== undefined, 'internal', 'a completion nobody asked for');
+    assert(user !== undefined, 'internal', 'a disk completion without a submission');
     this.#users.delete(completion.ticket);
     return {
       user: user.user,

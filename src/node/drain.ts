@@ -1,8 +1,8 @@
 /**
- * One step of a group's Raft machine, and its outbox carried out in the order of its lanes.
+ * Steps a group's Raft machine and processes its outbox in lane order.
  *
- * Records go to the turn's WAL append; what they must precede is held until the disk has answered.
- * What other pages of the turn act on is left with the group for them.
+ * Records join the turn's WAL append. Messages that depend on them are held until they are durable.
+ * Other output is stored in the group for later steps of the turn.
  */
 
 import type { RaftEvent } from '../core/raft/event.ts';

@@ -11,10 +11,7 @@ export function tickExpiry(node: NodeState, group: Group): void {
   if (isExpiryDue(node, group)) proposeEmpty(node, group);
 }
 
-/**
- * A key's time is over and no entry is coming that would remove it: the leader proposes an empty
- * one, since existence goes by log time alone.
- */
+/** Whether a key is past its deadline and no entry in flight would remove it. */
 function isExpiryDue(node: NodeState, group: Group): boolean {
   if (!mayExpire(group)) return false;
   const due = earliestDeadline(group.store);
@@ -22,8 +19,8 @@ function isExpiryDue(node: NodeState, group: Group): boolean {
 }
 
 /**
- * An entry that is under way removes keys too; who cannot commit one must not add another. Whoever hands its office
- * over takes none, and has no reason to try again in each turn.
+ * An entry in flight expires keys too, and a leader that cannot commit one must not add another.
+ * During a leadership transfer Raft refuses proposals, so trying in each turn is pointless.
  */
 function mayExpire({ raft }: Group): boolean {
   const { leading, appliedIndex, log } = raft;
@@ -40,7 +37,7 @@ function proposeEmpty(node: NodeState, group: Group): void {
   });
 }
 
-/** Stamps advance with the clock, so the time until a deadline is a span of this clock. */
+/** Log time advances with the clock, so a span of log time converts directly to a delay. */
 export function expiryDeadline(node: NodeState, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
   const due = earliestDeadline(group.store);

@@ -1,10 +1,11 @@
 /**
- * A feature level that this version does not know: the node ends, before it applies the log by wrong rules.
+ * Stops the node at a feature level that this version does not know, before it applies the log by
+ * the wrong rules.
  *
- * 1. A level comes with a formation, with a change of settings, which has an entry of its own, or with a
- *    snapshot. Nothing of that is applied or loaded, and what is on the disk stays as it is: a later version
- *    goes on from there.
- * 2. Nobody proposes a level that he does not know himself.
+ * 1. A level arrives in a formation entry, a settings change (which has its own entry) or a
+ *    snapshot. The node does not apply or load it. The disk stays unchanged, so a later version can
+ *    continue.
+ * 2. A node never proposes a level that it does not know.
  */
 import type { Failure } from '../base/errors.ts';
 import { newCommandView, readCommand } from '../core/command.ts';
@@ -16,7 +17,7 @@ const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
 
 export const TOO_NEW: Failure = {
   code: 'DATA_DIR_TOO_NEW',
-  detail: `the cluster works by rules above feature level ${FEATURE_LEVEL_MAX}, the last that this version knows`,
+  detail: `the cluster runs above feature level ${FEATURE_LEVEL_MAX}, the highest that this version supports`,
 };
 
 export function isTooNew(entry: Uint8Array): boolean {

@@ -1,8 +1,9 @@
 /**
- * Founding a cluster, or joining the one that names us.
+ * Bootstraps a new cluster, or joins the cluster that addresses this store.
  *
- * The cluster's id is written to the identity first: a store accepts one cluster for life. Before
- * that the log has a flush, so that a member whose log is gone never takes itself for a new one.
+ * The cluster id is written to the identity first, because a store only ever belongs to one
+ * cluster. The log is flushed even before that, so a member that loses its log never mistakes
+ * itself for a new one.
  */
 import { putU32, toHex } from '../base/bytes.ts';
 import type { ClusterId, GroupId } from '../base/units.ts';
@@ -42,8 +43,8 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
 }
 
 /**
- * Who holds a cluster's configuration names its ids, not those of an address list: they are fixed
- * when a cluster is formed, and an empty node learns whether it may ever belong to it.
+ * A node with a configuration reports its member ids instead of its peer list. The ids are fixed at
+ * formation, so an empty node learns whether it can ever join.
  */
 function tellMembers({ groups }: NodeState, status: Status): Status {
   if (status.isEmpty || groups.length === 0) return status;
@@ -52,14 +53,14 @@ function tellMembers({ groups }: NodeState, status: Status): Status {
   return ids.length === 0 ? status : { ...status, ids };
 }
 
-/** Whether nothing of a cluster's history is here: no entry, no term. */
+/** Whether no group has an entry or a term. */
 export function isUnwritten(node: NodeState): boolean {
   return node.groups.every(({ raft }) => lastIndex(raft.log) === 0 && raft.currentTerm === 0);
 }
 
 /**
- * Every peer is empty and has our list, and we are the lowest: write down a new cluster's id. A
- * founder that died between its id and entry 1 goes on under the id it has.
+ * Creates a cluster id. Runs when all peers are empty and share our peer list, and our id is the
+ * lowest. After a crash between storing the cluster id and writing entry 1, the node keeps that id.
  */
 function found(node: NodeState, members: readonly Member[]): void {
   node.forming = members;
@@ -87,12 +88,12 @@ export function randomHex(node: NodeState, words: number): string {
   return toHex(bytes);
 }
 
-/** A frame for our very store names a cluster, and we have none. */
+/** Joins the cluster of a frame that is addressed to this store, which has no cluster yet. */
 export function joinCluster(node: NodeState, cluster: ClusterId): void {
   if (node.forming.length === 0) adopt(node, cluster);
 }
 
-/** Once the identity holds a cluster's id, frames name it; a founder writes entry 1. */
+/** Once the cluster id is durable, frames carry it and the bootstrapping node writes entry 1. */
 export function continueForming(node: NodeState): void {
   if (node.phase !== 'serving') return;
   continueAdopting(node);

@@ -1,10 +1,13 @@
 /**
- * When a follower stops reading from clients that write, as a leader does when its log is long (log-room.ts).
+ * A follower stops reading from clients that write, as a leader does when its log is long
+ * (log-room.ts).
  *
- * 1. While its window to a leader is full (forwarding.ts).
- * 2. While that leader asks for a pause because of its own log. The leader repeats this every heartbeat and
- *    says when it is over. A pause also ends by itself, so a lost message does no harm.
- * 3. A follower that has forwarded less than one window in this term does not fill the log, and is not asked.
+ * 1. It pauses while its window to a leader is full (forwarding.ts).
+ * 2. It pauses while the leader asks for it because of its own log. The leader repeats the request
+ *    every heartbeat and cancels it at the end. A pause also expires, so a lost message does no
+ *    harm.
+ * 3. A follower that has forwarded less than one window in this term does not fill the log, and is
+ *    not asked.
  */
 import { millis } from '../base/units.ts';
 import {

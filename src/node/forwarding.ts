@@ -1,16 +1,16 @@
 /**
- * Passing requests on to the leader, in one ordered stream per group.
+ * The follower's side of forwarding: sends requests to the leader in one ordered stream per group.
  *
- * 1. A stream belongs to one leader and term. When that is over, writes without an answer end unknown:
- *    nothing is ever sent to another leader, so nothing is executed twice.
- * 2. Within a stream messages may be lost or repeated: the leader executes each sequence once, in order
- *    (served.ts).
- * 3. What has no answer for long is not simply sent again: a link that is merely slow would carry ever
- *    more copies. The leader is asked how far it is. Links keep the order, so what has not come before the
- *    question is lost, and so is an answer that has not come before the leader's word.
- * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While the window
- *    is full, later batches wait here and clients that write are not read (forward-pace.ts).
- * 5. Bounded: batches and bytes without an answer; beyond that requests are refused.
+ * 1. A stream belongs to one leader and term. When either changes, unanswered writes end as
+ *    unknown. They are never sent to another leader, so nothing runs twice.
+ * 2. Messages may be lost or duplicated. The leader runs each batch once, in order (served.ts).
+ * 3. An overdue batch is not simply resent, because copies would pile up on a slow link. The
+ *    follower queries the leader's progress instead. Links keep order: a batch that did not arrive
+ *    before the query is lost, and so is a reply that did not arrive before the progress report.
+ * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While
+ *    the window is full, later batches wait here and clients that write are not read
+ *    (forward-pace.ts).
+ * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused.
  */
 
 import { type ErrorCode, isErrorCode } from '../base/errors.ts';
@@ -50,26 +50,26 @@ export interface Outstanding {
   readonly sequence: number;
   readonly since: Millis;
   sentAt: Millis;
-  /** The last question that was asked before it was sent. */
+  /** The number of the last progress query before this batch was sent. */
   question: number;
   readonly requests: ReadRows;
 }
 
 export interface ForwardStream {
-  /** Tells the leader this stream from others of ours, whatever became of them. */
+  /** Distinguishes this stream from all other streams of this node. */
   readonly nonce: number;
   readonly leader: Member;
   readonly term: Term;
   nextSequence: number;
-  /** The last batch that was sent. Later ones wait for room in the window. */
+  /** The last batch that was sent. Later ones wait for space in the window. */
   sentSequence: number;
-  /** How often the leader was asked how far it is, and when it last was. */
+  /** The number of progress queries so far, and the time of the last one. */
   questions: number;
   askedAt: Millis;
   outstanding: Outstanding[];
   gathered: ReadGather;
   gatheredBytes: number;
-  /** Of all requests that have no answer yet. */
+  /** Bytes of all unanswered requests. */
   waitingBytes: number;
   /** The part of `waitingBytes` that was sent. */
   sentBytes: number;
@@ -78,8 +78,8 @@ export interface ForwardStream {
 }
 
 /**
- * Batches from the oldest without an answer on: the leader remembers its answers to all of these, for
- * it learns only with the next batch which of them we need no more.
+ * Counts the batches since the oldest unanswered one. The leader caches its replies to all of them,
+ * because only the next batch acknowledges replies.
  */
 export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
   const oldest = outstanding[0];
@@ -140,7 +140,7 @@ function openStream(node: NodeState, group: Group, leader: Member): ForwardStrea
   return group.stream;
 }
 
-/** Boots differ by their random nonce; a boot numbers its streams. */
+/** Combines the random nonce of this process run with a stream counter. */
 function nextNonce(node: NodeState): number {
   return node.nonce * STREAMS_PER_BOOT + node.streams++;
 }
@@ -158,7 +158,7 @@ export function endStaleStreams(node: NodeState): void {
   }
 }
 
-/** Sends what the turn gathered, and asks about what has had no answer for long. */
+/** Sends this turn's batches, and queries the leader about overdue ones. */
 export function sendForwards(node: NodeState): void {
   for (const group of node.groups) {
     if (group.stream === null) continue;
@@ -179,7 +179,7 @@ function sendGathered(node: NodeState, group: Group): void {
   sendWaiting(node, group, stream);
 }
 
-/** Sends the batches that have not left yet, in order, until the window is full. */
+/** Sends the unsent batches in order, until the window is full. */
 function sendWaiting(node: NodeState, group: Group, stream: ForwardStream): void {
   while (stream.sentBytes < node.config.forwardWindowBytes) {
     const unsent = stream.nextSequence - 1 - stream.sentSequence;
@@ -221,7 +221,7 @@ function ask(node: NodeState, group: Group, stream: ForwardStream): void {
   node.peers!.send(stream.leader, message, [head]);
 }
 
-/** When a leader must be asked at the latest. */
+/** When the next progress query is due. */
 export function forwardDeadline(node: NodeState): number {
   let deadline = Number.POSITIVE_INFINITY;
   for (const { stream } of node.groups) {
@@ -249,7 +249,7 @@ export function receiveForward(node: NodeState, view: PeerFrameView, from: Membe
   }
 }
 
-/** Sends again what was lost: batches that the leader misses, and those whose answers it has sent. */
+/** Resends the batches that the leader did not receive, and those whose replies were lost. */
 function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
   const { stream } = group;
   const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
@@ -262,7 +262,7 @@ function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, fro
   if (progress.nonce !== stream.nonce || progress.term !== stream.term) return;
   const { outstanding } = stream;
   const wasAskedAfter = ({ question }: Outstanding): boolean => question < progress.count;
-  // The leader takes nothing up that comes behind a gap.
+  // The leader ignores batches after a gap.
   const next = outstanding.find(({ sequence }) => sequence > progress.sequence);
   const hasGap = next !== undefined && wasAskedAfter(next);
   for (const batch of outstanding) {
@@ -303,7 +303,7 @@ function receiveReply(node: NodeState, group: Group, view: PeerFrameView, from: 
 
 const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
 
-/** Of a reply's rows those that the leader refused behind a value that it sent. */
+/** The rows of a reply that were refused as OVERLOADED after a row with a value. */
 function refusedForRoom({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: number): Set<number> {
   const row = newReplyRow();
   const refused = new Set<number>();
@@ -349,13 +349,13 @@ function codeOf({ at, bytes: length }: ReplyRow, bytes: Uint8Array): ErrorCode {
   return isErrorCode(text) ? text : 'UNAVAILABLE';
 }
 
-/** Requests passed on too long ago end unknown, and with them their stream's later ones. */
+/** When a stream's oldest batch times out, all its requests end as unknown. */
 export function expireForwards(node: NodeState, before: number): void {
   for (const group of node.groups) {
     const { stream } = group;
     if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
     for (const { requests } of stream.outstanding) endUnknown(requests.rows);
-    // The leader may still execute them. Its numbers may have a gap now: another stream begins.
+    // The leader may still run them. The sequence may have a gap now, so start a new stream.
     group.stream = null;
   }
 }

@@ -4,7 +4,7 @@ import { type Freshness, noteCommitted } from './freshness.ts';
 import type { Group } from './group.ts';
 import type { NodeState } from './state.ts';
 
-/** A leader says at `now` that it has committed through `index`; answers the goal that stands then. */
+/** `hear` delivers a leader's commit index at `now` and returns the resulting goal. */
 function newFollower() {
   const goal = { index: 0 as LogIndex, since: null };
   const freshness: Freshness = { currentAt: null, awaited: null, goal };
@@ -19,7 +19,7 @@ function newFollower() {
   return { raft, hear };
 }
 
-test('what was missed while a node was away stays its goal until it is applied', () => {
+test('the goal after a restart stays until the node has applied the missed entries', () => {
   const { raft, hear } = newFollower();
   expect(hear(600, 10)).toEqual({ index: 600, since: null });
   raft.appliedIndex = 599;
@@ -28,7 +28,7 @@ test('what was missed while a node was away stays its goal until it is applied',
   expect(hear(901, 5010)).toEqual({ index: 901, since: 5010 });
 });
 
-test('a goal that no leader knows any more is none', () => {
+test('the goal is lowered when the leader reports a lower commit index', () => {
   const { hear } = newFollower();
   hear(600, 10);
   expect(hear(40, 20)).toEqual({ index: 40, since: null });

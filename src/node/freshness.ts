@@ -1,39 +1,39 @@
 /**
- * How old a state is that is shown without asking its leader.
+ * Computes the age of the state that a stale read sees.
  *
- * It is as new as the newest moment by which it has everything that was committed then. A leader's
- * append names such a moment: it tells how far the leader has committed, in a term of which something
- * must have been applied here too, for a new leader does not know at first what the one before had
- * committed. What comes in this turn may have waited for us since the one before.
+ * The state is current as of the latest time for which it has every entry committed by then. A
+ * leader's append gives such a time through its commit index. It counts only once an entry of that
+ * term is applied here, because a new leader does not know at first what its predecessor committed.
+ * A message may have waited since the previous turn, so it gets that turn's time.
  *
- * What a message took on its way is not counted, nor that its sender may have been replaced: it leaves
- * office within two election timeouts. Whoever slept for longer learns nothing of the time until so long
- * after it woke: it may have been replaced though it leads by its own lights, and what it hears may have
- * waited for it.
+ * The age excludes network delay. It also ignores that the sender may have been deposed: such a
+ * leader steps down within two election timeouts. A node that was paused for longer ignores commit
+ * indexes for two election timeouts after it resumes. It may wrongly believe that it leads, and its
+ * incoming messages may be old.
  */
 import { type LogIndex, type Millis, type Term, ZERO_INDEX } from '../base/units.ts';
 import type { Group } from './group.ts';
 import { isLeading } from './group.ts';
 import type { NodeState } from './state.ts';
 
-/** On the wire: nobody can say. */
+/** The wire value for an unknown age. */
 const UNKNOWN_AGE = 0xffff_ffff;
 
-/** For so many election timeouts a leader may have been replaced, and not know. */
+/** A deposed leader may not notice for this many election timeouts. */
 const OFFICE_TIMEOUTS = 2;
 
 export interface Freshness {
-  /** Everything that had been committed by then is applied; null: of no moment is that known. */
+  /** Every entry committed by this time is applied. Null: no such time is known. */
   currentAt: Millis | null;
-  /** The next such moment, once this much is applied. */
+  /** Gives the next `currentAt` once its index is applied. */
   awaited: Moment | null;
   readonly goal: Goal;
 }
 
-/** What a leader had committed when it was set, for those who ask whether this store keeps up. */
+/** A leader's recent commit index. Health checks use it to see whether this store keeps up. */
 export interface Goal {
   index: LogIndex;
-  /** Null: it is the first since the start, and all that was missed lies before it. */
+  /** When the goal was set. Null: it is the first since boot and covers all missed entries. */
   since: Millis | null;
 }
 
@@ -52,20 +52,20 @@ export function noteCommitted(node: NodeState, group: Group, moment: Moment): vo
   group.freshness.awaited ??= moment;
 }
 
-/** One goal at a time: a store that keeps up reaches each, one that is behind misses the first. */
+/** Keeps a goal until it is reached, so a lagging store is stuck with an old one. */
 function moveGoal({ raft, freshness: { goal } }: Group, index: LogIndex, now: Millis): void {
   if (raft.appliedIndex >= goal.index) {
     goal.since = goal.index === ZERO_INDEX ? null : now;
     goal.index = index;
   } else if (index < goal.index) {
-    // A new leader may not know yet, or a majority has forgotten what it held.
+    // A new leader may not know the commit index yet, or a majority has lost entries.
     goal.index = index;
   }
 }
 
 /**
- * Before a turn: a process that was stopped, or a machine that was suspended, goes on as if nothing had
- * been. Of a suspended machine only the wall clock tells: by the other one all that we know is new.
+ * Detects, before a turn, that the process was stopped or the host was suspended. Only the wall
+ * clock shows a suspension. By the monotonic clock, the state would still look fresh.
  */
 export function noteSleep(node: NodeState, now: Millis, wall: number): void {
   const isFirst = node.wall === 0;
@@ -89,7 +89,7 @@ function settle({ store, freshness }: Group): void {
   freshness.awaited = null;
 }
 
-/** In milliseconds, at least 1: what is asked of the leader is 0 ms old. */
+/** In milliseconds and at least 1, because age 0 means a read through the leader. */
 export function ageOf(node: NodeState, group: Group): number {
   if (isLeading(group)) noteOwn(node, group);
   settle(group);
@@ -97,7 +97,7 @@ export function ageOf(node: NodeState, group: Group): number {
   return currentAt === null ? UNKNOWN_AGE : Math.max(1, node.now - currentAt);
 }
 
-/** What we have committed ourselves. */
+/** A leader uses its own commit index. */
 export function noteOwn(node: NodeState, group: Group): void {
   const { commitIndex: index, currentTerm: term } = group.raft;
   noteCommitted(node, group, { index, term, at: node.now });

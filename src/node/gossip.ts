@@ -1,14 +1,15 @@
 /**
- * SWIM in the node: who is up and where, for health and discovery. Never a quorum.
+ * Runs SWIM, which tracks which nodes are up and where. It serves health and discovery, never a
+ * quorum.
  *
- * It begins with the cluster, since its datagrams name one, and says good-bye at a graceful stop.
+ * It starts once there is a cluster id, which its datagrams carry. A graceful stop sends a leave.
  */
 import type { ClusterId, NodeId } from '../base/units.ts';
 import { newSwimOut, type Probe, SWIM_DEFAULTS, type SwimEvent } from '../core/swim/state.ts';
 import { swim } from '../core/swim/step.ts';
 import type { NodeState } from './state.ts';
 
-/** Cluster ids are written down before they are spoken: SWIM starts when ours is. */
+/** Call this only when the cluster id is durable. */
 export function startGossip(node: NodeState, clusterId: ClusterId): void {
   const { id, ids, probePeriodMs } = node.config;
   const word = (): number => node.ports.entropy.word();
@@ -26,7 +27,7 @@ export function startGossip(node: NodeState, clusterId: ClusterId): void {
   });
 }
 
-/** The name under which gossip knows a node: its client address. */
+/** Gossip identifies a node by its client address. */
 function addressOf(node: NodeState, id: NodeId): string {
   return node.config.addresses.get(id) ?? `node:${id}`;
 }
@@ -41,7 +42,7 @@ export function stepGossip(node: NodeState, event: SwimEvent): void {
   for (const { target, bytes } of out.datagrams) node.ports.net.sendGossip(target, bytes);
 }
 
-/** An answer to a direct ping tells how far the peer is; one that came by helpers does not. */
+/** Only the ack of a direct ping measures the round trip. An indirect probe does not. */
 function noteAnswer(node: NodeState, probe: Probe | null, event: SwimEvent): void {
   if (probe === null || probe.helpersAtMs === null || event.kind !== 'datagram') return;
   const { roundTrips, pingedAt } = node.timings;

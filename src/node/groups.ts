@@ -1,4 +1,4 @@
-/** Making a group: its Raft machine from what the disk gave back, its store empty or loaded. */
+/** Creates a group: its Raft machine from the recovered log, and its store, empty or loaded. */
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../base/units.ts';
 import { hashes } from '../core/hashes/step.ts';
 import { raft } from '../core/raft/step.ts';
@@ -24,7 +24,7 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
   return store.init({ group, allocate, scout, regionBytes, expiredPerEntryMax, preimageBytesMax });
 }
 
-/** Starts to look at a group's snapshot files. `mark`: what the WAL's newest mark names. */
+/** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
 export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): SnapshotsState {
   const files = snapshots.init({
     ...defaultSnapshotsConfig(group),
@@ -36,7 +36,7 @@ export function openFiles(node: NodeState, group: GroupId, mark: LogIndex): Snap
   return files;
 }
 
-/** The group, made empty if this node has not heard of it yet. */
+/** Returns the group, and creates an empty one if it does not exist yet. */
 export function ensureGroup(node: NodeState, id: GroupId): Group {
   const known = findGroup(node, id);
   if (known !== null) return known;
@@ -53,7 +53,7 @@ export function ensureGroup(node: NodeState, id: GroupId): Group {
   });
 }
 
-/** A group as recovered, its store holding the state at the snapshot's index. */
+/** Adds a recovered group. Its store holds the state at the snapshot's index. */
 export function addGroup(
   node: NodeState,
   parts: {
@@ -95,7 +95,7 @@ export function addGroup(
     files,
     hashes: hashes.init({ self: node.self!, askMs: config.hashMs }),
   });
-  // Whatever the log holds from before counts as written since the last snapshot.
+  // The existing log counts as written since the last snapshot.
   group.snapshotAtBytes = loggedBytes(node) - usedBytes(node.wal!);
   node.groups.push(group);
   node.groups.sort((left, right) => left.id - right.id);

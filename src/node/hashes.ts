@@ -1,8 +1,8 @@
 /**
- * State hashes in the node: who asks when, what the machine is told, and what follows.
+ * Drives the hash checks that compare the replicas' states, and acts on their results.
  *
- * A replica in the minority stands back and rebuilds its state (rebuild.ts). In a tie the leader
- * serves no more; it takes no snapshot either, for it might be of the wrong state.
+ * A replica in the minority is quarantined and rebuilds its state (rebuild.ts). In a tie the leader
+ * stops serving. It takes no snapshot either, because its state may be the wrong one.
  */
 import { ZERO_INDEX } from '../base/units.ts';
 import { decodeChain, encodeChain, HASH_TYPE } from '../core/hashes/codec.ts';
@@ -25,7 +25,7 @@ const chainAt = ({ appliedIndex: index, chainLow: low, chainHigh: high }: StoreS
   high,
 });
 
-/** Null where our chain says nothing of our own work: it came with a snapshot, or is not there. */
+/** Null if this node did not compute the hash chain: it came with a snapshot, or is lost. */
 function chainOf({ store, rebuild, installedIndex }: Group): ChainAt | null {
   return rebuild !== null || store.appliedIndex <= installedIndex ? null : chainAt(store);
 }
@@ -45,14 +45,14 @@ function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
 }
 
 /**
- * A follower answers once it has applied the index, and with no entries on their way it would hear of
- * the commit with the next heartbeat only: a read round, which nobody waits for, tells it now.
+ * A follower responds once it has applied the index. In an idle group it would learn of the commit
+ * only with the next heartbeat. A read round without requests tells it now.
  */
 function spreadCommit(node: NodeState, group: Group): void {
   stepRaft(node, group, { kind: 'read', id: group.nextReadId++, minIndex: ZERO_INDEX });
 }
 
-/** Whether a majority has our state as it is now is to be known soon. The chain that it is about. */
+/** Requests a hash check of the current state, and returns the chain to be confirmed. */
 export function askForVerdict(node: NodeState, group: Group): ChainAt {
   const chain = chainAt(group.store);
   const leader = group.raft.leaderMember;
@@ -60,12 +60,12 @@ export function askForVerdict(node: NodeState, group: Group): ChainAt {
   return chain;
 }
 
-/** Whoever gives a snapshot away had a majority's word for it. */
+/** An installed snapshot counts as confirmed, because a majority confirmed it to its sender. */
 export function noteInstalled(node: NodeState, group: Group): void {
   stepHashes(node, group, { kind: 'installed', chain: chainAt(group.store) });
 }
 
-/** After an entry was applied: somebody may be waiting for the chain at just that index. */
+/** Runs after each applied entry, because a hash check may wait for exactly that index. */
 export function noteApplied(node: NodeState, group: Group): void {
   const { awaited } = group.hashes;
   if (awaited === null || group.store.appliedIndex < awaited.chain.index) return;

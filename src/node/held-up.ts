@@ -1,12 +1,12 @@
 /**
- * Reads beside an entry that no quorum takes, though its leader keeps its office: followers answer
- * heartbeats whatever their disks do.
+ * Keeps reads working while an entry cannot be committed. The leader stays in that case, because
+ * followers answer heartbeats even if their disks stall.
  *
- * 1. Reads are executed with the entry of their turn, and what their connections ask next must not show
- *    less: so one entry holds up all who read beside it, and all that they ask from then on.
- * 2. When one has waited for too long, all reads that wait for entries are refused. Nobody has been shown
- *    anything of these, so only who wrote them has to see them.
- * 3. Until something is committed again, reads wait for the writes of their own connections only.
+ * 1. Reads run with the entry of their turn, and a connection's later reads must not see older
+ *    state. So one entry blocks the reads of its turn and all later reads of their connections.
+ * 2. When one read times out, all reads that wait for entries are refused. No client has seen those
+ *    entries, so only their writers must see them.
+ * 3. Until the commit index advances, a read waits only for the writes of its own connection.
  */
 
 import { newCommandView, readCommand } from '../core/command.ts';
@@ -18,7 +18,7 @@ import { forgetReads, type Requester, refuse } from './owners.ts';
 import { sortReads } from './reads.ts';
 import type { NodeState } from './state.ts';
 
-/** A read has waited for too long: it is told so, and whoever waits for the same. */
+/** Runs after a read has timed out: refuses all reads that wait for uncommitted entries. */
 export function endHeldUp(node: NodeState, group: Group): void {
   const { raft, waiting } = group;
   if (raft.leading === null || raft.commitIndex === lastIndex(raft.log)) return;
@@ -36,7 +36,7 @@ export function endHeldUp(node: NodeState, group: Group): void {
 export const areReadsBlocked = ({ raft, heldUpAt }: Group): boolean =>
   raft.commitIndex === heldUpAt;
 
-/** Takes the reads out of the turn's that wait for nothing: their connections write nothing in it. */
+/** Removes and returns this turn's reads that need not wait for an entry (rule 3). */
 export function takeFree(group: Group): ReadGather {
   const free = new ReadGather();
   if (group.reads.rows.count === 0) return free;
@@ -54,7 +54,7 @@ export function takeFree(group: Group): ReadGather {
   return free;
 }
 
-/** Whose reads must see an entry that is not committed. All that another node passes on is one stream. */
+/** The requesters whose reads must see an uncommitted entry. All peers count as one writer. */
 function boundOwners(group: Group, reads: Rows): Set<Requester> {
   const writes = group.writes.rows;
   const writers = new Set(writes.requester.slice(0, writes.count));

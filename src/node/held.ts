@@ -1,10 +1,10 @@
 /**
- * The one place that holds a message until the disk holds what the message reveals.
+ * The one place that holds a Raft message until the state that it reveals is durable.
  *
- * 1. Per group, in the order of tickets; a message leaves when its ticket is durable, never before.
- * 2. What is held when the node dies was never sent.
- * 3. Bounded: Raft sends at most one held message per peer and step; beyond the bound the oldest
- *    append reply to the same peer is dropped, for the newest says all that it said.
+ * 1. Each group has a queue in ticket order. A message is sent only once its ticket is durable.
+ * 2. Messages that are held at a crash are never sent.
+ * 3. The queue is bounded. Raft emits at most one held message per peer and step. At the limit, the
+ *    oldest append reply to the same peer is dropped, because the newest supersedes it.
  */
 import type { HeldMessage, Message } from '../core/raft/message.ts';
 
@@ -18,32 +18,32 @@ export class Held {
     return this.#messages.length - this.#head;
   }
 
-  /** What is in memory, whether it has left or not. */
+  /** Messages in memory, including those already sent. */
   get kept(): number {
     return this.#messages.length;
   }
 
   hold(held: HeldMessage): void {
     if (this.count >= HELD_MAX) this.#dropOneLike(held.message);
-    // A message that needs less than the one before it waits with it: order is worth more.
+    // To keep the order, a message waits at least as long as the one before it.
     const last = this.count === 0 ? 0 : this.#messages[this.#messages.length - 1]!.ticket;
     this.#messages.push({ ticket: Math.max(last, held.ticket), message: held.message });
   }
 
-  /** Hands over, in order, every message whose ticket is now durable. */
+  /** Sends, in order, every message whose ticket is now durable. */
   release(durableTicket: number, send: (message: Message) => void): void {
     while (this.count > 0 && this.#messages[this.#head]!.ticket <= durableTicket) {
       send(this.#messages[this.#head]!.message);
       this.#head++;
     }
-    // What has left is let go of when it is more than what is left.
+    // Free the sent messages once they outnumber the held ones.
     if (this.#head > this.count) {
       this.#messages.splice(0, this.#head);
       this.#head = 0;
     }
   }
 
-  /** Messages may be lost at any time; the oldest of the same kind to the same peer is the least. */
+  /** Raft tolerates loss. The oldest message of the same type to the same peer matters least. */
   #dropOneLike(message: Message): void {
     for (let at = this.#head; at < this.#messages.length; at++) {
       const held = this.#messages[at]!.message;

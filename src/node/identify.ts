@@ -1,4 +1,4 @@
-/** Whose data directory this is: the identity machine and its disk. */
+/** Drives the identity machine, which reads and writes the ids of the data directory. */
 import type { IdentityEvent } from '../core/identity/state.ts';
 import { clearIdentityOut } from '../core/identity/state.ts';
 import { identity } from '../core/identity/step.ts';

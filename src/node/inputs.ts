@@ -1,12 +1,12 @@
 /**
- * What came in since the last turn goes to whom it concerns.
+ * Dispatches the events that arrived since the last turn.
  *
- * 1. A frame is judged by itself: who sent it, from which store, for which cluster and store.
- *    Frames of another cluster, or for a store we no longer are, change nothing and are counted.
- * 2. A node without a cluster takes the cluster of the first frame that is meant for its very
- *    store, once the disk holds that choice. Until then the frame is dropped; Raft repeats itself.
- * 3. When the WAL's queue is full, or would be with what this turn has put aside for it, frames are
- *    dropped: peers slow down, nothing is lost.
+ * 1. Each frame is checked on its own: sender, sender's store, cluster and target store. Frames for
+ *    another cluster or for a replaced store are counted and dropped.
+ * 2. A node without a cluster adopts the cluster of the first frame addressed to its store. It
+ *    drops frames until that choice is durable; Raft resends them.
+ * 3. Frames are dropped while the WAL's queue is full, counting this turn's records. Peers slow
+ *    down and no data is lost.
  */
 
 import { unreachable } from '../base/assert.ts';
@@ -113,7 +113,7 @@ function diskCompleted(node: NodeState, whole: DiskCompletion): void {
   }
 }
 
-/** A link that came up anew may have lost what was in flight. */
+/** Messages in flight may have been lost when the link reconnected. */
 function peerConnected(node: NodeState, peer: NodeId): void {
   for (const group of node.groups) {
     for (const member of allMembers(currentConfiguration(group.raft))) {
@@ -145,21 +145,21 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   else receiveMessages(node, view, from);
 }
 
-/** Whoever speaks for another cluster is remembered, to be told to whoever asks what is wrong. */
+/** Records which peers belong to another cluster, for health reports. */
 function noteCluster(node: NodeState, from: NodeId, cluster: ClusterId): void {
   if (node.cluster === null || cluster === NO_ID || !node.config.ids.includes(from)) return;
   if (cluster === node.cluster) node.foreign.delete(from);
   else node.foreign.set(from, cluster);
 }
 
-/** A damaged node takes part in nothing but repair. */
+/** A node with a damaged log handles only repair messages. */
 function receiveRepairs(node: NodeState, view: PeerFrameView, from: Member): void {
   while (nextMessage(view)) if (view.channel === CHANNEL.REPAIR) receiveRepair(node, view, from);
 }
 
 /**
- * From or for a node that is no member yet: only its formation may speak. A damaged member of ours
- * asks without knowing our store.
+ * Handles a frame without a cluster id or target store. It may carry formation messages, or repair
+ * messages from a damaged member, which does not know our store id.
  */
 function receiveFormation(node: NodeState, view: PeerFrameView, from: Member): void {
   const isOurs = peerFrameCluster(view) === node.cluster;
@@ -213,7 +213,7 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
   const range = { at: view.bodyAt, end: view.bodyAt + view.bodyBytes };
   const message = readMessage(view.type, source, view.bytes, range);
   if (message === null) node.counters.badFrames++;
-  // Whoever stops takes no office, to lose it at once: its leader asks the next one.
+  // A stopping node declines leadership. The leader then tries another transfer target.
   else if (message.type === 'timeout-now' && node.stopping !== null) return;
   else if (!isTooMuch(node, message)) {
     stepRaft(node, group, { kind: 'message', message, wall: node.wall });
@@ -224,9 +224,9 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
 }
 
 /**
- * What brings entries for which there is no room is as good as lost. Heartbeats bring none: they come
- * through, so nobody campaigns, and they set the pace at which the leader tries again. An answer to
- * each append would be answered with the next one at once.
+ * Whether to drop an append because its entries do not fit. Heartbeats have no entries and pass, so
+ * no election starts and they pace the leader's retries. A rejection would make the leader resend
+ * at once.
  */
 function isTooMuch(node: NodeState, message: Message): boolean {
   if (message.type !== 'append' || message.entries.length === 0) return false;
@@ -236,6 +236,6 @@ function isTooMuch(node: NodeState, message: Message): boolean {
   return !hasDiskRoom(node, bytes) && !(bringsOffice(message) && hasVoteRoom(node, bytes));
 }
 
-/** Whether its last entry may be what its sender began its office with: until that is committed nobody reads. */
+/** Whether the last entry may be the leader's first of its term. Reads wait for its commit. */
 const bringsOffice = ({ term, previousTerm, entries }: Append): boolean =>
   previousTerm < term && entryTerm(entries.at(-1)!) === term;

@@ -1,8 +1,9 @@
 /**
- * Latencies of requests, from the turn that read them to the turn that answered them.
+ * Request latencies, from the turn that read a request to the turn that answered it.
  *
- * Twice: as quantiles for the METRICS reply, and by command for operators. A bucket is 1/16 of what
- * it holds wide, so a quantile is right to about 6 %; integers only, no allocation.
+ * They are kept as quantiles for the METRICS reply, and by command for operators. A bucket's width
+ * is 1/16 of its value, so a quantile is accurate to about 6 %. Recording uses integers and does
+ * not allocate.
  */
 import type { Distribution } from '../base/distribution.ts';
 import { bucketOf, upperEdge } from '../base/log-buckets.ts';
@@ -23,7 +24,7 @@ export class LatencyTable {
     this.#total += count;
   }
 
-  /** The upper edge of the bucket in which the quantile lies; 0 if nothing was noted. */
+  /** The upper edge of the quantile's bucket, or 0 without samples. */
   quantile(fraction: number): number {
     if (this.#total === 0) return 0;
     const wanted = this.#total * fraction;
@@ -36,7 +37,7 @@ export class LatencyTable {
   }
 }
 
-/** One command under one consistency, as operators see it. */
+/** The durations of one command at one consistency level. */
 export interface RequestDurations {
   readonly op: string;
   readonly isStale: boolean;
@@ -46,9 +47,9 @@ export interface RequestDurations {
 export class Latencies {
   readonly #gets = new LatencyTable();
   readonly #puts = new LatencyTable();
-  /** By command byte, twice each: as it is, and stale. Null: no such request. */
+  /** Two rows per command byte: linearizable and stale. Null: no such request. */
   readonly #requests: (RequestDurations | null)[] = new Array(2 * COMMANDS).fill(null);
-  /** Noted and not counted yet: requests that came in one turn and are answered in one took as long. */
+  /** A run of equal samples, not yet counted. Requests of one batch have the same latency. */
   #row = 0;
   #micros = 0;
   #count = 0;
@@ -88,7 +89,7 @@ export class Latencies {
     this.#count++;
   }
 
-  /** What was noted is counted. */
+  /** Counts the pending run of samples. */
   #settle(): void {
     const count = this.#count;
     if (count === 0) return;

@@ -8,7 +8,7 @@ import type { NodeState } from './state.ts';
 
 const MIB = 1024 * 1024;
 
-/** Whether a group of one node is due for a snapshot, with so many bytes applied, and so many on their way. */
+/** Whether a snapshot is due, given the bytes applied and the bytes in flight. */
 function isDue(newBytes: number, underWayBytes: number): boolean {
   const store = { appliedIndex: 20, table: { logicalBytes: 0 } };
   const log = newLog(logIndex(10), 1 as Term);
@@ -19,7 +19,7 @@ function isDue(newBytes: number, underWayBytes: number): boolean {
   return isLogLong({ config: NODE_DEFAULTS, groups: [group], wal } as unknown as NodeState, group);
 }
 
-test('a snapshot is due for what it would cover, not for what is under way', () => {
+test('only applied entries make a snapshot due', () => {
   const { snapshotLogBytes } = NODE_DEFAULTS;
   expect(isDue(snapshotLogBytes, 0)).toBe(true);
   expect(isDue(snapshotLogBytes - 1, 0)).toBe(false);

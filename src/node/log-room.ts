@@ -1,29 +1,29 @@
 /**
- * The log's bounds, on disk and in memory: who writes faster than snapshots are taken is slowed down,
- * then refused.
+ * Limits the log on disk and in memory. Clients that write faster than snapshots are taken are
+ * throttled, then refused.
  *
- *   log on disk   0 ────────────── slow ──────── full ─────────── bound
- *                    all is taken    │ sockets     │ OVERLOADED     │ never reached
+ *   log on disk   0 ────────────── slow ──────── full ─────────── limit
+ *                    all accepted    │ sockets     │ OVERLOADED     │ never reached
  *                                    │ wait        │
  *
- * 1. Counted is what lives in segments or waits for them, parts that died in the middle included.
- *    The rest of the tail, the spare, and one segment in the making come on top, so `full` lies three
- *    segments below the bound.
- * 2. From `slow` on, a connection that writes is not read for a while: its requests are taken, no
- *    more come. Not for longer than a request may wait for its answer: a client is told in the end.
- *    A follower does the same when its leader cannot take more (forward-pace.ts).
- * 3. At `full` a leader refuses entries, and a follower lets appends that bring some be lost: the
- *    leader's heartbeats are heard, and with them it tries again. Both only while a snapshot is under way
- *    or due, or the segments that it freed are still there. Where none could free anything, the bound on
- *    uncommitted bytes is the one that holds. So it does in a follower whose snapshot has waited long for
- *    a majority's word (vouching.ts), and where the disk had no room for the last attempt.
- * 4. The bound grows with the content: a log of a quarter of it calls for a snapshot, so what
- *    snapshots cost is in proportion to what is written, however much there is.
- * 5. An entry costs memory however small it is, so their number has a bound as well, which does not
- *    grow: with four times the entries that call for a snapshot the log is full.
- * 6. What is written while a member is given a snapshot stays in the leader's memory, behind newer ones: as
- *    much as the content, or as the log may take on disk, and half the entries of a full log. Beyond that the
- *    next snapshot is the shorter way.
+ * 1. The size counts the bytes in segments or queued for them, including dead ranges in the middle.
+ *    It excludes the rest of the tail, the spare and a segment being created. So `full` is three
+ *    segments below the limit.
+ * 2. From `slow` on, the node finishes a writing connection's requests but reads no more. This
+ *    lasts at most one request timeout, so the client gets a reply in the end. A follower does the
+ *    same when its leader is busy (forward-pace.ts).
+ * 3. At `full` a leader refuses entries. A follower drops appends with entries, and the leader
+ *    retries with its heartbeats. Both apply only while a snapshot is running or due, or its freed
+ *    segments still exist. Otherwise only the limit on uncommitted bytes applies. That includes a
+ *    follower whose snapshot confirmation has stalled (vouching.ts), and a disk that was too full
+ *    for the last snapshot.
+ * 4. The limit grows with the stored data, and a quarter of it makes a snapshot due. So the cost of
+ *    snapshots stays proportional to the bytes written.
+ * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
+ *    number that makes a snapshot due.
+ * 6. While a member receives a snapshot, the leader keeps later entries in memory, even past newer
+ *    snapshots. It keeps up to the larger of the data size and the log's disk limit, and up to half
+ *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
  */
 import { isFormed } from '../core/raft/configurations.ts';
 import type { LogSize } from '../core/raft/log.ts';
@@ -37,23 +37,24 @@ import type { NodeState } from './state.ts';
 import { isConfirmationStalled } from './vouching.ts';
 
 const SEGMENTS_ON_TOP = 3;
-/** Times the entries that call for a snapshot. */
+/** A full log has this many times `snapshotLogEntries`. */
 const FULL_ENTRIES = 4;
 
-/** What the log may take on disk. */
+/** The log's size limit on disk. */
 function logBoundBytes(node: NodeState): number {
   let contentBytes = 0;
   for (const { store } of node.groups) contentBytes += store.table.logicalBytes;
   return Math.max(node.config.logDiskBytesMax, contentBytes);
 }
 
-/** All that the log gave the disk in this life. */
+/** Bytes that the WAL has written in this process run. */
 export const loggedBytes = (node: NodeState): number => node.wal!.stats.writtenBytes;
 
 /**
- * Whether a group's next snapshot is due: by its share of the entries, by their bytes, or by what the
- * disk was given since the last was begun, for small flushes take whole blocks. What is not applied yet calls
- * for none: no snapshot would cover it, and one would follow the other as long as much is under way.
+ * Whether a group's next snapshot is due. The triggers are its share of the entries, their bytes,
+ * and the disk bytes written since the last snapshot began (small flushes take whole blocks).
+ * Unapplied entries do not count. A snapshot would not cover them, so snapshots would run back to
+ * back under load.
  */
 export function isLogLong(node: NodeState, group: Group): boolean {
   const { raft, store, newBytes, snapshotAtBytes } = group;
@@ -65,21 +66,21 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   return (loggedBytes(node) - snapshotAtBytes) * 4 >= logBoundBytes(node);
 }
 
-/** Whether the group's state is one to take a snapshot of. */
+/** Whether the group's state is safe to snapshot. */
 export function maySnapshot(group: Group): boolean {
   if (group.rebuild !== null || group.installing !== null || isTied(group)) return false;
-  // A log that begins behind entry 1 says that every founder holds it.
+  // A log compacted past entry 1 implies that every initial member has that entry.
   return group.store.appliedIndex > 0 && isFormed(group.raft);
 }
 
-/** Whether the disk had no room for some group's last attempt at a snapshot: the log is shared by all. */
+/** Whether any group's last snapshot failed on a full disk. All groups share the log. */
 export const isRoomless = ({ groups }: NodeState): boolean =>
   groups.some((group) => group.isSnapshotRoomless);
 
 /** Whether a snapshot that shortens the log is under way, or due, or has yet to take effect. */
 function canShorten(node: NodeState): boolean {
   if (isLettingGo(node.wal!)) return true;
-  // Deletes must go on until there is room.
+  // Deletes must continue until there is free space.
   if (isRoomless(node)) return false;
   return node.groups.some((group) => {
     if (isSaving(group.files)) return !isConfirmationStalled(node, group);
@@ -87,7 +88,7 @@ function canShorten(node: NodeState): boolean {
   });
 }
 
-/** The snapshot is there; the log is let go as soon as its mark is durable. */
+/** Whether a snapshot is saved and its mark is not durable yet. The log is freed after that. */
 const isMarking = (node: NodeState, { id, marks }: Group): boolean =>
   marks.length > 0 || node.records.some(({ kind, group }) => kind === 'snapshot' && group === id);
 
@@ -95,7 +96,7 @@ function fullBytes(node: NodeState): number {
   return logBoundBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
-/** How much of what they may be the entries in memory are; 1: the log is full (rule 5). */
+/** The entries in memory as a fraction of their limit (rule 5). */
 function entryShare({ groups, config }: NodeState): number {
   let entries = 0;
   for (const { raft } of groups) entries += raft.log.entries.length;
@@ -109,7 +110,7 @@ export function hasLogRoom(node: NodeState, bytes: number): boolean {
   return !canShorten(node);
 }
 
-/** How much of the log a snapshot of the group may leave for whoever was given an older one (rule 6). */
+/** How much log a snapshot may keep for a member that is receiving an older one (rule 6). */
 export function keptMax({ groups, config }: NodeState, { store }: Group): LogSize {
   const share = 1 / groups.length;
   return {
@@ -118,10 +119,10 @@ export function keptMax({ groups, config }: NodeState, { store }: Group): LogSiz
   };
 }
 
-/** What this turn has already put aside for the log. */
+/** Entry bytes that this turn has already reserved in the log. */
 export const promisedBytes = (node: NodeState): number => node.promisedBytes;
 
-/** Once a turn: whether writers are to be slowed down (rule 2). */
+/** Decides once a turn whether to throttle writers (rule 2). */
 export function measureLog(node: NodeState): void {
   if (node.wal === null) return;
   const isLong = usedBytes(node.wal) * 8 > fullBytes(node) * 7 || entryShare(node) * 8 > 7;

@@ -1,8 +1,8 @@
 /**
- * A damaged log: asking peers for what is lost, or for leave to start over.
+ * Repairs a damaged log: asks peers for the lost entries, or for approval to discard the store.
  *
- * The node takes part in nothing else meanwhile. The rules are the machine's (core/mending) and
- * the log's own (core/wal/repair.ts); docs/protocol/repair.md says why this is safe.
+ * The node does nothing else meanwhile. The rules are in core/repair and core/wal/repair.ts.
+ * docs/protocol/repair.md explains why they are safe.
  */
 import { type GroupId, type Millis, millis, type NodeId } from '../base/units.ts';
 import { encodeLeave, encodeWant, type Leave, REPAIR_TYPE } from '../core/mending/codec.ts';
@@ -34,9 +34,9 @@ export function beginMending(node: NodeState, damage: WalDamage): void {
   supply(node, []);
 }
 
-/** Entries from a peer, or none where nothing is missing but the log must be written anew. */
+/** Passes a peer's entries to the WAL. The list is empty if the log only needs rewriting. */
 export function supply(node: NodeState, entries: readonly Uint8Array[]): void {
-  // A store that was given up is not made whole again: its directory has another name by now.
+  // A discarded store is never repaired: the directory already has a new store id.
   if (node.phase !== 'mending' || node.mending!.isOver) return;
   stepWal(node, { kind: 'repair', entries });
   const missing = node.wal!.damage?.missing ?? [];
@@ -57,13 +57,13 @@ function stepMending(node: NodeState, event: MendingEvent): void {
   if (out.failed !== null) failNode(node, out.failed);
 }
 
-/** We know our peers' ids; their stores stand in the log that we cannot trust. */
+/** Addresses any store of the peer, because the store ids are in the damaged log. */
 function send(node: NodeState, to: NodeId, type: number, body: Uint8Array): void {
   const head = { channel: CHANNEL.REPAIR, type, group: 0 };
   node.peers!.send({ id: to, store: ANY_STORE }, head, [body]);
 }
 
-/** From the moment the new name is durable nothing of the old store is read again. */
+/** Once the new store id is durable, the old store's data is never read again. */
 function startOver(node: NodeState): void {
   const word = (): number => node.ports.entropy.word();
   node.known = null;

@@ -1,7 +1,7 @@
 /**
- * A node: the machines of one process behind its driver's contract.
+ * A node: the machines of one process, behind the interface in contract.ts.
  *
- * Everything that comes in passes `input` or `turn`; nothing here knows a socket, a file or a clock.
+ * All input arrives through `input` or `turn`. The node touches no socket, file or clock.
  */
 import type { Failure } from '../base/errors.ts';
 import { type Millis, ZERO_TICKET } from '../base/units.ts';
@@ -32,7 +32,7 @@ import { turn } from './turn.ts';
 export class Node implements NodeDriver {
   readonly state: NodeState;
 
-  /** `stopwatch` tells microseconds within a turn, for operators. Null: nobody looks. */
+  /** `stopwatch` returns microseconds, for metrics within a turn. Null turns those off. */
   constructor(
     config: NodeConfig,
     ports: NodePorts,

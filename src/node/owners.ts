@@ -1,7 +1,4 @@
-/**
- * Telling whoever asked what came of it: a client's connection, or another node that passed the
- * request on.
- */
+/** Replies to requesters: client connections, and peers that forwarded requests. */
 
 import type { ErrorCode } from '../base/errors.ts';
 import type { GroupId, LogIndex } from '../base/units.ts';
@@ -39,7 +36,7 @@ export interface Requester {
   lastEntry(group: GroupId): LogIndex;
 }
 
-/** The rows are answered by as many of `lane`, from `first` on. */
+/** Answers the rows with the results in `lane`, starting at `first`. */
 export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {
   const { count, requester, slot } = rows;
   for (let row = 0; row < count; row++) {
@@ -50,8 +47,8 @@ export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: 
 }
 
 /**
- * A value was more than the turn had room for. Of what was applied the result is dropped; what changed
- * nothing, a read or a swap that met another value, may as well be refused.
+ * Handles a value that exceeded the turn's budget. An applied write is reported without its value.
+ * Returns false for a read or a failed compare-and-swap, which changed nothing and can be refused.
  */
 function isTold({ storeOut }: NodeState, lane: ResultLane, row: number): boolean {
   if (lane === storeOut.reads || lane.status[row] === STATUS.CONDITION_FAILED) return false;
@@ -59,7 +56,7 @@ function isTold({ storeOut }: NodeState, lane: ResultLane, row: number): boolean
   return true;
 }
 
-/** None of these was applied. */
+/** Replies that none of the rows was applied. */
 export function refuse(node: NodeState, rows: Rows, code: ErrorCode): void {
   for (let row = 0; row < rows.count; row++) {
     refuseOne(node, rows.requester[row]!, rows.slot[row]!, code);
@@ -76,12 +73,12 @@ export function refuseOne(
   requester.refuse(slot, code);
 }
 
-/** Nobody here can tell whether these were or will be applied. */
+/** Replies that the rows may or may not be applied. */
 export function endUnknown(rows: Rows): void {
   for (let row = 0; row < rows.count; row++) rows.requester[row]!.endUnknown(rows.slot[row]!);
 }
 
-/** The rows are part of the group's entry at `index`: losing it leaves their outcome unknown. */
+/** The rows are in the group's entry at `index`. If it is lost, their outcome is unknown. */
 export function markProposed(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
   markSent(node, rows);
   noteEntry(rows, group, index);
@@ -97,7 +94,7 @@ export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
   }
 }
 
-/** The rows went to another node. */
+/** Marks clients' requests as proposed or forwarded. Peers track that for their own clients. */
 export function markSent(node: NodeState, rows: Rows): void {
   for (let row = 0; row < rows.count; row++) {
     const { kind, id } = rows.requester[row]!;
@@ -106,8 +103,8 @@ export function markSent(node: NodeState, rows: Rows): void {
 }
 
 /**
- * The newest entry of the group that anything of these askers is executed with: what they ask now is
- * executed after it, so that no read shows less than the one before it.
+ * The newest entry that any request of these requesters runs with. Their new requests run after it,
+ * so that no read sees older state than the one before.
  */
 export function lastEntry(rows: Rows, group: Group): LogIndex {
   let last = 0;
@@ -120,7 +117,7 @@ export function lastEntry(rows: Rows, group: Group): LogIndex {
   return last as LogIndex;
 }
 
-/** The writes among the rows are part of the entry: that lasts, whatever becomes of reads. */
+/** Records the entry as the requesters' last write. `forgetReads` keeps this record. */
 function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
   for (let row = 0; row < rows.count; row++) {
     const requester = rows.requester[row]!;
@@ -129,7 +126,7 @@ function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
   }
 }
 
-/** No read waits for an entry any more: whoever asks now must see what it wrote itself. */
+/** After blocked reads were refused, each requester must see only its own writes. */
 export function forgetReads(node: NodeState, group: Group): void {
   for (const { lastEntries, lastWrites } of node.connections.all()) {
     const { id } = group;

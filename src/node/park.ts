@@ -1,10 +1,10 @@
-/** Requests that wait, within bounds, until they are sent where they are executed: see route.ts. */
+/** A bounded queue of requests that wait to be routed (route.ts). */
 import type { Routed } from './batch.ts';
 import type { Group } from './group.ts';
 import { refuseOne } from './owners.ts';
 import type { NodeState } from './state.ts';
 
-/** Only our own clients may wait. */
+/** Only requests of this node's clients may wait. Forwarded ones are refused. */
 export function park(node: NodeState, group: Group, request: Routed): void {
   const { requester, slot, operation, source, at, bytes } = request;
   const { parkedMax, waitingBytesMax } = node.config;
@@ -18,7 +18,7 @@ export function park(node: NodeState, group: Group, request: Routed): void {
   group.parked.push({ since: node.now, requester, slot, operation, command });
 }
 
-/** Of a node that closes: nothing waits there for a leader, so that clients ask elsewhere. */
+/** A closing node refuses its parked requests, so that clients try another node. */
 export function refuseParked(node: NodeState): void {
   for (const group of node.groups) {
     for (const { requester, slot } of group.parked) refuseOne(node, requester, slot, 'UNAVAILABLE');

@@ -1,9 +1,10 @@
 /**
- * Requests of which only a part has come, over all connections: together they have a bound.
+ * Limits the total bytes of partly received requests on all connections.
  *
- * 1. Small ones do not count. Their room is the connection's, and there is a bound on connections.
- * 2. Beyond the bound those are refused whose clients have sent nothing for longest: whoever sends steadily
- *    gets through, and whoever has gone away without a word is in nobody's way.
+ * 1. Small requests do not count. They fit into the connection's buffer, and connections are
+ *    limited.
+ * 2. Above the limit, the requests of the longest-silent clients are refused. A steady sender gets
+ *    through, and a vanished client blocks no other.
  */
 import type { Millis } from '../base/units.ts';
 import { largeBytes } from '../core/protocol/gather.ts';
@@ -13,7 +14,7 @@ import type { ConnectionId } from '../ports/net.ts';
 import type { Connection } from './connections.ts';
 
 export class PartialRequests {
-  /** Of all connections together, as they are now. */
+  /** The current total of all connections. */
   bytes = 0;
   readonly #connections: ReadonlyMap<ConnectionId, Connection>;
   readonly #out: ProtocolOut;
@@ -36,7 +37,7 @@ export class PartialRequests {
     while (this.bytes > this.#bytesMax) this.#refuse(this.#longestSilent(), now);
   }
 
-  /** The connection is over. */
+  /** Stops counting the connection's partial request. */
   forget({ protocol: state }: Connection): void {
     this.bytes -= largeBytes(state.tail);
   }

@@ -1,8 +1,8 @@
 /**
- * Requests that have waited too long are told so; slow readers are closed.
+ * Times out requests and closes slow readers.
  *
- * A read, or a request that was never sent on, has certainly not been applied. A proposed write may
- * still be: its outcome is unknown, and it is not tried again.
+ * A read, or a request that was never proposed or forwarded, was certainly not applied. A proposed
+ * write may still be applied. Its outcome is unknown, and the node does not retry it.
  */
 import { millis } from '../base/units.ts';
 import { expireForwards } from './forwarding.ts';
@@ -41,7 +41,7 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
     refuse(node, group.asked.shift()!.reads.rows, 'UNAVAILABLE');
   }
   if (hasReadExpired) endHeldUp(node, group);
-  // The others may commit what our disk is too slow to hold, and so to apply.
+  // Followers may commit entries that our slow disk has not stored, so we cannot apply them.
   while (group.safe.length > 0 && group.safe[0]!.since < before) {
     refuse(node, group.safe.shift()!.reads.rows, 'UNAVAILABLE');
   }

@@ -10,7 +10,7 @@ const member = (id: number, digit: string) => ({
 });
 const HEAD = { channel: CHANNEL.RAFT, type: 1, group: 0 };
 
-test('a store that was sent nothing for a minute is forgotten, and can be written to again', () => {
+test('a target that is idle for a minute is forgotten, and can be used again', () => {
   const sent: NodeId[] = [];
   const net = { sendPeer: (to: NodeId) => sent.push(to) } as Partial<NetPort> as NetPort;
   const peers = new Peers(net, member(1, 'a'), null);

@@ -1,9 +1,9 @@
 /**
- * What leaves for other nodes: one frame per peer and turn, all groups and channels together.
+ * Sends messages to peers: one frame per peer and turn, for all groups and channels.
  *
- * A frame is begun with its first message and sent when it is full or the turn ends. Messages of
- * one turn to one peer keep their order. Whom nothing was sent to for a minute is forgotten: what a store
- * was sent keeps memory, and replaced stores do not come back.
+ * A frame starts with its first message and is sent when it is full or the turn ends. Messages to
+ * one peer keep their order. A target that is idle for a minute is forgotten, because its buffer
+ * takes memory and replaced stores never return.
  */
 
 import { fromHex } from '../base/bytes.ts';
@@ -31,7 +31,7 @@ import type { NetPort } from '../ports/net.ts';
 
 const IDLE_MS = 60_000;
 const NOBODY_YET = new Uint8Array(16);
-/** The target's store where the sender does not know it: only formation messages may say so. */
+/** Addresses a peer whose store id is unknown. Only for formation and repair messages. */
 export const ANY_STORE = '' as StoreId;
 
 interface Outgoing {
@@ -40,7 +40,7 @@ interface Outgoing {
   readonly address: PeerAddress;
   readonly writer: PeerFrameWriter;
   isOpen: boolean;
-  /** When its last frame left. */
+  /** When its last frame was sent. */
   sentAt: Millis;
 }
 
@@ -49,7 +49,7 @@ export class Peers {
   readonly #self: Member;
   readonly #advertised: string | null;
   #cluster: Uint8Array = NOBODY_YET;
-  /** One per target member, a handful: a replaced store is another addressee. */
+  /** A short list with one item per target member. A replacement store is a new target. */
   readonly #outgoing: Outgoing[] = [];
   framesSent = 0;
   messagesSent = 0;
@@ -60,7 +60,7 @@ export class Peers {
     this.#advertised = advertised;
   }
 
-  /** From now on frames name this cluster. */
+  /** From now on, frames carry this cluster id. */
   joinCluster(cluster: ClusterId): void {
     for (const outgoing of this.#outgoing) if (outgoing.isOpen) this.#finish(outgoing);
     this.#cluster = fromHex(cluster);
@@ -89,12 +89,12 @@ export class Peers {
     this.messagesSent++;
   }
 
-  /** Target members that are remembered. */
+  /** The number of target members with a buffer. */
   get targets(): number {
     return this.#outgoing.length;
   }
 
-  /** Once a turn: it copies no list. */
+  /** Runs every turn, so it avoids copying the list. */
   flush(now: Millis): void {
     for (let at = 0; at < this.#outgoing.length; at++) {
       const outgoing = this.#outgoing[at]!;

@@ -1,8 +1,8 @@
 /**
- * The turn's records to the WAL, and what the disk's answers set free.
+ * Appends the turn's records to the WAL, and releases what waited for them to be durable.
  *
- * One append carries the records of all groups under one ticket of the node; each group remembers
- * which of its own tickets went with it.
+ * One append carries the records of all groups under one node ticket. Each group remembers which of
+ * its Raft tickets went with it.
  */
 import { assert } from '../base/assert.ts';
 import { logIndex, type Ticket, term, ticket } from '../base/units.ts';
@@ -15,7 +15,7 @@ import { noteAppend, noteDurable } from './stages.ts';
 import { failNode, type NodeState } from './state.ts';
 
 export function persistRecords(node: NodeState): void {
-  // A sync's answer may make a leader, whose no-op is a record again.
+  // A completed sync may win an election, and the new leader's no-op is another record.
   while (node.records.length > 0) appendRecords(node);
 }
 
@@ -54,7 +54,7 @@ export function stepWal(node: NodeState, event: WalEvent): void {
   if (durable > 0) markDurable(node, durable);
 }
 
-/** Everything up to `durable` is on disk: messages held for it leave, what it decides is decided. */
+/** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
 function markDurable(node: NodeState, durable: Ticket): void {
   noteDurable(node, durable);
   for (const group of node.groups) {

@@ -1,12 +1,11 @@
 /**
- * Leave to give a store up: a leader's to give (docs/protocol/repair.md).
+ * A leader approves a damaged store's request to be discarded (docs/protocol/repair.md) when:
  *
- * 1. Every committed entry of the group is durable on a quorum without that store: the group is then no
- *    worse off than after the loss of one disk. A new leader knows what is committed once its first
- *    entry is.
- * 2. All of them have answered a round that was begun after the store asked. They follow nobody else,
- *    then: what a clock says of it is wrong after a pause. Whoever asks takes part in nothing
- *    meanwhile, so nothing that is committed later counts on its store.
+ * 1. Every committed entry is durable on a quorum without that store. The group is then no worse
+ *    off than after losing one disk. A new leader knows what is committed once its first entry is.
+ * 2. That quorum has acknowledged a round that started after the request. This proves that it
+ *    follows no other leader; a clock could not, after a pause. The damaged node takes no part in
+ *    Raft meanwhile, so no later commit relies on its store.
  */
 import { ZERO_INDEX } from '../base/units.ts';
 import { encodeLeave, REPAIR_TYPE } from '../core/mending/codec.ts';
@@ -23,14 +22,14 @@ import type { NodeState } from './state.ts';
 
 export interface Plea {
   readonly from: Member;
-  /** Of the boot that asks. */
+  /** Identifies the process run that sent the request. */
   readonly nonce: number;
-  /** The office in which it was heard, and the round that it waits for. */
+  /** The leadership under which the request arrived, and the round that it waits for. */
   readonly leading: LeaderState;
   readonly round: number;
 }
 
-/** It is asked again and again: one round after the other is begun for it. */
+/** The damaged node repeats its request. A new round starts only if none is pending for it. */
 export function notePlea(node: NodeState, group: Group, from: Member, nonce: number): void {
   const { leading } = group.raft;
   if (leading === null) return;

@@ -1,8 +1,8 @@
 /**
- * What a turn has gathered for each group becomes one entry, or one read round.
+ * Batches a turn's requests on the leader. Each group's batch becomes one entry or one read round.
  *
- * A turn that writes needs no read round: its reads are evaluated between the commands of its
- * entry, and that the entry was committed in this term proves that we led when they were asked.
+ * A turn with writes needs no read round. Its reads are evaluated between the entry's commands, and
+ * the entry's commit in this term proves that this node led when they arrived.
  */
 
 import type { ErrorCode } from '../base/errors.ts';
@@ -22,7 +22,7 @@ import { hasDiskRoom, isPastBound, isRefusedForRoom } from './room.ts';
 import { noteStage } from './stages.ts';
 import type { NodeState } from './state.ts';
 
-/** Into the turn's entry, or among the reads at this point of it. */
+/** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function gather(node: NodeState, group: Group, request: Routed): void {
   const { source, at, bytes, requester, slot } = request;
   const code = refusalOf(node, group, request.operation);
@@ -41,7 +41,7 @@ export function gather(node: NodeState, group: Group, request: Routed): void {
   if (group.raft.durability === 'strict') proposeGroup(node, group);
 }
 
-/** Why a leader cannot take the command now; null: it can. */
+/** Why the leader must refuse the command now, or null. */
 function refusalOf(node: NodeState, group: Group, operation: number): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   if (isPastBound(group, operation)) return 'QUOTA_EXCEEDED';
@@ -61,7 +61,7 @@ function readStale(node: NodeState, group: Group): void {
   group.staleReads.giveBack(reads);
 }
 
-/** Closes what was gathered so far; called early when an entry is full. */
+/** Submits the batch so far. It is called early when an entry is full. */
 export function proposeGroup(node: NodeState, group: Group): void {
   if (areReadsBlocked(group)) {
     const free = takeFree(group);
@@ -93,7 +93,7 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
   if (reads !== null) noteEntry(reads.rows, group, index);
 }
 
-/** The first of an entry's requests has waited longest, as a rule. */
+/** Measures the entry's first request, which usually waited longest. */
 function noteQueue(node: NodeState, rows: Rows): void {
   const requester = rows.requester[0]!;
   const cameAt =
@@ -103,7 +103,7 @@ function noteQueue(node: NodeState, rows: Rows): void {
 
 type Lack = 'overloaded' | 'no-room' | 'disk-full';
 
-/** What an entry of so many bytes has no room in; null: it has. */
+/** The limit that an entry of this size would exceed, or null. */
 function lackFor(node: NodeState, group: Group, bytes: number): Lack | null {
   if (isLate(node, group)) return 'overloaded';
   const hasQueueRoom = queueRoomBytes(node.wal!) >= bytes + promisedBytes(node);
@@ -112,8 +112,9 @@ function lackFor(node: NodeState, group: Group, bytes: number): Lack | null {
 }
 
 /**
- * Whether a new entry would wait behind one that has waited for half of a request's time, or for all of it. Its
- * requests would end UNCERTAIN and come again, so that the leader would be ever busier with what nobody waits for.
+ * Whether a new entry would queue behind one that has timed out or used half of its timeout. Its
+ * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
+ * work.
  */
 function isLate({ now, config }: NodeState, { raft, waiting, givenUp }: Group): boolean {
   const isBehindGivenUp = givenUp !== null && givenUp.index > raft.commitIndex;
@@ -160,7 +161,7 @@ function askReads(node: NodeState, group: Group, reads: ReadRows): void {
   }
   const id = group.nextReadId++;
   const minIndex = lastEntry(reads.rows, group);
-  // All of them see what the one among them must see: what they ask next must not show less.
+  // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
   if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
   group.asked.push({ id, since: node.now, reads });
   stepRaft(node, group, { kind: 'read', id, minIndex });

@@ -1,6 +1,4 @@
-/**
- * Reads on their way: asked of Raft, confirmed, evaluated when what they must see is applied.
- */
+/** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 import { nextStamp } from '../core/raft/time.ts';
 import { store } from '../core/store/step.ts';
 import type { ReadRows } from './batch.ts';
@@ -8,13 +6,13 @@ import type { Group, WaitingRead } from './group.ts';
 import { answerAll, refuse } from './owners.ts';
 import type { NodeState } from './state.ts';
 
-/** Takes Raft's word on the reads it was asked for. */
+/** Processes the read rounds that Raft has confirmed or refused. */
 export function sortReads(node: NodeState, group: Group): void {
   for (const { id, index } of group.confirmed) {
     const asked = takeAsked(group, id);
     if (asked !== null) group.safe.push({ index, since: asked.since, reads: asked.reads });
   }
-  // Not confirmed: they were not executed, and may be asked again.
+  // These reads did not run, so clients may retry them.
   for (const id of group.unconfirmed) {
     const asked = takeAsked(group, id);
     if (asked !== null) refuse(node, asked.reads.rows, 'UNAVAILABLE');
@@ -28,7 +26,7 @@ function takeAsked(group: Group, id: number): WaitingRead | null {
   return at < 0 ? null : group.asked.splice(at, 1)[0]!;
 }
 
-/** Evaluates every confirmed read whose index is applied: before the next entry is. */
+/** Evaluates every confirmed read whose index is applied. Call it before the next entry. */
 export function runSafeReads(node: NodeState, group: Group): void {
   while (group.safe.length > 0 && group.safe[0]!.index <= group.store.appliedIndex) {
     const { reads } = group.safe.shift()!;

@@ -1,10 +1,10 @@
 /**
- * Rebuilding a group's state from its leader's snapshot, while its log goes on.
+ * Rebuilds a group's state from the leader's snapshot while replication continues.
  *
- * The state is lost (its snapshot cannot be read back) or wrong (it differs from a majority's). The
- * group stands back meanwhile: core/raft/quarantine.ts says what it still does, and why it may.
- * An older snapshot of our own is no way out: it is let go, and so is the log that would lead on
- * from it, as soon as the mark of the newer one is durable.
+ * The state is lost (its snapshot is unreadable) or wrong (it differs from the majority's). The
+ * group is quarantined meanwhile; core/raft/quarantine.ts says what it may still do and why. An
+ * older local snapshot cannot help. It is deleted, with the log after it, once the newer snapshot's
+ * mark is durable.
  */
 import { type LogIndex, logIndex, millis } from '../base/units.ts';
 import { encodeIndex, REPAIR_TYPE } from '../core/mending/codec.ts';
@@ -30,12 +30,12 @@ export function beginRebuild(
   stepRaft(node, group, { kind: 'quarantine' });
 }
 
-/** Raft stands back by itself where the leader's log contradicts what our state was made of. */
+/** Raft enters quarantine by itself when the leader's log contradicts entries that we applied. */
 export function noteDisowned(node: NodeState, group: Group): void {
   const { raft, rebuild } = group;
   if (!raft.isQuarantined || rebuild !== null) return;
   group.applyThrough = raft.appliedIndex;
-  const detail = `the leader has another log behind index ${raft.commitIndex}`;
+  const detail = `the leader has a different log after index ${raft.commitIndex}`;
   beginRebuild(node, group, 'STATE_DIVERGED', detail);
 }
 
@@ -52,8 +52,8 @@ export function tickRebuilds(node: NodeState): void {
 }
 
 /**
- * An older snapshot is no use: the log begins behind this. One of our own that was about to have its
- * name when the rebuild began may still move it.
+ * The oldest usable snapshot index: the log starts after it. It may still advance if a local
+ * snapshot was nearly saved when the rebuild began.
  */
 export const neededIndex = ({ raft, rebuild }: Group): LogIndex =>
   logIndex(Math.max(raft.snapshotIndex, rebuild?.leastIndex ?? 0));
@@ -64,7 +64,7 @@ export function rebuildDeadline(node: NodeState): number {
   return at;
 }
 
-/** A member of our group has lost its state: our newest snapshot helps, or the next one will. */
+/** Sends our newest snapshot to a member that lost its state, or takes one if it is too old. */
 export function giveSnapshot(group: Group, to: Member, minIndex: LogIndex): void {
   if (!isLeading(group)) return;
   const newest = newestInForce(group.files);

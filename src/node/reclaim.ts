@@ -1,11 +1,11 @@
 /**
- * Memory that nothing refers to is given back, and what is held is looked at, a slice at a time.
+ * Frees unused memory and checks stored values, one slice at a time.
  *
- *   a table is swapped out (FLUSH_ALL, a snapshot was loaded)  ─▶ a slice every turn until it is freed
- *   else, every `reclaimMs`                                    ─▶ a slice: records moved together,
- *                                                                 a shard shrunk, values scrubbed
+ *   a table is swapped out (FLUSH_ALL, snapshot load)  ─▶ a slice every turn until it is freed
+ *   otherwise, every `reclaimMs`                       ─▶ a slice: compact records, shrink a
+ *                                                         shard, scrub values
  *
- * The last page of a turn: a record may move here, and no result of this turn may point to it.
+ * This must be the turn's last step. It moves records, so no result may still point to one.
  */
 import { type Millis, millis } from '../base/units.ts';
 import { store } from '../core/store/step.ts';
@@ -29,7 +29,7 @@ function reclaimSlice(node: NodeState, group: Group): void {
 const isUrgent = (node: NodeState, group: Group): boolean =>
   store.deadline(group.store) <= node.now;
 
-/** An idle node has nothing to move; what it holds is scrubbed when something happens. */
+/** An idle node has nothing to compact. Scrubbing waits for turns that happen anyway. */
 export function reclaimDeadline(node: NodeState): Millis {
   for (const group of node.groups) if (isUrgent(node, group)) return node.now;
   return Number.POSITIVE_INFINITY as Millis;

@@ -1,8 +1,8 @@
 /**
- * The REPAIR channel: what nodes with damage ask, and what they are answered.
+ * Handles messages on the REPAIR channel.
  *
- * 1. An entry is given to whoever names its header: by any node, whatever its role or state.
- * 2. Leave to give a store up is a leader's to give (pleas.ts).
+ * 1. Any node, in any role or state, sends an entry to a peer that requests it by its header.
+ * 2. Only a leader approves discarding a store (pleas.ts).
  */
 import type { GroupId } from '../base/units.ts';
 import {
@@ -21,7 +21,7 @@ import { giveSnapshot } from './rebuild.ts';
 import { noteShort } from './room.ts';
 import { findGroup, type NodeState } from './state.ts';
 
-/** Of the entries that one question is answered with. */
+/** Limits the entry bytes sent in response to one request. */
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 
 export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member): void {
@@ -31,7 +31,7 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
       giveEntries(node, from, body);
       break;
     case REPAIR_TYPE.ENTRY:
-      // A copy: the rest of the frame is not kept alive, nor trusted to stay.
+      // Copy, because the frame's buffer may be reused and should not be kept alive.
       supply(node, [body.slice()]);
       break;
     case REPAIR_TYPE.PLEA:

@@ -1,11 +1,12 @@
 /**
- * Replacing a lost store (docs/architecture.md, "Identity").
+ * Replaces a lost store (docs/architecture.md, "Identity").
  *
- * An empty node whose id is a member's, under another store, is the successor of a lost one. The
- * leader takes it as a learner, brings it up to date, and changes (id, old store) to (id, new
- * store) in one joint change; a lost learner's successor is a learner. Never while the old store is
- * heard from: within ten election timeouts, all of them in this leader's term. If it comes back first,
- * it is the successor that goes.
+ * An empty node with a member's id and a different store id is a replacement. The leader adds it as
+ * a learner and lets it catch up. It then swaps (id, old store) for (id, new store) in one joint
+ * change. A learner's replacement stays a learner.
+ *
+ * The old store must have been silent for ten election timeouts, all in this leader's term. If it
+ * returns first, the replacement is removed instead.
  */
 import { includesMember, sameMember } from '../core/members.ts';
 import { lastIndex } from '../core/raft/log.ts';
@@ -19,10 +20,10 @@ import { isLeading } from './group.ts';
 import type { NodeState } from './state.ts';
 
 export const SILENT_TIMEOUTS = 10;
-/** Who holds what the log held so long ago has caught up: under load nobody has everything. */
+/** A learner has caught up if it has the log of this long ago. Under load it never has all. */
 const CAUGHT_UP_TIMEOUTS = 2;
 
-/** Stores that want a seat: for each group that we lead, see if one is a successor. */
+/** `peers` want to join. Each group that we lead adds the replacements among them as learners. */
 export function noteSeekers(node: NodeState, peers: readonly Member[]): void {
   for (const group of node.groups) {
     if (!isLeading(group)) continue;
@@ -50,14 +51,14 @@ function isSilent(node: NodeState, group: Group, member: Member): boolean {
   return silence >= SILENT_TIMEOUTS * node.config.electionTimeoutMs;
 }
 
-/** Called once a sweep. */
+/** Promotes or removes at most one learner in each group that we lead. */
 export function settleSuccessors(node: NodeState): void {
   const { now, config } = node;
   for (const group of node.groups) {
     const { raft, caughtUp } = group;
     if (isLeading(group) && !isChangePending(raft)) settle(node, group);
     if (now - caughtUp.at < CAUGHT_UP_TIMEOUTS * config.electionTimeoutMs) continue;
-    // What a new leader has inherited may be committed at any moment.
+    // Use the last index: the entries that a new leader inherited may commit at any moment.
     group.caughtUp = { index: lastIndex(raft.log), at: now };
   }
 }
@@ -66,7 +67,7 @@ function settle(node: NodeState, group: Group): void {
   if (!promote(node, group)) dismiss(node, group);
 }
 
-/** A successor that has caught up takes its predecessor's vote. */
+/** Makes a replacement that has caught up a voter, in place of the lost store. */
 function promote(node: NodeState, group: Group): boolean {
   const configuration = currentConfiguration(group.raft);
   for (const learner of configuration.learners) {
@@ -82,7 +83,7 @@ function promote(node: NodeState, group: Group): boolean {
   return false;
 }
 
-/** A store that came back, and whose successor is gone, is all there is of the member. */
+/** Removes a silent replacement if the old store has returned. */
 function dismiss(node: NodeState, group: Group): void {
   const { voters, learners } = currentConfiguration(group.raft);
   const gone = learners.find((learner) => {

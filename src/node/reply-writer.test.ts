@@ -1,4 +1,4 @@
-/** How replies leave: in order, and in one piece where nothing stands between them. */
+/** Replies are sent in order, and adjacent ones in one piece. */
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../base/text.ts';
 import { millis } from '../base/units.ts';
@@ -49,7 +49,7 @@ class Fixture {
     this.connections.open(1, millis(0));
   }
 
-  /** Opens slots for requests, one behind the other. */
+  /** Opens consecutive slots for requests. */
   ask(...requests: readonly { command: number; flags?: number }[]): void {
     for (const { command, flags = 0 } of requests) {
       this.#view.command = command;
@@ -70,7 +70,7 @@ class Fixture {
     this.connections.complete(1, slot, this.lane, this.lane.count - 1);
   }
 
-  /** The end of a turn: replies that left, in how many pieces. */
+  /** Ends a turn. Returns the sent replies and the number of pieces. */
   flush(): { pieces: number; replies: [number, number, string][] } {
     this.connections.flush(millis(1));
     const reader = new ReplyReader();
@@ -90,7 +90,7 @@ class Fixture {
 const get = { command: REQUEST.GET };
 
 describe('replies', () => {
-  test('to a batch of plain GETs leave in one piece, values and absences alike', () => {
+  test('to a batch of plain GETs are sent in one piece, both hits and misses', () => {
     const fixture = new Fixture();
     fixture.ask(get, get, get, get);
     fixture.answer(0, STATUS.VALUE, asciiBytes('first'));
@@ -108,7 +108,7 @@ describe('replies', () => {
     });
   });
 
-  test('without bytes leave the value in front of them whole', () => {
+  test('without a value do not overwrite the previous value', () => {
     const fixture = new Fixture();
     fixture.ask(get, get);
     fixture.answer(0, STATUS.VALUE, asciiBytes('before'));
@@ -119,7 +119,7 @@ describe('replies', () => {
     ]);
   });
 
-  test('of other forms keep their places among them', () => {
+  test('of other formats stay in order', () => {
     const fixture = new Fixture();
     fixture.ask(
       get,
@@ -145,7 +145,7 @@ describe('replies', () => {
     ]);
   });
 
-  test('that must wait for one before them say what they would have said', () => {
+  test('keep their content while they wait for an earlier one', () => {
     const fixture = new Fixture();
     fixture.ask(get, get, get);
     fixture.answer(1, STATUS.VALUE, asciiBytes('early'));
@@ -159,7 +159,7 @@ describe('replies', () => {
     ]);
   });
 
-  test('are written over once they were copied, in the memory that is there', () => {
+  test('reuse their buffer if the port copies them', () => {
     const fixture = new Fixture(false);
     const memories = new Set<unknown>();
     for (let turn = 0; turn < 50; turn++) {
@@ -175,7 +175,7 @@ describe('replies', () => {
     expect(memories.size).toBe(1);
   });
 
-  test('are frozen once they have left: later turns write elsewhere', () => {
+  test('are never overwritten if the port keeps them', () => {
     const fixture = new Fixture();
     const left: { bytes: Uint8Array; copy: Uint8Array }[] = [];
     for (let turn = 0; turn < 50; turn++) {

@@ -1,9 +1,9 @@
 /**
- * Replies of connections as bytes: one piece for all that leaves in a row, wherever it stands.
+ * Encodes replies, and sends consecutive ones in one piece.
  *
- * 1. An answer that came with room in front of it (core/results.ts) becomes a frame where it stands;
- *    frames that touch leave together, and no value is copied again.
- * 2. Everything else is written to an arena. Never is something pending in both.
+ * 1. A result with header space before it (core/results.ts) is framed in place. Adjacent frames are
+ *    sent together, and no value is copied again.
+ * 2. Other replies are written to an arena. Only one of the two places has pending bytes at a time.
  */
 import { NOBODY, type NodeId } from '../base/units.ts';
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
@@ -30,7 +30,7 @@ import { SLOT, type Slots } from './slots.ts';
 export interface LocalAnswers {
   readonly server: string;
   metrics(): WireMetrics;
-  /** A node's client address; null for nobody's, and for one that is not named. */
+  /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }
 
@@ -42,7 +42,7 @@ export class ReplyWriter {
   readonly #local: LocalAnswers;
   readonly #writer: FrameWriter;
   readonly #reply = newReplyView();
-  /** Frames that stand back to back in a lane; null: none. */
+  /** The lane with a pending run of adjacent frames, or null. */
   #lane: ResultLane | null = null;
   #from = 0;
   #to = 0;
@@ -54,7 +54,7 @@ export class ReplyWriter {
     this.#writer = new FrameWriter(nodeId);
   }
 
-  /** Writes the answer in `slot`, which is forgotten then. */
+  /** Writes the reply in `slot` and releases the slot. */
   write(connection: Connection, slot: number): void {
     const { slots } = connection;
     const at = slots.at(slot);
@@ -77,7 +77,7 @@ export class ReplyWriter {
     slots.setKept(slot, this.#writer.take());
   }
 
-  /** All that was written leaves. */
+  /** Sends everything written so far. */
   flush(id: ConnectionId): void {
     this.#sendFrames(id);
     this.#sendWritten(id);
@@ -105,7 +105,7 @@ export class ReplyWriter {
     if (this.#writer.pendingBytes > 0) this.#send(id, this.#writer.take());
   }
 
-  /** False: there is no room in front of the answer, or not for this form of it. */
+  /** Returns false if the result has no header space, or needs another reply format. */
   #frame(id: ConnectionId, slots: Slots, at: number): boolean {
     const lane = slots.lane[at]!;
     const row = slots.row[at]!;
@@ -144,7 +144,7 @@ export class ReplyWriter {
     this.latencies.note(slots.command[at]!, isStale, this.micros - slots.since[at]!);
   }
 
-  /** Whatever is no result of this turn. */
+  /** Writes a reply that is not a result of this turn. */
   #writeOther(connection: Connection, at: number): void {
     const { slots } = connection;
     const request = { seq: slots.seq[at]!, command: slots.command[at]!, flags: slots.flags[at]! };

@@ -1,25 +1,23 @@
 /**
- * Room on the disk, and what a node does before it runs out of it.
+ * Watches free disk space, and acts before it runs out.
  *
  *   ample ──── reserve ──── short ──── last segment ──── exhausted
  *
- * 1. Short: as a leader it refuses what makes the state grow (DISK_FULL); what frees room passes, and
- *    snapshots are taken, so that the log can go. As a follower it tells its leaders, who refuse the
- *    same while fewer than a quorum have room: else they would promise what cannot be kept.
- *    A leader that is short itself hands over to somebody who is not, if a quorum can do without it.
- * 2. Exhausted: nothing more is proposed, nor by a leader that hears it of so many that no quorum is
- *    left. What was under way is taken while there is room for it, then a leader's entries are refused by
- *    silence. Its heartbeats still count, so that nobody campaigns for want of one; and so does the entry
- *    that a new leader begins with, for without it nobody may read.
- * 3. Once short, the log takes no entry that might have to wait for a segment. It writes in order, so the
- *    snapshot's mark behind that entry would wait as well, which alone could free a segment.
- * 4. Nothing of this lasts: the free bytes are looked at again and again, and a follower's word
- *    holds for seconds only.
- * 5. If a write runs out of room all the same, the log stops the node (core/wal): a file system
- *    that does not keep its promises is not argued with.
- * 6. Short is also whose last snapshot found no room, whatever the reserve: without one the log can never
- *    go. How much the next one needs is not kept free beforehand, for while one is written the state stands
- *    on the disk twice, and that is no shortage.
+ * 1. Short: a leader refuses commands that grow the state (DISK_FULL). It accepts those that free
+ *    space, and takes snapshots to free the log. A follower reports to its leaders. They refuse the
+ *    same commands while no quorum has space, because they could not commit them. A leader that is
+ *    short transfers leadership if a quorum of other members has space.
+ * 2. Exhausted: the node proposes nothing. Neither does a leader whose exhausted members leave no
+ *    quorum. A follower accepts entries in flight while they fit, then drops them. It still accepts
+ *    heartbeats, so that no election starts, and a new leader's first entry, which reads depend on.
+ * 3. Once short, the log accepts no entry that might have to wait for a segment. The log writes in
+ *    order, so that entry would block the snapshot mark, which alone can free a segment.
+ * 4. No level is permanent. Free space is polled, and a follower's report expires within seconds.
+ * 5. If a write still runs out of space, the file system broke a guarantee and the log stops the
+ *    node (core/wal).
+ * 6. A node is also short if its last snapshot did not fit, because the log cannot be freed without
+ *    one. Space for the next snapshot is not reserved: the state is on disk twice during a save,
+ *    and that is no shortage.
  */
 import { type Millis, millis } from '../base/units.ts';
 import { sameMember } from '../core/members.ts';
@@ -39,29 +37,29 @@ import { successorIn } from './successor.ts';
 
 const LOOK_MS = 100;
 const TELL_MS = 500;
-/** A member's word that it is short counts this long. */
+/** A member's report of low space is valid for this long. */
 const WORD_MS = 2_000;
 
-/** Of entries that are taken like a vote. As much stays free behind them, for marks. */
+/** Limits the entries that may use the space reserved for votes. As much stays free for marks. */
 const VOTE_BYTES_MAX = 16 * 1024;
 
 export type RoomLevel = 'ample' | 'short' | 'exhausted';
 
 export interface Room {
   level: RoomLevel;
-  /** Exhausted, or soon. */
+  /** Exhausted, or about to be. */
   isFilled: boolean;
-  /** On the disk, when it was last looked at. */
+  /** Free disk space at the last poll. */
   freeBytes: number;
   lookAt: Millis;
   tellAt: Millis;
-  /** Members that said they are short, and until when that counts. */
+  /** Members that reported low space, and when each report expires. */
   readonly shortUntil: Map<string, Millis>;
-  /** Of them those that are exhausted, or soon. */
+  /** The same for members that are exhausted or nearly so. */
   readonly exhaustedUntil: Map<string, Millis>;
-  /** When there was last enough. */
+  /** When the level was last ample. */
   ampleAt: Millis;
-  /** When an office was last handed on for want of room. */
+  /** When leadership was last transferred because of low space. */
   handedAt: Millis;
 }
 
@@ -77,7 +75,7 @@ export const newRoom = (): Room => ({
   handedAt: millis(0),
 });
 
-/** Called every turn; asks the disk now and then. */
+/** Runs every turn and polls the disk at intervals. */
 export function watchRoom(node: NodeState): void {
   const { room, now } = node;
   if (node.phase !== 'serving') return;
@@ -100,7 +98,7 @@ function levelOf(node: NodeState): RoomLevel {
   return isSureOfRoom(node, 0) ? 'short' : 'exhausted';
 }
 
-/** Leaders hear of it at once, while what is on its way to us still finds room. */
+/** Reports a nearly full disk at once, while the entries in flight still fit. */
 function noteFilled(node: NodeState): void {
   const { room, config, now } = node;
   const isFilled = room.level !== 'ample' && !isSureOfRoom(node, config.segmentBytes / 8);
@@ -108,21 +106,21 @@ function noteFilled(node: NodeState): void {
   room.isFilled = isFilled;
 }
 
-/** Whether `bytes` of entries may go into the log now, as far as the disk is concerned (rule 3). */
+/** Whether the disk has space for `bytes` of entries now (rule 3). */
 export function hasDiskRoom(node: NodeState, bytes: number): boolean {
   return node.room.level === 'ample' || isSureOfRoom(node, bytes);
 }
 
-/** The same of what comes once in an office, like a vote, and is as small: it may have of the votes' room. */
+/** A leader's first entry is small and comes once a term, so it may use the space for votes. */
 export function hasVoteRoom(node: NodeState, bytes: number): boolean {
   const neededBytes = promisedBytes(node) + bytes + VOTE_BYTES_MAX;
   return bytes <= VOTE_BYTES_MAX && neededBytes <= writableBytes(node.wal!);
 }
 
 /**
- * Of the last segment a quarter is kept for copies (core/wal/copy-forward.ts), and an eighth for votes
- * and marks: what frees the others. Free disk counts if there is twice as much, for snapshots are
- * written there too.
+ * A quarter of the last segment is reserved for copies (core/wal/copy-forward.ts), and an eighth
+ * for votes and marks. These writes free the other segments. Only half of the free disk space
+ * counts, because snapshots need it too.
  */
 function isSureOfRoom(node: NodeState, bytes: number): boolean {
   const { segmentBytes } = node.config;
@@ -132,8 +130,8 @@ function isSureOfRoom(node: NodeState, bytes: number): boolean {
 }
 
 /**
- * The log behind snapshots can go: of all groups, for they share it. What a snapshot covers already makes no
- * new one worth its bytes.
+ * Requests snapshots of all groups, because they share the log. Only entries that no snapshot
+ * covers yet make a new one worthwhile.
  */
 function wantSnapshots({ groups, config }: NodeState): void {
   let bytes = 0;
@@ -155,8 +153,9 @@ function tellLeaders(node: NodeState): void {
 }
 
 /**
- * Only a leader hears who is short. So it waits for as long as a word counts, or the office would go
- * round where all are; and as long again before it asks the next one, for while it asks nobody writes.
+ * Only a leader receives reports. It waits for one report lifetime first, or leadership would
+ * circle when all members are short. It waits as long between attempts, because a transfer blocks
+ * writes.
  */
 function leaveShortOffices(node: NodeState): void {
   const { room, now } = node;
@@ -174,7 +173,7 @@ function leaveShortOffices(node: NodeState): void {
   }
 }
 
-/** Whether another member is there, and has not said that it is short. */
+/** Whether `member` is a reachable peer that has not reported low space. */
 function isRoomy({ self, room, now, config }: NodeState, leading: LeaderState, member: Member) {
   const progress = findProgress(leading, member);
   if (progress === null || sameMember(member, self!)) return false;
@@ -190,7 +189,7 @@ export function noteShort({ room, now }: NodeState, member: Member, isExhausted:
   if (isExhausted) room.exhaustedUntil.set(nameOf(member), until);
 }
 
-/** Commands after which less is stored, or no more. */
+/** Commands that never grow the state. */
 const FREEING: ReadonlySet<number> = new Set([
   OPERATION.DELETE,
   OPERATION.FLUSH_ALL,
@@ -199,7 +198,7 @@ const FREEING: ReadonlySet<number> = new Set([
   OPERATION.SETTINGS,
 ]);
 
-/** Whether a leader has to refuse the command for want of room, here or at the others. */
+/** Whether the leader must refuse the command because of its own or its followers' disk space. */
 export function isRefusedForRoom(node: NodeState, group: Group, operation: number): boolean {
   const { level, shortUntil, exhaustedUntil } = node.room;
   if ((level === 'ample' && shortUntil.size === 0) || isRead(operation)) return false;
@@ -211,8 +210,9 @@ export function isRefusedForRoom(node: NodeState, group: Group, operation: numbe
 }
 
 /**
- * Whether the state would outgrow its addresses under a quota that an earlier version let be set. The
- * leader refuses it, not apply: replicas of both versions must decide alike.
+ * Whether the state would outgrow its address space, under a quota that an earlier version allowed.
+ * The leader checks this before proposing, because replicas of both versions must apply an entry
+ * identically.
  */
 export function isPastBound({ store }: Group, operation: number): boolean {
   if (store.table.logicalBytes < QUOTA_BYTES_MAX || isRead(operation)) return false;

@@ -1,8 +1,8 @@
 /**
- * Each request of the turn to where it is executed.
+ * Routes each request of the turn to where it runs.
  *
- * Requests of one connection go the same way in the order in which they came: what must wait for a
- * leader to be known makes those behind it wait too.
+ * Requests of one connection take the same route in arrival order. If one waits for a leader, the
+ * later ones wait too.
  */
 
 import type { Failure } from '../base/errors.ts';
@@ -86,7 +86,7 @@ function groupOf(node: NodeState, row: number): Group | null {
   return findGroup(node, node.ring.ownerOf(commands, from, from + keyBytes[row]!));
 }
 
-/** Why nothing can be told of this group's state here; null: it can. */
+/** Why this node cannot serve reads from the group's state, or null. */
 function faultOf(group: Group): Failure | null {
   const { rebuild, hashes } = group;
   if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };
@@ -95,7 +95,7 @@ function faultOf(group: Group): Failure | null {
   return { code: 'STATE_DIVERGED', detail };
 }
 
-/** Here if we lead, at the leader if we know it, else later. */
+/** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
 export function execute(node: NodeState, group: Group, request: Routed): void {
   if (group.parked.length > 0) park(node, group, request);
   else if (isLeading(group)) gather(node, group, request);
@@ -116,7 +116,7 @@ function readStale(node: NodeState, group: Group, connection: Connection, reques
   group.staleReads.rows.push(request.requester, request.slot);
 }
 
-/** Somebody leads again: what waited goes first. */
+/** Once there is a leader, parked requests run before new ones. */
 function unpark(node: NodeState, group: Group): void {
   if (group.parked.length === 0) return;
   if (!isLeading(group) && group.raft.leader === NOBODY) return;
@@ -124,7 +124,7 @@ function unpark(node: NodeState, group: Group): void {
   group.parked = [];
   group.parkedBytes = 0;
   for (const { requester, slot, operation, command } of waiting) {
-    // Whoever has been told "not applied" meanwhile must not be proved wrong.
+    // A request that was refused meanwhile must not be applied.
     if (!requester.isOpen(slot)) continue;
     const request = { requester, slot, operation, source: command, at: 0, bytes: command.length };
     execute(node, group, request);

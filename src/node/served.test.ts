@@ -25,7 +25,7 @@ function newServed(): Served {
   return new Served(forwardReplyBytesMax, forwardKeptBytesMax);
 }
 
-/** A batch of as many rows as there are values, each answered by its value; what leaves then. */
+/** Answers a batch with values of these sizes, and returns the reply that is sent. */
 function replyTo(valueBytes: readonly number[], kind: 'read' | 'write' = 'read'): Uint8Array {
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
@@ -64,24 +64,24 @@ function rowsOf(reply: Uint8Array, count: number): Told[] {
 
 const fits = (reply: Uint8Array): boolean => !new PeerFrameWriter().wouldExceed(reply.length);
 
-describe('the answers to one batch fit into a frame', () => {
-  test('whatever they are: a value for which there is no room is refused', () => {
+describe('the reply to one batch fits into a frame', () => {
+  test('a read whose value does not fit is refused', () => {
     const reply = replyTo(Array.from({ length: 100 }, () => 256 * 1024));
     expect(fits(reply)).toBe(true);
     const rows = rowsOf(reply, 100);
-    // 16 MiB and some.
+    // A frame holds a little over 16 MiB.
     const refused = rows.filter(({ kind }) => kind === ROW_KIND.REFUSED);
     expect(refused.every(({ bytes }) => `${bytes}` === `${encodeUtf8('OVERLOADED')}`)).toBe(true);
     expect(100 - refused.length).toBe(64);
   });
 
-  test('with what is put behind each value, so that the next one begins at a whole word', () => {
-    // A value, its head and what is behind it are 4,120 bytes: two more than there is room for.
+  test('the padding after each value is counted', () => {
+    // A value with header and padding takes 4,120 bytes. Use two rows more than fit.
     const rows = Math.floor(NODE_DEFAULTS.forwardReplyBytesMax / 4_120) + 2;
     expect(fits(replyTo(Array.from({ length: rows }, () => 4_097)))).toBe(true);
   });
 
-  test('what was applied is not said to be refused: its result is dropped', () => {
+  test('an applied write is not refused: its result is dropped', () => {
     const values = Array.from({ length: 100 }, () => 256 * 1024);
     const rows = rowsOf(replyTo(values, 'write'), 100);
     expect(rows.every(({ kind }) => kind === ROW_KIND.RESULT)).toBe(true);
@@ -90,7 +90,7 @@ describe('the answers to one batch fit into a frame', () => {
     expect(dropped.every(({ bytes, revision }) => bytes.length === 0 && revision === 1)).toBe(true);
   });
 
-  test('one largest value among as many rows as there can be is not refused', () => {
+  test('a full batch can return one value of the maximum size', () => {
     const values = Array.from({ length: FORWARD_ROWS_MAX }, () => ROOMY_BYTES);
     values[7] = VALUE_BYTES_MAX;
     const reply = replyTo(values);
@@ -100,13 +100,13 @@ describe('the answers to one batch fit into a frame', () => {
     expect(rows[7]!.bytes).toHaveLength(VALUE_BYTES_MAX);
   });
 
-  test('and as many codes', () => {
+  test('every error code fits into the space reserved for a row', () => {
     const longest = Math.max(...ERROR_CODES.map((code) => code.length));
     expect(longest).toBeLessThanOrEqual(ROOMY_BYTES);
   });
 });
 
-test('a sender has one stream at a time, which is known however long it is silent', () => {
+test('a follower has one stream at a time, and its sequence survives any silence', () => {
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
   const group = { id: 0, raft: { currentTerm: 1 } } as Group;
@@ -119,13 +119,13 @@ test('a sender has one stream at a time, which is known however long it is silen
   expect(open(1, 7)).toBe(null);
 });
 
-test('what was asked in a stream that was given up is not answered in the next one', () => {
+test('requests of an abandoned stream are not answered in the next stream', () => {
   const served = newServed();
   const from = { id: 2, store: 's' } as never;
   const group = { id: 0 } as Group;
   const requester = served.open(served.stream(from, group, LEADER_STREAM)!, 1, 1);
   const next = served.stream(from, group, { nonce: 2, term: 1 })!;
-  // The write of the old one is under way: what is asked in the new one comes after it.
+  // The old stream's write is in flight, so the new stream's requests run after it.
   requester.noteEntry(group.id, logIndex(9));
   expect(served.open(next, 1, 1).lastEntry(group.id)).toBe(9);
   requester.endUnknown(0);

@@ -1,17 +1,17 @@
 /**
- * Requests that other nodes passed on to us: executed once each, in order, answered until the
- * sender has the answer.
+ * The leader's side of forwarding: runs each forwarded request once, in order, and caches the reply
+ * until the follower has it.
  *
- * 1. A sender is known by its store, the nonce of its boot, the group and the term; only the leader of
- *    that term executes what it sends, and only the next sequence. Repetitions are answered from memory.
- * 2. It has one stream at a time. With the first request of a newer one the older ones are over: nothing
- *    late of them is executed, and what comes now is executed after all that came of them.
- * 3. An answer is kept until the sender says that it has it, or has said nothing for long. How far the
- *    stream has come is known for as long as the term lasts: nobody has to begin anew after a silence.
- * 4. The answers to a batch are one message, so they fit into a frame: every row has room for a number
- *    or a code. A value for which there is none left is not sent: what changed nothing, a read or a
- *    swap that met another value, is refused, and of what was applied the result is dropped.
- * 5. So it is with a value that is too much beside all others that are kept for the same stream.
+ * 1. A sender is identified by store, process run, group and term. Only the leader of that term
+ *    runs its batches, and only the next in sequence. Duplicates are answered from the cache.
+ * 2. A sender has one stream at a time. The first request of a newer stream ends the older ones.
+ *    Their late batches are ignored, and new requests run after those already accepted.
+ * 3. A reply is cached until the sender acknowledges it or stays silent for long. The sequence
+ *    number is kept for the whole term, so a stream survives silence.
+ * 4. The reply to a batch must fit into one frame. Each row has reserved space for a number or an
+ *    error code. If a value does not fit, a read or failed compare-and-swap is refused, and an
+ *    applied write is reported without its value.
+ * 5. The same happens to a value that would exceed the stream's cache limit.
  */
 
 import { assert } from '../base/assert.ts';
@@ -41,7 +41,7 @@ import type { Requester } from './owners.ts';
 import { gather } from './propose.ts';
 import type { NodeState } from './state.ts';
 
-/** The longest code of an error fits, and every number. */
+/** Reserved for each row of a reply. Any error code or number fits. */
 export const ROOMY_BYTES = 48;
 const NO_BYTES = new Uint8Array(0);
 
@@ -57,34 +57,34 @@ export interface ServedBatch {
   readonly stream: ServedStream;
   readonly nonce: number;
   readonly sequence: number;
-  /** None once there is a reply. */
+  /** Emptied once the reply is encoded. */
   readonly rows: ServedRow[];
   open: number;
-  /** By row, 1: it changes nothing, whatever comes of it. */
+  /** By row: 1 for a read. */
   readonly isRead: Uint8Array;
-  /** Of a frame, beyond ROOMY_BYTES for each row. */
+  /** Space left in the frame, beyond ROOMY_BYTES for each row. */
   spareBytes: number;
-  /** What its values have taken of that. */
+  /** Space that its values use beyond that reserve. */
   valueBytes: number;
   /** The encoded reply, once every row is done. */
   reply: Uint8Array | null;
 }
 
-/** The newest stream of one boot, for one group, in one term. */
+/** The newest stream of one process run, for one group and term. */
 export interface ServedStream {
   readonly from: Member;
   readonly group: Group;
   readonly term: number;
   nonce: number;
   lastSequence: number;
-  /** Of all its streams: a newer one begins while writes of the one before are under way. */
+  /** Covers the sender's older streams too, because their writes may still be in flight. */
   lastEntry: LogIndex;
-  /** The newest with a write. */
+  /** The newest entry that holds a write of the sender. */
   lastWrite: LogIndex;
   lastHeard: Millis;
-  /** Of all requests that were executed for it. */
+  /** Bytes of all requests run for the sender. */
   requestBytes: number;
-  /** Of the values in its batches; counted anew with each request. */
+  /** Bytes of the values in `batches`. Recounted with each request. */
   valueBytes: number;
   readonly batches: Map<number, ServedBatch>;
 }
@@ -107,7 +107,7 @@ function newServedStream(from: Member, group: Group, { nonce, term }: StreamName
   };
 }
 
-/** What is kept for a stream is what is counted: with too much of it, its next values are refused. */
+/** Checks the count of cached bytes. Too high a count would refuse values that fit. */
 function checkStream({ batches, valueBytes }: ServedStream): void {
   if (batches.size === 0) return;
   let kept = 0;
@@ -131,7 +131,7 @@ export class Served {
     this.#keptBytesMax = keptBytesMax;
   }
 
-  /** Batches whose answers are remembered, of the stream that has most. */
+  /** The largest number of batches cached for one stream. */
   get remembered(): number {
     let most = 0;
     for (const { batches } of this.#streams.values()) most = Math.max(most, batches.size);
@@ -153,13 +153,13 @@ export class Served {
     return this.#batches.get(batchId)?.rows[slot]?.isDone === false;
   }
 
-  /** The last batch of a stream that was taken up; 0: nothing is known of it. */
+  /** The sequence number of the stream's last accepted batch. 0: the stream is unknown. */
   lastSequence(from: Member, group: Group, stream: StreamName): number {
     const known = this.#streams.get(keyOf(from, group, stream));
     return known?.nonce === stream.nonce ? known.lastSequence : 0;
   }
 
-  /** Null: its sender has given it up for a newer one. */
+  /** Finds or creates the stream. Null: the sender has replaced it with a newer one. */
   stream(from: Member, group: Group, request: StreamName): ServedStream | null {
     const { nonce, term } = request;
     const key = keyOf(from, group, request);
@@ -170,7 +170,7 @@ export class Served {
     return stream;
   }
 
-  /** Answers the requester number of the batch's rows. */
+  /** Opens a batch and returns the requester of its rows. */
   open(stream: ServedStream, sequence: number, count: number): Requester {
     const rows: ServedRow[] = [];
     for (let row = 0; row < count; row++) {
@@ -208,13 +208,13 @@ export class Served {
     });
   }
 
-  /** Whether a value of so many bytes still fits; if so it has its place. */
+  /** Reserves reply space for a value. Returns false if it does not fit. */
   #takesRoom(batchId: number, bytes: number): boolean {
     const batch = this.#batches.get(batchId);
     if (batch === undefined || bytes <= ROOMY_BYTES) return true;
     const wanted = replyRowBytes(bytes) - replyRowBytes(ROOMY_BYTES);
     const { stream } = batch;
-    // Nobody waits for it any more: its stream was given up, or is silent.
+    // The batch is no longer cached: its stream was abandoned or is silent.
     if (stream.batches.get(batch.sequence) !== batch) return true;
     if (wanted > batch.spareBytes || stream.valueBytes + wanted > this.#keptBytesMax) return false;
     batch.spareBytes -= wanted;
@@ -223,7 +223,7 @@ export class Served {
     return true;
   }
 
-  /** The same, without the value. */
+  /** Completes a row whose value does not fit (rule 4). */
   #completeWithout(batchId: number, slot: number, lane: ResultLane, at: number): void {
     const isApplied =
       this.#batches.get(batchId)!.isRead[slot] === 0 && lane.status[at] !== STATUS.CONDITION_FAILED;
@@ -242,7 +242,7 @@ export class Served {
     });
   }
 
-  /** The command in `slot` changes nothing, whatever comes of it. */
+  /** Marks the command in `slot` as a read. */
   markRead(batchId: number, slot: number): void {
     this.#batches.get(batchId)!.isRead[slot] = 1;
   }
@@ -276,12 +276,12 @@ export class Served {
     batch.open--;
     if (batch.open > 0) return;
     this.#batches.delete(batchId);
-    // Nobody waits for an answer in a stream that was given up.
+    // An abandoned stream needs no reply.
     if (batch.nonce !== batch.stream.nonce) return;
     batch.reply = encodeReply(batch);
     const roomyBytes = REPLY_HEAD_BYTES + batch.rows.length * replyRowBytes(ROOMY_BYTES);
     const isFitting = batch.reply.length <= Math.max(this.#replyBytesMax, roomyBytes);
-    assert(isFitting, 'queue-bound', 'the answers to a batch are longer than a message may be');
+    assert(isFitting, 'queue-bound', 'the reply to a batch exceeds the message size limit');
     clearList(batch.rows);
     this.#ready.push(batch);
   }
@@ -291,7 +291,7 @@ export class Served {
     return this.#batches.get(batchId)?.stream ?? null;
   }
 
-  /** Reads of the group's entries are over. */
+  /** After blocked reads were refused, each stream must see only its own writes. */
   forgetReads(group: Group): void {
     for (const stream of this.#streams.values()) {
       if (stream.group === group) stream.lastEntry = stream.lastWrite;
@@ -396,7 +396,7 @@ export function receiveRequest(
     node.counters.badFrames++;
     return;
   }
-  // The leader of an older term says nothing: its sender ends what it sent there as unknown.
+  // Ignore requests for another leader or term. The sender ends them as unknown.
   if (!isLeading(group) || group.raft.currentTerm !== request.term) return;
   const stream = node.served.stream(from, group, request);
   if (stream === null) return;

@@ -1,10 +1,11 @@
 /**
- * Replicated settings, once a turn: whatever came into force in it, by an entry, a snapshot or a start.
+ * Applies the replicated settings once a turn, whether an entry, a snapshot or the boot changed
+ * them.
  *
- * 1. There is one log for all groups, and it is as durable as group 0 says.
- * 2. A leader that promises more gets it: settings come with the log, and whoever leads may have applied
- *    less of it than we have.
- * 3. What a log keeps is less than it is asked for until all that was written before is synced.
+ * 1. All groups share one log. Group 0's settings decide its durability.
+ * 2. A leader that demands stronger durability gets it. Settings travel in the log, and the leader
+ *    may have applied less of it than this node.
+ * 3. The log reaches a stronger durability only once all earlier writes are synced.
  */
 import { groupId, NOBODY } from '../base/units.ts';
 import { buildRing } from '../core/router/ring.ts';
@@ -28,8 +29,8 @@ export function obeySettings(node: NodeState): void {
 }
 
 /**
- * Whoever does not know the settings, or has lost them, promises no less than they may say. What we have
- * applied may be out of date where nobody leads us, and until our own first entry is committed.
+ * Uses at least 'durable' while the settings are unknown, lost or possibly outdated. They may be
+ * outdated on a node without a leader, and on a leader until its first entry is committed.
  */
 function promised({ config, now }: NodeState, zero: Group | null): Durability {
   const settings = zero?.store.settings ?? null;

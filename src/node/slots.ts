@@ -35,18 +35,18 @@ export class Slots {
   command = new Uint8Array(ROWS_FIRST);
   flags = new Uint8Array(ROWS_FIRST);
   state = new Uint8Array(ROWS_FIRST);
-  /** 1: proposed or sent on, so that losing track of it makes its outcome unknown. */
+  /** 1: proposed or forwarded. If it is lost, its outcome is unknown. */
   isSent = new Uint8Array(ROWS_FIRST);
   staleMs = new Uint32Array(ROWS_FIRST);
-  /** When the request came, in microseconds. */
+  /** When the request arrived, in microseconds. */
   since = new Float64Array(ROWS_FIRST);
-  /** Of a RESULT: in its lane; of a REDIRECT: the leader's id. */
+  /** For a RESULT, the row in its lane. For a REDIRECT, the leader's id. */
   row = new Uint32Array(ROWS_FIRST);
   lane: (ResultLane | null)[] = new Array(ROWS_FIRST).fill(null);
   kept: (Uint8Array | null)[] = new Array(ROWS_FIRST).fill(null);
   failure: (WireFailure | null)[] = new Array(ROWS_FIRST).fill(null);
 
-  /** Of answers that wait for one before them. */
+  /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
 
   get pending(): number {
@@ -106,12 +106,12 @@ export class Slots {
     this.lane[at] = null;
   }
 
-  /** Forgets the answer of `slot`, which has been written. */
+  /** Frees the reply of `slot` after it was written. */
   release(slot: number): void {
     const at = this.at(slot);
     const isResult = this.state[at] === SLOT.RESULT;
     this.state[at] = SLOT.GONE;
-    // Lanes outlive every connection; nothing else hangs on a result.
+    // A result refers only to a lane, and lanes outlive every connection.
     if (isResult) return;
     this.lane[at] = null;
     this.keptBytes -= this.kept[at]?.length ?? 0;

@@ -1,7 +1,7 @@
 /**
- * A group's snapshots: taken of our own store, sent to those who lag, installed from a leader.
+ * Takes a group's snapshots, sends them to lagging members, and installs those from a leader.
  *
- *   store ──slices──► files ──vouched, saved──► raft (mark) ──► WAL (release), files (release)
+ *   store ──slices──► files ──confirmed, saved──► raft (mark) ──► WAL (release), files (release)
  *   raft (wanted) ──► files ──chunks──► the other node's files ──received──► store ──► raft
  */
 
@@ -39,7 +39,7 @@ export function snapshotsCompleted(node: NodeState, id: number, completion: Disk
 const SLICE_FACTOR_MAX = 4096;
 const SAVE_RETRY_MS = 1000;
 
-/** At boot: the newest marked snapshot is the state to begin with. */
+/** At boot, loads the newest marked snapshot as the initial state. */
 function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): void {
   const { files, storeState, recovered } = loading;
   const out = stepMachine(node, files, event);
@@ -58,13 +58,13 @@ function bootLoaded(node: NodeState, loading: Loading, done: LoadEnd): void {
     failNode(node, failure);
     return;
   }
-  // The log is whole and others have the state: rebuild.ts asks for it.
+  // The log is intact and peers have the state, so rebuild.ts requests it.
   if (failure !== null) stepStore(node, loading.storeState, { kind: 'load-abort' });
   loading.fault = failure;
   loading.isDone = true;
 }
 
-/** The file of a mark's index may be of another history than the mark: one that was disowned. */
+/** The file at a mark's index may belong to an abandoned history. Its term then differs. */
 function historyFault({ recovered }: Loading, { index, meta }: LoadEnd): Failure | null {
   const term = meta!.term;
   if (term === recovered.snapshotTerm) return null;
@@ -81,7 +81,7 @@ function stepMachine(node: NodeState, files: SnapshotsState, event: SnapshotsEve
   return out;
 }
 
-/** What the file holds goes into the store as it comes. */
+/** Streams the bytes read from the file into the store. */
 function handLoaded(node: NodeState, state: StoreState, out: SnapshotsOut, rebuild: boolean): void {
   if (out.loadBegun) stepStore(node, state, { kind: 'load-begin', rebuild });
   for (const bytes of out.loaded) stepStore(node, state, { kind: 'load', bytes });
@@ -91,7 +91,7 @@ function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void 
   store.step(state, event, node.now, node.storeOut);
 }
 
-/** Null: the state is what the snapshot says. */
+/** Returns null if the store now holds the snapshot's state. */
 function endLoad(node: NodeState, state: StoreState): Failure | null {
   node.storeOut.failed = null;
   node.storeOut.loaded = null;
@@ -135,7 +135,7 @@ function taken(node: NodeState, group: Group, meta: SnapshotMeta): void {
   group.isSnapshotRoomless = false;
 }
 
-/** No room, or the disk did not keep what was written: the snapshots before are as they were. */
+/** Schedules a retry after a full disk or a bad write. Earlier snapshots are unaffected. */
 function postpone(node: NodeState, group: Group, { code }: Failure): void {
   stepStore(node, group.store, { kind: 'snapshot-abort' });
   group.saveAt = millis(node.now + SAVE_RETRY_MS);
@@ -143,7 +143,7 @@ function postpone(node: NodeState, group: Group, { code }: Failure): void {
   group.isSnapshotWanted = true;
 }
 
-/** A leader's snapshot is whole on our disk: it goes into the store if it is still news. */
+/** A leader's snapshot is complete on disk. Loads it if it is still needed. */
 function receive(
   node: NodeState,
   group: Group,
@@ -192,18 +192,19 @@ function installed(node: NodeState, group: Group, done: LoadEnd): void {
   stepFiles(node, group, { kind: 'installed', index: meta.index });
 }
 
-/** Whether a snapshot tells more than our log, or gives back what we have lost. */
+/** Whether a snapshot is ahead of our log, or restores a lost state. */
 function isNews({ raft, rebuild }: Group, meta: SnapshotMeta): boolean {
   return isSnapshotUseful(raft, meta.index) || (rebuild !== null && isJoined(raft, meta));
 }
 
-/** What a sound state began to load may only take it on; to rebuild a state may go back. */
+/** Whether a rebuild began during a normal load. Only a rebuild's load may move the state back. */
 const isOvertaken = ({ rebuild, store }: Group): boolean =>
   rebuild !== null && store.loading?.rebuild === false;
 
 /**
- * Whoever waits for an entry that the snapshot covers will never see it applied here. Confirmed reads, too:
- * the state leaps to what their own connections may have written after them.
+ * Ends the requests that wait for entries that the snapshot covers, because this node will never
+ * apply those. Confirmed reads are refused too: the new state may include later writes of their own
+ * connections.
  */
 function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
   const { waiting, safe } = group;
@@ -227,17 +228,18 @@ export function receiveSnapshotMessage(
 ): void {
   const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
   const { currentTerm: term } = group.raft;
-  // What rebuilds itself takes whatever its log joins, old or not.
+  // A rebuilding group accepts any snapshot that its log continues from, even an old one.
   const isRebuilt = group.rebuild !== null;
   const commitIndex = isRebuilt ? logIndex(neededIndex(group) - 1) : group.raft.commitIndex;
   stepFiles(node, group, { kind: 'message', from, type: view.type, body, commitIndex, term });
 }
 
-/** Each turn: what Raft wants sent, what may be released, and a slice of what is being taken. */
+/** Each turn: sends requested snapshots, releases old files, and saves one slice. */
 export function takeSnapshots(node: NodeState): void {
   for (const group of node.groups) {
     sendWanted(node, group);
-    // A leader's of the same index may have taken the place of the file that the mark names, and not be in force.
+    // Wait if a leader's snapshot of the same index is being installed. It may have replaced the
+    // marked file and is not in effect yet.
     if (group.releasable > 0 && group.installing?.meta.index !== group.releasable) {
       const index = group.releasable;
       group.releasable = ZERO_INDEX;
@@ -267,7 +269,7 @@ function isDue(node: NodeState, group: Group): boolean {
   return isLogLong(node, group) || group.isSnapshotDamaged || isWanted(group);
 }
 
-/** Each attempt in vain fills the disk to its last byte, and takes from the log what deletes need. */
+/** A failed attempt fills the disk completely, and takes the log space that deletes need. */
 const hasRoomAgain = ({ room, config }: NodeState, { store }: Group): boolean =>
   room.freeBytes >= store.table.logicalBytes + config.segmentBytes;
 
@@ -300,7 +302,7 @@ function saveSlice(node: NodeState, group: Group): void {
   out.snapshot = null;
   out.snapshotDone = false;
   out.snapshotAbandoned = false;
-  // Faster than the log grows: a snapshot that falls behind its own log would never free any of it.
+  // Save faster than the log grows, or the snapshot would never free any of it.
   const grownBytes = loggedBytes(node) - group.seenLogBytes;
   group.seenLogBytes += grownBytes;
   const bytesMax = (node.config.snapshotSliceBytes + 2 * grownBytes) * group.sliceFactor;
@@ -312,8 +314,8 @@ function saveSlice(node: NodeState, group: Group): void {
 }
 
 /**
- * The state is wrong, lost or replaced: a snapshot of it is worth nothing, and could take the place of
- * the leader's of the same index.
+ * Aborts the save of a state that is wrong, lost or replaced. The file would be useless, and could
+ * overwrite the leader's snapshot of the same index.
  */
 function stopSaving(node: NodeState, group: Group): void {
   if (!isSaving(group.files)) return;
@@ -322,8 +324,8 @@ function stopSaving(node: NodeState, group: Group): void {
 }
 
 /**
- * Too much changed between two slices: the next attempt takes larger ones. It comes although nothing may
- * be written any more, for somebody may have asked for it.
+ * Too much changed between two slices, so the next attempt uses larger ones. It runs even if writes
+ * stop, because the snapshot may have been requested.
  */
 function abandon(node: NodeState, group: Group): void {
   stepFiles(node, group, { kind: 'save-abort' });
@@ -337,7 +339,7 @@ export function tickSnapshots(node: NodeState): void {
   }
 }
 
-/** A snapshot under way goes on in the next turn, or when its state is vouched for. */
+/** A running save continues in the next turn, or when its state is confirmed. */
 export function snapshotsDeadline(node: NodeState): number {
   let deadline = Number.POSITIVE_INFINITY;
   for (const group of node.groups) {

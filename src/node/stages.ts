@@ -1,15 +1,15 @@
 /**
- * Where a request's time goes, for operators; nothing is decided by it.
+ * Measures the stages of a request for operators. No decision depends on these times.
  *
  *   queue      from its arrival until its entry is proposed
- *   fsync      from handing a turn's records to the log until this node's disk holds them
+ *   fsync      from appending a turn's records until they are durable on this node
  *   replicate  from proposing an entry until it is committed and about to be applied
- *   apply      the part of a turn that applies what is committed and answers
+ *   apply      the part of a turn that applies committed entries and answers requests
  *   reply      the part of a turn that writes replies to the sockets
  *
- * 1. One observation a batch: an entry, a turn's records, a turn. Never one an operation.
- * 2. The first three span turns and go by the turns' clock. The last two are within a turn, where
- *    that clock stands: they go by the stopwatch of whoever drives the node, if there is one.
+ * 1. There is one sample per entry, append or turn, never one per operation.
+ * 2. The first three stages span turns and use the turn's time. That time is constant within a
+ *    turn, so the last two use the driver's stopwatch, if it has one.
  */
 import { Distribution } from '../base/distribution.ts';
 import type { NodeId, Ticket } from '../base/units.ts';
@@ -28,11 +28,11 @@ export interface Timings {
   readonly stages: Readonly<Record<Stage, Distribution>>;
   /** Round trips of direct pings, by peer. */
   readonly roundTrips: Map<NodeId, Distribution>;
-  /** Turns' records that are with the log, oldest first. */
+  /** WAL appends that are not durable yet, oldest first. */
   readonly appends: { readonly ticket: Ticket; readonly since: number }[];
-  /** When the ping that is under way left. */
+  /** When the current ping was sent. */
   pingedAt: number;
-  /** Microseconds; null: none, and what is within a turn takes no time. */
+  /** Returns microseconds. If null, stages within a turn measure 0. */
   readonly stopwatch: (() => number) | null;
 }
 
@@ -54,7 +54,7 @@ export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) |
   };
 }
 
-/** Ends at this turn what began at `since`, in microseconds of turns. */
+/** Records a stage that ends in this turn. `since` is a turn's time in microseconds. */
 export function noteStage(node: NodeState, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, node.connections.micros - since));
 }
@@ -71,10 +71,10 @@ export function noteDurable(node: NodeState, durable: Ticket): void {
   }
 }
 
-/** The moment, within a turn. */
+/** The current time within a turn, in microseconds. */
 export const readStopwatch = ({ timings }: NodeState): number => timings.stopwatch?.() ?? 0;
 
-/** Ends now what began at `since` of the stopwatch. */
+/** Records a stage within a turn. `since` comes from `readStopwatch`. */
 export function notePart(node: NodeState, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, readStopwatch(node) - since));
 }

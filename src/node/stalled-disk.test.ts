@@ -5,7 +5,7 @@ import type { NodeState } from './state.ts';
 
 const ELECTION_TIMEOUT_MS = 300;
 
-/** A disk that owes something whenever one looks: the oldest of it is `owed`. */
+/** Simulates a disk that always has a pending write. `pendingTicket` gives the oldest. */
 function isStalledAfter(turns: number, owed: (turn: number) => number, turnMs = 100): boolean {
   const pace = newDiskPace();
   for (let turn = 1; turn <= turns; turn++) {
@@ -17,11 +17,11 @@ function isStalledAfter(turns: number, owed: (turn: number) => number, turnMs = 
   return pace.isStalled;
 }
 
-test('a disk that always has work to do does not stand still', () => {
+test('a busy disk that makes progress is not stalled', () => {
   expect(isStalledAfter(40, (turn) => turn)).toBe(false);
   expect(isStalledAfter(40, () => 1)).toBe(true);
 });
 
-test('time in which we stood still ourselves does not count against the disk', () => {
+test('a pause of the process does not count against the disk', () => {
   expect(isStalledAfter(2, () => 1, 10 * ELECTION_TIMEOUT_MS)).toBe(false);
 });

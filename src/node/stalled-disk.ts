@@ -1,12 +1,12 @@
 /**
- * A leader whose disk stands still does harm: its heartbeats keep the office and the others commit what
- * it sends them, but it applies only what its own disk holds, and so answers nobody. It hands its groups
- * over.
+ * A leader with a stalled disk transfers leadership. Otherwise its heartbeats would keep it leader
+ * and followers would commit its entries, but it could answer no client: it applies only entries on
+ * its own disk.
  *
- * 1. The disk stands still when one write has waited for two election timeouts, be it for the disk or for
- *    room on it, while we were there to hear it: after a pause of our own the time begins anew.
- * 2. Only to a voter that holds more than we do: where all disks are slow, the office stays.
- * 3. Whoever could not take it in an election timeout is asked again after two.
+ * 1. The disk is stalled when one write has waited two election timeouts, for I/O or for space. The
+ *    timer restarts after a pause of the process.
+ * 2. The target must have more of the log than this node. If all disks are slow, the leader stays.
+ * 3. A transfer that fails within one election timeout is retried after two.
  */
 import { type Millis, millis } from '../base/units.ts';
 import { stepRaft } from './drain.ts';
@@ -16,7 +16,7 @@ import { successorIn } from './successor.ts';
 
 const STALLED_TIMEOUTS = 2;
 
-/** What the disk owes the log, and since when. */
+/** The oldest pending WAL write, and since when it has been waiting. */
 export interface DiskPace {
   /** The ticket of the oldest write that is not durable; 0: none. */
   owed: number;

@@ -1,4 +1,4 @@
-/** Everything one node consists of. Its parts are in the files they are named after. */
+/** The whole state of one node. */
 import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis, NodeId, Ticket } from '../base/units.ts';
 import type { FormationOut, FormationState } from '../core/formation/state.ts';
@@ -27,7 +27,7 @@ import type { Timings } from './stages.ts';
 import type { DiskPace } from './stalled-disk.ts';
 import type { Stopping } from './stopping.ts';
 
-/** From nothing to serving, and out of it: the outermost states of charts/lifecycle.ts. */
+/** The top-level states of charts/lifecycle.ts. */
 export type Phase =
   | 'identifying'
   | 'recovering'
@@ -38,13 +38,13 @@ export type Phase =
   | 'stopped'
   | 'failed';
 
-/** A group at boot: its files are being looked at, its state is read from its snapshot. */
+/** A group at boot, while its files are opened and its snapshot is loaded. */
 export interface Loading {
   readonly recovered: RecoveredGroup;
   readonly storeState: StoreState;
   readonly files: SnapshotsState;
   isDone: boolean;
-  /** Why the state could not be read from its snapshot; null: it could. */
+  /** Why the snapshot could not be loaded, or null. */
   fault: Failure | null;
 }
 
@@ -56,43 +56,42 @@ export interface Counters {
   foreignFrames: number;
   /** Requests refused with OVERLOADED. */
   overloaded: number;
-  /** Entries that came to nothing, by why. */
+  /** Failed proposals by reason. */
   readonly proposalsFailed: Record<ProposalFailure, number>;
-  /** Chains seen to differ from the majority's, or from each other. */
+  /** Hash chains that differed from the majority's, or from each other. */
   stateHashMismatches: number;
 }
 
-/** no-room: the log has none. disk-full: its disk. lost: another leader's entry stands in its place. */
+/** no-room: the log is full. disk-full: the disk is. lost: another leader overwrote the entry. */
 export type ProposalFailure = Refusal | 'no-room' | 'disk-full' | 'lost';
 
 export interface NodeState {
   readonly config: NodeConfig;
   readonly ports: NodePorts;
-  /** Null: nobody looks on. */
   readonly observer: StepObserver | null;
   readonly lifecycle: Lifecycle;
-  /** Where the lifecycle stands, for branches on the request path; only `advance` writes it. */
+  /** The lifecycle's top-level state, cached for the request path. Only `advance` writes it. */
   phase: Phase;
   failure: Failure | null;
   now: Millis;
-  /** When the turn before began. */
+  /** When the previous turn began. */
   turnBefore: Millis;
-  /** When the node last went on after a sleep (freshness.ts). */
+  /** When the node last resumed after a pause (freshness.ts). */
   awakeSince: Millis;
   wall: number;
   /** Random, new with every boot. */
   readonly nonce: number;
-  /** Forward streams begun so far. */
+  /** The number of forwarding streams opened so far. */
   streams: number;
   readonly inputs: NodeEvent[];
-  /** The frame that is being taken in. */
+  /** The peer frame that is being read. */
   readonly frame: PeerFrameView;
   readonly desk: DiskDesk;
   readonly identity: IdentityState;
   readonly identityOut: IdentityOut;
   self: Member | null;
   cluster: ClusterId | null;
-  /** Is written to the identity as soon as the log has a flush. */
+  /** A cluster id to write to the identity once the log has been flushed. */
   adopting: ClusterId | null;
   wal: WalState | null;
   readonly walOut: WalOut;
@@ -100,9 +99,9 @@ export interface NodeState {
   walEvents: WalEvent[];
   formation: FormationState | null;
   readonly formationOut: FormationOut;
-  /** Members to form a cluster of, while its id is being written down. */
+  /** The initial members of a new cluster, while its id is being stored. */
   forming: readonly Member[];
-  /** What the disk said while booting. */
+  /** The identity as it is on disk. */
   known: Identity | null;
   recovery: WalRecovery | null;
   /** Null unless the log is damaged. */
@@ -111,11 +110,11 @@ export interface NodeState {
   loading: Loading[];
   /** Null until there is a cluster. */
   swim: SwimState | null;
-  /** Nodes whose newest frame named another cluster than ours, and which. */
+  /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
   readonly connections: Connections;
   readonly served: Served;
-  /** Results that the leader sent for requests we passed on. */
+  /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;
   peers: Peers | null;
   /** Ordered by id. */
@@ -123,17 +122,17 @@ export interface NodeState {
   ring: Ring | null;
   readonly storeOut: StoreOut;
   readonly snapshotsOut: SnapshotsOut;
-  /** Null until a stop is asked for. */
+  /** Null until a stop is requested. */
   stopping: Stopping | null;
   /** This turn's records of all groups. */
   records: WalRecord[];
-  /** Of the entries among them: room in the log that is spoken for. */
+  /** Bytes of the entries in `records`. They count as reserved log space. */
   promisedBytes: number;
   lastTicket: Ticket;
   nextSweep: Millis;
   nextMembershipUpdate: Millis;
   nextReclaim: Millis;
-  /** Since when a long log or a busy leader has slowed writers down; null: neither does. */
+  /** Since when a long log or a busy leader has throttled writers, or null. */
   slowSince: Millis | null;
   readonly pace: DiskPace;
   readonly counters: Counters;
@@ -145,14 +144,14 @@ export function findGroup(node: NodeState, id: GroupId): Group | null {
   return node.groups.find((group) => group.id === id) ?? null;
 }
 
-/** Something has happened in the node's life; the chart says what that makes of it. */
+/** Sends an event to the lifecycle chart and updates the phase. */
 export function advance(node: NodeState, event: LifecycleEvent): void {
   node.phase = phaseOf(node.lifecycle.send(event));
 }
 
-/** What the node cannot go on with. Sticky; whoever drives it stops. */
+/** Records a fatal failure. The first one stays, and the driver stops the node. */
 export function failNode(node: NodeState, failure: Failure): void {
-  // A node that has stopped was asked to go; what its disk says afterwards concerns nobody.
+  // Disk errors after a requested stop do not matter.
   if (node.failure !== null || node.phase === 'stopped') return;
   node.failure = failure;
   advance(node, 'fail');

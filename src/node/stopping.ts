@@ -1,11 +1,11 @@
 /**
- * A graceful stop: leadership is handed over, what was asked is answered, what still comes is refused,
- * connections are closed.
+ * A graceful stop: transfers leadership, answers open requests, refuses new ones, and closes
+ * connections.
  *
- *   asked to stop → hand over each group we lead → answer and close → stopped
+ *   stop requested → transfer each group we lead → answer and close → stopped
  *
- * Every stage has a bound: a stop never waits for a cluster that cannot take over. The stages are
- * those of charts/lifecycle.ts; a boot that is told to stop goes straight to closing.
+ * Each stage has a deadline, so a stop never hangs on a cluster that cannot take over. The stages
+ * are in charts/lifecycle.ts. A node that is still booting skips the transfer.
  */
 import { type Millis, millis } from '../base/units.ts';
 import type { Member } from '../core/types.ts';
@@ -15,10 +15,10 @@ import { refuseParked } from './park.ts';
 import { advance, type NodeState } from './state.ts';
 import { successorIn } from './successor.ts';
 
-/** Waiting for a successor, in election timeouts; then for answers. Clients take them from the net. */
+/** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
 const HAND_OVER_TIMEOUTS = 3;
 const CLOSE_MS = 1000;
-/** For so long of it requests are still read, and refused: most clients go elsewhere at the first refusal. */
+/** Closing starts by refusing requests for this long. Most clients then switch nodes. */
 const REFUSE_MS = 200;
 const LOOK_MS = 10;
 
@@ -27,7 +27,7 @@ export interface Stopping {
   closeUntil: Millis | null;
 }
 
-/** Whoever asks for something new now is sent elsewhere. */
+/** A closing node refuses new requests. */
 export const isClosing = (stopping: Stopping | null): boolean =>
   stopping !== null && stopping.closeUntil !== null;
 
@@ -38,7 +38,7 @@ export function beginStopping(node: NodeState): void {
   advance(node, 'stop');
 }
 
-/** Called every turn: the next step of a stop that was asked for. */
+/** Runs every turn and advances a requested stop. */
 export function continueStopping(node: NodeState): void {
   const { stopping } = node;
   if (stopping === null || node.phase === 'stopped' || node.phase === 'failed') return;
@@ -51,7 +51,7 @@ export function continueStopping(node: NodeState): void {
   }
   refuseParked(node);
   const refuseUntil = stopping.closeUntil - CLOSE_MS + REFUSE_MS;
-  // Who called while the node booted has been refused all along.
+  // A booting node has refused its clients all along, so it closes them at once.
   if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeQuiet(node.now);
   else node.connections.closeAll();
   if (node.connections.count === 0) advance(node, 'closed');
@@ -65,7 +65,7 @@ function endHandingOver(node: NodeState, { handOverUntil }: Stopping): boolean {
   return true;
 }
 
-/** True when no group is led from here any more for which there is another voter that stays. */
+/** Starts transfers. Returns true once we lead no group that has another voter that stays. */
 function handOver(node: NodeState): boolean {
   const isStaying = ({ id }: Member): boolean => node.swim?.members.get(id)?.state !== 'left';
   let isDone = true;
@@ -85,7 +85,7 @@ export function stoppingDeadline(node: NodeState): number {
   const isOver = phase === 'stopped' || phase === 'failed';
   if (stopping === null || isOver) return Number.POSITIVE_INFINITY;
   if (stopping.closeUntil === null) return Math.min(stopping.handOverUntil, node.now + LOOK_MS);
-  // The last connection may have been let go at the end of this turn.
+  // The last connection may have closed at the end of this turn.
   if (node.connections.count === 0) return node.now;
   return Math.min(stopping.closeUntil, node.now + LOOK_MS);
 }

@@ -8,7 +8,7 @@ import { successorIn } from './successor.ts';
 
 const member = (id: number): Member => ({ id: nodeId(id), store: `${id}` as StoreId });
 
-/** Node 1 leads 2 and 3, and was heard by both at `heardAt`. */
+/** Node 1 leads nodes 2 and 3, and by default has heard from both recently. */
 function heirOf(rows: readonly Partial<Progress>[]): number | undefined {
   const progress = rows.map((row, at) => ({
     ...{ member: member(at + 2), lastContact: 1_000, timesAsked: 0 },
@@ -26,18 +26,18 @@ const row = (matchIndex: number, nextIndex: number): Partial<Progress> => ({
   nextIndex: logIndex(nextIndex),
 });
 
-test('whoever holds most takes over, not whom most was sent to', () => {
+test('the target is chosen by match index, not by next index', () => {
   expect(heirOf([row(5, 9), row(8, 9)])).toBe(3);
   expect(heirOf([row(5, 12), row(8, 9)])).toBe(3);
 });
 
-test('whoever was not heard lately comes last, whatever it holds', () => {
+test('a silent voter comes last, whatever its match index', () => {
   const silent = { ...row(8, 9), lastContact: millis(100) };
   expect(heirOf([row(5, 9), silent])).toBe(2);
   expect(heirOf([{ ...row(5, 9), lastContact: millis(100) }, silent])).toBe(3);
 });
 
-test('whoever was asked in vain comes after whoever was not', () => {
+test('a voter with a failed transfer comes after one without', () => {
   expect(heirOf([{ ...row(8, 9), timesAsked: 1 }, row(5, 9)])).toBe(3);
   expect(
     heirOf([

@@ -1,4 +1,4 @@
-/** Whoever is to lead a group after us. */
+/** Chooses the target of a leadership transfer. */
 import { isVoter, sameMember } from '../core/members.ts';
 import { currentConfiguration, type Progress } from '../core/raft/state.ts';
 import type { Member } from '../core/types.ts';
@@ -6,9 +6,9 @@ import type { Group } from './group.ts';
 import type { NodeState } from './state.ts';
 
 /**
- * The voter whose log is nearest to ours, of those who were heard lately if there are any: one that is
- * gone may have it all, and would take the office only after its time. Null if we do not lead, or
- * are alone, or if nobody is fit.
+ * Returns the most up-to-date eligible voter. It prefers voters with recent contact: a dead one may
+ * have the whole log, but the transfer would time out. Returns null if we do not lead or no other
+ * voter is eligible.
  */
 export function successorIn(
   { now, config }: NodeState,
@@ -30,7 +30,7 @@ export function successorIn(
   return best;
 }
 
-/** Whoever was asked in vain may be unable to lead. */
+/** Fewer failed transfers win, because a voter that failed one may be unable to lead. */
 const isBetter = (one: Progress, other: Progress): boolean =>
   one.timesAsked === other.timesAsked
     ? one.matchIndex > other.matchIndex

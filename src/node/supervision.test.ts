@@ -11,7 +11,7 @@ import {
   stopHelper,
 } from './supervision.ts';
 
-/** The longest pause that chance may bring. */
+/** The random number that gives the longest backoff. */
 const LONGEST = 10_000;
 
 function running(policy = RESTARTS): Supervised {
@@ -20,7 +20,7 @@ function running(policy = RESTARTS): Supervised {
   return helper;
 }
 
-/** Fails at `now`, then at each attempt; answers the pauses until it is given up. */
+/** Fails at `now` and at each attempt. Returns the backoffs until the helper is down. */
 function failForEver(helper: Supervised): number[] {
   const pauses: number[] = [];
   let now = 0;
@@ -32,8 +32,8 @@ function failForEver(helper: Supervised): number[] {
   return pauses;
 }
 
-describe('a helper that can be opened again', () => {
-  test('waits twice as long after each failure, up to a bound, and is given up in the end', () => {
+describe('a restartable helper', () => {
+  test('doubles its backoff after each failure up to a limit, and finally goes down', () => {
     const helper = running();
     const pauses = failForEver(helper);
     expect(pauses.slice(0, 9)).toEqual([50, 100, 200, 400, 800, 1600, 3200, 5000, 5000]);
@@ -50,7 +50,7 @@ describe('a helper that can be opened again', () => {
     }
   });
 
-  test('is not restarted before its moment', () => {
+  test('is not restarted before its backoff ends', () => {
     const helper = running();
     helperFailed(helper, millis(1000), 0);
     expect(beginRestart(helper, millis(1049))).toBe(false);
@@ -59,7 +59,7 @@ describe('a helper that can be opened again', () => {
     expect(helper.life.state).toBe('restarting');
   });
 
-  test('gains nothing by working for a moment between two failures', () => {
+  test('keeps its backoff if it runs briefly between two failures', () => {
     const helper = running();
     let now = 0;
     for (let n = 1; n <= RESTARTS.failuresMax; n++) {
@@ -72,7 +72,7 @@ describe('a helper that can be opened again', () => {
     expect(helperFailed(helper, millis(now), 0)).toBe('down');
   });
 
-  test('forgets what was longer ago than a window', () => {
+  test('forgets failures older than the window', () => {
     const helper = running();
     let now = 0;
     for (let n = 0; n < 3 * RESTARTS.failuresMax; n++) {
@@ -87,11 +87,11 @@ describe('a helper that can be opened again', () => {
     expect(helper.dueAt - now).toBe(RESTARTS.pauseMsMin / 2);
   });
 
-  test('that never got what it needs is given up at once', () => {
+  test('goes down at once if its first start fails', () => {
     expect(helperFailed(newSupervised(RESTARTS), millis(0), 0)).toBe('down');
   });
 
-  test('is stopped wherever it is, once, and has nothing due afterwards', () => {
+  test('stops once from any state, and has no restart due afterwards', () => {
     const helper = running();
     helperFailed(helper, millis(0), 0);
     stopHelper(helper);
@@ -101,7 +101,7 @@ describe('a helper that can be opened again', () => {
   });
 });
 
-test('the disk is given up at its first failure: nothing of it is tried again', () => {
+test('the disk goes down at its first failure and is never retried', () => {
   const helper = running(NO_RESTART);
   expect(helperFailed(helper, millis(5), 0)).toBe('down');
   expect(helper.restarts).toBe(0);

@@ -1,11 +1,12 @@
 /**
- * When a helper is restarted, and when it is given up: the numbers beside charts/supervision.ts.
+ * The restart policy for helpers. Their states are in charts/supervision.ts.
  *
- * 1. One rule for both: the failures of the last window count. Each doubles the pause before the
- *    next attempt, up to a bound, and one more than the policy allows is the end. So an attempt that
- *    succeeds and fails at once gains nothing, and a failure of long ago costs nothing.
- * 2. A pause is between half of its span and all of it, so that nodes do not try in step.
- * 3. Nothing here holds a clock: `now` comes in, and `dueAt` says when the next attempt is due.
+ * 1. Only failures within the last window count. Each doubles the backoff, up to a limit. After one
+ *    more than the policy allows, the helper stays down. So a brief success resets nothing, and an
+ *    old failure costs nothing.
+ * 2. A backoff is random, between half of its span and all of it, so that nodes do not retry in
+ *    step.
+ * 3. There is no clock here. The caller passes `now`, and `dueAt` gives the next attempt.
  */
 import { assert } from '../base/assert.ts';
 import { type Millis, millis, NEVER } from '../base/units.ts';
@@ -17,14 +18,14 @@ import {
 } from './charts/supervision.ts';
 
 export interface RestartPolicy {
-  /** Failures within a window that are answered with a restart. 0: the first one is the end. */
+  /** How many failures within a window lead to a restart. 0: the first failure is final. */
   readonly failuresMax: number;
   readonly windowMs: number;
   readonly pauseMsMin: number;
   readonly pauseMsMax: number;
 }
 
-/** For what can be opened again: given up after four minutes of nothing but failures. */
+/** For helpers that can be reopened. They go down after four minutes of constant failure. */
 export const RESTARTS: RestartPolicy = {
   failuresMax: 30,
   windowMs: 300_000,
@@ -32,17 +33,17 @@ export const RESTARTS: RestartPolicy = {
   pauseMsMax: 10_000,
 };
 
-/** For the disk: a failed sync is never tried again, nor is anything else behind its back. */
+/** For the disk: after a failed sync, nothing is retried. */
 export const NO_RESTART: RestartPolicy = { ...RESTARTS, failuresMax: 0 };
 
 export interface Supervised {
   readonly life: HelperLife;
   readonly policy: RestartPolicy;
-  /** Moments of failures, oldest first: those of the last window, as of the last failure. */
+  /** Failure times within the window before the last failure, oldest first. */
   failures: Millis[];
   /** When the next attempt is due; NEVER unless it backs off. */
   dueAt: Millis;
-  /** How often it was opened anew. */
+  /** The number of successful restarts. */
   restarts: number;
 }
 
@@ -55,7 +56,7 @@ export function helperOpened(helper: Supervised): void {
   helper.life.send('opened');
 }
 
-/** `chance`: any whole number. Answers where that leads: 'backing-off' or 'down'. */
+/** `random`: any whole number. Returns the new state, 'backing-off' or 'down'. */
 export function helperFailed(helper: Supervised, now: Millis, chance: number): HelperState {
   const { life, policy } = helper;
   const since = now - policy.windowMs;
@@ -66,7 +67,7 @@ export function helperFailed(helper: Supervised, now: Millis, chance: number): H
   return life.send('failed');
 }
 
-/** True if the moment of the next attempt has come: whoever asks makes it now. */
+/** Returns true if a restart is due. The caller must then attempt it. */
 export function beginRestart(helper: Supervised, now: Millis): boolean {
   if (helper.life.state !== 'backing-off' || now < helper.dueAt) return false;
   helper.dueAt = NEVER;

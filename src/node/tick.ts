@@ -1,4 +1,4 @@
-/** Machines whose deadline has come get their tick; and when the next one is due. */
+/** The node's timers. One table says what runs when it is due, and when the next turn is needed. */
 
 import type { Millis } from '../base/units.ts';
 import { formation } from '../core/formation/step.ts';
@@ -70,7 +70,7 @@ export function nodeDeadline(node: NodeState): Millis {
 const hasWorkLeft = (node: NodeState): boolean =>
   node.records.length > 0 || node.groups.some(hasToApply);
 
-/** What came into force at the end of a turn may have committed more, which the next one applies. */
+/** A settings change late in a turn may commit more entries. The next turn applies them. */
 const hasToApply = ({ store, applyThrough, rebuild }: Group): boolean =>
   rebuild === null && store.appliedIndex < applyThrough;
 

@@ -1,10 +1,10 @@
 /**
- * A turn: everything that came in since the last one, from bytes to reply.
+ * A turn processes all input since the previous turn, from bytes to reply.
  *
  *   bytes → protocol → router → raft → wal → store → reply
  *
- * Control flow only; each line is a page of its own. There is no branch on a role or a command
- * here: machines decide, this page carries.
+ * This file has only the order of the steps. It never branches on a role or a command: the machines
+ * decide.
  */
 
 import type { Millis } from '../base/units.ts';
@@ -42,25 +42,25 @@ export function turn(node: NodeState, time: TurnTime): void {
   node.now = time.now;
   node.wall = time.wall;
   node.connections.micros = time.micros;
-  takeInputs(node); // bytes become requests, frames become Raft's messages, completions come home
-  continueBoot(node); // until the node serves: what the disk's answers allow next
-  continueForming(node); // a cluster's id is durable: found it, or join it
-  tickMachines(node); // whose deadline has come
-  leaveStalledOffices(node); // a leader whose disk stands still hands over
-  watchRoom(node); // is there room on the disk for what is coming?
-  measureLog(node); // whoever writes faster than snapshots are taken is slowed down
-  routeRequests(node); // each request to its group, its leader, or its refusal
-  proposeGathered(node); // one entry per group, one read round per group
+  takeInputs(node); // parse requests, deliver peer messages and disk completions
+  continueBoot(node); // advance the boot until the node serves
+  continueForming(node); // bootstrap or join a cluster once its id is durable
+  tickMachines(node); // run the timers that are due
+  leaveStalledOffices(node); // a leader with a stalled disk transfers leadership
+  watchRoom(node); // poll free disk space
+  measureLog(node); // throttle clients that write faster than snapshots are taken
+  routeRequests(node); // batch, forward, park or refuse each request
+  proposeGathered(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
-  applyCommitted(node); // committed entries change the store, answers go to their askers
-  obeySettings(node); // what came into force, whoever goes by it is told
-  takeSnapshots(node); // a slice of each snapshot under way
-  expireRequests(node); // who has waited too long is told so
+  applyCommitted(node); // apply committed entries to the store, answer their requesters
+  obeySettings(node); // put changed settings into effect
+  takeSnapshots(node); // save one slice of each running snapshot
+  expireRequests(node); // time out requests, close slow readers
   updateMembership(node); // promote or remove the replacements of lost stores
-  continueStopping(node); // a stop that was asked for goes on
-  node.served.flush(node); // answers to other nodes leave
-  sendReplies(node); // replies leave
-  node.peers?.flush(node.now); // one frame per peer leaves
-  reclaimMemory(node); // a slice of what memory wants: nothing of this turn points there any more
+  continueStopping(node); // advance a requested stop
+  node.served.flush(node); // reply to peers that forwarded requests
+  sendReplies(node); // reply to clients
+  node.peers?.flush(node.now); // send one frame per peer
+  reclaimMemory(node); // compact memory, now that no result points into it
 }

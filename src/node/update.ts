@@ -18,7 +18,7 @@ export function updateMembership(node: NodeState): void {
   noteSeat(node);
 }
 
-/** Whether every group's configuration, as far as we know them, names our store. Once a sweep. */
+/** Tells the formation machine whether every group's configuration includes this store. */
 export function noteSeat(node: NodeState): void {
   const isSeated = hasSeats(node);
   if (isSeated === node.formation!.isSeeking) stepFormation(node, { kind: 'seat', isSeated });
@@ -33,7 +33,7 @@ function hasSeats(node: NodeState): boolean {
 const isNamed = (node: NodeState, { raft }: Group): boolean =>
   includesMember(allMembers(currentConfiguration(raft)), node.self!);
 
-/** What our log says of our seat may have been cut off, or changed since, where no leader tells us. */
+/** Without a leader, our configuration may have been truncated or changed unnoticed. */
 function isHeeded({ now, config }: NodeState, group: Group): boolean {
   const silence = now - group.raft.lastLeaderContact;
   return isLeading(group) || silence < SILENT_TIMEOUTS * config.electionTimeoutMs;

@@ -1,11 +1,11 @@
 /**
- * A snapshot of our own takes the place of the log only once a majority has vouched for its state.
+ * A local snapshot replaces the log only after a majority has confirmed its state hash.
  *
- * 1. Until then the snapshot before it and the log behind that stay in force: whoever lags catches up
- *    by entries, applies them itself, and testifies for itself. A wrong state that was given away
- *    before anybody compared would soon be the majority's (docs/adr/0014-vouched-snapshots.md).
- * 2. Where no majority can be heard, as when voters are down, the wait ends after some questions.
- *    While somebody contradicts us it does not end: the log's bound refuses writers instead.
+ * 1. Until then, the previous snapshot and the log after it stay in use. A lagging member applies
+ *    the entries itself and computes its own hash. A wrong state that was sent out unchecked could
+ *    soon be the majority's (docs/adr/0014-vouched-snapshots.md).
+ * 2. If no majority responds, for example because voters are down, the wait ends after a few hash
+ *    checks. It does not end while a member disagrees. The log limit then refuses writers.
  */
 import { type Millis, millis } from '../base/units.ts';
 import { isConfirmed } from '../core/hashes/state.ts';
@@ -14,17 +14,17 @@ import { type Group, isLeading } from './group.ts';
 import { askForVerdict } from './hashes.ts';
 import type { NodeState } from './state.ts';
 
-/** So many questions without a majority's answer are enough, if nobody contradicts. */
+/** The wait ends after this many hash checks without a majority, unless a member disagrees. */
 const QUESTIONS_MAX = 5;
 
-/** A snapshot is begun: the question is put now, and answered while the file is being written. */
+/** Starts the hash check together with the snapshot, so that it runs while the file is written. */
 export function beginVouching(node: NodeState, group: Group): void {
   const chain = askForVerdict(node, group);
   const patientUntil = millis(node.now + QUESTIONS_MAX * node.config.hashMs);
   group.vouching = { chain, patientUntil, isWritten: false };
 }
 
-/** Whether the snapshot has all its bytes, and lacks nothing but a majority's word. */
+/** Whether the snapshot is fully written and waits only for confirmation. */
 export const isAwaited = ({ files, vouching }: Group): boolean =>
   isSaving(files) && vouching?.isWritten === true;
 
@@ -34,8 +34,8 @@ export function isVouched(node: NodeState, { hashes, vouching }: Group): boolean
 }
 
 /**
- * A follower is judged where its leader stands, so it must not wait in front of that with a log that
- * takes no more.
+ * Whether a follower must accept entries despite a full log. Hashes are compared at the leader's
+ * index, so the follower must be able to reach it.
  */
 export function isConfirmationStalled(node: NodeState, group: Group): boolean {
   if (!isAwaited(group) || isLeading(group)) return false;
@@ -44,7 +44,7 @@ export function isConfirmationStalled(node: NodeState, group: Group): boolean {
   return isBehind || node.now >= vouching!.patientUntil;
 }
 
-/** A verdict wakes us by itself. */
+/** Covers only the timeout. A hash response causes a turn by itself. */
 export function vouchingDeadline(node: NodeState, { vouching }: Group): Millis {
   const at = vouching!.patientUntil;
   return at > node.now ? at : (Number.POSITIVE_INFINITY as Millis);

@@ -7,8 +7,8 @@ const broken = (): never => {
   throw new InvariantViolation('monotonic', 'as expected');
 };
 
-describe('a live chart', () => {
-  test('goes where its arrows lead and says where it is', () => {
+describe('a running chart', () => {
+  test('follows its transitions and reports its state', () => {
     const inner = { initial: 'one', states: { one: { on: { step: 'two' } }, two: {} } };
     const chart = createMachine({
       initial: 'idle',
@@ -21,14 +21,14 @@ describe('a live chart', () => {
     expect(actor.state).toBe('busy.two');
   });
 
-  test('asserts what XState would ignore: an event that no arrow takes', () => {
+  test('throws on an event without a transition, which XState would ignore', () => {
     const chart = createMachine({ initial: 'idle', states: { idle: { on: { go: 'idle' } } } });
     const actor = new ChartActor<string, 'go' | 'come'>(chart);
     expect(() => actor.send('come')).toThrow('illegal in state idle: come');
     expect(actor.send('go')).toBe('idle');
   });
 
-  test('asserts an event after the end', () => {
+  test('throws on an event in a final state', () => {
     const states = { idle: { on: { go: 'over' } }, over: { type: 'final' } } as const;
     const actor = new ChartActor<string, 'go'>(createMachine({ initial: 'idle', states }));
     actor.send('go');
@@ -36,11 +36,11 @@ describe('a live chart', () => {
   });
 
   test.each([
-    ['an arrow', { idle: { on: { go: { target: 'busy', actions: broken } } }, busy: {} }],
+    ['a transition', { idle: { on: { go: { target: 'busy', actions: broken } } }, busy: {} }],
     ['an entry', { idle: { on: { go: 'busy' } }, busy: { entry: broken } }],
     ['an exit', { idle: { on: { go: 'busy' }, exit: broken }, busy: {} }],
     ['a guard', { idle: { on: { go: { target: 'busy', guard: broken } } }, busy: {} }],
-  ])('throws from send what %s throws, the thing itself, and nothing later', async (_, states) => {
+  ])('rethrows the error of %s from send, and throws nothing later', async (_, states) => {
     const actor = new ChartActor<string, 'go'>(createMachine({ initial: 'idle', states }));
     let thrown: unknown = null;
     try {
@@ -48,32 +48,32 @@ describe('a live chart', () => {
     } catch (error) {
       thrown = error;
     }
-    // XState wraps what a guard throws in an error of its own, and says it there.
+    // XState wraps a guard's error in its own and includes the message.
     expect(String(thrown)).toContain('as expected');
-    // Had XState kept it for a timer, it would come now and fail this run.
+    // If XState had deferred the error to a timer, it would fail the test here.
     await new Promise((resolve) => setTimeout(resolve, 5));
   });
 
-  test('throws an assertion as the assertion it is, and takes nothing afterwards', () => {
+  test('rethrows an assertion unchanged, and accepts no event afterwards', () => {
     const states = { idle: { on: { go: { target: 'busy', actions: broken } } }, busy: {} };
     const actor = new ChartActor<string, 'go'>(createMachine({ initial: 'idle', states }));
     expect(() => actor.send('go')).toThrow(InvariantViolation);
     expect(() => actor.send('go')).toThrow('a chart that has ended');
   });
 
-  test('throws what its first state throws', () => {
+  test('rethrows an error of its initial state', () => {
     const chart = createMachine({ initial: 'idle', states: { idle: { entry: broken } } });
     expect(() => new ChartActor(chart)).toThrow('as expected');
   });
 
-  test('gets no event from within a transition', () => {
+  test('rejects an event from within a transition', () => {
     const again = () => actor.send('go');
     const states = { idle: { on: { go: { target: 'idle', actions: again } } } };
     const actor = new ChartActor<string, 'go'>(createMachine({ initial: 'idle', states }));
     expect(() => actor.send('go')).toThrow('from within a transition');
   });
 
-  test('gets no timer', () => {
+  test('rejects timers', () => {
     const chart = createMachine({
       initial: 'idle',
       states: { idle: { after: { 10: 'late' } }, late: {} },
@@ -81,7 +81,7 @@ describe('a live chart', () => {
     expect(() => new ChartActor(chart)).toThrow('asked for a timer');
   });
 
-  test('has one region', () => {
+  test('rejects parallel regions', () => {
     const chart = createMachine({ type: 'parallel', states: { left: {}, right: {} } });
     expect(() => new ChartActor(chart)).toThrow('more than one region');
   });

@@ -1,15 +1,15 @@
 /**
- * A live chart behind a door that keeps our rules, which XState alone does not.
+ * Runs a state chart under stricter rules than XState's.
  *
- * 1. An event that the state at hand has no arrow for is our own bug and an assertion. XState
+ * 1. An event without a transition in the current state is a bug and fails an assertion. XState
  *    would ignore it.
- * 2. What a transition throws comes out of `send`, at once. XState would keep it, stop the actor,
- *    and throw from a timer when nobody can tell any more what it was about.
- * 3. No timers: a chart that asks for one stops. Deadlines are numbers of ours, in the simulator
- *    as in production, and come in as events.
- * 4. One region: a chart is in one innermost state at a time, and `state` is its path.
+ * 2. `send` throws a transition's error at once. XState would stop the actor and throw later from a
+ *    timer, without context.
+ * 3. A chart must not use timers. The node keeps deadlines as numbers, in the simulator and in
+ *    production, and sends events for them.
+ * 4. A chart has one region. It is in one innermost state at a time, and `state` is its path.
  *
- * It costs microseconds and objects per event, so it is for what happens a few times in a life.
+ * An event costs microseconds and allocations, so use charts only for rare events.
  */
 import { type Actor, type AnyStateMachine, createActor } from 'xstate';
 import { assert, InvariantViolation } from '../../base/assert.ts';
@@ -29,7 +29,7 @@ export class ChartActor<State extends string, EventName extends string> {
 
   constructor(chart: AnyStateMachine) {
     this.#actor = createActor(chart, { clock: NO_CLOCK });
-    // With somebody to tell, XState does not throw from a timer; `send` finds the error itself.
+    // With an error listener, XState does not throw from a timer. `send` finds the error itself.
     this.#actor.subscribe({ error: () => {} });
     this.#actor.start();
     this.state = this.#settle();
@@ -48,7 +48,7 @@ export class ChartActor<State extends string, EventName extends string> {
     return this.state;
   }
 
-  /** Where the chart has come to rest. Throws what it threw on its way. */
+  /** Returns the state that the chart reached, or throws the error of the transition. */
   #settle(): State {
     const { status, error, value } = this.#actor.getSnapshot();
     if (status === 'error') throw error;

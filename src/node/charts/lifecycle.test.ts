@@ -32,7 +32,7 @@ describe('the lifecycle', () => {
     expect(follow(walk.events).states).toEqual(walk.states);
   });
 
-  test('reaches every state, by the shortest way first', () => {
+  test('reaches every state by its shortest path', () => {
     const ends = SHORTEST.map(({ events, states }) => {
       expect(follow(events).states).toEqual(states);
       return states.at(-1) ?? 'identifying';
@@ -40,7 +40,7 @@ describe('the lifecycle', () => {
     expect(ends.sort()).toEqual([...LEAVES].sort());
   });
 
-  test('ends from everywhere: no state is a trap but the two ends', () => {
+  test('can reach a final state from every state', () => {
     const inner = LEAVES.filter((leaf) => !ENDS.includes(leaf));
     for (const state of inner) {
       const beyond = WALKS.filter(({ states }) => ['identifying', ...states].includes(state));
@@ -49,7 +49,7 @@ describe('the lifecycle', () => {
     }
   });
 
-  test('asserts every event that a state has no arrow for', () => {
+  test('throws on every event that has no transition', () => {
     let refused = 0;
     for (const { events } of SHORTEST) {
       for (const event of EVENTS) {
@@ -69,12 +69,12 @@ describe('the lifecycle', () => {
     expect([...phases].sort()).toEqual(Object.keys(lifecycleChart.states).sort());
   });
 
-  test('is serving from its first moment to its last connection', () => {
+  test('stays in the serving phase until the last connection closes', () => {
     const { states } = follow(['identified', 'recovered', 'loaded', 'stop', 'handed-over']);
     expect(states.map(phaseOf).slice(2)).toEqual(['serving', 'serving', 'serving']);
   });
 
-  test('never serves once it was told to stop before it did', () => {
+  test('never serves after a stop during boot', () => {
     const withdrawn = WALKS.filter(({ states }) => states.includes('withdrawing'));
     expect(withdrawn.length).toBeGreaterThan(0);
     for (const { states } of withdrawn) {

@@ -1,16 +1,15 @@
 /**
- * A node's life, from an unread directory to its end. Each node drives one; `advance` in state.ts
- * is where its events come in, and nothing else changes a node's phase.
+ * A node's lifecycle, from boot to stop. Only `advance` in state.ts sends it events and changes the
+ * node's phase.
  *
- * 1. Only a node that serves has anything to hand over. One that is told to stop while it boots
- *    withdraws: whoever has connected is sent away, and the boot is not gone on with.
- * 2. A stop has two stages and each has a bound: `overdue` is the bound's event, and its moment is
- *    a number in stopping-state.ts.
- * 3. A node that hands over or closes still serves, or what it was asked could not be answered: its
- *    phase is 'serving' to the last, and machines, peers and clients notice no difference.
- * 4. A log with damage in it keeps the node out of everything but its mending: no vote, no word to
- *    clients (docs/protocol/repair.md).
- * 5. Stopped and failed are for good. A node that starts again is another node.
+ * 1. Only a serving node has leadership to transfer. A node that is stopped during boot withdraws:
+ *    it closes its connections and abandons the boot.
+ * 2. A stop has two stages, each with a deadline (stopping.ts). `overdue` means that it has passed.
+ * 3. The phase stays 'serving' in both stages, so that open requests can be answered. Machines,
+ *    peers and clients see no difference.
+ * 4. A node with a damaged log only repairs it. It neither votes nor serves clients
+ *    (docs/protocol/repair.md).
+ * 5. Stopped and failed are final. A restart creates a new node.
  */
 import { setup } from 'xstate';
 import type { Phase } from '../state.ts';
@@ -37,8 +36,8 @@ export type LifecycleEvent =
 
 export type Lifecycle = ChartActor<LifecycleState, LifecycleEvent>;
 
-const fails = { target: '#life.failed', description: 'the disk, or what it holds, is no good' };
-const withdraws = { target: 'withdrawing', description: 'somebody asks the node to stop' };
+const fails = { target: '#life.failed', description: 'the disk or its data is unusable' };
+const withdraws = { target: 'withdrawing', description: 'a stop is requested' };
 
 export const lifecycleChart = setup({
   types: { events: {} as { type: LifecycleEvent } },
@@ -47,36 +46,36 @@ export const lifecycleChart = setup({
   initial: 'identifying',
   states: {
     identifying: {
-      description: 'whose data directory is this?',
+      description: 'reads the identity of the data directory',
       on: {
-        identified: { target: 'recovering', description: 'the store knows its id' },
+        identified: { target: 'recovering', description: 'the store id is known' },
         stop: withdraws,
         fail: fails,
       },
     },
     recovering: {
-      description: 'what does the log hold?',
+      description: 'reads the log',
       on: {
-        recovered: { target: 'loading', description: 'the log is whole, a torn end cut off' },
-        damaged: { target: 'mending', description: 'what had been synced cannot be read back' },
+        recovered: { target: 'loading', description: 'the log is intact, apart from a torn tail' },
+        damaged: { target: 'mending', description: 'synced data cannot be read back' },
         stop: withdraws,
         fail: fails,
       },
     },
     mending: {
-      description: 'what do the others hold of what is lost here?',
+      description: 'fetches lost entries from peers',
       on: {
-        mended: { target: 'loading', description: 'the log is whole again' },
+        mended: { target: 'loading', description: 'the log is repaired' },
         'given-up': {
           target: 'identifying',
-          description: 'every leader does without this store: an empty one takes its place',
+          description: 'every leader approves: an empty store replaces this one',
         },
         stop: withdraws,
         fail: fails,
       },
     },
     loading: {
-      description: 'what do the snapshots hold?',
+      description: 'loads the snapshots',
       on: {
         loaded: { target: 'serving', description: 'each group has its state' },
         stop: withdraws,
@@ -84,41 +83,41 @@ export const lifecycleChart = setup({
       },
     },
     serving: {
-      description: 'peers and clients are answered',
+      description: 'answers peers and clients',
       initial: 'open',
       on: { fail: fails },
       states: {
         open: {
           on: {
-            stop: { target: 'handing-over', description: 'somebody asks the node to stop' },
+            stop: { target: 'handing-over', description: 'a stop is requested' },
           },
         },
         'handing-over': {
-          description: 'another voter is to lead what this node leads',
+          description: 'transfers leadership to other voters',
           on: {
-            'handed-over': { target: 'closing', description: 'no group is led from here' },
-            overdue: { target: 'closing', description: 'nobody takes over in time' },
+            'handed-over': { target: 'closing', description: 'the node leads no group' },
+            overdue: { target: 'closing', description: 'no voter takes over in time' },
           },
         },
         closing: {
-          description: 'what was asked is answered, connections end',
+          description: 'answers open requests and closes connections',
           on: {
-            closed: { target: '#life.stopped', description: 'the last connection has ended' },
-            overdue: { target: '#life.stopped', description: 'a client does not let go in time' },
+            closed: { target: '#life.stopped', description: 'the last connection has closed' },
+            overdue: { target: '#life.stopped', description: 'a connection stays open too long' },
           },
         },
       },
     },
     withdrawing: {
-      description: 'a boot that was called off; connections end',
+      description: 'abandons the boot and closes connections',
       on: {
-        closed: { target: 'stopped', description: 'the last connection has ended' },
-        overdue: { target: 'stopped', description: 'a client does not let go in time' },
+        closed: { target: 'stopped', description: 'the last connection has closed' },
+        overdue: { target: 'stopped', description: 'a connection stays open too long' },
         fail: fails,
       },
     },
-    stopped: { type: 'final', description: 'as asked' },
-    failed: { type: 'final', description: 'with a code and a detail' },
+    stopped: { type: 'final', description: 'stopped on request' },
+    failed: { type: 'final', description: 'stopped with an error code and a detail' },
   } satisfies Record<Phase, { readonly type?: 'final'; readonly [key: string]: unknown }>,
 });
 
@@ -126,7 +125,7 @@ export function newLifecycle(): Lifecycle {
   return new ChartActor<LifecycleState, LifecycleEvent>(lifecycleChart);
 }
 
-/** The outermost state: what the rest of the node branches on. */
+/** The top-level state, which the rest of the node branches on. */
 export function phaseOf(state: LifecycleState): Phase {
   switch (state) {
     case 'serving.open':

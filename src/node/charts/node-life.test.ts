@@ -1,4 +1,4 @@
-/** The lifecycle as real nodes drive it: on a simulated disk and net, and on ports that do nothing. */
+/** The lifecycle of real nodes, on a simulated disk and network and on inert ports. */
 import { describe, expect, test, vi } from 'vitest';
 import { Actor, StateMachine } from 'xstate';
 import { calmWorldConfig } from '../../../sim/world/config.ts';
@@ -123,8 +123,8 @@ function countXState(): () => number {
   return () => spies.reduce((sum, spy) => sum + spy.mock.calls.length, 0);
 }
 
-describe('a node in a world', () => {
-  test('runs nothing of XState in a thousand turns of work, but at both ends of its life', () => {
+describe('a simulated node', () => {
+  test('calls XState at boot and stop, but not in a thousand turns of work', () => {
     const calls = countXState();
     const bench = new Bench(1);
     bench.runUntil(() => bench.applied(SELF) > 10);
@@ -144,19 +144,19 @@ describe('a node in a world', () => {
     vi.restoreAllMocks();
   });
 
-  test('alone goes from its directory to its last client', () => {
+  test('without peers goes from boot to stop', () => {
     const bench = new Bench(1);
     bench.runUntil(() => bench.applied(SELF) > 10);
     bench.stop(SELF);
     bench.runUntil(() => bench.node(SELF).state.phase === 'stopped');
-    // An empty directory is loaded, and a lone leader hands over, in no turn at all.
+    // Loading an empty directory and a single node's transfer stage need no turn of their own.
     expect(bench.lives.get(SELF)).toEqual([
       ...['identifying', 'recovering', 'serving.open', 'serving.closing', 'stopped'],
     ]);
     bench.runUntil(() => bench.isClientDone);
   });
 
-  test('that leads hands over first, and another leads sooner than by a timeout', () => {
+  test('transfers leadership before it stops, faster than an election timeout', () => {
     const bench = new Bench(3);
     bench.runUntil(() => bench.applied(SELF) > 10);
     const old = bench.leader()!;
@@ -172,7 +172,7 @@ describe('a node in a world', () => {
     expect(bench.world.elapsedMs() - from).toBeLessThan(electionTimeoutMs);
   });
 
-  test('that leads and finds no successor stops all the same', () => {
+  test('stops even if it finds no transfer target', () => {
     const bench = new Bench(3);
     bench.runUntil(() => bench.applied(SELF) > 10);
     const old = bench.leader()!;
@@ -188,7 +188,7 @@ describe('a node in a world', () => {
   });
 });
 
-/** A node whose ports do nothing but note what is asked of the disk. */
+/** A node whose ports only record disk operations. */
 function newNode() {
   const tickets: number[] = [];
   const nothing = (): void => {};
@@ -224,15 +224,15 @@ function newNode() {
   return { node, turn, answer };
 }
 
-describe('a boot', () => {
-  test('that is told to stop ends at once when nobody is connected', () => {
+describe('a booting node', () => {
+  test('stops at once when no client is connected', () => {
     const { node, turn } = newNode();
     expect(turn(0)).toBe('identifying');
     node.input({ kind: 'admin', request: { kind: 'stop' } });
     expect(turn(1)).toBe('stopped');
   });
 
-  test('that is told to stop lets its clients go first, and goes no further', () => {
+  test('closes its connections before it stops, and does not finish the boot', () => {
     const { node, turn, answer } = newNode();
     node.input({ kind: 'connected', connection: 1, address: 'client' });
     node.input({ kind: 'admin', request: { kind: 'stop' } });
@@ -243,7 +243,7 @@ describe('a boot', () => {
     expect(node.deadline()).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test('that is told to stop twice is told once', () => {
+  test('ignores a second stop request', () => {
     const { node, turn } = newNode();
     node.input({ kind: 'connected', connection: 1, address: 'client' });
     node.input({ kind: 'admin', request: { kind: 'stop' } });
@@ -251,7 +251,7 @@ describe('a boot', () => {
     expect(turn(0)).toBe('withdrawing');
   });
 
-  test.each(['identifying', 'withdrawing'])('fails with the disk, while %s too', (phase) => {
+  test.each(['identifying', 'withdrawing'])('fails on a disk error while %s', (phase) => {
     const { node, turn, answer } = newNode();
     if (phase === 'withdrawing') {
       node.input({ kind: 'connected', connection: 1, address: 'client' });

@@ -27,12 +27,12 @@ function follow(events: readonly HelperEvent[]) {
   return { life, states };
 }
 
-describe("a helper's life", () => {
+describe("a helper's lifecycle", () => {
   test.each(WALKS.map((walk) => [nameOf(walk), walk] as const))('follows: %s', (_, walk) => {
     expect(follow(walk.events).states).toEqual(walk.states);
   });
 
-  test('reaches every state, by the shortest way first', () => {
+  test('reaches every state by its shortest path', () => {
     const ends = SHORTEST.map(({ events, states }) => {
       expect(follow(events).states).toEqual(states);
       return states.at(-1) ?? 'starting';
@@ -40,7 +40,7 @@ describe("a helper's life", () => {
     expect(ends.sort()).toEqual([...STATES].sort());
   });
 
-  test('may be asked to stop anywhere, and anything that was tried may be given up', () => {
+  test('can stop in every state, and go down after any attempt', () => {
     for (const state of STATES) {
       expect(isDrawn(supervisionChart, state, 'stop')).toBe(!isHelperOver(state));
     }
@@ -48,7 +48,7 @@ describe("a helper's life", () => {
     expect(givenUp.map(({ source }) => source)).toEqual(['starting', 'running', 'restarting']);
   });
 
-  test('comes to work again only through a pause and another attempt', () => {
+  test('runs again only after a backoff and a restart', () => {
     const ways = arrowsOf(supervisionChart).map(({ source, target }) => `${source} ${target}`);
     expect(ways).not.toContain('running restarting');
     expect(ways).not.toContain('backing-off running');
@@ -56,7 +56,7 @@ describe("a helper's life", () => {
     expect(again.life.state).toBe('backing-off');
   });
 
-  test('asserts every event that a state has no arrow for', () => {
+  test('throws on every event that has no transition', () => {
     let refused = 0;
     for (const { events } of SHORTEST) {
       for (const event of EVENTS) {
@@ -71,7 +71,7 @@ describe("a helper's life", () => {
     expect(refused).toBe(EVENTS.length * STATES.length - arrowsOf(supervisionChart).length);
   });
 
-  test('is over in its two ends, and nowhere else', () => {
+  test('has ended only in its two final states', () => {
     expect(STATES.filter(isHelperOver)).toEqual(['down', 'stopped']);
   });
 });

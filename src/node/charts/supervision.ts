@@ -1,15 +1,14 @@
 /**
- * The life of a helper: whatever works for the node, holds something of the operating system, and
- * may die while the node lives: a listener, the gossip socket, the HTTP door, the disk, a thread.
+ * The lifecycle of a helper. A helper holds an operating system resource and may fail while the
+ * node runs: a listener, the gossip socket, the HTTP endpoint, the disk or a thread.
  *
  *   starting → running → backing-off → restarting → running …
  *
- * 1. At boot nothing is tried twice: what cannot be had then is told to whoever started the node.
- * 2. A helper that failed is opened anew where it was. How often, and when it is given up, is the
- *    policy's to say (../supervision.ts): the chart has no clock and no count.
- * 3. The disk has no arrow to take but the one to its end: its policy allows no restart, because
- *    after a failed sync nobody knows what it holds.
- * 4. Down and stopped are for good. What becomes of the node then is its driver's to decide.
+ * 1. Nothing is retried at boot. The error goes to the caller that started the node.
+ * 2. A failed helper is reopened on the same address. The restart policy (../supervision.ts)
+ *    decides when and how often. The chart has no clock and no counter.
+ * 3. The disk's policy allows no restart, because its content is unknown after a failed sync.
+ * 4. Down and stopped are final. The node's driver decides what happens to the node.
  */
 import { setup } from 'xstate';
 import { ChartActor } from './actor.ts';
@@ -26,7 +25,7 @@ export type HelperEvent = 'opened' | 'failed' | 'due' | 'give-up' | 'stop';
 
 export type HelperLife = ChartActor<HelperState, HelperEvent>;
 
-const stops = { target: 'stopped', description: 'the node needs it no more' };
+const stops = { target: 'stopped', description: 'the node no longer needs it' };
 
 export const supervisionChart = setup({
   types: { events: {} as { type: HelperEvent } },
@@ -35,39 +34,39 @@ export const supervisionChart = setup({
   initial: 'starting',
   states: {
     starting: {
-      description: 'it gets what it needs for the first time',
+      description: 'opens its resource for the first time',
       on: {
-        opened: { target: 'running', description: 'it has it' },
-        'give-up': { target: 'down', description: 'it cannot get it: the node does not boot' },
+        opened: { target: 'running', description: 'the resource is open' },
+        'give-up': { target: 'down', description: 'opening fails, so the node does not boot' },
         stop: stops,
       },
     },
     running: {
-      description: 'it works',
+      description: 'works normally',
       on: {
-        failed: { target: 'backing-off', description: 'it says so, or is found closed' },
-        'give-up': { target: 'down', description: 'the same, and it may not be restarted again' },
+        failed: { target: 'backing-off', description: 'it reports an error or is found closed' },
+        'give-up': { target: 'down', description: 'it fails with no restarts left' },
         stop: stops,
       },
     },
     'backing-off': {
-      description: 'what it held is let go; the next attempt has a moment',
+      description: 'has freed its resource and waits for the next attempt',
       on: {
-        due: { target: 'restarting', description: 'that moment has come' },
+        due: { target: 'restarting', description: 'the backoff has ended' },
         stop: stops,
       },
     },
     restarting: {
-      description: 'it is opened anew, on the same address',
+      description: 'reopens its resource on the same address',
       on: {
-        opened: { target: 'running', description: 'it has what it needs' },
-        failed: { target: 'backing-off', description: 'it has not: longer this time' },
-        'give-up': { target: 'down', description: 'it has not, and that was the last attempt' },
+        opened: { target: 'running', description: 'the resource is open' },
+        failed: { target: 'backing-off', description: 'opening fails, so the backoff grows' },
+        'give-up': { target: 'down', description: 'the last attempt fails' },
         stop: stops,
       },
     },
-    down: { type: 'final', description: 'given up; the log and `/readyz?verbose` say so' },
-    stopped: { type: 'final', description: 'as asked' },
+    down: { type: 'final', description: 'abandoned; the log and `/readyz?verbose` report it' },
+    stopped: { type: 'final', description: 'stopped on request' },
   } satisfies Record<HelperState, { readonly type?: 'final'; readonly [key: string]: unknown }>,
 });
 

@@ -38,7 +38,7 @@ export interface TraceMessage {
   readonly to: string;
   readonly logTerm: number;
   readonly index: number;
-  /** How many; of a snapshot, its index. */
+  /** The number of entries, or a snapshot's index. */
   readonly entries: number;
   readonly commit: number;
   readonly reject: boolean;
@@ -60,18 +60,18 @@ export interface TraceProperties {
 export interface TraceEvent {
   readonly name: TraceName;
   readonly nid: string;
-  /** Vote: '0' for nobody. */
+  /** `vote` is '0' if the node has not voted. */
   readonly state: { readonly term: number; readonly vote: string; readonly commit: number };
   readonly role: TraceRole;
   /** Index of the last entry. */
   readonly log: number;
-  /** Voters, and the outgoing ones while two majorities decide. */
+  /** The voters, and the outgoing voters of a joint configuration. */
   readonly conf: readonly [readonly string[], readonly string[]];
   readonly msg?: TraceMessage;
   readonly prop?: TraceProperties;
 }
 
-/** What an event says beside the state. */
+/** An event's fields other than the node's state. */
 export type TraceDetail = Pick<TraceEvent, 'msg' | 'prop'>;
 
 /** `ts` in whole microseconds. */

@@ -1,11 +1,11 @@
 /**
- * Raft's messages in the words of the trace. Both ends must say the same of one message, so what is
- * said follows from its content alone.
+ * Converts Raft messages to trace messages. Sender and receiver must trace a message identically,
+ * so the result depends only on its content.
  *
- * 1. An append's commit index is what it lets the receiver commit: no more than it brings or proves.
- * 2. A heartbeat is an append without entries and is checked like one, its answer too. In etcd a
- *    heartbeat is not checked, so that type would claim less than was done; `heartbeat` marks it.
- * 3. Pre-votes and the word to campaign now have no place in the trace.
+ * 1. An append's commit index is capped at the last index that it carries or proves.
+ * 2. A heartbeat is traced as an append without entries, because it and its reply are checked like
+ *    one. etcd's heartbeat type implies no check. The `heartbeat` property marks it.
+ * 3. Pre-votes and TimeoutNow are not traced.
  */
 import { unreachable } from '../../base/assert.ts';
 import type { Append, AppendReply, Message, Vote, VoteReply } from '../../core/raft/message.ts';
@@ -18,7 +18,7 @@ export interface TracedMessage {
   readonly detail: TraceDetail;
 }
 
-/** Null: the trace leaves it out. */
+/** Null: the message is not traced. */
 export function tracedMessage(message: Message): TracedMessage | null {
   switch (message.type) {
     case 'append':
@@ -44,7 +44,7 @@ interface Envelope {
   readonly term: number;
 }
 
-/** What is not said is nought. */
+/** Omitted fields are zero or false. */
 export function newMessage(
   type: TraceType,
   { from, to, term }: Envelope,

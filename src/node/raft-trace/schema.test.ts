@@ -1,4 +1,4 @@
-/** The check of traces, seen to fail on each thing that it is there for. */
+/** The trace checker reports each kind of problem. */
 import { describe, expect, test } from 'vitest';
 import { type TraceDetail, type TraceEvent, type TraceName, traceLine } from './event.ts';
 import { traceProblems } from './testing/schema.ts';
@@ -29,7 +29,7 @@ const asLeader = (name: TraceName, detail: TraceDetail = {}): TraceEvent =>
 
 const BEGUN = event('InitState');
 
-test('a sound trace has no problems', () => {
+test('a valid trace has no problems', () => {
   const sent = event('SendRequestVoteRequest', { role: 'StateCandidate', msg: VOTE });
   const other = { nid: '2', state: { term: 0, vote: '0', commit: 0 } };
   const heard = event('ReceiveRequestVoteRequest', { ...other, msg: VOTE });
@@ -44,20 +44,20 @@ describe('a line', () => {
 
   test.each([
     ['that is cut off', good.slice(0, 40), 'the last line is not ended'],
-    ['that is no JSON', '{"tag":\n', 'line 1: no JSON'],
+    ['that is not JSON', '{"tag":\n', 'line 1: no JSON'],
     ['with another tag', good.replace('"trace"', '"other"'), 'line 1: tag is not'],
     ['without a time', good.replace('"ts":0,', ''), 'line 1: ts is not'],
     [
-      'with a time that is no whole number',
+      'with a fractional time',
       good.replace('"ts":0', '"ts":0.5'),
       'line 1: ts is not',
     ],
-    ['of an unknown name', good.replace('InitState', 'Advance'), 'line 1: event is not'],
-    ['of an unknown role', good.replace('StateFollower', 'StatePreCandidate'), 'line 1: event is'],
+    ['with an unknown name', good.replace('InitState', 'Advance'), 'line 1: event is not'],
+    ['with an unknown role', good.replace('StateFollower', 'StatePreCandidate'), 'line 1: event is'],
     ['with a number for an id', good.replace('"nid":"1"', '"nid":1'), 'line 1: event is not'],
-    ['with an index below nought', good.replace('"log":3', '"log":-1'), 'line 1: event is not'],
+    ['with a negative index', good.replace('"log":3', '"log":-1'), 'line 1: event is not'],
     ['with one list of voters', good.replace(',[]]', ']'), 'line 1: event is not'],
-    ['with a key that nobody knows', good.replace('"log"', '"x":1,"log"'), 'line 1: event is not'],
+    ['with an unknown key', good.replace('"log"', '"x":1,"log"'), 'line 1: event is not'],
     ['without a key', good.replace('"vote":"1",', ''), 'line 1: event is not'],
   ])('%s', (_, line, problem) => {
     expect(traceProblems(line)[0]).toContain(problem);
@@ -68,25 +68,25 @@ describe('an event', () => {
   const candidate = { role: 'StateCandidate' } as const;
 
   test.each([
-    ['with a message that it has not', asLeader('Commit', { msg: VOTE }), 'a message where none'],
-    ['without the message that it is of', event('SendRequestVoteRequest'), 'a message where none'],
+    ['with an unexpected message', asLeader('Commit', { msg: VOTE }), 'unexpected or missing message'],
+    ['without its message', event('SendRequestVoteRequest'), 'unexpected or missing message'],
     [
-      'of another type of message',
+      'with the wrong message type',
       event('SendSnapshot', { msg: VOTE }),
       'SendSnapshot of a MsgVote',
     ],
-    ['told by another node', event('ReceiveRequestVoteRequest', { msg: VOTE }), 'another node'],
-    ['without its change', asLeader('ChangeConf'), 'a change of members'],
+    ['traced by another node', event('ReceiveRequestVoteRequest', { msg: VOTE }), 'another node'],
+    ['without its change', asLeader('ChangeConf'), 'membership change'],
     ['that only a leader has', event('Commit'), 'Commit of a StateFollower'],
-    ['of a role that is another', event('BecomeLeader', candidate), 'BecomeLeader of a'],
+    ['with the wrong role', event('BecomeLeader', candidate), 'BecomeLeader of a'],
     ['that calls entries a heartbeat', beat(1), 'no heartbeat'],
-    ['of a lower term', event('Ready', { state: { ...STATE, term: 0 } }), 'the term fell'],
-    ['of another vote', event('Ready', { state: { ...STATE, vote: '2' } }), 'a vote was changed'],
+    ['with a lower term', event('Ready', { state: { ...STATE, term: 0 } }), 'the term fell'],
+    ['with a changed vote', event('Ready', { state: { ...STATE, vote: '2' } }), 'a vote was changed'],
   ])('%s', (_, one, problem) => {
     expect(traceProblems(text(BEGUN, one))[0]).toContain(problem);
   });
 
-  test('without a beginning', () => {
+  test('before InitState', () => {
     expect(traceProblems(text(event('Ready')))).toEqual(['line 1: a node begins with InitState']);
   });
 
@@ -95,14 +95,14 @@ describe('an event', () => {
     expect(traceProblems(lines)).toEqual(['line 2: time goes back']);
   });
 
-  test('whose message nobody has sent, though its sender tells all', () => {
+  test('that receives a message that its traced sender never sent', () => {
     const other = event('InitState', { nid: '2' });
     const heard = event('ReceiveRequestVoteRequest', { nid: '2', msg: VOTE });
     expect(traceProblems(text(BEGUN, other, heard))).toEqual(['line 3: received, but never sent']);
     expect(traceProblems(text(other, heard))).toEqual([]);
   });
 
-  test('by which a term has two leaders', () => {
+  test('that gives a term two leaders', () => {
     const other = { nid: '2', role: 'StateLeader' } as const;
     const two = [asLeader('BecomeLeader'), event('BecomeLeader', other)];
     const whole = text(BEGUN, event('InitState', { nid: '2' }), ...two);

@@ -1,16 +1,16 @@
 /**
- * Tells the steps of one node's Raft machine as events for an outside judge. It looks at a machine
- * after each step and at what the step put out; the machine knows nothing of it.
+ * Turns the steps of one node's Raft machine into events for an external checker. It reads the
+ * machine's state and outbox after each step. The machine does not know about it.
  *
  *   received → its term, role and log, in the order of the records → committed → sent → ready
  *
- * 1. An event shows the state at its place in the step: records say in which order things happened.
- * 2. The specification knows one's own disk as messages to oneself: a candidate's vote and a leader's
- *    entries are sent to itself, and received when the disk has them.
- * 3. Ready stands where messages leave, or where the disk has answered.
- * 4. Group 0 only: the form has no word for groups.
+ * 1. An event shows the state at its point in the step. The records give the order of changes.
+ * 2. The specification models a node's disk as messages to itself. A candidate's vote and a
+ *    leader's entries are sent to itself, and received when they are durable.
+ * 3. Ready is emitted when messages are sent or a sync completes.
+ * 4. Only group 0 is traced, because the format has no groups.
  *
- * Memory: own entries that the disk has not answered for, and the members a snapshot goes to.
+ * The tracer remembers the leader's entries that are not durable yet, and the targets of snapshots.
  */
 import { sameMember } from '../../core/members.ts';
 import { configurationOf } from '../../core/raft/configurations.ts';
@@ -27,11 +27,11 @@ import { changeBetween, eventOf, type View, viewOf, voteOf } from './view.ts';
 export class RaftTracer implements StepObserver {
   readonly #sink: (event: TraceEvent) => void;
   #view: View | null = null;
-  /** Ends of the log that this leader sent itself, ascending. */
+  /** The log indexes that this leader sent to itself, ascending. */
   #ownAppends: number[] = [];
   /** The term of the vote that this candidate sent itself; 0: none. */
   #ownVote = 0;
-  /** Index of the snapshot that each member was last said to get, by id. */
+  /** By member id: the index of the last snapshot traced as sent. */
   #snapshots = new Map<string, number>();
 
   constructor(sink: (event: TraceEvent) => void) {
@@ -81,7 +81,7 @@ export class RaftTracer implements StepObserver {
     if (isLed && view.role === 'StateCandidate') this.#become('BecomeFollower', 'StateFollower');
   }
 
-  /** What was sent to oneself has arrived. */
+  /** A sync delivers the messages that the node sent to itself. */
   #diskAnswered(raft: RaftState): void {
     const view = this.#view!;
     const hasVote = raft.hardStateTicket <= raft.durableTicket;
@@ -136,7 +136,7 @@ export class RaftTracer implements StepObserver {
     const before = view.configuration;
     const configuration = configurationOf(entry);
     if (configuration !== null) view.configuration = configuration;
-    // The founder writes entry 1 before anybody leads; to the others it comes like any entry.
+    // The bootstrapping node writes entry 1 before there is a leader. Others receive it normally.
     const isFounding = view.log === 1 && raft.role === 'candidate';
     if (view.role !== 'StateLeader' && !isFounding) return;
     if (configuration === null) this.#tell('Replicate');
@@ -147,7 +147,7 @@ export class RaftTracer implements StepObserver {
     this.#tell('SendAppendEntriesResponse', { msg });
   }
 
-  /** What no record tells: offices left within a term, logs begun anew behind a snapshot. */
+  /** Traces changes without a record: stepping down within a term, a log reset by a snapshot. */
   #settled(raft: RaftState): void {
     const now = viewOf(raft);
     const { commit, role } = this.#view!;
@@ -183,7 +183,7 @@ export class RaftTracer implements StepObserver {
     if (traced !== null) this.#tell(traced.sent, traced.detail);
   }
 
-  /** It is asked for again with each heartbeat; that is one sending. */
+  /** Raft requests the snapshot again with each heartbeat. The trace shows one send. */
   #snapshotSent(raft: RaftState, member: Member): void {
     const { snapshotIndex: entries, currentTerm: term, config } = raft;
     const target = `${member.id}`;
@@ -200,9 +200,10 @@ export class RaftTracer implements StepObserver {
 }
 
 /**
- * How far the step committed before its records. Not at all beyond the log that there was, or if the term
- * of another leader began with the step: it was that leader's decision. And where a leader left a joint
- * configuration, no further than to that: the rest is the new voters' decision.
+ * The commit index that the step reached before its records. It is unchanged if the new index is
+ * past the old log, or if the step began another leader's term: that leader decided it. If the
+ * leader left a joint configuration, it stops at the joint entry, because the new voters decided
+ * the rest.
  */
 function decidedBefore(raft: RaftState, { log, commit, term }: View): number {
   const { commitIndex, configurations, currentTerm } = raft;

@@ -1,4 +1,4 @@
-/** What a Raft machine shows of itself in a trace, followed through a step change by change. */
+/** The part of a Raft machine's state that a trace shows. It is updated change by change. */
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration, type RaftState, type Role } from '../../core/raft/state.ts';
 import type { Configuration, Member } from '../../core/types.ts';
@@ -34,7 +34,7 @@ export function eventOf(name: TraceName, view: View): TraceEvent {
 
 export const voteOf = (member: Member | null): string => `${member?.id ?? 0}`;
 
-/** Who asks whether it could win is still a follower: pre-votes change nothing that counts. */
+/** A pre-candidate counts as a follower, because pre-votes change no traced state. */
 export function traceRole(role: Role): TraceRole {
   if (role === 'leader') return 'StateLeader';
   return role === 'candidate' ? 'StateCandidate' : 'StateFollower';
@@ -42,7 +42,7 @@ export function traceRole(role: Role): TraceRole {
 
 export const idsOf = (members: readonly Member[]): string[] => members.map(({ id }) => `${id}`);
 
-/** What leads from one configuration to the next, by ids: a replaced store changes none. */
+/** The difference between two configurations by node id. Replacing a store changes no id. */
 export function changeBetween(before: Configuration, after: Configuration): TraceConfChange {
   const old = idsOf(before.voters);
   const learned = idsOf(before.learners);

@@ -1,6 +1,6 @@
 /**
- * What a Raft trace must look like, line by line and from line to line: docs/formats/raft-trace.md
- * as a check. It is strict, so that a line that it lets pass is one that a judge can read.
+ * Checks a Raft trace against docs/formats/raft-trace.md, within and across lines. It is strict, so
+ * that an external checker can read every trace that passes.
  */
 import { TRACE_NAMES, TRACE_ROLES, TRACE_TYPES, type TraceEvent } from '../event.ts';
 
@@ -10,7 +10,7 @@ interface Line {
   readonly event: TraceEvent;
 }
 
-/** A problem a line at most, with the line's number, from 1. */
+/** Returns at most one problem per line. Line numbers start at 1. */
 export function traceProblems(text: string): string[] {
   if (!text.endsWith('\n')) return ['the last line is not ended'];
   const judge = new TraceJudge();
@@ -88,7 +88,7 @@ function isEvent(value: unknown): boolean {
 function shapeProblem(line: string): string | null {
   try {
     const wrong = misfit(JSON.parse(line), LINE);
-    return wrong === null ? null : `${wrong} is not as it should be`;
+    return wrong === null ? null : `${wrong} is not valid`;
   } catch {
     return 'no JSON';
   }
@@ -110,7 +110,7 @@ const ROLE_OF: Readonly<Record<string, string>> = {
   Replicate: 'StateLeader',
 };
 
-/** What lines say of each other. */
+/** Checks consistency across lines. */
 class TraceJudge {
   #ts = 0;
   readonly #last = new Map<string, TraceEvent>();
@@ -138,7 +138,7 @@ class TraceJudge {
     return other === nid ? null : `two leaders in term ${state.term}`;
   }
 
-  /** What the file has both ends of was sent before it is received. */
+  /** If the file traces both nodes, a message must be sent before it is received. */
   #post({ name, msg }: TraceEvent): string | null {
     if (msg === undefined || msg.type === 'MsgSnap') return null;
     const letter = JSON.stringify(msg);
@@ -150,13 +150,13 @@ class TraceJudge {
 
 function detailProblem({ name, nid, role, msg, prop }: TraceEvent): string | null {
   const [, way, subject] = /^(Send|Receive)(.+)$/.exec(name) ?? [];
-  if ((subject === undefined) !== (msg === undefined)) return 'a message where none is, or none';
+  if ((subject === undefined) !== (msg === undefined)) return 'unexpected or missing message';
   if (msg !== undefined) {
     if (msg.type !== TYPES_OF[subject!]) return `${name} of a ${msg.type}`;
-    if ((way === 'Send' ? msg.from : msg.to) !== nid) return 'another node told it';
+    if ((way === 'Send' ? msg.from : msg.to) !== nid) return 'traced by another node';
   }
   const isChange = name === 'ChangeConf' || name === 'ApplyConfChange';
-  if (isChange !== (prop?.cc !== undefined)) return 'a change of members where none is, or none';
+  if (isChange !== (prop?.cc !== undefined)) return 'unexpected or missing membership change';
   const isBeat = prop?.heartbeat === true;
   if (isBeat && (msg?.type !== 'MsgApp' || msg.entries > 0)) return 'no heartbeat';
   const wanted = ROLE_OF[name] ?? role;

@@ -1,13 +1,32 @@
-// The import walls (docs/architecture.md, "Walls"). test/walls.test.ts proves that each one bites.
+// The import rules (docs/architecture.md). test/walls.test.ts shows that each one catches a violation.
 //
-// A wall is written as "may import only …" where that is possible: what nobody thought of is then
-// forbidden too. Tests beside the code may use npm packages and Node; the walls between the
-// project's own folders hold for them as well.
+// Where possible, a rule lists what is allowed, so that unforeseen imports are forbidden too. Tests
+// beside the code may use npm packages and Node. The rules between the project's top folders apply
+// to them as well.
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 const CORE_SHARED = '^src/core/[^/]+\\.ts$';
 const PORTS = '^src/ports/';
+const NODE = '^src/node/';
+const NODE_FOLDER = '^src/node/[^/]+/';
+
+/** @param {string[]} names */
+const nodeFolders = (...names) => `^src/node/(${names.join('|')})/`;
+
+/** The folders of src/node that handle requests. */
+const REQUEST_PATH = nodeFolders('clients', 'requests', 'forwarding');
+/** The folders that keep the node and its replicas running. */
+const UPKEEP = nodeFolders(
+  'replication',
+  'snapshots',
+  'storage',
+  'membership',
+  'repair',
+  'lifecycle',
+);
+/** The folders that only track or record what the others do. */
+const PASSIVE = nodeFolders('charts', 'metrics', 'raft-trace');
 
 /** @typedef {import('dependency-cruiser').IForbiddenRuleType} Rule */
 
@@ -24,7 +43,7 @@ const mayImportOnly = (name, comment, from, only) => ({
 });
 
 /**
- * Whatever matches `from` must not import what matches `to`.
+ * Files that match `from` must not import files that match `to`.
  * @returns {Rule}
  */
 const mustNotImport = (name, comment, from, to) => ({
@@ -40,17 +59,17 @@ export default {
     mayImportOnly('base-is-a-leaf', 'base imports only base.', BASE, [BASE]),
     mayImportOnly(
       'core-shared-imports-base',
-      'What the machines share imports only base and its like: it knows no machine.',
+      'Shared core files import only base and each other, never a machine.',
       CORE_SHARED,
       [BASE, CORE_SHARED],
     ),
     mayImportOnly(
       'machines-stand-alone',
-      'A machine imports base, what the machines share, and itself: never another machine.',
+      'A machine imports base, shared core files and itself, never another machine.',
       '^src/core/([^/]+)/',
       [BASE, CORE_SHARED, '^src/core/$1/'],
     ),
-    mayImportOnly('ports-are-vocabulary', 'Ports speak in the nouns of base and core.', PORTS, [
+    mayImportOnly('ports-are-vocabulary', 'Ports use only the types of base and core.', PORTS, [
       BASE,
       CORE_SHARED,
       PORTS,
@@ -63,12 +82,51 @@ export default {
     ),
     mayImportOnly(
       'node-is-portable',
-      'The node runs in both worlds: machines, ports, XState, and nothing of either world.',
-      '^src/node/',
-      [BASE, '^src/core/', PORTS, '^src/node/', '^node_modules/xstate/'],
+      'The node runs in production and in the simulator, so it imports from neither.',
+      NODE,
+      [BASE, '^src/core/', PORTS, NODE, '^node_modules/xstate/'],
     ),
     mustNotImport(
-      'tests-stay-at-home',
+      'node-folders-are-known',
+      'Add a new folder of src/node to one of the lists at the top of this file.',
+      {},
+      { path: NODE_FOLDER, pathNot: [REQUEST_PATH, UPKEEP, PASSIVE] },
+    ),
+    mustNotImport(
+      'node-turn-is-the-top',
+      'The turn calls into the folders. They share only state, group, config and contract with it.',
+      { path: NODE_FOLDER, pathNot: TEST },
+      { path: NODE, pathNot: [NODE_FOLDER, '^src/node/(state|group|config|contract)\\.ts$'] },
+    ),
+    mustNotImport(
+      'node-clients-stand-alone',
+      'Client connections do not depend on groups, Raft or the disk.',
+      { path: nodeFolders('clients'), pathNot: TEST },
+      {
+        path: NODE,
+        pathNot: [nodeFolders('clients', 'metrics'), '^src/node/(config|requests/requester)\\.ts$'],
+      },
+    ),
+    mustNotImport(
+      'node-replies-through-requesters',
+      'Code outside the request path replies through a Requester, whatever its kind.',
+      { path: [UPKEEP, PASSIVE], pathNot: TEST },
+      { path: [nodeFolders('clients'), '^src/node/forwarding/(leader|follower)\\.ts$'] },
+    ),
+    mustNotImport(
+      'node-observers-are-passive',
+      'Charts, metrics and the trace import only types from the rest of the node.',
+      { path: PASSIVE, pathNot: TEST },
+      { path: NODE, pathNot: '^src/node/$1/', dependencyTypesNot: ['type-only'] },
+    ),
+    mustNotImport(
+      'node-xstate-in-charts',
+      'Only the charts use XState, which is too slow for the request path.',
+      { path: NODE, pathNot: [nodeFolders('charts'), TEST] },
+      { path: '^node_modules/xstate/' },
+    ),
+    mustNotImport(
+      'machines-are-tested-alone',
       'A machine is tested alone; machines meet in src/node and in the simulator.',
       { path: '^src/core/([^/]+)/.*\\.test\\.ts$' },
       { path: '^src/core/[^/]+/', pathNot: '^src/core/$1/' },
@@ -81,7 +139,7 @@ export default {
     ),
     mustNotImport(
       'root-is-the-top',
-      'Nobody imports the composition root.',
+      'Only tests import the composition root.',
       { pathNot: ['^src/main\\.ts$', '^src/cli/', '^test/'] },
       { path: ['^src/main\\.ts$', '^src/cli/'] },
     ),
@@ -98,23 +156,18 @@ export default {
       { path: '^sim/' },
     ),
     mustNotImport(
-      'simulator-runs-in-a-page',
+      'simulator-runs-in-a-browser',
       'The simulator imports no Node module outside its command line and the conformance suite.',
       { path: '^sim/', pathNot: ['^sim/cli/', '^sim/conformance/', TEST] },
       { dependencyTypes: ['core'] },
     ),
     mustNotImport(
       'no-cycles',
-      'Modules that load each other are one module in disguise. Types may refer to each other.',
+      'Modules must not load each other. Types may refer to each other.',
       {},
       { circular: true, viaOnly: { dependencyTypesNot: ['type-only'] } },
     ),
-    mustNotImport(
-      'no-dead-imports',
-      'Every import leads somewhere.',
-      {},
-      { couldNotResolve: true },
-    ),
+    mustNotImport('no-dead-imports', 'Every import must resolve.', {}, { couldNotResolve: true }),
     mustNotImport(
       'no-test-imports',
       'The product does not import tests.',

@@ -1,20 +1,20 @@
 /**
- * The import walls bite: a tree without fault passes all rules, and each forbidden import, put into
- * it alone, is refused by the rule that is meant to refuse it.
+ * Tests the import rules. A valid tree passes all of them, and each forbidden import, added on its
+ * own, breaks the expected rule.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
 import { cruise, type ICruiseResult } from 'dependency-cruiser';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 
-import walls from '../.dependency-cruiser.mjs';
+import rules from '../.dependency-cruiser.mjs';
 
 const empty = 'export const it = 1;\n';
 
 /** A small tree in the project's shape, every import of which is allowed. */
-const soundTree: Readonly<Record<string, string>> = {
+const validTree: Readonly<Record<string, string>> = {
   'node_modules/xstate/package.json': '{ "name": "xstate", "version": "5.0.0" }',
   'node_modules/xstate/index.js': 'export const createMachine = 1;\n',
   'node_modules/pino/package.json': '{ "name": "pino", "version": "10.0.0" }',
@@ -36,18 +36,28 @@ const soundTree: Readonly<Record<string, string>> = {
   'src/core/wal/step.ts': empty,
   'src/ports/disk.ts': "import type { Term } from '../core/types.ts';\nexport type Disk = Term;\n",
   'src/node/turn.ts': [
-    "import 'xstate';",
+    "import './requests/route.ts';",
     "import type { Disk } from '../ports/disk.ts';",
     "import '../core/raft/step.ts';",
     'export const it: Disk = 1;',
   ].join('\n'),
+  'src/node/state.ts': empty,
+  'src/node/charts/actor.ts': "import 'xstate';\n",
+  'src/node/clients/slots.ts': "import '../metrics/latencies.ts';\n",
+  'src/node/forwarding/leader.ts': empty,
+  'src/node/metrics/latencies.ts': "import './stages.ts';\n",
+  'src/node/metrics/stages.ts': "import type { it } from '../state.ts';\n",
+  'src/node/misc/unused.ts': empty,
+  'src/node/repair/rebuild.ts': "import '../requests/requester.ts';\n",
+  'src/node/requests/requester.ts': empty,
+  'src/node/requests/route.ts': "import '../state.ts';\nimport '../clients/slots.ts';\n",
   'src/runtime/disk.ts': "import 'node:fs';\nimport 'pino';\nimport '../../native/addon.ts';\n",
   'src/cli/serve.ts': "import '../runtime/disk.ts';\nimport '../../sim/cli/main.ts';\n",
   'src/main.ts': "import './cli/serve.ts';\n",
 };
 
-/** [the rule that must bite, the offender, its import] */
-const offences: readonly (readonly [string, string, string])[] = [
+/** [the rule that must fail, the file, its import] */
+const violations: readonly (readonly [string, string, string])[] = [
   ['base-is-a-leaf', 'src/base/upwards.ts', "import '../core/types.ts';"],
   ['base-is-a-leaf', 'src/base/npm.ts', "import 'pino';"],
   ['base-is-a-leaf', 'src/base/builtin.ts', "import 'node:crypto';"],
@@ -69,7 +79,18 @@ const offences: readonly (readonly [string, string, string])[] = [
   ['ports-are-types', 'src/ports/value.ts', "import { it } from '../base/bytes.ts';"],
   ['node-is-portable', 'src/node/runtime.ts', "import 'pino';"],
   ['node-is-portable', 'src/node/builtin.ts', "import 'node:net';"],
-  ['tests-stay-at-home', 'src/core/wal/step.test.ts', "import '../raft/step.ts';"],
+  ['node-folders-are-known', 'src/node/stray.ts', "import './misc/unused.ts';"],
+  ['node-turn-is-the-top', 'src/node/storage/upwards.ts', "import '../turn.ts';"],
+  ['node-clients-stand-alone', 'src/node/clients/state.ts', "import '../state.ts';"],
+  ['node-replies-through-requesters', 'src/node/repair/client.ts', "import '../clients/slots.ts';"],
+  [
+    'node-replies-through-requesters',
+    'src/node/repair/peer.ts',
+    "import '../forwarding/leader.ts';",
+  ],
+  ['node-observers-are-passive', 'src/node/metrics/active.ts', "import '../state.ts';"],
+  ['node-xstate-in-charts', 'src/node/requests/chart.ts', "import 'xstate';"],
+  ['machines-are-tested-alone', 'src/core/wal/step.test.ts', "import '../raft/step.ts';"],
   ['runtime-behind-the-root', 'sim/world/real.ts', "import '../../src/runtime/disk.ts';"],
   ['runtime-behind-the-root', 'sim/cli/real.ts', "import '../../src/runtime/disk.ts';"],
   ['root-is-the-top', 'sim/world/cli.ts', "import '../../src/cli/serve.ts';"],
@@ -77,24 +98,24 @@ const offences: readonly (readonly [string, string, string])[] = [
   ['native-behind-the-runtime', 'src/cli/native.ts', "import '../../native/addon.ts';"],
   ['native-behind-the-runtime', 'sim/conformance/native.ts', "import '../../native/addon.ts';"],
   ['production-knows-no-simulator', 'src/runtime/sim.ts', "import '../../sim/world/world.ts';"],
-  ['simulator-runs-in-a-page', 'sim/world/clock.ts', "import 'node:perf_hooks';"],
+  ['simulator-runs-in-a-browser', 'sim/world/clock.ts', "import 'node:perf_hooks';"],
   ['no-cycles', 'src/base/bits.ts', "import './bytes.ts';"],
   ['no-dead-imports', 'src/base/dead.ts', "import './missing.ts';"],
   ['no-test-imports', 'src/base/helped.ts', "import './bytes.test.ts';"],
 ];
 
 let root = '';
-let sound: readonly string[] = [];
-const bitten = new Map<string, readonly string[]>();
+let brokenByValidTree: readonly string[] = [];
+const brokenByFile = new Map<string, readonly string[]>();
 
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'apex-walls-'));
-  for (const [file, text] of Object.entries(soundTree)) write(file, text);
+  for (const [file, text] of Object.entries(validTree)) write(file, text);
   write('src/base/bytes.test.ts', empty);
-  sound = await rulesBroken();
-  for (const [, file, text] of offences) {
+  brokenByValidTree = await rulesBroken();
+  for (const [, file, text] of violations) {
     write(file, `${text}\n`);
-    bitten.set(file, await rulesBroken());
+    brokenByFile.set(file, await rulesBroken());
     restore(file);
   }
 }, 60_000);
@@ -107,34 +128,39 @@ function write(file: string, text: string): void {
 }
 
 function restore(file: string): void {
-  const original = soundTree[file];
+  const original = validTree[file];
   if (original === undefined) rmSync(join(root, file));
   else write(file, original);
 }
 
 async function rulesBroken(): Promise<readonly string[]> {
   const reply = await cruise(['src', 'sim'], {
-    ...walls.options,
+    ...rules.options,
     tsConfig: { fileName: join(root, 'tsconfig.json') },
     baseDir: root,
     validate: true,
-    ruleSet: { forbidden: walls.forbidden },
+    ruleSet: { forbidden: rules.forbidden },
   });
   const { summary } = reply.output as ICruiseResult;
   return summary.violations.map((violation) => violation.rule.name);
 }
 
-describe('the import walls', () => {
-  test('let a sound tree pass', () => {
-    expect(sound).toEqual([]);
+describe('the import rules', () => {
+  test('let a valid tree pass', () => {
+    expect(brokenByValidTree).toEqual([]);
   });
 
-  test.each(offences)('%s: refuses %s with %s', (rule, file) => {
-    expect(bitten.get(file)).toContain(rule);
+  test.each(violations)('%s: refuses %s with %s', (rule, file) => {
+    expect(brokenByFile.get(file)).toContain(rule);
   });
 
-  test('have no rule without a proof that it bites', () => {
-    const proved = new Set(offences.map(([rule]) => rule));
-    expect([...proved].sort()).toEqual(walls.forbidden.map((rule) => rule.name).sort());
+  test('each have a violation in this test', () => {
+    const proved = new Set(violations.map(([rule]) => rule));
+    expect([...proved].sort()).toEqual(rules.forbidden.map((rule) => rule.name).sort());
   });
+});
+
+test('src/node has at most 12 files beside its folders', () => {
+  const entries = readdirSync(new URL('../src/node', import.meta.url), { withFileTypes: true });
+  expect(entries.filter((entry) => entry.isFile()).length).toBeLessThanOrEqual(12);
 });

@@ -8,7 +8,7 @@ import { isSaving } from '../../src/core/snapshots/state.ts';
 import { isLettingGo } from '../../src/core/wal/segments.ts';
 import { footprintBytes } from '../../src/core/wal/state.ts';
 import type { Group } from '../../src/node/group.ts';
-import { hasLogRoom } from '../../src/node/log-room.ts';
+import { hasLogSpace } from '../../src/node/storage/log-limits.ts';
 import { type Batch, CalmCluster } from './calm-cluster.ts';
 
 const KIB = 1024;
@@ -182,8 +182,8 @@ test('a full log waits for the snapshot of one group, whatever the others have t
   const { state } = calm.cluster.running()[0]!;
   const client = calm.connect(calm.leader);
   client.ask(puts(300, KIB));
-  const isIdle = ({ raft, store, marks }: Group): boolean =>
-    raft.snapshotIndex === store.appliedIndex && marks.length === 0;
+  const isIdle = ({ raft, store, unsynced }: Group): boolean =>
+    raft.snapshotIndex === store.appliedIndex && unsynced.marks.length === 0;
   const isAsMeant = (): boolean =>
     state.groups.some(isIdle) &&
     state.groups.some(({ files }) => isSaving(files)) &&
@@ -193,6 +193,6 @@ test('a full log waits for the snapshot of one group, whatever the others have t
     if (client.isAnswered && !isAsMeant()) client.send(puts(1, 8 * KIB));
     return isAsMeant();
   });
-  expect(hasLogRoom(state, KIB)).toBe(true);
-  expect(hasLogRoom(state, BOUND_BYTES)).toBe(false);
+  expect(hasLogSpace(state, KIB)).toBe(true);
+  expect(hasLogSpace(state, BOUND_BYTES)).toBe(false);
 });

@@ -71,7 +71,7 @@ const inCluster: readonly MutantRow[] = [
     note: 'liveness: after its first frames a node is silent',
     edits: [
       {
-        file: 'src/node/peers.ts',
+        file: 'src/node/replication/peers.ts',
         find: '    this.#net.sendPeer(outgoing.to, outgoing.writer.finish());\n',
         replace: `    const frame = outgoing.writer.finish();
     if (this.framesSent < 500) this.#net.sendPeer(outgoing.to, frame);

@@ -51,9 +51,12 @@ const rows: readonly MutantRow[] = [
     note: 'a confirmed read does not wait until its read index is applied',
     edits: [
       {
-        file: 'src/node/reads.ts',
-        find: 'while (group.safe.length > 0 && group.safe[0]!.index <= group.store.appliedIndex) {',
-        replace: 'while (group.safe.length > 0) {',
+        file: 'src/node/requests/reads.ts',
+        find: `while (
+    group.readRounds.safe.length > 0 &&
+    group.readRounds.safe[0]!.index <= group.store.appliedIndex
+  ) {`,
+        replace: 'while (group.readRounds.safe.length > 0) {',
       },
     ],
   },
@@ -146,9 +149,9 @@ const rows: readonly MutantRow[] = [
     note: 'a confirmed read waits forever for its read index',
     edits: [
       {
-        file: 'src/node/patience.ts',
-        find: 'group.safe.length > 0 && group.safe[0]!.since < before',
-        replace: 'group.safe.length > 1e9 && group.safe[0]!.since < before',
+        file: 'src/node/requests/timeouts.ts',
+        find: 'group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before',
+        replace: 'group.readRounds.safe.length > 1e9 && group.readRounds.safe[0]!.since < before',
       },
     ],
   },
@@ -159,8 +162,8 @@ const rows: readonly MutantRow[] = [
     note: 'a re-elected leader queues new requests behind those for entries that it lost',
     edits: [
       {
-        file: 'src/node/propose.ts',
-        find: '  if ((group.waiting.at(-1)?.index ?? 0) >= index) group.isWaitingMixed = true;\n',
+        file: 'src/node/requests/propose.ts',
+        find: '  if ((group.proposals.waiting.at(-1)?.index ?? 0) >= index) group.proposals.isUnordered = true;\n',
         replace: '',
       },
     ],
@@ -173,7 +176,7 @@ const rows: readonly MutantRow[] = [
     note: 'requests after one with an unknown outcome continue as usual',
     edits: [
       {
-        file: 'src/node/connections.ts',
+        file: 'src/node/clients/connections.ts',
         find: 'for (let slot = from; slot < slots.tail; slot++) {',
         replace: 'for (let slot = from; slot <= from; slot++) {',
       },
@@ -186,9 +189,9 @@ const rows: readonly MutantRow[] = [
     note: 'a follower forwards all requests of a turn in one message of any size',
     edits: [
       {
-        file: 'src/node/forwarding.ts',
-        find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) sendGathered(node, group);',
-        replace: '  if (isFull) sendGathered(node, group);',
+        file: 'src/node/forwarding/follower.ts',
+        find: '  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, group);',
+        replace: '  if (isFull) closeBatch(node, group);',
       },
     ],
   },
@@ -199,7 +202,7 @@ const rows: readonly MutantRow[] = [
     note: 'a node answers stale reads from a lost or diverged state',
     edits: [
       {
-        file: 'src/node/route.ts',
+        file: 'src/node/requests/route.ts',
         find: `  const { rebuild, hashes } = group;
   if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };`,
         replace: '  const { hashes } = group;',
@@ -213,24 +216,24 @@ const rows: readonly MutantRow[] = [
     note: 'a truncated write is reported as not applied, though other nodes may still hold it',
     edits: [
       {
-        file: 'src/node/patience.ts',
-        find: "import { noteSeat } from './forming.ts';",
-        replace: `import { termAt } from '../core/raft/log.ts';
-import { noteSeat } from './forming.ts';`,
+        file: 'src/node/requests/timeouts.ts',
+        find: 'const SWEEP_MS =',
+        replace: `import { termAt } from '../../core/raft/log.ts';
+const SWEEP_MS =`,
       },
       {
-        file: 'src/node/patience.ts',
-        find: `  while (group.waiting.length > 0 && group.waiting[0]!.since < before) {
-    const { index, term, writes, reads } = group.waiting.shift()!;
-    group.givenUp = { index, term };
-    endUnknown(node, writes);`,
-        replace: `  while (group.waiting.length > 0) {
-    const { index, term, since } = group.waiting[0]!;
+        file: 'src/node/requests/timeouts.ts',
+        find: `  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
+    const { index, term, writes, reads } = group.proposals.waiting.shift()!;
+    group.proposals.lastTimedOut = { index, term };
+    endUnknown(writes);`,
+        replace: `  while (group.proposals.waiting.length > 0) {
+    const { index, term, since } = group.proposals.waiting[0]!;
     const isGone = termAt(group.raft.log, index) !== term;
     if (!isGone && since >= before) break;
-    const { writes, reads } = group.waiting.shift()!;
+    const { writes, reads } = group.proposals.waiting.shift()!;
     if (isGone) refuse(node, writes, 'UNAVAILABLE');
-    else endUnknown(node, writes);`,
+    else endUnknown(writes);`,
       },
     ],
   },

@@ -431,7 +431,7 @@ import { bytesBetween } from './log.ts';
     note: 'a leader with a stalled disk keeps leading',
     edits: [
       {
-        file: 'src/node/stalled-disk.ts',
+        file: 'src/node/storage/stalled-disk.ts',
         find: '  if (wal === null || ',
         replace: '  if (wal !== null || ',
       },

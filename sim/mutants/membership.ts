@@ -112,7 +112,7 @@ const rows: readonly MutantRow[] = [
     note: "a node starts without its snapshot's configuration",
     edits: [
       {
-        file: 'src/node/groups.ts',
+        file: 'src/node/lifecycle/create-group.ts',
         find: 'configuration: storeState.configuration ?? NO_CONFIGURATION,',
         replace: 'configuration: NO_CONFIGURATION,',
       },
@@ -198,10 +198,11 @@ const rows: readonly MutantRow[] = [
     note: 'a lagging replacement blocks the promotion of all others',
     edits: [
       {
-        file: 'src/node/replacement.ts',
-        find: 'if (progress === null || progress.matchIndex < Math.max(1, group.caughtUp.index)) continue;',
+        file: 'src/node/membership/replacement.ts',
+        find: `if (progress === null || progress.matchIndex < Math.max(1, group.membership.caughtUp.index))
+      continue;`,
         replace:
-          'if (progress === null || progress.matchIndex < Math.max(1, group.caughtUp.index)) return;',
+          'if (progress === null || progress.matchIndex < Math.max(1, group.membership.caughtUp.index)) return;',
       },
     ],
   },

@@ -23,7 +23,7 @@ const rows: readonly MutantRow[] = [
     note: 'a replica keeps serving after it learns that its state has diverged',
     edits: [
       {
-        file: 'src/node/hashes.ts',
+        file: 'src/node/repair/hash-checks.ts',
         find: '  if (out.minority === null || group.rebuild !== null) return;\n',
         replace: '  if (out.minority === null || group.raft.appliedIndex > 0) return;\n',
       },
@@ -37,7 +37,7 @@ const rows: readonly MutantRow[] = [
     note: 'a group applies entries while its state is being rebuilt',
     edits: [
       {
-        file: 'src/node/apply.ts',
+        file: 'src/node/requests/apply.ts',
         find: `    if (group.rebuild !== null) continue;
     if (group.store.appliedIndex < group.applyThrough)`,
         replace: '    if (group.store.appliedIndex < group.applyThrough)',
@@ -51,9 +51,9 @@ const rows: readonly MutantRow[] = [
     note: 'a snapshot replaces the log before a majority has confirmed its state',
     edits: [
       {
-        file: 'src/node/vouching.ts',
-        find: 'isConfirmed(hashes, vouching.chain)) return true;',
-        replace: 'vouching.chain.index > 0) return true;',
+        file: 'src/node/snapshots/confirmation.ts',
+        find: 'isConfirmed(hashes, confirmation.chain)) return true;',
+        replace: 'confirmation.chain.index > 0) return true;',
       },
     ],
   },
@@ -64,14 +64,14 @@ const rows: readonly MutantRow[] = [
     note: 'a rebuilding node keeps requesting a snapshot that its log has moved past',
     edits: [
       {
-        file: 'src/node/rebuild.ts',
-        find: 'leastIndex: logIndex(0) };',
-        replace: 'leastIndex: group.raft.snapshotIndex };',
+        file: 'src/node/repair/rebuild.ts',
+        find: 'minIndex: logIndex(0) };',
+        replace: 'minIndex: group.raft.snapshotIndex };',
       },
       {
-        file: 'src/node/rebuild.ts',
-        find: 'logIndex(Math.max(raft.snapshotIndex, rebuild?.leastIndex ?? 0));',
-        replace: 'logIndex(rebuild?.leastIndex ?? raft.snapshotIndex);',
+        file: 'src/node/repair/rebuild.ts',
+        find: 'logIndex(Math.max(raft.snapshotIndex, rebuild?.minIndex ?? 0));',
+        replace: 'logIndex(rebuild?.minIndex ?? raft.snapshotIndex);',
       },
     ],
   },
@@ -82,9 +82,9 @@ const rows: readonly MutantRow[] = [
     note: 'a snapshot with a disputed state stops waiting for a majority at the usual timeout',
     edits: [
       {
-        file: 'src/node/vouching.ts',
-        find: '  return hashes.disputedIndex === 0 && node.now >= vouching.patientUntil;\n',
-        replace: '  return node.now >= vouching.patientUntil;\n',
+        file: 'src/node/snapshots/confirmation.ts',
+        find: '  return hashes.disputedIndex === 0 && node.now >= confirmation.waitUntil;\n',
+        replace: '  return node.now >= confirmation.waitUntil;\n',
       },
     ],
   },
@@ -113,7 +113,7 @@ const rows: readonly MutantRow[] = [
     note: 'a leader approves a discard without recent contact to a quorum',
     edits: [
       {
-        file: 'src/node/pleas.ts',
+        file: 'src/node/repair/discard-requests.ts',
         find: 'return (findProgress(leading, member)?.ackedRound ?? 0) >= round;',
         replace: 'return (findProgress(leading, member)?.ackedRound ?? 0) <= round + 1e9;',
       },

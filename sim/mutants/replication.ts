@@ -219,20 +219,20 @@ const rows: readonly MutantRow[] = [
     note: 'a finished write marks a newer entry at the same index as durable',
     edits: [
       {
-        file: 'src/node/persist.ts',
-        find: 'group.tickets.push({ node: node.lastTicket, raft: group.turnTicket });',
+        file: 'src/node/replication/persist.ts',
+        find: 'group.unsynced.tickets.push({ node: node.lastTicket, raft: group.unsynced.turnTicket });',
         replace: `const last = lastIndex(group.raft.log);
-    group.tickets.push({ node: node.lastTicket, raft: group.turnTicket, last });`,
+    group.unsynced.tickets.push({ node: node.lastTicket, raft: group.unsynced.turnTicket, last });`,
       },
       {
-        file: 'src/node/persist.ts',
-        find: '      raftTicket = group.tickets.shift()!.raft;\n',
-        replace: `      group.durableLast = group.tickets[0].last;
-      raftTicket = group.tickets.shift()!.raft;
+        file: 'src/node/replication/persist.ts',
+        find: '      raftTicket = group.unsynced.tickets.shift()!.raft;\n',
+        replace: `      group.durableLast = group.unsynced.tickets[0].last;
+      raftTicket = group.unsynced.tickets.shift()!.raft;
 `,
       },
       {
-        file: 'src/node/persist.ts',
+        file: 'src/node/replication/persist.ts',
         find: 'index: logIndex(lastIndex(log)),',
         replace: 'index: group.durableLast,',
       },
@@ -332,16 +332,17 @@ const rows: readonly MutantRow[] = [
     note: 'a leader removes an entry that its own log refused, and reuses the index',
     edits: [
       {
-        file: 'src/node/propose.ts',
-        find: "import type { Refusal } from '../core/raft/out.ts';",
-        replace: `import { truncateLog } from '../core/raft/log.ts';
-import type { Refusal } from '../core/raft/out.ts';`,
+        file: 'src/node/requests/propose.ts',
+        find: "import type { Refusal } from '../../core/raft/out.ts';",
+        replace: `import { truncateLog } from '../../core/raft/log.ts';
+import type { Refusal } from '../../core/raft/out.ts';`,
       },
       {
-        file: 'src/node/propose.ts',
-        find: '  const failure = lackFor(node, group, bytes.length) ?? offer(node, group, bytes, rows.count);',
-        replace: `  const lack = lackFor(node, group, bytes.length);
-  let failure = offer(node, group, bytes, rows.count);
+        file: 'src/node/requests/propose.ts',
+        find: `  const failure =
+    exceededLimit(node, group, bytes.length) ?? proposeEntry(node, group, bytes, rows.count);`,
+        replace: `  const lack = exceededLimit(node, group, bytes.length);
+  let failure = proposeEntry(node, group, bytes, rows.count);
   const sent = group.raftOut.proposal;
   if (failure === null && lack !== null && sent.kind === 'accepted') {
     // The followers have been sent it by now.

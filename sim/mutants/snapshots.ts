@@ -116,7 +116,7 @@ const rows: readonly MutantRow[] = [
     note: "a snapshot's index is stored before its state",
     edits: [
       {
-        file: 'src/node/snapshots.ts',
+        file: 'src/node/snapshots/snapshots.ts',
         find: "  stepFiles(node, group, { kind: 'save-begin', meta });\n",
         replace: `  stepFiles(node, group, { kind: 'save-begin', meta });
   stepRaft(node, group, { kind: 'snapshot-taken', index, keptMax: keptMax(node, group) });
@@ -130,12 +130,16 @@ const rows: readonly MutantRow[] = [
     violates: ['LIVE'],
     note: 'a request waits forever if a snapshot covers its entry',
     edits: [
-      { file: 'src/node/snapshots.ts', find: '  endWaiting(node, group, meta);\n', replace: '' },
       {
-        file: 'src/node/patience.ts',
-        find: 'while (group.waiting.length > 0 && group.waiting[0]!.since < before) {',
+        file: 'src/node/snapshots/snapshots.ts',
+        find: '  endWaiting(node, group, meta);\n',
+        replace: '',
+      },
+      {
+        file: 'src/node/requests/timeouts.ts',
+        find: 'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {',
         replace:
-          'while (group.waiting.length > 0 && group.waiting[0]!.since < before && group.waiting[0]!.index > group.installedIndex) {',
+          'while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before && group.proposals.waiting[0]!.index > group.install.lastIndex) {',
       },
     ],
   },
@@ -207,9 +211,9 @@ const rows: readonly MutantRow[] = [
     note: 'the snapshot that would free the log starts when there is no space to write it',
     edits: [
       {
-        file: 'src/node/room.ts',
-        find: "if (room.level !== 'ample') wantSnapshots",
-        replace: "if (room.level === 'exhausted') wantSnapshots",
+        file: 'src/node/storage/disk-space.ts',
+        find: "if (space.level !== 'ample') requestSnapshots",
+        replace: "if (space.level === 'exhausted') requestSnapshots",
       },
     ],
   },
@@ -221,12 +225,13 @@ const rows: readonly MutantRow[] = [
     note: 'entries kept in memory after a snapshot trigger the next one',
     edits: [
       {
-        file: 'src/node/log-room.ts',
-        find: "import type { LogSize } from '../core/raft/log.ts';\n",
-        replace: "import { bytesBetween, lastIndex, type LogSize } from '../core/raft/log.ts';\n",
+        file: 'src/node/storage/log-limits.ts',
+        find: "import type { LogSize } from '../../core/raft/log.ts';\n",
+        replace:
+          "import { bytesBetween, lastIndex, type LogSize } from '../../core/raft/log.ts';\n",
       },
       {
-        file: 'src/node/log-room.ts',
+        file: 'src/node/storage/log-limits.ts',
         find: '  if (newBytes * 4 >= dueBytes) return true;\n',
         replace: `  const { log } = raft;
   if (bytesBetween(log, log.baseIndex, lastIndex(log)) * 4 >= dueBytes) return true;

@@ -255,7 +255,7 @@ const rows: readonly MutantRow[] = [
     note: 'the log keeps its start-up durability after the setting has changed',
     edits: [
       {
-        file: 'src/node/settings.ts',
+        file: 'src/node/replication/settings.ts',
         find: "  if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });\n",
         replace: '',
       },
@@ -269,9 +269,9 @@ const rows: readonly MutantRow[] = [
     note: "all entries of a turn reserve the same free space in the log's queue",
     edits: [
       {
-        file: 'src/node/propose.ts',
-        find: '  const hasQueueRoom = queueRoomBytes(node.wal!) >= bytes + promisedBytes(node);',
-        replace: '  const hasQueueRoom = queueRoomBytes(node.wal!) >= bytes;',
+        file: 'src/node/requests/propose.ts',
+        find: '  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes + reservedBytes(node);',
+        replace: '  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes;',
       },
     ],
   },
@@ -283,11 +283,11 @@ const rows: readonly MutantRow[] = [
     note: "the log's bound holds only while every group can take a snapshot",
     edits: [
       {
-        file: 'src/node/log-room.ts',
+        file: 'src/node/storage/log-limits.ts',
         find: `return node.groups.some((group) => {
-    if (isSaving(group.files)) return !isHeldUp(node, group);`,
+    if (isSaving(group.files)) return !isConfirmationStalled(node, group);`,
         replace: `return node.groups.every((group) => {
-    if (isSaving(group.files)) return !isHeldUp(node, group);`,
+    if (isSaving(group.files)) return !isConfirmationStalled(node, group);`,
       },
     ],
   },
@@ -299,7 +299,7 @@ const rows: readonly MutantRow[] = [
     note: 'the bound on entries in memory applies to the longest log, not to their sum',
     edits: [
       {
-        file: 'src/node/log-room.ts',
+        file: 'src/node/storage/log-limits.ts',
         find: '  for (const { raft } of groups) entries += raft.log.entries.length;\n',
         replace:
           '  for (const { raft } of groups) entries = Math.max(entries, raft.log.entries.length);\n',
@@ -315,7 +315,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/inputs.ts',
-        find: '  if (queueRoomBytes(node.wal!) < bytes.length + promisedBytes(node)) return;\n',
+        find: '  if (queueRoomBytes(node.wal!) < bytes.length + reservedBytes(node)) return;\n',
         replace: '  if (queueRoomBytes(node.wal!) < 0) return;\n',
       },
     ],

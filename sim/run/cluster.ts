@@ -8,12 +8,11 @@ import type { Member } from '../../src/core/types.ts';
 import { keptDurability } from '../../src/core/wal/queue.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { wal } from '../../src/core/wal/step.ts';
-import type { AdminRequest } from '../../src/node/contract.ts';
+import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
 import { Node } from '../../src/node/node.ts';
 import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
 import type { NodeState } from '../../src/node/state.ts';
-import type { StepObserver } from '../../src/node/step-observer.ts';
 import { checkNoFalseDivergence } from '../check/invariants/divergence-detection.ts';
 import { SessionCheck } from '../check/invariants/exactly-once.ts';
 import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
@@ -238,7 +237,7 @@ export class Cluster {
     const { state } = node;
     const guard = this.#guards.get(state.config.id)!;
     guard.afterTurn(node);
-    if (state.phase === 'mending') this.#checkDamaged(state.config.id);
+    if (state.phase === 'repairing') this.#checkDamaged(state.config.id);
     if (state.self !== null) this.#noteStore(state.self);
     this.#checkOne(state);
     checkMachines(state, ++this.#turns);
@@ -336,8 +335,9 @@ export class Cluster {
     this.#sessions.check();
     for (const { state } of this.running()) {
       if (this.corrupted.has(state.config.id)) continue;
-      for (const { store, installing, rebuild } of state.groups) {
-        if (installing === null && rebuild === null) checkWhole(store, this.config.isOld);
+      for (const { store, rebuild, install } of state.groups) {
+        const { incoming } = install;
+        if (incoming === null && rebuild === null) checkWhole(store, this.config.isOld);
       }
       if (state.wal !== null) wal.check(state.wal);
     }
@@ -354,7 +354,7 @@ export class Cluster {
   #stopping(id: NodeId, { phase, now, stopping }: NodeState): void {
     const process = this.world.process(id);
     if (phase !== 'stopped') {
-      if (now < (stopping!.closeUntil ?? stopping!.handOverUntil)) return;
+      if (now < (stopping!.closeUntil ?? stopping!.transferUntil)) return;
       const message = `node ${id} does not stop when asked to`;
       process.fail(new InvariantViolation('liveness', message));
       return;

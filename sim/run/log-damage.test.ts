@@ -25,7 +25,7 @@ test('a log that lost its last synced flush is damaged at every start, until it 
   scenario.isolate(id);
   for (let starts = 0; starts < 2; starts++) {
     scenario.start(id);
-    scenario.until(() => scenario.state(id).phase === 'mending', { ms: 5_000 });
+    scenario.until(() => scenario.state(id).phase === 'repairing', { ms: 5_000 });
     scenario.powerOff(id);
   }
   scenario.start(id);

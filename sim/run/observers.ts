@@ -1,5 +1,5 @@
 /** Combines two step observers. */
-import type { StepObserver } from '../../src/node/step-observer.ts';
+import type { StepObserver } from '../../src/node/contract.ts';
 
 export const bothOf = (first: StepObserver, second: StepObserver): StepObserver => ({
   began: (raft) => {

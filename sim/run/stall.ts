@@ -32,7 +32,7 @@ export interface Stall {
 export function whyStalled(cluster: Cluster, core: readonly NodeId[]): Stall | null {
   const states = core.flatMap((id) => cluster.node(id)?.state ?? []);
   const serving = states.filter(({ phase }) => phase === 'serving');
-  const mending = states.filter(({ phase }) => phase === 'mending');
+  const mending = states.filter(({ phase }) => phase === 'repairing');
   if (serving.length + mending.length < core.length) return null;
   let stall: Stall | null = null;
   for (let group = 0; group < cluster.config.node.settings.groupCount; group++) {
@@ -102,11 +102,11 @@ export function isBetter(left: RaftState, right: RaftState): boolean {
 }
 
 /** Whether the core cannot supply all missing entries. */
-function isUnrepairable({ mending }: NodeState, serving: readonly NodeState[]): boolean {
-  if (mending === null || !mending.config.isRepairable) return true;
+function isUnrepairable({ repair }: NodeState, serving: readonly NodeState[]): boolean {
+  if (repair === null || !repair.config.isRepairable) return true;
   const isHeld = (missing: MissingEntry): boolean =>
     serving.some(({ wal }) => wal !== null && heldEntry(wal, missing) !== null);
-  return !mending.missing.every(isHeld);
+  return !repair.missing.every(isHeld);
 }
 
 function describeLog(raft: RaftState): string {

@@ -31,7 +31,7 @@ test('a requested snapshot is taken even if too much changed during the first at
   write(KEYS);
   scenario.snapshot(leader);
   write(CHANGED_KEYS);
-  expect(group.sliceFactor).toBeGreaterThan(1);
+  expect(group.saving.sliceFactor).toBeGreaterThan(1);
   scenario.until(() => group.raft.snapshotIndex > 0);
   scenario.finish();
 });

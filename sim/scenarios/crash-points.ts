@@ -67,10 +67,13 @@ export const CRASH_POINTS = {
   'after the log is saved': { kind: 'disk', phase: 'completed', isAt: isLogWrite },
   'before a leader sends': { kind: 'frame', fate: 'sent', type: 'append' },
   'before a follower sends': { kind: 'frame', fate: 'sent', type: 'append-reply' },
-  'before a snapshot is applied': { kind: 'turn', isAt: ({ installing }) => installing !== null },
+  'before a snapshot is applied': {
+    kind: 'turn',
+    isAt: ({ install }) => install.incoming !== null,
+  },
   'after a snapshot is applied': {
     kind: 'turn',
-    isAt: ({ installedIndex }, { installed }) => installedIndex > installed,
+    isAt: ({ install }, { installed }) => install.lastIndex > installed,
   },
   'before a snapshot is saved': { kind: 'disk', phase: 'submitted', isAt: isSnapshotWrite },
   'after a snapshot is saved': { kind: 'disk', phase: 'completed', isAt: isSnapshotNamed },
@@ -144,7 +147,7 @@ export class ArmedPoint {
         process.afterTurn = afterTurn;
         this.#crash();
       }
-      before = { applied: group.store.appliedIndex, installed: group.installedIndex };
+      before = { applied: group.store.appliedIndex, installed: group.install.lastIndex };
     };
   }
 }

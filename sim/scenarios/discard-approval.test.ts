@@ -19,7 +19,7 @@ function repaired(waitMs: number): { scenario: Scenario; id: number } {
   scenario.powerOff(id);
   scenario.isolate(id);
   scenario.start(id);
-  scenario.until(() => scenario.state(id).phase === 'mending');
+  scenario.until(() => scenario.state(id).phase === 'repairing');
   scenario.pass(waitMs);
   scenario.heal();
   scenario.until(() => scenario.state(id).phase === 'serving');
@@ -74,7 +74,7 @@ test('a peer with a different entry at the index does not supply a lost entry', 
   }
   scenario.start(damaged);
   scenario.pass(2_000);
-  expect(scenario.state(damaged).phase).toBe('mending');
+  expect(scenario.state(damaged).phase).toBe('repairing');
   scenario.heal();
   scenario.converge();
   scenario.finish();
@@ -108,7 +108,7 @@ test.each(SLEEPS)('a leader that was deposed while paused approves no discard: %
   damageDisk(scenario, damaged, 20);
   scenario.powerOff(damaged);
   scenario.start(damaged);
-  scenario.until(() => scenario.state(damaged).phase === 'mending');
+  scenario.until(() => scenario.state(damaged).phase === 'repairing');
   scenario.pass(1_000);
   // The two nodes that could agree on a new leader cannot reach each other.
   scenario.heal();

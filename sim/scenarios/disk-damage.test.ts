@@ -51,7 +51,7 @@ test('a follower whose log is damaged in the middle gets the entries from its pe
   damageBody(scenario, id, 33);
   goDown(scenario, [id]);
   scenario.start(id);
-  scenario.until(() => scenario.state(id).phase === 'mending');
+  scenario.until(() => scenario.state(id).phase === 'repairing');
   const { damage } = scenario.state(id).wal!;
   expect(damage!.missing.map(({ index }) => index)).toEqual([20, 33]);
   scenario.until(() => scenario.state(id).phase === 'serving', { ms: 2_000 });
@@ -82,7 +82,7 @@ test('a store that lost unknown entries is discarded and replaced', () => {
   loseFlush(scenario, id, 20);
   goDown(scenario, [id]);
   scenario.start(id);
-  scenario.until(() => scenario.state(id).phase === 'mending');
+  scenario.until(() => scenario.state(id).phase === 'repairing');
   expect(scenario.state(id).wal!.damage!.isRepairable).toBe(false);
   scenario.until(() => scenario.state(id).phase === 'serving');
   expect(scenario.store(id)).not.toBe(store);
@@ -103,7 +103,7 @@ test('a store is not discarded while the quorum needs it', () => {
   for (const id of [1, 2, 3]) scenario.start(id);
   scenario.pass(30_000);
   expect([1, 2, 3].map((id) => scenario.store(id))).toEqual(stores);
-  expect(scenario.state(1).phase).toBe('mending');
+  expect(scenario.state(1).phase).toBe('repairing');
   scenario.expectsFailures = true;
   scenario.until(() => scenario.failures.length > 0, { ms: 60_000 });
   expect(scenario.failures[0]!.message).toMatch(/WAL_DAMAGED .*no peer could supply or replace it/);

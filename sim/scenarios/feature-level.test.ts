@@ -4,7 +4,7 @@ import { encodeCommand } from '../../src/core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../src/core/entry.ts';
 import { encodeChanges, FEATURE_LEVEL_MAX } from '../../src/core/settings.ts';
 import { OPERATION } from '../../src/core/types.ts';
-import { stepRaft } from '../../src/node/drain.ts';
+import { stepRaft } from '../../src/node/replication/step-raft.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 

@@ -21,7 +21,7 @@ test('the leader retries with one append per heartbeat, however many reads there
     client.put(`k${keys++}`, 'x'.repeat(20_000));
     client.answer();
   };
-  const isExhausted = (): boolean => scenario.state(full).room.level === 'exhausted';
+  const isExhausted = (): boolean => scenario.state(full).space.level === 'exhausted';
   for (let n = 0; n < 300 && !isExhausted(); n++) {
     write();
     scenario.pass(10);

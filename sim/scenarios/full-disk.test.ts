@@ -32,7 +32,7 @@ function fill(scenario: Scenario, id: number, leftBytes: number): void {
 
 const empty = (scenario: Scenario, id: number): void => scenario.world.disk(nodeId(id)).occupy(0);
 
-const level = (scenario: Scenario, id: number): string => scenario.state(id).room.level;
+const level = (scenario: Scenario, id: number): string => scenario.state(id).space.level;
 
 /** The clients' results during `forMs`, by operation. */
 function resultsIn(scenario: Scenario, forMs: number) {

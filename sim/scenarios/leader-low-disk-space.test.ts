@@ -22,7 +22,7 @@ function shorten(scenario: Scenario, id: number): void {
 test('a leader low on space transfers leadership if a quorum has space, and writes continue', () => {
   const { scenario, leader } = begin();
   shorten(scenario, leader);
-  scenario.until(() => scenario.state(leader).room.level === 'short');
+  scenario.until(() => scenario.state(leader).space.level === 'short');
   scenario.until(() => scenario.leaders().some((id) => id !== leader), { ms: 3_000 });
   scenario.converge();
   const { currentTerm } = scenario.state(leader).groups[0]!.raft;

@@ -31,7 +31,7 @@ function begin() {
   scenario.pass(2_000);
   const id = scenario.follower();
   leaveFree(scenario, id, 1_000 * KIB);
-  scenario.until(() => scenario.state(id).room.level === 'short');
+  scenario.until(() => scenario.state(id).space.level === 'short');
   const client = scenario.client(scenario.leader()!);
   return { scenario, id, client };
 }
@@ -78,5 +78,5 @@ test('a follower whose disk fills up accepts no entry that would block its snaps
     scenario.pass(2);
   }
   scenario.converge({ ms: 30_000 });
-  expect(scenario.state(id).room.level).toBe('short');
+  expect(scenario.state(id).space.level).toBe('short');
 });

@@ -34,7 +34,7 @@ test('the node abandons the current load and accepts the next snapshot', () => {
   const late = scenario.others(leader)[0]!;
   loadSlowly(scenario, late, leader);
   const group = scenario.state(late).groups[0]!;
-  const { index } = group.installing!.meta;
+  const { index } = group.install.incoming!.meta;
   // The next leader has the whole log, and sends it faster than this disk loads.
   scenario.powerOff(leader);
   scenario.awaitNewLeader(leader);
@@ -85,7 +85,8 @@ test("a node's own snapshot mark becomes durable while it loads the leader's of 
   group.store.chainLow = (group.store.chainLow ^ 1) >>> 0;
   scenario.request((client) => client.put('more', 'v'));
   const index = scenario.snapshotIndex(leader);
-  const isMarked = (): boolean => group.releasable === index && group.installing !== null;
+  const isMarked = (): boolean =>
+    group.saving.releasable === index && group.install.incoming !== null;
   scenario.until(isMarked, { ms: 5_000, stepUs: 100 });
   scenario.until(() => group.rebuild === null);
   expect(group.files.releasedIndex).toBe(index);

@@ -165,12 +165,12 @@ test('a read does not show what its connection wrote after it, though a snapshot
   client.get('k');
   const newLeader = scenario.awaitNewLeader(leader);
   scenario.until(() => group.raft.leader === newLeader);
-  expect(group.safe).toHaveLength(1);
+  expect(group.readRounds.safe).toHaveLength(1);
   client.put('k', 'new');
   scenario.pass(100);
   expect(client.replies).toEqual([]);
   scenario.snapshot(newLeader);
   client.answer();
-  expect(group.installedIndex).toBeGreaterThan(0);
+  expect(group.install.lastIndex).toBeGreaterThan(0);
   expect(client.replies[0]!.outcome).toBe('not-applied');
 });

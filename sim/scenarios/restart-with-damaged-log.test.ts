@@ -73,7 +73,7 @@ test('a follower that starts twice with a damaged log gets its entries back', ()
   scenario.isolate(id);
   for (let starts = 0; starts < 2; starts++) {
     scenario.start(id);
-    scenario.until(() => scenario.state(id).phase === 'mending', { ms: 5_000 });
+    scenario.until(() => scenario.state(id).phase === 'repairing', { ms: 5_000 });
     expect(scenario.state(id).wal!.damage!.missing).toHaveLength(1);
     scenario.powerOff(id);
   }

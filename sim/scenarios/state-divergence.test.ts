@@ -123,7 +123,7 @@ function expectHealed({ scenario, wrong, lagging }: ReturnType<typeof misled>): 
   const group = scenario.state(wrong).groups[0]!;
   scenario.until(() => group.rebuild !== null);
   scenario.until(() => group.rebuild === null);
-  expect(scenario.state(lagging).groups[0]!.installedIndex).toBe(0);
+  expect(scenario.state(lagging).groups[0]!.install.lastIndex).toBe(0);
   scenario.cluster.corrupted.clear();
   scenario.settle();
   scenario.checkHistory();
@@ -152,7 +152,7 @@ test('an undisputed snapshot proceeds without a majority after a while', () => {
   scenario.pass(200);
   // The others follow, but give no hash responses.
   for (const id of scenario.others(leader))
-    scenario.state(id).groups[0]!.installedIndex = 1e9 as never;
+    scenario.state(id).groups[0]!.install.lastIndex = 1e9 as never;
   scenario.pass(50);
   scenario.snapshot(leader);
   scenario.pass(200);

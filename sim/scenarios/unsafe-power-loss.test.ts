@@ -206,7 +206,7 @@ test('its state is replaced even if a rebuild was already running', () => {
   put(scenario, leader, 1);
   scenario.until(() => group.rebuild !== null);
   // As if its first request was lost.
-  group.rebuild!.askAt = millis(scenario.state(third).now + 500);
+  group.rebuild!.requestAt = millis(scenario.state(third).now + 500);
   put(scenario, leader, 12);
   scenario.pass(60);
   expect(group.rebuild).not.toBe(null);

@@ -19,7 +19,7 @@
  * 3. Bounds are checked before a change is proposed, to give a clear error. Apply checks them
  *    again, because it reads only the entry and the state, and trusts neither proposer nor flags.
  * 4. A requested quota is at most QUOTA_BYTES_MAX. Logs of earlier versions may have larger ones,
- *    which are still applied. node/room.ts keeps their states within the same bound.
+ *    which are still applied. node/storage/disk-space.ts keeps their states within the same bound.
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
@@ -83,7 +83,7 @@ export interface Formation {
  */
 export const SESSIONS_LEVEL = 2;
 
-/** A higher level needs a later version: see node/feature-level.ts. */
+/** A higher level needs a later version: see node/replication/feature-level.ts. */
 export const FEATURE_LEVEL_MAX = 2;
 
 /**

@@ -3,13 +3,13 @@ import { unreachable } from '../base/assert.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
-import { stepRaft } from './drain.ts';
-import { isTooNew } from './feature-level.ts';
 import { type Group, isLeading } from './group.ts';
+import { beginStopping } from './lifecycle/stopping.ts';
+import { isTooNew } from './replication/feature-level.ts';
+import { stepRaft } from './replication/step-raft.ts';
 import { findGroup, type NodeState } from './state.ts';
-import { beginStopping } from './stopping.ts';
 
-export function obey(node: NodeState, request: AdminRequest): void {
+export function runAdminRequest(node: NodeState, request: AdminRequest): void {
   if (request.kind === 'stop') {
     beginStopping(node);
     return;
@@ -25,7 +25,7 @@ export function obey(node: NodeState, request: AdminRequest): void {
       break;
     }
     case 'snapshot':
-      group.isSnapshotWanted = true;
+      group.saving.isWanted = true;
       break;
     case 'propose':
       for (const command of request.commands) propose(node, group, command);

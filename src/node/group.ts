@@ -1,8 +1,8 @@
 /**
- * One Raft group on this node: its log machine, its state machine, and what waits for them.
+ * One Raft group on this node: its machines, and the work that waits for them.
  *
- *   gathered this turn → proposed (waiting, by index) → applied → answered
- *                      ↘ reads asked (by id) → safe (by index) → answered
+ *   batched this turn → proposed (waiting, by index) → applied → answered
+ *                     ↘ reads requested (by id) → safe (by index) → answered
  */
 
 import {
@@ -19,14 +19,37 @@ import type { RaftState } from '../core/raft/state.ts';
 import type { SnapshotsState } from '../core/snapshots/state.ts';
 import type { StoreState } from '../core/store/state.ts';
 import type { Member, SnapshotMeta } from '../core/types.ts';
-import { ReadGather, type ReadRows, type Rows, WriteGather } from './batch.ts';
-import type { ForwardStream } from './forwarding.ts';
-import type { Freshness } from './freshness.ts';
-import { Held } from './held.ts';
-import type { Requester } from './owners.ts';
-import type { Plea } from './pleas.ts';
+import type { ForwardStream } from './forwarding/follower.ts';
+import type { PendingDiscard } from './repair/discard-requests.ts';
+import { HeldMessages } from './replication/held-messages.ts';
+import { ReadBatchBuilder, type ReadRows, type Rows, WriteBatchBuilder } from './requests/batch.ts';
+import type { Freshness } from './requests/freshness.ts';
+import type { Requester } from './requests/requester.ts';
 
-/** A proposed entry whose askers wait for it to be applied. */
+export interface Group {
+  readonly id: GroupId;
+  readonly raft: RaftState;
+  readonly raftOut: RaftOut;
+  readonly store: StoreState;
+  /** The snapshots machine, which owns the group's snapshot files. */
+  readonly files: SnapshotsState;
+  readonly hashes: HashesState;
+  /** Entries up to this index are committed and locally durable, so they may be applied. */
+  applyThrough: LogIndex;
+  /** Null while the state is intact. */
+  rebuild: Rebuild | null;
+  readonly freshness: Freshness;
+  readonly batch: TurnBatch;
+  readonly proposals: Proposals;
+  readonly readRounds: ReadRounds;
+  readonly routing: Routing;
+  readonly unsynced: Unsynced;
+  readonly saving: Saving;
+  readonly install: Install;
+  readonly membership: Membership;
+}
+
+/** A proposed entry whose requesters wait for it to be applied. */
 export interface WaitingEntry {
   readonly index: LogIndex;
   readonly term: Term;
@@ -44,14 +67,14 @@ export interface WaitingRead {
   readonly reads: ReadRows;
 }
 
-/** Confirmed reads: they see what is applied once `index` is. */
+/** Confirmed reads. They run once `index` is applied. */
 export interface SafeReads {
   readonly index: LogIndex;
   readonly since: Millis;
   readonly reads: ReadRows;
 }
 
-/** Requests that came while nobody knew the leader. */
+/** A request that waits until a leader is known. */
 export interface Parked {
   readonly since: Millis;
   readonly requester: Requester;
@@ -64,95 +87,113 @@ export interface Parked {
 export interface Rebuild {
   readonly code: 'SNAPSHOT_DAMAGED' | 'STATE_DIVERGED';
   readonly detail: string;
-  askAt: Millis;
-  leastIndex: LogIndex;
+  requestAt: Millis;
+  minIndex: LogIndex;
 }
 
-/** What the snapshot under way waits for before it gets its name (vouching.ts). */
-export interface Vouching {
-  /** Of the state that it is of. */
+/** The hash check that a save waits for before its file gets the final name (confirmation.ts). */
+export interface Confirmation {
+  /** The hash chain of the snapshot's state. */
   readonly chain: ChainAt;
-  /** From then on it waits only while somebody contradicts. */
-  readonly patientUntil: Millis;
-  /** Its files have all of its bytes. */
+  /** After this time, the save waits only while a member disagrees. */
+  readonly waitUntil: Millis;
+  /** The store has produced all bytes of the snapshot. */
   isWritten: boolean;
 }
 
-export interface Group {
-  readonly id: GroupId;
-  readonly raft: RaftState;
-  readonly raftOut: RaftOut;
-  readonly store: StoreState;
-  readonly files: SnapshotsState;
-  readonly held: Held;
-  readonly writes: WriteGather;
-  readonly reads: ReadGather;
-  readonly staleReads: ReadGather;
-  /** By index, as a rule. */
+/** The requests collected in this turn. */
+interface TurnBatch {
+  readonly writes: WriteBatchBuilder;
+  readonly reads: ReadBatchBuilder;
+  readonly staleReads: ReadBatchBuilder;
+}
+
+/** Proposed entries whose requesters wait for them. */
+interface Proposals {
+  /** Ordered by index, unless `isUnordered`. */
   waiting: WaitingEntry[];
-  /** An index of `waiting` may come twice, and later ones may have lower indices. */
-  isWaitingMixed: boolean;
-  /** By id, oldest first. */
-  asked: WaitingRead[];
-  /** Confirmed, by index. */
+  /** `waiting` spans several terms, so indexes may repeat or go down. */
+  isUnordered: boolean;
+  /** The newest entry whose writes timed out (timeouts.ts). */
+  lastTimedOut: { readonly index: LogIndex; readonly term: Term } | null;
+}
+
+/** Linearizable reads that wait for a read index, or for it to be applied. */
+interface ReadRounds {
+  nextId: number;
+  /** Waiting for Raft's confirmation, oldest first. */
+  requested: WaitingRead[];
+  /** The rounds that Raft confirmed in this turn. */
+  confirmed: SafeRead[];
+  /** The ids of the rounds that Raft refused in this turn. */
+  refused: number[];
+  /** Confirmed and waiting for their index to be applied, ordered by index. */
   safe: SafeReads[];
-  /** The newest entry whose writers have been told that nobody knows (patience.ts). */
-  givenUp: { readonly index: LogIndex; readonly term: Term } | null;
-  /** What was committed when reads had last waited in vain for more (held-up.ts). */
-  heldUpAt: LogIndex | null;
-  readonly freshness: Freshness;
+  /** The commit index when reads last timed out behind an entry (blocked-reads.ts). */
+  blockedAt: LogIndex | null;
+}
+
+/** How requests reach the leader when this node does not lead. */
+interface Routing {
   parked: Parked[];
-  /** Of their commands. */
   parkedBytes: number;
-  /** Requests passed on to another node that leads. */
+  /** Requests forwarded to the leader. */
   stream: ForwardStream | null;
   /** The client address that the leader of a term advertised. */
   advertised: { readonly term: Term; readonly address: string } | null;
-  nextReadId: number;
-  /** Raft's word on reads, and members it wants to bring up by snapshot: for this turn's pages. */
-  confirmed: SafeRead[];
-  unconfirmed: number[];
-  snapshotsWanted: Member[];
-  /** Of members that ask for leave to give their stores up. */
-  pleas: Plea[];
-  /** What the log held a while ago: who has it, too, has caught up. */
-  caughtUp: { readonly index: LogIndex; readonly at: Millis };
-  /** Committed and durable here; may be applied. */
-  applyThrough: LogIndex;
-  /** Raft's ticket of this turn's records; 0: none. */
+}
+
+/** What waits for the WAL to make records durable. */
+interface Unsynced {
+  readonly held: HeldMessages;
+  /** Raft's ticket for this turn's records. 0: none. */
   turnTicket: number;
-  /** Which of the node's tickets carried which of Raft's, oldest first. */
+  /** Maps the node's tickets to Raft's, oldest first. */
   tickets: { readonly node: number; readonly raft: number }[];
-  /** Snapshot marks on their way to the disk: when durable, the WAL may forget what lies below. */
-  /** The newest durable mark that the snapshot files have not been told of; 0: none. */
-  releasable: LogIndex;
-  isSnapshotWanted: boolean;
-  /** The newest file cannot be read back: another is taken even if nothing has changed. */
-  isSnapshotDamaged: boolean;
-  /** The disk had no room for the last attempt, and there is no newer snapshot yet. */
-  isSnapshotRoomless: boolean;
-  /** After a failed save, not before this. */
-  saveAt: Millis;
-  /** Bytes of the entries that were applied since the last snapshot: what another one would cover. */
-  newBytes: number;
-  /** As many of them as the snapshot under way covers. */
-  savingBytes: number;
-  /** What the log had given the disk when the last snapshot was begun. */
-  snapshotAtBytes: number;
-  /** The same at the last slice: a slice is larger when much was written since. */
-  seenLogBytes: number;
-  /** By how much slices are larger than configured, after abandoned attempts. */
-  sliceFactor: number;
-  /** Of the save under way, or of the last one; null once that was vouched for. */
-  vouching: Vouching | null;
-  readonly hashes: HashesState;
-  /** Up to here the state is another node's work. */
-  installedIndex: LogIndex;
-  /** Null while the state is sound. */
-  rebuild: Rebuild | null;
-  /** A leader's snapshot is being loaded. */
-  installing: { readonly meta: SnapshotMeta; readonly from: Member } | null;
+  /** Snapshot marks. Once one is durable, the WAL may free the entries that it covers. */
   marks: { readonly raftTicket: number; readonly index: LogIndex }[];
+}
+
+/** When to take the next local snapshot, and the progress of the running one. */
+interface Saving {
+  isWanted: boolean;
+  /** The newest file is unreadable, so take another even if nothing has changed. */
+  isDamaged: boolean;
+  /** The last attempt failed on a full disk, and there is no newer snapshot yet. */
+  isOutOfSpace: boolean;
+  /** The earliest retry after a failed save. */
+  retryAt: Millis;
+  /** Bytes of the entries applied since the last snapshot. */
+  newBytes: number;
+  /** The part of `newBytes` that the running save covers. */
+  coveredBytes: number;
+  /** The WAL's written bytes when the last save began. */
+  logBytesAtStart: number;
+  /** The same at the last slice. The next slice grows with the difference. */
+  logBytesAtSlice: number;
+  /** Multiplies the slice size after abandoned attempts. */
+  sliceFactor: number;
+  /** Belongs to the running or last save. Null once that save is confirmed. */
+  confirmation: Confirmation | null;
+  /** The newest durable mark not yet passed to the snapshots machine. 0: none. */
+  releasable: LogIndex;
+}
+
+/** Snapshots that travel between the leader and other members. */
+interface Install {
+  /** Members to send a snapshot to in this turn. */
+  targets: Member[];
+  /** A leader's snapshot that is being loaded. */
+  incoming: { readonly meta: SnapshotMeta; readonly from: Member } | null;
+  /** The state up to this index came from another node. */
+  lastIndex: LogIndex;
+}
+
+/** What a leader tracks to replace lost or damaged stores. */
+interface Membership {
+  discardRequests: PendingDiscard[];
+  /** The last log index of a while ago. A learner that has it has caught up. */
+  caughtUp: { readonly index: LogIndex; readonly at: Millis };
 }
 
 export interface GroupParts {
@@ -169,46 +210,34 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
     raftOut: new RaftOut(),
     store,
     files,
-    held: new Held(),
-    writes: new WriteGather(),
-    reads: new ReadGather(),
-    staleReads: new ReadGather(),
-    waiting: [],
-    isWaitingMixed: false,
-    asked: [],
-    safe: [],
-    givenUp: null,
-    heldUpAt: null,
-    freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
-    parked: [],
-    parkedBytes: 0,
-    stream: null,
-    advertised: null,
-    nextReadId: 1,
-    confirmed: [],
-    unconfirmed: [],
-    snapshotsWanted: [],
-    pleas: [],
-    caughtUp: { index: ZERO_INDEX, at: millis(0) },
-    applyThrough: raft.appliedIndex,
-    turnTicket: 0,
-    tickets: [],
-    marks: [],
-    releasable: ZERO_INDEX,
-    isSnapshotWanted: false,
-    isSnapshotDamaged: false,
-    isSnapshotRoomless: false,
-    saveAt: millis(0),
-    newBytes: 0,
-    savingBytes: 0,
-    snapshotAtBytes: 0,
-    seenLogBytes: 0,
-    sliceFactor: 1,
-    vouching: null,
     hashes,
-    installedIndex: ZERO_INDEX,
+    applyThrough: raft.appliedIndex,
     rebuild: null,
-    installing: null,
+    freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
+    batch: {
+      writes: new WriteBatchBuilder(),
+      reads: new ReadBatchBuilder(),
+      staleReads: new ReadBatchBuilder(),
+    },
+    proposals: { waiting: [], isUnordered: false, lastTimedOut: null },
+    readRounds: { nextId: 1, requested: [], confirmed: [], refused: [], safe: [], blockedAt: null },
+    routing: { parked: [], parkedBytes: 0, stream: null, advertised: null },
+    unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
+    saving: {
+      isWanted: false,
+      isDamaged: false,
+      isOutOfSpace: false,
+      retryAt: millis(0),
+      newBytes: 0,
+      coveredBytes: 0,
+      logBytesAtStart: 0,
+      logBytesAtSlice: 0,
+      sliceFactor: 1,
+      confirmation: null,
+      releasable: ZERO_INDEX,
+    },
+    install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
+    membership: { discardRequests: [], caughtUp: { index: ZERO_INDEX, at: millis(0) } },
   };
 }
 

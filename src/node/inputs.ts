@@ -31,22 +31,22 @@ import { currentConfiguration } from '../core/raft/state.ts';
 import { GROUPS_MAX } from '../core/settings.ts';
 import type { Member } from '../core/types.ts';
 import { queueRoomBytes } from '../core/wal/state.ts';
-import { obey } from './admin.ts';
+import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
-import { stepRaft } from './drain.ts';
-import { joinCluster, stepFormation } from './forming.ts';
-import { receiveForward } from './forwarding.ts';
-import { noteCommitted } from './freshness.ts';
-import { stepGossip } from './gossip.ts';
-import { ensureGroup } from './groups.ts';
-import { receiveHash } from './hashes.ts';
-import { stepIdentity } from './identify.ts';
-import { hasLogRoom, promisedBytes } from './log-room.ts';
-import { stepWaitingWal, stepWal } from './persist.ts';
-import { receiveRepair } from './repair.ts';
-import { hasDiskRoom, hasVoteRoom } from './room.ts';
-import { receiveSnapshotMessage, snapshotsCompleted } from './snapshots.ts';
+import { receiveForward } from './forwarding/follower.ts';
+import { ensureGroup } from './lifecycle/create-group.ts';
+import { stepIdentity } from './lifecycle/identity.ts';
+import { joinCluster, stepFormation } from './membership/bootstrap.ts';
+import { stepGossip } from './membership/gossip.ts';
+import { receiveHash } from './repair/hash-checks.ts';
+import { receiveRepair } from './repair/messages.ts';
+import { stepWaitingWal, stepWal } from './replication/persist.ts';
+import { stepRaft } from './replication/step-raft.ts';
+import { noteCommitted } from './requests/freshness.ts';
+import { receiveSnapshotMessage, snapshotsCompleted } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
+import { hasDiskSpace, hasVoteSpace } from './storage/disk-space.ts';
+import { hasLogSpace, reservedBytes } from './storage/log-limits.ts';
 
 const NO_ID = '0'.repeat(32);
 
@@ -91,15 +91,15 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       stepGossip(node, { kind: 'datagram', bytes: event.bytes });
       break;
     case 'admin':
-      obey(node, event.request);
+      runAdminRequest(node, event.request);
       break;
     default:
       unreachable(event);
   }
 }
 
-function diskCompleted(node: NodeState, whole: DiskCompletion): void {
-  const { user, group, completion } = node.desk.route(whole);
+function diskCompleted(node: NodeState, raw: DiskCompletion): void {
+  const { user, group, completion } = node.diskRouter.route(raw);
   switch (user) {
     case 'identity':
       stepIdentity(node, { kind: 'disk', completion });
@@ -123,19 +123,19 @@ function peerConnected(node: NodeState, peer: NodeId): void {
 }
 
 function receiveFrame(node: NodeState, bytes: Uint8Array): void {
-  if (node.phase !== 'serving' && node.phase !== 'mending') return;
+  if (node.phase !== 'serving' && node.phase !== 'repairing') return;
   const view = node.frame;
   if (readPeerFrame(view, bytes) !== null || view.to !== node.config.id) {
     node.counters.badFrames++;
     return;
   }
-  if (queueRoomBytes(node.wal!) < bytes.length + promisedBytes(node)) return;
+  if (queueRoomBytes(node.wal!) < bytes.length + reservedBytes(node)) return;
   const cluster = peerFrameCluster(view);
   const toStore = peerFrameToStore(view);
   const from: Member = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };
   noteCluster(node, from.id, cluster as ClusterId);
   if (from.store === NO_ID) node.counters.badFrames++;
-  else if (node.phase === 'mending') {
+  else if (node.phase === 'repairing') {
     const isForUs = toStore === NO_ID || toStore === node.self!.store;
     if (isForUs && cluster === node.cluster) receiveRepairs(node, view, from);
   } else if (cluster === NO_ID || toStore === NO_ID) receiveFormation(node, view, from);
@@ -215,11 +215,11 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
   if (message === null) node.counters.badFrames++;
   // A stopping node declines leadership. The leader then tries another transfer target.
   else if (message.type === 'timeout-now' && node.stopping !== null) return;
-  else if (!isTooMuch(node, message)) {
+  else if (!exceedsCapacity(node, message)) {
     stepRaft(node, group, { kind: 'message', message, wall: node.wall });
     if (message.type !== 'append' || message.term < group.raft.currentTerm) return;
     const { commitIndex: index, term } = message;
-    noteCommitted(node, group, { index, term, at: node.turnBefore });
+    noteCommitted(node, group, { index, term, at: node.previousTurnAt });
   }
 }
 
@@ -228,14 +228,14 @@ function receiveRaft(node: NodeState, view: PeerFrameView, from: Member): void {
  * no election starts and they pace the leader's retries. A rejection would make the leader resend
  * at once.
  */
-function isTooMuch(node: NodeState, message: Message): boolean {
+function exceedsCapacity(node: NodeState, message: Message): boolean {
   if (message.type !== 'append' || message.entries.length === 0) return false;
   let bytes = 0;
   for (const entry of message.entries) bytes += entry.length;
-  if (!hasLogRoom(node, bytes)) return true;
-  return !hasDiskRoom(node, bytes) && !(bringsOffice(message) && hasVoteRoom(node, bytes));
+  if (!hasLogSpace(node, bytes)) return true;
+  return !hasDiskSpace(node, bytes) && !(startsTerm(message) && hasVoteSpace(node, bytes));
 }
 
 /** Whether the last entry may be the leader's first of its term. Reads wait for its commit. */
-const bringsOffice = ({ term, previousTerm, entries }: Append): boolean =>
+const startsTerm = ({ term, previousTerm, entries }: Append): boolean =>
   previousTerm < term && entryTerm(entries.at(-1)!) === term;

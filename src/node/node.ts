@@ -15,17 +15,17 @@ import { newSnapshotsOut } from '../core/snapshots/out.ts';
 import { clearStoreOut, newStoreOut } from '../core/store/state.ts';
 import { newWalOut } from '../core/wal/state.ts';
 import { newLifecycle } from './charts/lifecycle.ts';
+import { Connections } from './clients/connections.ts';
 import type { NodeConfig } from './config.ts';
-import { Connections } from './connections.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
-import { DiskDesk } from './disk-desk.ts';
-import { startIdentity } from './identify.ts';
-import { redirectAddress } from './redirect-address.ts';
-import { newRoom } from './room.ts';
-import { Served } from './served.ts';
-import { newTimings } from './stages.ts';
-import { newDiskPace } from './stalled-disk.ts';
+import { ServedStreams } from './forwarding/leader.ts';
+import { startIdentity } from './lifecycle/identity.ts';
+import { newTimings } from './metrics/stages.ts';
+import { redirectAddress } from './requests/redirect-address.ts';
 import type { Counters, NodeState } from './state.ts';
+import { DiskRouter } from './storage/disk-router.ts';
+import { newDiskSpace } from './storage/disk-space.ts';
+import { newDiskProgress } from './storage/stalled-disk.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
 
@@ -47,14 +47,14 @@ export class Node implements NodeDriver {
       phase: 'identifying',
       failure: null,
       now: 0 as Millis,
-      turnBefore: 0 as Millis,
+      previousTurnAt: 0 as Millis,
       awakeSince: 0 as Millis,
       wall: 0,
       nonce: 1 + Math.floor(ports.entropy.word() / 2),
       streams: 0,
       inputs: [],
       frame: newPeerFrameView(),
-      desk: new DiskDesk(ports.disk),
+      diskRouter: new DiskRouter(ports.disk),
       identity: identity.init({ nodeId: config.id, dataPrefixes: ['wal-', 'snapshot-'] }),
       identityOut: newIdentityOut(),
       self: null,
@@ -65,10 +65,10 @@ export class Node implements NodeDriver {
       walEvents: [],
       formation: null,
       formationOut: new FormationOut(),
-      forming: [],
-      known: null,
+      initialMembers: [],
+      storedIdentity: null,
       recovery: null,
-      mending: null,
+      repair: null,
       loading: [],
       connections: new Connections({
         nodeId: config.id,
@@ -80,7 +80,7 @@ export class Node implements NodeDriver {
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
-      served: new Served(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
+      served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),
       swim: null,
@@ -91,14 +91,14 @@ export class Node implements NodeDriver {
       snapshotsOut: newSnapshotsOut(),
       stopping: null,
       records: [],
-      promisedBytes: 0,
+      reservedBytes: 0,
       lastTicket: ZERO_TICKET,
       nextSweep: 0 as Millis,
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
-      slowSince: null,
-      pace: newDiskPace(),
-      room: newRoom(),
+      throttledSince: null,
+      diskProgress: newDiskProgress(),
+      space: newDiskSpace(),
       counters: newCounters(),
       timings: newTimings(
         config.ids.filter((peer) => peer !== config.id),

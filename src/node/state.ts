@@ -15,23 +15,23 @@ import type { SwimState } from '../core/swim/state.ts';
 import type { Member, RecoveredGroup, WalRecord } from '../core/types.ts';
 import type { WalEvent, WalOut, WalRecovery, WalState } from '../core/wal/state.ts';
 import { type Lifecycle, type LifecycleEvent, phaseOf } from './charts/lifecycle.ts';
+import type { Connections } from './clients/connections.ts';
 import type { NodeConfig } from './config.ts';
-import type { Connections } from './connections.ts';
 import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
-import type { DiskDesk } from './disk-desk.ts';
+import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
-import type { Peers } from './peers.ts';
-import type { Room } from './room.ts';
-import type { Served } from './served.ts';
-import type { Timings } from './stages.ts';
-import type { DiskPace } from './stalled-disk.ts';
-import type { Stopping } from './stopping.ts';
+import type { Stopping } from './lifecycle/stopping.ts';
+import type { Timings } from './metrics/stages.ts';
+import type { Peers } from './replication/peers.ts';
+import type { DiskRouter } from './storage/disk-router.ts';
+import type { DiskSpace } from './storage/disk-space.ts';
+import type { DiskProgress } from './storage/stalled-disk.ts';
 
 /** The top-level states of charts/lifecycle.ts. */
 export type Phase =
   | 'identifying'
   | 'recovering'
-  | 'mending'
+  | 'repairing'
   | 'loading'
   | 'serving'
   | 'withdrawing'
@@ -75,7 +75,7 @@ export interface NodeState {
   failure: Failure | null;
   now: Millis;
   /** When the previous turn began. */
-  turnBefore: Millis;
+  previousTurnAt: Millis;
   /** When the node last resumed after a pause (freshness.ts). */
   awakeSince: Millis;
   wall: number;
@@ -86,7 +86,7 @@ export interface NodeState {
   readonly inputs: NodeEvent[];
   /** The peer frame that is being read. */
   readonly frame: PeerFrameView;
-  readonly desk: DiskDesk;
+  readonly diskRouter: DiskRouter;
   readonly identity: IdentityState;
   readonly identityOut: IdentityOut;
   self: Member | null;
@@ -100,12 +100,12 @@ export interface NodeState {
   formation: FormationState | null;
   readonly formationOut: FormationOut;
   /** The initial members of a new cluster, while its id is being stored. */
-  forming: readonly Member[];
+  initialMembers: readonly Member[];
   /** The identity as it is on disk. */
-  known: Identity | null;
+  storedIdentity: Identity | null;
   recovery: WalRecovery | null;
   /** Null unless the log is damaged. */
-  mending: MendingState | null;
+  repair: MendingState | null;
   /** Groups whose snapshot is still being read at boot. */
   loading: Loading[];
   /** Null until there is a cluster. */
@@ -113,7 +113,7 @@ export interface NodeState {
   /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
   readonly connections: Connections;
-  readonly served: Served;
+  readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;
   peers: Peers | null;
@@ -127,17 +127,17 @@ export interface NodeState {
   /** This turn's records of all groups. */
   records: WalRecord[];
   /** Bytes of the entries in `records`. They count as reserved log space. */
-  promisedBytes: number;
+  reservedBytes: number;
   lastTicket: Ticket;
   nextSweep: Millis;
   nextMembershipUpdate: Millis;
   nextReclaim: Millis;
   /** Since when a long log or a busy leader has throttled writers, or null. */
-  slowSince: Millis | null;
-  readonly pace: DiskPace;
+  throttledSince: Millis | null;
+  readonly diskProgress: DiskProgress;
   readonly counters: Counters;
   readonly timings: Timings;
-  readonly room: Room;
+  readonly space: DiskSpace;
 }
 
 export function findGroup(node: NodeState, id: GroupId): Group | null {

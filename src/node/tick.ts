@@ -4,23 +4,23 @@ import type { Millis } from '../base/units.ts';
 import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
 import { wal } from '../core/wal/step.ts';
-import { stepRaft } from './drain.ts';
-import { expiryDeadline, tickExpiry } from './expiry.ts';
-import { stepFormation } from './forming.ts';
-import { forwardDeadline } from './forwarding.ts';
-import { noteOwn } from './freshness.ts';
-import { gossipDeadline, tickGossip } from './gossip.ts';
+import { forwardDeadline } from './forwarding/follower.ts';
 import { type Group, isLeading } from './group.ts';
-import { hashesDeadline, tickHashes } from './hashes.ts';
-import { mendingDeadline, tickMending } from './mending.ts';
-import { sweepDeadline } from './patience.ts';
-import { stepWal } from './persist.ts';
-import { answerPleas } from './pleas.ts';
-import { rebuildDeadline, tickRebuilds } from './rebuild.ts';
-import { reclaimDeadline } from './reclaim.ts';
-import { snapshotsDeadline, tickSnapshots } from './snapshots.ts';
+import { stoppingDeadline } from './lifecycle/stopping.ts';
+import { stepFormation } from './membership/bootstrap.ts';
+import { gossipDeadline, tickGossip } from './membership/gossip.ts';
+import { answerDiscardRequests } from './repair/discard-requests.ts';
+import { hashesDeadline, tickHashes } from './repair/hash-checks.ts';
+import { repairDeadline, tickRepair } from './repair/log-repair.ts';
+import { rebuildDeadline, tickRebuilds } from './repair/rebuild.ts';
+import { expiryDeadline, tickExpiry } from './replication/expiry.ts';
+import { stepWal } from './replication/persist.ts';
+import { stepRaft } from './replication/step-raft.ts';
+import { noteOwnCommit } from './requests/freshness.ts';
+import { sweepDeadline } from './requests/timeouts.ts';
+import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
-import { stoppingDeadline } from './stopping.ts';
+import { reclaimDeadline } from './storage/reclaim.ts';
 
 interface Timer {
   /** The phase in which the timer runs. */
@@ -33,11 +33,11 @@ interface Timer {
 
 /** Ticks run in this order. */
 const TIMERS: readonly Timer[] = [
-  { phase: 'mending', tick: tickMending, deadline: mendingDeadline },
+  { phase: 'repairing', tick: tickRepair, deadline: repairDeadline },
   { phase: 'serving', tick: tickFormation, deadline: formationDeadline },
   { phase: 'serving', tick: tickWal, deadline: walDeadline },
   { phase: 'serving', tick: tickGroups, deadline: groupsDeadline },
-  { phase: 'serving', tick: answerPleas, deadline: null },
+  { phase: 'serving', tick: answerDiscardRequests, deadline: null },
   { phase: 'serving', tick: tickSnapshots, deadline: snapshotsDeadline },
   { phase: 'serving', tick: tickRebuilds, deadline: rebuildDeadline },
   { phase: 'serving', tick: tickHashes, deadline: hashesDeadline },
@@ -94,7 +94,7 @@ function tickGroups(node: NodeState): void {
   for (const group of node.groups) {
     if (node.now >= raft.deadline(group.raft)) {
       stepRaft(node, group, { kind: 'tick', wall: node.wall });
-      if (isLeading(group)) noteOwn(node, group);
+      if (isLeading(group)) noteOwnCommit(node, group);
     }
     tickExpiry(node, group);
   }

@@ -8,27 +8,27 @@
  */
 
 import type { Millis } from '../base/units.ts';
-import { applyCommitted } from './apply.ts';
-import { continueBoot } from './boot.ts';
-import { continueForming } from './forming.ts';
-import { sendForwards } from './forwarding.ts';
-import { noteSleep } from './freshness.ts';
+import { sendForwards } from './forwarding/follower.ts';
 import { takeInputs } from './inputs.ts';
-import { measureLog } from './log-room.ts';
-import { sendReplies } from './owners.ts';
-import { expireRequests } from './patience.ts';
-import { persistRecords } from './persist.ts';
-import { proposeGathered } from './propose.ts';
-import { reclaimMemory } from './reclaim.ts';
-import { watchRoom } from './room.ts';
-import { routeRequests } from './route.ts';
-import { obeySettings } from './settings.ts';
-import { takeSnapshots } from './snapshots.ts';
-import { leaveStalledOffices } from './stalled-disk.ts';
+import { continueBoot } from './lifecycle/boot.ts';
+import { continueStopping } from './lifecycle/stopping.ts';
+import { continueBootstrap } from './membership/bootstrap.ts';
+import { updateMembership } from './membership/update.ts';
+import { persistRecords } from './replication/persist.ts';
+import { applySettings } from './replication/settings.ts';
+import { applyCommitted } from './requests/apply.ts';
+import { detectPause } from './requests/freshness.ts';
+import { proposeBatches } from './requests/propose.ts';
+import { sendReplies } from './requests/requester.ts';
+import { routeRequests } from './requests/route.ts';
+import { expireRequests } from './requests/timeouts.ts';
+import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
-import { continueStopping } from './stopping.ts';
+import { watchDiskSpace } from './storage/disk-space.ts';
+import { throttleWriters } from './storage/log-limits.ts';
+import { reclaimMemory } from './storage/reclaim.ts';
+import { transferIfDiskStalled } from './storage/stalled-disk.ts';
 import { tickMachines } from './tick.ts';
-import { updateMembership } from './update.ts';
 
 export interface TurnTime {
   readonly now: Millis;
@@ -37,24 +37,24 @@ export interface TurnTime {
 }
 
 export function turn(node: NodeState, time: TurnTime): void {
-  noteSleep(node, time.now, time.wall);
-  node.turnBefore = node.now;
+  detectPause(node, time.now, time.wall);
+  node.previousTurnAt = node.now;
   node.now = time.now;
   node.wall = time.wall;
   node.connections.micros = time.micros;
   takeInputs(node); // parse requests, deliver peer messages and disk completions
   continueBoot(node); // advance the boot until the node serves
-  continueForming(node); // bootstrap or join a cluster once its id is durable
+  continueBootstrap(node); // bootstrap or join a cluster once its id is durable
   tickMachines(node); // run the timers that are due
-  leaveStalledOffices(node); // a leader with a stalled disk transfers leadership
-  watchRoom(node); // poll free disk space
-  measureLog(node); // throttle clients that write faster than snapshots are taken
+  transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
+  watchDiskSpace(node); // poll free disk space
+  throttleWriters(node); // throttle clients that write faster than snapshots are taken
   routeRequests(node); // batch, forward, park or refuse each request
-  proposeGathered(node); // one entry or one read round per group
+  proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
   applyCommitted(node); // apply committed entries to the store, answer their requesters
-  obeySettings(node); // put changed settings into effect
+  applySettings(node); // put changed settings into effect
   takeSnapshots(node); // save one slice of each running snapshot
   expireRequests(node); // time out requests, close slow readers
   updateMembership(node); // promote or remove the replacements of lost stores

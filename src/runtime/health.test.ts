@@ -55,8 +55,8 @@ function nodeOf({
     config: { id: 1, ids: [1, 2, 3], announceMs: ANNOUNCE_MS, electionTimeoutMs: 500 },
     formation: { ids: [1, 2, 3], heard: new Map(words) },
     foreign: new Map(),
-    mending: null,
-    room: { level: 'ample', freeBytes: 1 },
+    repair: null,
+    space: { level: 'ample', freeBytes: 1 },
     groups:
       cluster === null ? [] : [{ id: 0, raft, freshness, rebuild: null, hashes: { tiedIndex: 0 } }],
   };
@@ -249,7 +249,7 @@ test('a node is not ready until it has caught up, or when it lags for too long',
 test('a node without space for its log is not ready; one that is low on space warns', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const space = (level: string) => {
-    Object.assign(node.room, { level });
+    Object.assign(node.space, { level });
     return checksOf(node, around).find(({ name }) => name === 'room');
   };
   Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 1 } });

@@ -79,9 +79,9 @@ function serving(node: NodeState): Check {
   return { name: 'serving', isGood, detail };
 }
 
-function phaseText({ phase, mending }: NodeState): string {
-  if (mending === null) return phaseNames(phase).phase;
-  const { missing, config } = mending;
+function phaseText({ phase, repair }: NodeState): string {
+  if (repair === null) return phaseNames(phase).phase;
+  const { missing, config } = repair;
   const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown number of entries';
   return `${REPAIR_NAMES.phase}: WAL_DAMAGED: lost ${lost}; repairing from peers`;
 }
@@ -278,14 +278,14 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
 
 /** Low space passes, because reads and deletes still work. With no space the log stalls. */
 function diskSpace(node: NodeState): Check {
-  const { level, freeBytes } = node.room;
+  const { level, freeBytes } = node.space;
   const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
   return { name: 'space', isGood: level !== 'exhausted', detail };
 }
 
 /** Warns about a ready node that is low on space: other nodes refuse writes because of it. */
 export function shortageWarnings(node: NodeState): string[] {
-  return node.room.level === 'short' ? [diskSpace(node).detail] : [];
+  return node.space.level === 'short' ? [diskSpace(node).detail] : [];
 }
 
 /** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */

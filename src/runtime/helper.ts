@@ -8,7 +8,7 @@
  *    operation and leaves accepted connections alone.
  * 2. A helper that cannot guarantee that has a policy without restarts.
  */
-import type { RestartPolicy } from '../node/supervision.ts';
+import type { RestartPolicy } from '../node/lifecycle/supervision.ts';
 
 export type HelperName = 'disk' | 'net-thread' | 'clients' | 'peers' | 'gossip' | 'http';
 

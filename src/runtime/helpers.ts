@@ -11,7 +11,7 @@
  * Peer links are not helpers: each redials for as long as the node runs (peer-link.ts).
  */
 import type { Server } from 'node:net';
-import { NO_RESTART, RESTARTS } from '../node/supervision.ts';
+import { NO_RESTART, RESTARTS } from '../node/lifecycle/supervision.ts';
 import type { DaemonDisk } from './daemon-disk.ts';
 import type { DaemonNet } from './daemon-net.ts';
 import type { Gossip } from './gossip.ts';

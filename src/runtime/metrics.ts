@@ -162,7 +162,7 @@ export class Metrics {
       [
         'apex_raft_proposals_pending',
         'Entries proposed here that wait to be applied.',
-        () => node.groups[0]?.waiting.length ?? 0,
+        () => node.groups[0]?.proposals.waiting.length ?? 0,
       ],
       ['apex_store_keys', 'Keys in the store.', () => mapped(store(), liveKeys)],
       [

@@ -71,7 +71,7 @@ const INTRODUCTION = `# Metrics
 Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Every series exists from boot,
 at 0 until something happens. Durations are in seconds, sizes in bytes. The node that replies to the client
 counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
-are defined in \`src/node/stages.ts\`.
+are defined in \`src/node/metrics/stages.ts\`.
 
 A test generates this page from a running node, and fails when it is out of date. To update it:
 \`vitest run src/runtime/node-metrics.test.ts -u\`.

@@ -3,7 +3,7 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import { Distribution } from '../base/distribution.ts';
 import type { MemberState } from '../core/swim/state.ts';
 import { FLUSH_ENTRIES_EDGES } from '../core/wal/state.ts';
-import { STAGES } from '../node/stages.ts';
+import { STAGES } from '../node/metrics/stages.ts';
 import type { NodeState } from '../node/state.ts';
 import { registerDistribution } from './distribution-metric.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { NO_RESTART, RESTARTS } from '../node/supervision.ts';
+import { NO_RESTART, RESTARTS } from '../node/lifecycle/supervision.ts';
 import type { Clock } from './clock.ts';
 import type { Helper } from './helper.ts';
 import { DaemonLog } from './log.ts';

@@ -17,7 +17,7 @@ import {
   newSupervised,
   type Supervised,
   stopHelper,
-} from '../node/supervision.ts';
+} from '../node/lifecycle/supervision.ts';
 import type { Clock } from './clock.ts';
 import type { Helper, HelperName } from './helper.ts';
 import type { Component, DaemonLog } from './log.ts';
@@ -78,7 +78,7 @@ export class Supervisor {
   statuses(): readonly HelperStatus[] {
     return this.#rows.map(({ helper, supervised, lastFailure }) => ({
       name: helper.name,
-      state: supervised.life.state,
+      state: supervised.lifecycle.state,
       isVital: helper.isVital,
       restarts: supervised.restarts,
       lastFailure,
@@ -88,7 +88,7 @@ export class Supervisor {
   /** Reports that a helper has stopped working. */
   failed(name: HelperName, error: unknown): void {
     const row = this.#row(name);
-    if (row.supervised.life.state === 'running') this.#failed(row, reasonOf(error));
+    if (row.supervised.lifecycle.state === 'running') this.#failed(row, reasonOf(error));
   }
 
   /** Stops supervising these helpers. */
@@ -144,7 +144,7 @@ export class Supervisor {
     const delayMs = Math.max(1, row.supervised.dueAt - this.#now());
     clock.after(delayMs, () => {
       if (beginRestart(row.supervised, this.#now())) this.#restart(row);
-      else if (row.supervised.life.state === 'backing-off') this.#plan(row);
+      else if (row.supervised.lifecycle.state === 'backing-off') this.#plan(row);
     });
   }
 
@@ -154,14 +154,14 @@ export class Supervisor {
     helper.reopen().then(
       () => this.#reopened(row),
       (error: unknown) => {
-        if (row.supervised.life.state === 'restarting') this.#failed(row, reasonOf(error));
+        if (row.supervised.lifecycle.state === 'restarting') this.#failed(row, reasonOf(error));
       },
     );
   }
 
   /** It may have been stopped while it was being opened. */
   #reopened({ helper, supervised }: Row): void {
-    if (supervised.life.state !== 'restarting') {
+    if (supervised.lifecycle.state !== 'restarting') {
       helper.close();
       return;
     }

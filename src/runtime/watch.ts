@@ -149,7 +149,7 @@ export class Watch {
   }
 
   #lookAtDisk(): void {
-    const { isStalled } = this.#node.pace;
+    const { isStalled } = this.#node.diskProgress;
     if (isStalled === this.#isDiskStalled) return;
     this.#isDiskStalled = isStalled;
     const line = { component: 'node', event: 'disk.stalled', stalled: isStalled } as const;

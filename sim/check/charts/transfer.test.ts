@@ -48,7 +48,8 @@ describe('a snapshot that comes from a leader', () => {
 test('maps a group to a state of the chart', () => {
   const seen = (phase: Receipt['phase'] | null, isLoading: boolean): TransferState => {
     const files = { receipt: phase === null ? null : receipt(phase) } as never;
-    return transferAt({ files, installing: isLoading ? ({} as never) : null }).state;
+    const install = { incoming: isLoading ? {} : null } as never;
+    return transferAt({ files, install }).state;
   };
   expect(seen(null, false)).toBe('idle');
   expect(seen('arriving', false)).toBe('arriving');

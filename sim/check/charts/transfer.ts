@@ -63,9 +63,10 @@ export interface TransferAt {
   readonly receipt: Receipt | null;
 }
 
-export function transferAt({ files, installing }: Pick<Group, 'files' | 'installing'>): TransferAt {
+export function transferAt({ files, install }: Pick<Group, 'files' | 'install'>): TransferAt {
+  const { incoming } = install;
   const { receipt } = files;
-  if (installing !== null) return { state: 'loading', receipt };
+  if (incoming !== null) return { state: 'loading', receipt };
   return { state: receipt?.phase ?? 'idle', receipt };
 }
 

@@ -6,7 +6,7 @@ const LIMITS = { pipelineMax: 2, unsentBytesMax: 300 };
 
 interface Client {
   readonly isPaused?: boolean;
-  readonly isSlowed?: boolean;
+  readonly isThrottled?: boolean;
   readonly pending?: number;
   readonly stuckSince?: number;
   readonly unsent?: number;
@@ -15,9 +15,9 @@ interface Client {
 
 /** A node that knows one client, or none. */
 function nodeWith(client: Client | null): NodeState {
-  const { isPaused = false, isSlowed = false, stuckSince = 0 } = client ?? {};
+  const { isPaused = false, isThrottled = false, stuckSince = 0 } = client ?? {};
   const { pending = 0, keptBytes = 0 } = client ?? {};
-  const connection = { isPaused, isSlowed, stuckSince, slots: { pending, keptBytes } };
+  const connection = { isPaused, isThrottled, stuckSince, slots: { pending, keptBytes } };
   return {
     phase: 'serving',
     config: { id: 1, limits: LIMITS },
@@ -39,7 +39,7 @@ test('a drained client is resumed and no longer counts as slow', () => {
 });
 
 test('a drained client stays paused while another limit applies', () => {
-  expect(after('drained', { isPaused: true, isSlowed: true })).not.toThrow();
+  expect(after('drained', { isPaused: true, isThrottled: true })).not.toThrow();
   expect(after('drained', { isPaused: true, pending: 2 })).not.toThrow();
   expect(after('drained', { isPaused: true, stuckSince: 5, unsent: 300 })).not.toThrow();
   expect(after('drained', { isPaused: true, keptBytes: 300 })).not.toThrow();

@@ -5,7 +5,7 @@
  *    unless it has too many new unsent bytes or open requests, or its writes are throttled.
  * 2. After a `closed` event the node frees the connection.
  */
-import { unsentLimit } from '../../../src/node/connection-state.ts';
+import { unsentLimit } from '../../../src/node/clients/connections.ts';
 import type { NodeEvent } from '../../../src/node/contract.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
@@ -43,11 +43,11 @@ function checkRead({ connections, config, ports }: NodeState, id: ConnectionId):
   const unsentBytesMax = unsentLimit(connection, config.limits);
   // Replies that wait for earlier ones also count as unsent.
   if (ports.net.unsentBytes(id) + connection.slots.keptBytes >= unsentBytesMax) return;
-  const { isPaused, isSlowed, slots, stuckSince } = connection;
+  const { isPaused, isThrottled, slots, stuckSince } = connection;
   if (stuckSince !== 0) {
     violate('liveness', `node ${config.id} treats a drained client as slow`);
   }
-  if (!isPaused || isSlowed || slots.pending >= pipelineMax) return;
+  if (!isPaused || isThrottled || slots.pending >= pipelineMax) return;
   violate('liveness', `node ${config.id} does not read from a client that is within its limits`);
 }
 

@@ -15,18 +15,26 @@ function setup() {
     progress: [{ member: TARGET, matchIndex: 7 }],
   };
   const raft = { leading, durableIndex: 5, candidate: null as object | null };
-  const groups = [{ raft, tickets }];
+  const groups = [{ raft, unsynced: { tickets } }];
   const config = { id: 1, electionTimeoutMs: ELECTION_TIMEOUT_MS };
-  const room = { level: 'ample', handedAt: 0 };
+  const space = { level: 'ample', transferredAt: 0 };
   const runCheck = (now: number, isStalled: boolean, stopping: object | null = null): void => {
-    const pace = { isStalled, since: now };
-    check.afterTurn({ config, wal, pace, room, now, groups, stopping } as unknown as NodeState);
+    const diskProgress = { isStalled, since: now };
+    check.afterTurn({
+      config,
+      wal,
+      diskProgress,
+      space,
+      now,
+      groups,
+      stopping,
+    } as unknown as NodeState);
   };
   return {
     tickets,
     leading,
     raft,
-    room,
+    space,
     runCheck,
     requestTransfer: () => check.onTransferRequest(config.id as NodeId),
   };
@@ -60,11 +68,11 @@ test('a stopping leader with a stalled disk may choose any target', () => {
 });
 
 test('a leader low on disk space may choose any target, in that turn only', () => {
-  const { leading, raft, room, runCheck } = setup();
+  const { leading, raft, space, runCheck } = setup();
   raft.durableIndex = 7;
   runCheck(100, false);
   leading.transfer = { target: TARGET };
-  Object.assign(room, { level: 'short', handedAt: 800 });
+  Object.assign(space, { level: 'short', transferredAt: 800 });
   runCheck(800, true);
   leading.transfer = { target: TARGET };
   expect(() => runCheck(1_500, true)).toThrow('is not ahead');

@@ -38,18 +38,19 @@ export class LeadershipTransferCheck {
   }
 
   /** Runs after a turn of a serving node. */
-  afterTurn({ config, wal, pace, room, now, groups, stopping }: NodeState): void {
+  afterTurn({ config, wal, diskProgress, space, now, groups, stopping }: NodeState): void {
     if (wal === null) return;
     if (stopping !== null) this.#checkStopping(config.id, stopping, groups);
     const since = this.#pendingSince(wal, groups, now);
-    if (pace.isStalled && now - since < STALLED_TIMEOUTS * config.electionTimeoutMs) {
+    if (diskProgress.isStalled && now - since < STALLED_TIMEOUTS * config.electionTimeoutMs) {
       violate('availability', `node ${config.id} treats a working disk as stalled`);
     }
     // A shutdown or an operator may cause a transfer in the same turn.
     const isRequested = this.#requested.delete(config.id) || stopping !== null;
     // So may low disk space.
-    const isForSpace = room.handedAt === now && room.level !== 'ample';
-    const isForItsDisk = pace.isStalled && pace.since === now && !isRequested && !isForSpace;
+    const isForSpace = space.transferredAt === now && space.level !== 'ample';
+    const isForItsDisk =
+      diskProgress.isStalled && diskProgress.since === now && !isRequested && !isForSpace;
     for (const group of groups) this.#checkTarget(config.id, group, isForItsDisk);
   }
 
@@ -67,7 +68,8 @@ export class LeadershipTransferCheck {
 
   #pendingSince(wal: WalState, groups: readonly Group[], now: number): number {
     let ticket = NOTHING;
-    for (const { tickets } of groups) {
+    for (const { unsynced } of groups) {
+      const { tickets } = unsynced;
       const oldest = tickets[0]?.node ?? NOTHING;
       if (ticket === NOTHING || (oldest !== NOTHING && oldest < ticket)) ticket = oldest;
     }

@@ -7,7 +7,7 @@ describe('the WAL', () => {
     ({
       config: { id: 1 },
       phase: 'serving',
-      groups: [{ id: 2, raft: { snapshotIndex: 7 }, marks }],
+      groups: [{ id: 2, raft: { snapshotIndex: 7 }, unsynced: { marks } }],
       wal: { ledger: { groups: new Map([[2, { releasedIndex }]]) } },
       walEvents: [],
     }) as unknown as NodeState;

@@ -17,7 +17,8 @@ import { violate } from '../online/violate.ts';
 /** Runs periodically, after a turn. */
 export function checkWalReleased({ config, groups, phase, wal, walEvents }: NodeState): void {
   if (phase !== 'serving' || walEvents.length > 0) return;
-  for (const { id, raft, marks } of groups) {
+  for (const { id, raft, unsynced } of groups) {
+    const { marks } = unsynced;
     if (marks.length > 0 || raft.snapshotIndex === 0) continue;
     const releasedIndex = wal!.ledger.groups.get(id)?.releasedIndex ?? 0;
     if (releasedIndex >= raft.snapshotIndex) continue;

@@ -23,11 +23,11 @@ const CONTENT: ReadonlySet<string> = new Set([
   ...['config', 'ports', 'log', 'store', 'wal', 'files'],
   // The WAL's outbox keeps the recovered data and the last flush until it is reused.
   ...['recovered', 'parts'],
-  // A request column, sized by the busiest turn.
-  'error',
+  // Request columns, sized by the busiest turn.
+  ...['error', 'requester'],
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
-const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'owner', 'slot']);
+const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);
 
 interface Collection {
   readonly path: string;

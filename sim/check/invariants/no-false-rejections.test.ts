@@ -13,10 +13,9 @@ function setup() {
       log: newLog(ZERO_INDEX, term(0)),
       leading: {} as object | null,
     },
-    waiting: [] as object[],
-    givenUp: null as object | null,
+    proposals: { waiting: [] as object[], lastTimedOut: null as object | null },
     files: { save: null as object | null, files: [] as object[] },
-    isSnapshotRoomless: false,
+    saving: { isOutOfSpace: false },
   };
   const node = { config: { id: 1 }, counters, groups: [group] } as unknown as NodeState;
   const check = new RejectionCheck();
@@ -33,10 +32,10 @@ test('an idle leader must not report overload', () => {
 
 test('a leader may report overload while an entry is pending, or just was', () => {
   const { counters, group, turn } = setup();
-  group.waiting = [{}];
+  group.proposals.waiting = [{}];
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
-  group.waiting = [];
+  group.proposals.waiting = [];
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
   counters.proposalsFailed.overloaded++;
@@ -45,10 +44,10 @@ test('a leader may report overload while an entry is pending, or just was', () =
 
 test('an abandoned entry counts as work only in its own term', () => {
   const { counters, group, turn } = setup();
-  group.givenUp = { index: 9, term: 3 };
+  group.proposals.lastTimedOut = { index: 9, term: 3 };
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).not.toThrow();
-  group.givenUp = { index: 9, term: 2 };
+  group.proposals.lastTimedOut = { index: 9, term: 2 };
   turn();
   counters.proposalsFailed.overloaded++;
   expect(() => turn()).toThrow('node 1 has nothing to do');
@@ -73,7 +72,7 @@ test('an undamaged frame is never counted as bad', () => {
 test('a saved snapshot clears the out-of-space flag', () => {
   const { group, turn } = setup();
   group.files.save = { meta: { index: 5 } };
-  group.isSnapshotRoomless = true;
+  group.saving.isOutOfSpace = true;
   turn();
   group.files.save = null;
   expect(() => turn()).not.toThrow();

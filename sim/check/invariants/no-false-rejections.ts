@@ -52,11 +52,12 @@ export class RejectionCheck {
   }
 
   #checkDiskSpace(node: number, group: Group): void {
-    const { files, isSnapshotRoomless } = group;
+    const { files } = group;
+    const { isOutOfSpace } = group.saving;
     const before = this.#saves.get(group) ?? null;
     if (files.save === before) return;
     this.#saves.set(group, files.save);
-    if (before === null || !isSnapshotRoomless) return;
+    if (before === null || !isOutOfSpace) return;
     if (!files.files.some(({ index }) => index === before.meta.index)) return;
     violate('availability', `node ${node} saved a snapshot, but reports no space for it`);
   }
@@ -66,7 +67,8 @@ export class RejectionCheck {
  * Whether an entry is uncommitted, awaited, or abandoned but still able to commit. Followers count
  * too, because they may have led earlier in this turn.
  */
-function hasWork({ raft, waiting, givenUp }: Group): boolean {
+function hasWork({ raft, proposals }: Group): boolean {
+  const { waiting, lastTimedOut } = proposals;
   if (waiting.length > 0 || raft.commitIndex < lastIndex(raft.log)) return true;
-  return givenUp?.term === raft.currentTerm && givenUp.index > raft.commitIndex;
+  return lastTimedOut?.term === raft.currentTerm && lastTimedOut.index > raft.commitIndex;
 }

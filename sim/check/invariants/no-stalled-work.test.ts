@@ -13,10 +13,16 @@ function setup() {
     lastTicket: 5,
     durableTicket: 4,
   };
-  const stream = { leader: LEADER, term: 3, gathered: { rows: { count: 0 } } };
+  const stream = { leader: LEADER, term: 3, batched: { rows: { count: 0 } } };
   const waiting: { index: number }[] = [];
   const parked: object[] = [];
-  const group = { raft, held: { count: 1 }, stream, waiting, parked, store: { appliedIndex: 7 } };
+  const group = {
+    raft,
+    unsynced: { held: { count: 1 } },
+    routing: { stream, parked },
+    proposals: { waiting },
+    store: { appliedIndex: 7 },
+  };
   const node = { config: { id: 1 }, groups: [group], records: [], now: 100 };
   const stalledWork = new StalledWorkCheck();
   return {
@@ -37,7 +43,7 @@ test('held messages are sent when the sync completes', () => {
 
 test('requests are forwarded in the same turn', () => {
   const { stream, turn } = setup();
-  stream.gathered.rows.count = 1;
+  stream.batched.rows.count = 1;
   expect(turn).toThrow('keeps requests that are for node 2');
 });
 

@@ -10,7 +10,7 @@
  * 6. Entries that are committed and locally durable are applied.
  */
 import { NOBODY } from '../../../src/base/units.ts';
-import { type ForwardStream, outlastsSilence } from '../../../src/node/forward-stream.ts';
+import { type ForwardStream, outlastsSilence } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
@@ -20,7 +20,7 @@ export class StalledWorkCheck {
   /** Streams whose leader was already gone at the end of a turn. */
   readonly #over = new WeakSet<ForwardStream>();
   /** Queues that were still parked at the end of a turn although the leader was known. */
-  readonly #led = new WeakSet<Group['parked']>();
+  readonly #led = new WeakSet<Group['routing']['parked']>();
 
   afterTurn(node: NodeState): void {
     const { config, groups, records, now } = node;
@@ -28,8 +28,10 @@ export class StalledWorkCheck {
       violate('liveness', `node ${config.id} sleeps with records to write`);
     }
     for (const group of groups) {
-      const { held, raft, stream, store } = group;
-      const late = group.waiting.find(({ index }) => index <= store.appliedIndex);
+      const { raft, store } = group;
+      const { held } = group.unsynced;
+      const { stream } = group.routing;
+      const late = group.proposals.waiting.find(({ index }) => index <= store.appliedIndex);
       if (late !== undefined) {
         violate('liveness', `node ${config.id} applied entry ${late.index} without replying`);
       }
@@ -41,11 +43,12 @@ export class StalledWorkCheck {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       if (stream !== null) this.#checkStream(group, stream, config.forwardWindowBytes);
-      if (group.parked.length > 0) this.#checkParked(group);
+      if (group.routing.parked.length > 0) this.#checkParked(group);
     }
   }
 
-  #checkParked({ parked, raft }: Group): void {
+  #checkParked({ raft, routing }: Group): void {
+    const { parked } = routing;
     if (raft.leader === NOBODY) return;
     if (this.#led.has(parked)) {
       const { id } = raft.config.self;
@@ -56,7 +59,7 @@ export class StalledWorkCheck {
 
   #checkStream({ raft }: Group, stream: ForwardStream, windowBytes: number): void {
     const { id } = raft.config.self;
-    if (stream.gathered.rows.count > 0) {
+    if (stream.batched.rows.count > 0) {
       violate('liveness', `node ${id} keeps requests that are for node ${stream.leader.id}`);
     }
     const { leader } = stream;

@@ -78,11 +78,11 @@ function withWaiting(waiting: Waiting) {
     sequence: at + 1,
     requests: { batch: { bytes: new Uint8Array(bytes) } },
   }));
-  const stream = { outstanding, nextSequence: sent.length + 1, gatheredBytes: 0, waitingBytes };
+  const stream = { outstanding, nextSequence: sent.length + 1, batchedBytes: 0, waitingBytes };
   const commands = parked.map((bytes) => ({ command: new Uint8Array(bytes) }));
   const node = {
     config: { id: 1, limits: {}, parkedMax: 2, forwardsMax: 1, waitingBytesMax: 100 },
-    groups: [{ id: 0, held, parked: commands, parkedBytes, stream }],
+    groups: [{ id: 0, unsynced: { held }, routing: { parked: commands, parkedBytes, stream } }],
     connections: { count: 0, all: () => [] },
   };
   return () => checkClientLimits(node as unknown as NodeState);

@@ -13,11 +13,11 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { largeBytes } from '../../../src/core/protocol/gather.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import type { Connection } from '../../../src/node/connections.ts';
-import { windowOf } from '../../../src/node/forward-stream.ts';
+import type { Connection } from '../../../src/node/clients/connections.ts';
+import { windowOf } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
-import { isSlowing } from '../../../src/node/log-room.ts';
 import type { NodeState } from '../../../src/node/state.ts';
+import { isThrottling } from '../../../src/node/storage/log-limits.ts';
 import { violate } from '../online/violate.ts';
 
 /** The initial size of the read lane's buffer. */
@@ -31,18 +31,21 @@ export function checkQueueBounds(node: NodeState): void {
   const { connections, config, ports, served, storeOut } = node;
   served.check();
   // One window in flight, plus the previous one until the sender acknowledges its replies.
-  if (served.remembered > 2 * config.forwardsMax) {
-    violate('queue-bound', `node ${config.id} remembers answers to ${served.remembered} batches`);
+  if (served.cachedBatches > 2 * config.forwardsMax) {
+    violate(
+      'queue-bound',
+      `node ${config.id} remembers answers to ${served.cachedBatches} batches`,
+    );
   }
   let unsent = 0;
   let counted = 0;
   let partial = 0;
-  const isAnySlowed = isSlowing(node);
-  for (const { id, isSlowed, unsent: lastSeen, protocol } of connections.all()) {
+  const isAnySlowed = isThrottling(node);
+  for (const { id, isThrottled, unsent: lastSeen, protocol } of connections.all()) {
     partial += largeBytes(protocol.tail);
     unsent += ports.net.unsentBytes(id);
     counted += lastSeen;
-    if (!isSlowed || isAnySlowed) continue;
+    if (!isThrottled || isAnySlowed) continue;
     violate('liveness', `node ${config.id} still throttles a client without a reason`);
   }
   if (unsent > config.limits.unsentTotalBytesMax) {
@@ -80,12 +83,12 @@ export function checkClientLimits(node: NodeState): void {
   }
   for (const connection of connections.all()) checkConnection(node, connection);
   for (const group of groups) {
-    const { kept, count } = group.held;
+    const { kept, count } = group.unsynced.held;
     if (kept > 2 * count + 1) {
       violate('queue-bound', `node ${config.id} holds ${kept} messages, but only ${count} wait`);
     }
-    if (group.parked.length > 0 || group.parkedBytes > 0) checkParked(node, group);
-    if (group.stream !== null) checkForwarded(node, group.stream);
+    if (group.routing.parked.length > 0 || group.routing.parkedBytes > 0) checkParked(node, group);
+    if (group.routing.stream !== null) checkForwarded(node, group.routing.stream);
   }
 }
 
@@ -116,7 +119,8 @@ function checkKept(node: number, { kept, keptBytes }: Connection['slots']): void
   violate('queue-bound', `${message}, and counts ${keptBytes}`);
 }
 
-function checkParked({ config }: NodeState, { id, parked, parkedBytes }: Group): void {
+function checkParked({ config }: NodeState, { id, routing }: Group): void {
+  const { parked, parkedBytes } = routing;
   let bytes = 0;
   for (const { command } of parked) bytes += command.length;
   const isOverLimit = parked.length > config.parkedMax || bytes > config.waitingBytesMax;
@@ -125,8 +129,11 @@ function checkParked({ config }: NodeState, { id, parked, parkedBytes }: Group):
   violate('queue-bound', `${message} at node ${config.id}, which counts ${parkedBytes}`);
 }
 
-function checkForwarded({ config }: NodeState, stream: NonNullable<Group['stream']>): void {
-  let bytes = stream.gatheredBytes;
+function checkForwarded(
+  { config }: NodeState,
+  stream: NonNullable<Group['routing']['stream']>,
+): void {
+  let bytes = stream.batchedBytes;
   for (const { requests } of stream.outstanding) bytes += requests.batch.bytes.length;
   // A batch that is too large for one message is sent in two.
   const isOverLimit = windowOf(stream) > config.forwardsMax + 1 || bytes > config.waitingBytesMax;

@@ -3,7 +3,7 @@
  *
  * 1. Every open request is in a queue of its group or was forwarded.
  * 2. A request may wait for a leader, and then for an entry or a forwarded reply. The total wait is
- *    bounded (src/node/patience.ts). Time in which the process was paused does not count.
+ *    bounded (src/node/requests/timeouts.ts). Time in which the process was paused does not count.
  * 3. Each single wait is bounded too. Pauses count here, because the first turn after a pause
  *    checks the timeouts.
  * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever
@@ -11,8 +11,8 @@
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
-import type { Rows } from '../../../src/node/batch.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
+import type { Rows } from '../../../src/node/requests/batch.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -31,27 +31,29 @@ export function checkRequestsTracked({
   }
   if (open === 0) return;
   let held = 0;
-  const isOpen = (owner: number, slot: number): boolean =>
-    owner >= 0 ? connections.isOpen(owner, slot) : served.isOpen(-1 - owner, slot);
   for (const group of groups) {
-    for (const { owner, slot } of group.parked) if (isOpen(owner, slot)) held++;
-    for (const { count, owner, slot } of rowsOf(group)) {
-      for (let row = 0; row < count; row++) if (isOpen(owner[row]!, slot[row]!)) held++;
+    for (const { requester, slot } of group.routing.parked) if (requester.isOpen(slot)) held++;
+    for (const { count, requester, slot } of rowsOf(group)) {
+      for (let row = 0; row < count; row++) if (requester[row]!.isOpen(slot[row]!)) held++;
     }
   }
   if (held === open) return;
   violate('liveness', `of ${open} open requests, node ${config.id} will answer ${held}`);
 }
 
-function rowsOf({ writes, reads, staleReads, waiting, asked, safe, stream }: Group): Rows[] {
+function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
+  const { writes, reads, staleReads } = batch;
+  const { waiting } = proposals;
+  const { requested, safe } = readRounds;
+  const { stream } = routing;
   const rows = [writes.rows, reads.rows, staleReads.rows];
   for (const entry of waiting) {
     rows.push(entry.writes);
     if (entry.reads !== null) rows.push(entry.reads.rows);
   }
-  for (const { reads: confirmed } of [...asked, ...safe]) rows.push(confirmed.rows);
+  for (const { reads: confirmed } of [...requested, ...safe]) rows.push(confirmed.rows);
   if (stream === null) return rows;
-  rows.push(stream.gathered.rows);
+  rows.push(stream.batched.rows);
   for (const { requests } of stream.outstanding) rows.push(requests.rows);
   return rows;
 }
@@ -81,8 +83,14 @@ export function checkAnswered(
 }
 
 /** When the oldest request of each queue started to wait. */
-const oldestOf = ({ parked, waiting, safe, asked, stream }: Group): (number | undefined)[] =>
-  [parked, waiting, safe, asked, stream?.outstanding].map((rows) => rows?.[0]?.since);
+const oldestOf = ({ routing, proposals, readRounds }: Group): (number | undefined)[] =>
+  [
+    routing.parked,
+    proposals.waiting,
+    readRounds.safe,
+    readRounds.requested,
+    routing.stream?.outstanding,
+  ].map((rows) => rows?.[0]?.since);
 
 /** Runs periodically, after a turn. */
 export function checkRequestTimeouts({ config, groups, now, phase }: NodeState): void {
@@ -98,7 +106,8 @@ export function checkRequestTimeouts({ config, groups, now, phase }: NodeState):
 export type FindNode = (id: NodeId) => NodeState | null;
 
 export function checkForwards({ config, groups, self }: NodeState, find: FindNode): void {
-  for (const { id, stream } of groups) {
+  for (const { id, routing } of groups) {
+    const { stream } = routing;
     const oldest = stream?.outstanding[0];
     if (stream === null || oldest === undefined || self === null) continue;
     const leader = find(stream.leader.id);

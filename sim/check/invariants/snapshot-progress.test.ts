@@ -96,7 +96,7 @@ describe('agreement within a node', () => {
     id: 0,
     raft: { isQuarantined: false },
     rebuild: null,
-    installing: null,
+    install: { incoming: null },
     files: { own: IDLE, incoming: IDLE, load: null },
   };
 
@@ -116,8 +116,8 @@ describe('agreement within a node', () => {
   });
 
   test('a snapshot that is to be installed is being loaded', () => {
-    runCheck({ installing: {}, files: { ...SOUND.files, load: {} } });
-    expect(() => runCheck({ installing: {} })).toThrow('is not being loaded');
+    runCheck({ install: { incoming: {} }, files: { ...SOUND.files, load: {} } });
+    expect(() => runCheck({ install: { incoming: {} } })).toThrow('is not being loaded');
   });
 
   test('the file of an abandoned snapshot is removed at once', () => {

@@ -97,7 +97,8 @@ function checkEnded(node: number, { files, raft }: Group, before: Landing): void
 
 /** Runs after a turn of a serving node. */
 export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
-  for (const { id, raft, rebuild, installing, files } of groups) {
+  for (const { id, raft, rebuild, files, install } of groups) {
+    const { incoming } = install;
     const who = `group ${id} of node ${config.id}`;
     if (raft.isQuarantined !== (rebuild !== null)) {
       const what =
@@ -108,7 +109,7 @@ export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
       if (landing !== null || isBusy || !isLittered) continue;
       violate('memory-bound', `${who} keeps the file of an abandoned snapshot`);
     }
-    if (installing !== null && files.load === null) {
+    if (incoming !== null && files.load === null) {
       violate('liveness', `${who} waits for a snapshot that is not being loaded`);
     }
   }

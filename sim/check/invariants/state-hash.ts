@@ -88,9 +88,10 @@ export function isNewChain({ store: { lastChecked } }: Replica, store: Group['st
   return true;
 }
 
-export function checkState({ group }: Replica, { store, installing, rebuild }: Group): void {
+export function checkState({ group }: Replica, { store, rebuild, install }: Group): void {
+  const { incoming } = install;
   checkChain(group, store);
-  if (installing === null && rebuild === null) checkContent(group, store);
+  if (incoming === null && rebuild === null) checkContent(group, store);
 }
 
 function checkChain(group: GroupRecord, store: Group['store']): void {

@@ -11,14 +11,14 @@
 import { millis } from '../../../src/base/units.ts';
 import type { DiskCode, DiskOperation } from '../../../src/core/disk.ts';
 import type { NodeEvent } from '../../../src/node/contract.ts';
-import type { Node } from '../../../src/node/node.ts';
 import {
   helperFailed,
   helperOpened,
   NO_RESTART,
   newSupervised,
   type Supervised,
-} from '../../../src/node/supervision.ts';
+} from '../../../src/node/lifecycle/supervision.ts';
+import type { Node } from '../../../src/node/node.ts';
 import type { DiskPhase, SimulatedDisk } from '../../world/disk.ts';
 import type { SimulatedProcess } from '../../world/process.ts';
 import { violate } from '../online/violate.ts';
@@ -46,7 +46,7 @@ export class SyncSafetyCheck {
       if (isLost) violate('durable-quorum', 'a node continues after a failed sync');
       return;
     }
-    if (failure.code !== 'DISK_FAILED' || this.#helper.life.state === 'down') return;
+    if (failure.code !== 'DISK_FAILED' || this.#helper.lifecycle.state === 'down') return;
     const state = helperFailed(this.#helper, millis(0), 0);
     if (state !== 'down') violate('durable-quorum', 'the policy restarts a failed disk');
   }
@@ -55,7 +55,7 @@ export class SyncSafetyCheck {
     this.#resetOnRestart();
     if (phase === 'submitted' && operation.kind === 'rename') this.#checkRename(operation.source);
     if (phase === 'completed') this.#undelivered.push(code !== 'OK' && isLost(operation, code));
-    if (phase !== 'submitted' || this.#helper.life.state !== 'down') return;
+    if (phase !== 'submitted' || this.#helper.lifecycle.state !== 'down') return;
     if (operation.kind === 'write' || isSync(operation)) {
       violate('durable-quorum', `a ${operation.kind} for a disk that is down`);
     }

@@ -99,7 +99,7 @@ export class OnlineCheck {
 
   #checkTransfer(group: Group): void {
     const before = this.#transfers.get(group.raft);
-    const isIdle = group.installing === null && group.files.receipt === null;
+    const isIdle = group.install.incoming === null && group.files.receipt === null;
     if (isIdle && before !== undefined && before.state === 'idle') return;
     const now = transferAt(group);
     if (before !== undefined) checkTransferStep(before, now);

@@ -12,7 +12,7 @@ import {
   type Role,
 } from '../../../src/core/raft/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
-import type { ForwardStream } from '../../../src/node/forward-stream.ts';
+import type { ForwardStream } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { ProbeLedger } from './ledger.ts';
 
@@ -60,7 +60,9 @@ export interface ProbeContext {
   readonly settled: (group: Group) => void;
 }
 
-export function newGroupSeen({ raft, stream, sliceFactor, saveAt, rebuild }: Group): GroupSeen {
+export function newGroupSeen({ raft, rebuild, routing, saving }: Group): GroupSeen {
+  const { stream } = routing;
+  const { sliceFactor, retryAt } = saving;
   const seen: GroupSeen = {
     raft,
     role: raft.role,
@@ -81,7 +83,7 @@ export function newGroupSeen({ raft, stream, sliceFactor, saveAt, rebuild }: Gro
     stream,
     installedIndex: 0,
     sliceFactor,
-    saveAt,
+    saveAt: retryAt,
     isRebuilding: rebuild !== null,
     settings: null,
     inheritedDeadline: Number.POSITIVE_INFINITY,
@@ -197,9 +199,10 @@ function observeConfiguration(group: Group, seen: GroupSeen, context: ProbeConte
 
 function observeState(group: Group, seen: GroupSeen, context: ProbeContext): void {
   const { probes } = context;
-  const { raft, rebuild, stream } = group;
+  const { raft, rebuild } = group;
+  const { stream } = group.routing;
   seen.isQuarantined = raft.isQuarantined;
-  if (group.parked.length > 0) probes.sometimes('request-parked', true);
+  if (group.routing.parked.length > 0) probes.sometimes('request-parked', true);
   const { settings } = group.store;
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
@@ -210,18 +213,18 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
     probes.sometimes('state-rebuilt', !isRebuilding);
     seen.isRebuilding = isRebuilding;
   }
-  if (group.installedIndex !== seen.installedIndex) {
+  if (group.install.lastIndex !== seen.installedIndex) {
     probes.sometimes('snapshot-installed', true);
-    seen.installedIndex = group.installedIndex;
+    seen.installedIndex = group.install.lastIndex;
     context.restored(group);
   }
-  if (group.sliceFactor !== seen.sliceFactor) {
-    probes.sometimes('snapshot-abandoned', group.sliceFactor > seen.sliceFactor);
-    seen.sliceFactor = group.sliceFactor;
+  if (group.saving.sliceFactor !== seen.sliceFactor) {
+    probes.sometimes('snapshot-abandoned', group.saving.sliceFactor > seen.sliceFactor);
+    seen.sliceFactor = group.saving.sliceFactor;
   }
-  if (group.saveAt !== seen.saveAt) {
+  if (group.saving.retryAt !== seen.saveAt) {
     probes.sometimes('snapshot-save-failed', true);
-    seen.saveAt = group.saveAt;
+    seen.saveAt = group.saving.retryAt;
   }
   if (raft.isClockSkewed !== seen.isSkewed) {
     seen.isSkewed = raft.isClockSkewed;

@@ -33,7 +33,7 @@ export const newNodeSeen = (state: NodeState): NodeSeen => ({
 });
 
 export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
-  const { phase, connections, swim, slowSince, room, storeOut, groups } = state;
+  const { phase, connections, swim, throttledSince, space, storeOut, groups } = state;
   if (phase !== seen.phase) changedPhase(state, seen, probes);
   if (connections.slowReadersClosed !== seen.slowReaders) {
     seen.slowReaders = connections.slowReadersClosed;
@@ -49,11 +49,11 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('swim-refutation', swim.counters.refutations > seen.refutations);
     seen.refutations = swim.counters.refutations;
   }
-  if ((slowSince !== null) !== seen.isSlowing) {
+  if ((throttledSince !== null) !== seen.isSlowing) {
     seen.isSlowing = !seen.isSlowing;
     probes.sometimes('log-full', seen.isSlowing);
   }
-  probes.sometimes('follower-short-of-room', room.shortUntil.size > 0);
+  probes.sometimes('follower-short-of-room', space.shortUntil.size > 0);
   for (const { store } of groups) {
     const { movedFrom } = store.slab;
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
@@ -66,8 +66,8 @@ function changedPhase(state: NodeState, seen: NodeSeen, probes: ProbeLedger): vo
   const { phase, recovery, groups } = state;
   const before = seen.phase;
   seen.phase = phase;
-  probes.sometimes('damage-found', phase === 'mending');
-  if (before === 'mending') {
+  probes.sometimes('damage-found', phase === 'repairing');
+  if (before === 'repairing') {
     probes.sometimes('damage-repaired', phase === 'loading' || phase === 'serving');
     probes.sometimes('damage-given-up', phase === 'identifying' || phase === 'recovering');
   }
@@ -97,7 +97,7 @@ export function unsyncedOf({ groups }: NodeState, probes: ProbeLedger): Unsynced
     const isChanging = isLeading && isJoint(currentConfiguration(raft));
     probes.sometimes('joint-leader-crashed', isChanging);
     const vote = unsyncedVote(raft);
-    const isWaiting = group.held.count > 0 && lastIndex(raft.log) > raft.durableIndex;
+    const isWaiting = group.unsynced.held.count > 0 && lastIndex(raft.log) > raft.durableIndex;
     if (vote === null && !isWaiting) continue;
     const index = isWaiting ? lastIndex(raft.log) : 0;
     unsynced.push({

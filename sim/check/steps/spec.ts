@@ -13,7 +13,7 @@ import type { RaftEvent } from '../../../src/core/raft/event.ts';
 import type { Message } from '../../../src/core/raft/message.ts';
 import type { RaftOut } from '../../../src/core/raft/out.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
-import type { StepObserver } from '../../../src/node/step-observer.ts';
+import type { StepObserver } from '../../../src/node/contract.ts';
 import { violate } from '../online/violate.ts';
 import { checkAppended, type Fit, fitOf } from './appends.ts';
 import { CodecCheck } from './codec-round-trip.ts';

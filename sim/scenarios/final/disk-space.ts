@@ -81,11 +81,11 @@ function spreadLeaders(scenario: Scenario, targets: readonly NodeId[]): void {
 function checkReported(scenario: Scenario, node: NodeId): void {
   const { cluster } = scenario;
   const state = cluster.node(node)?.state;
-  if (!state?.self || state.now - state.room.ampleAt < REPORT_MS) return;
+  if (!state?.self || state.now - state.space.ampleAt < REPORT_MS) return;
   for (const { raft } of state.groups) {
     const leader = raft.leaderMember === null ? null : cluster.node(raft.leaderMember.id);
     if (leader === null || leader.state === state) continue;
     const message = `leader ${leader.state.config.id} does not know that node ${node} is low on space`;
-    scenario.check(leader.state.room.shortUntil.has(`${node}/${state.self.store}`), message);
+    scenario.check(leader.state.space.shortUntil.has(`${node}/${state.self.store}`), message);
   }
 }

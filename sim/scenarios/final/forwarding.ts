@@ -30,7 +30,7 @@ export function lostForwardedRequests(scenario: Scenario, parent: Stream): void 
   if (!losesReplies) net.cut(node, leader, true);
   const awaitFirst = sendBurst(scenario, stream, node, 'lost');
   scenario.wait(
-    () => groups.some((group) => (group.stream?.outstanding.length ?? 0) > 0),
+    () => groups.some((group) => (group.routing.stream?.outstanding.length ?? 0) > 0),
     FORWARDED,
   );
   if (losesReplies) {
@@ -72,7 +72,7 @@ function progress(scenario: Scenario): { committed: number; timedOut: number }[]
     const replicas = scenario.replicas().filter((group) => group.id === id);
     return {
       committed: Math.max(0, ...replicas.map((group) => group.raft.commitIndex)),
-      timedOut: Math.max(0, ...replicas.map((group) => group.givenUp?.index ?? 0)),
+      timedOut: Math.max(0, ...replicas.map((group) => group.proposals.lastTimedOut?.index ?? 0)),
     };
   });
 }

@@ -35,7 +35,7 @@ export function lostLog(scenario: Scenario, stream: Stream): void {
   if (isLost && !losesAll) {
     scenario.isolate(node);
     scenario.start(node);
-    scenario.wait(() => cluster.node(node)?.state.phase === 'mending', DETECTED);
+    scenario.wait(() => cluster.node(node)?.state.phase === 'repairing', DETECTED);
     scenario.powerOff(node);
     scenario.heal();
   }

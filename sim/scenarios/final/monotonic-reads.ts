@@ -24,13 +24,16 @@ export function monotonicReads(scenario: Scenario): void {
   for (const node of scenario.world.nodes) scenario.stallDisk(node, STALL_MS);
   const group = scenario.replica(leader, id);
   writer.send(REQUEST.PUT, KEY, 'new', PLAIN);
-  scenario.wait(() => group === null || group.waiting.length > 0, SOON);
+  scenario.wait(() => group === null || group.proposals.waiting.length > 0, SOON);
   // Requests that arrive during a pause share one turn.
   scenario.pause(leader);
   for (const client of [writer, reader]) client.send(REQUEST.GET, KEY, '', PLAIN);
   scenario.pass(ARRIVAL_MS);
   scenario.resume(leader);
-  scenario.wait(() => group === null || group.asked.length + group.safe.length > 0, SOON);
+  scenario.wait(
+    () => group === null || group.readRounds.requested.length + group.readRounds.safe.length > 0,
+    SOON,
+  );
   reader.send(REQUEST.GET, KEY, '', PLAIN);
   scenario.wait(() => reader.replies.length === 2, SOON);
   for (const client of [writer, reader]) client.connection.close(true);

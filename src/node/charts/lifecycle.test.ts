@@ -70,7 +70,7 @@ describe('the lifecycle', () => {
   });
 
   test('stays in the serving phase until the last connection closes', () => {
-    const { states } = follow(['identified', 'recovered', 'loaded', 'stop', 'handed-over']);
+    const { states } = follow(['identified', 'recovered', 'loaded', 'stop', 'transferred']);
     expect(states.map(phaseOf).slice(2)).toEqual(['serving', 'serving', 'serving']);
   });
 

@@ -18,31 +18,31 @@ import { ChartActor } from './actor.ts';
 export type LifecycleState =
   | Exclude<Phase, 'serving'>
   | 'serving.open'
-  | 'serving.handing-over'
+  | 'serving.transferring'
   | 'serving.closing';
 
 export type LifecycleEvent =
   | 'identified'
   | 'recovered'
   | 'damaged'
-  | 'mended'
-  | 'given-up'
+  | 'repaired'
+  | 'discarded'
   | 'loaded'
   | 'stop'
-  | 'handed-over'
+  | 'transferred'
   | 'closed'
   | 'overdue'
   | 'fail';
 
 export type Lifecycle = ChartActor<LifecycleState, LifecycleEvent>;
 
-const fails = { target: '#life.failed', description: 'the disk or its data is unusable' };
+const fails = { target: '#lifecycle.failed', description: 'the disk or its data is unusable' };
 const withdraws = { target: 'withdrawing', description: 'a stop is requested' };
 
 export const lifecycleChart = setup({
   types: { events: {} as { type: LifecycleEvent } },
 }).createMachine({
-  id: 'life',
+  id: 'lifecycle',
   initial: 'identifying',
   states: {
     identifying: {
@@ -57,16 +57,16 @@ export const lifecycleChart = setup({
       description: 'reads the log',
       on: {
         recovered: { target: 'loading', description: 'the log is intact, apart from a torn tail' },
-        damaged: { target: 'mending', description: 'synced data cannot be read back' },
+        damaged: { target: 'repairing', description: 'synced data cannot be read back' },
         stop: withdraws,
         fail: fails,
       },
     },
-    mending: {
+    repairing: {
       description: 'fetches lost entries from peers',
       on: {
-        mended: { target: 'loading', description: 'the log is repaired' },
-        'given-up': {
+        repaired: { target: 'loading', description: 'the log is repaired' },
+        discarded: {
           target: 'identifying',
           description: 'every leader approves: an empty store replaces this one',
         },
@@ -89,21 +89,24 @@ export const lifecycleChart = setup({
       states: {
         open: {
           on: {
-            stop: { target: 'handing-over', description: 'a stop is requested' },
+            stop: { target: 'transferring', description: 'a stop is requested' },
           },
         },
-        'handing-over': {
+        transferring: {
           description: 'transfers leadership to other voters',
           on: {
-            'handed-over': { target: 'closing', description: 'the node leads no group' },
+            transferred: { target: 'closing', description: 'the node leads no group' },
             overdue: { target: 'closing', description: 'no voter takes over in time' },
           },
         },
         closing: {
           description: 'answers open requests and closes connections',
           on: {
-            closed: { target: '#life.stopped', description: 'the last connection has closed' },
-            overdue: { target: '#life.stopped', description: 'a connection stays open too long' },
+            closed: { target: '#lifecycle.stopped', description: 'the last connection has closed' },
+            overdue: {
+              target: '#lifecycle.stopped',
+              description: 'a connection stays open too long',
+            },
           },
         },
       },
@@ -129,7 +132,7 @@ export function newLifecycle(): Lifecycle {
 export function phaseOf(state: LifecycleState): Phase {
   switch (state) {
     case 'serving.open':
-    case 'serving.handing-over':
+    case 'serving.transferring':
     case 'serving.closing':
       return 'serving';
     default:

@@ -11,8 +11,8 @@ import {
 import {
   type HelperEvent,
   type HelperState,
-  isHelperOver,
-  newHelperLife,
+  hasHelperEnded,
+  newHelperLifecycle,
   supervisionChart,
 } from './supervision.ts';
 
@@ -22,9 +22,9 @@ const WALKS = simpleWalks<HelperEvent>(supervisionChart);
 const SHORTEST = shortestWalks<HelperEvent>(supervisionChart);
 
 function follow(events: readonly HelperEvent[]) {
-  const life = newHelperLife();
-  const states = events.map((event) => life.send(event));
-  return { life, states };
+  const lifecycle = newHelperLifecycle();
+  const states = events.map((event) => lifecycle.send(event));
+  return { lifecycle, states };
 }
 
 describe("a helper's lifecycle", () => {
@@ -42,7 +42,7 @@ describe("a helper's lifecycle", () => {
 
   test('can stop in every state, and go down after any attempt', () => {
     for (const state of STATES) {
-      expect(isDrawn(supervisionChart, state, 'stop')).toBe(!isHelperOver(state));
+      expect(isDrawn(supervisionChart, state, 'stop')).toBe(!hasHelperEnded(state));
     }
     const givenUp = arrowsOf(supervisionChart).filter(({ target }) => target === 'down');
     expect(givenUp.map(({ source }) => source)).toEqual(['starting', 'running', 'restarting']);
@@ -53,18 +53,18 @@ describe("a helper's lifecycle", () => {
     expect(ways).not.toContain('running restarting');
     expect(ways).not.toContain('backing-off running');
     const again = follow(['opened', 'failed', 'due', 'failed', 'due', 'opened', 'failed']);
-    expect(again.life.state).toBe('backing-off');
+    expect(again.lifecycle.state).toBe('backing-off');
   });
 
   test('throws on every event that has no transition', () => {
     let refused = 0;
     for (const { events } of SHORTEST) {
       for (const event of EVENTS) {
-        const { life } = follow(events);
-        const { state } = life;
+        const { lifecycle } = follow(events);
+        const { state } = lifecycle;
         if (isDrawn(supervisionChart, state, event)) continue;
-        expect(() => life.send(event)).toThrow(/illegal in state|has ended/);
-        expect(life.state).toBe(state);
+        expect(() => lifecycle.send(event)).toThrow(/illegal in state|has ended/);
+        expect(lifecycle.state).toBe(state);
         refused++;
       }
     }
@@ -72,6 +72,6 @@ describe("a helper's lifecycle", () => {
   });
 
   test('has ended only in its two final states', () => {
-    expect(STATES.filter(isHelperOver)).toEqual(['down', 'stopped']);
+    expect(STATES.filter(hasHelperEnded)).toEqual(['down', 'stopped']);
   });
 });

@@ -5,8 +5,9 @@
  *   starting → running → backing-off → restarting → running …
  *
  * 1. Nothing is retried at boot. The error goes to the caller that started the node.
- * 2. A failed helper is reopened on the same address. The restart policy (../supervision.ts)
- *    decides when and how often. The chart has no clock and no counter.
+ * 2. A failed helper is reopened on the same address. The restart policy
+ *    (../lifecycle/supervision.ts) decides when and how often. The chart has no clock and no
+ *    counter.
  * 3. The disk's policy allows no restart, because its content is unknown after a failed sync.
  * 4. Down and stopped are final. The node's driver decides what happens to the node.
  */
@@ -23,7 +24,7 @@ export type HelperState =
 
 export type HelperEvent = 'opened' | 'failed' | 'due' | 'give-up' | 'stop';
 
-export type HelperLife = ChartActor<HelperState, HelperEvent>;
+export type HelperLifecycle = ChartActor<HelperState, HelperEvent>;
 
 const stops = { target: 'stopped', description: 'the node no longer needs it' };
 
@@ -70,9 +71,9 @@ export const supervisionChart = setup({
   } satisfies Record<HelperState, { readonly type?: 'final'; readonly [key: string]: unknown }>,
 });
 
-export function newHelperLife(): HelperLife {
+export function newHelperLifecycle(): HelperLifecycle {
   return new ChartActor<HelperState, HelperEvent>(supervisionChart);
 }
 
-export const isHelperOver = (state: HelperState): boolean =>
+export const hasHelperEnded = (state: HelperState): boolean =>
   state === 'down' || state === 'stopped';

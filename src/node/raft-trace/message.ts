@@ -48,10 +48,10 @@ interface Envelope {
 export function newMessage(
   type: TraceType,
   { from, to, term }: Envelope,
-  said: Partial<TraceMessage>,
+  fields: Partial<TraceMessage>,
 ): TraceMessage {
   const rest = { logTerm: 0, index: 0, entries: 0, commit: 0, reject: false };
-  return { type, term, from: `${from.id}`, to: `${to.id}`, ...rest, ...said };
+  return { type, term, from: `${from.id}`, to: `${to.id}`, ...rest, ...fields };
 }
 
 function tracedAppend(append: Append): TracedMessage {
@@ -67,11 +67,11 @@ function tracedAppend(append: Append): TracedMessage {
 
 function tracedAppendReply(reply: AppendReply): TracedMessage {
   const { accepted, matchIndex, rejectedIndex, hintTerm: logTerm } = reply;
-  const said = accepted ? { index: matchIndex } : { index: rejectedIndex, logTerm, reject: true };
+  const fields = accepted ? { index: matchIndex } : { index: rejectedIndex, logTerm, reject: true };
   return {
     sent: 'SendAppendEntriesResponse',
     received: 'ReceiveAppendEntriesResponse',
-    detail: { msg: newMessage('MsgAppResp', reply, said) },
+    detail: { msg: newMessage('MsgAppResp', reply, fields) },
   };
 }
 

@@ -47,13 +47,13 @@ describe('a line', () => {
     ['that is not JSON', '{"tag":\n', 'line 1: no JSON'],
     ['with another tag', good.replace('"trace"', '"other"'), 'line 1: tag is not'],
     ['without a time', good.replace('"ts":0,', ''), 'line 1: ts is not'],
-    [
-      'with a fractional time',
-      good.replace('"ts":0', '"ts":0.5'),
-      'line 1: ts is not',
-    ],
+    ['with a fractional time', good.replace('"ts":0', '"ts":0.5'), 'line 1: ts is not'],
     ['with an unknown name', good.replace('InitState', 'Advance'), 'line 1: event is not'],
-    ['with an unknown role', good.replace('StateFollower', 'StatePreCandidate'), 'line 1: event is'],
+    [
+      'with an unknown role',
+      good.replace('StateFollower', 'StatePreCandidate'),
+      'line 1: event is',
+    ],
     ['with a number for an id', good.replace('"nid":"1"', '"nid":1'), 'line 1: event is not'],
     ['with a negative index', good.replace('"log":3', '"log":-1'), 'line 1: event is not'],
     ['with one list of voters', good.replace(',[]]', ']'), 'line 1: event is not'],
@@ -68,7 +68,11 @@ describe('an event', () => {
   const candidate = { role: 'StateCandidate' } as const;
 
   test.each([
-    ['with an unexpected message', asLeader('Commit', { msg: VOTE }), 'unexpected or missing message'],
+    [
+      'with an unexpected message',
+      asLeader('Commit', { msg: VOTE }),
+      'unexpected or missing message',
+    ],
     ['without its message', event('SendRequestVoteRequest'), 'unexpected or missing message'],
     [
       'with the wrong message type',
@@ -81,7 +85,11 @@ describe('an event', () => {
     ['with the wrong role', event('BecomeLeader', candidate), 'BecomeLeader of a'],
     ['that calls entries a heartbeat', beat(1), 'no heartbeat'],
     ['with a lower term', event('Ready', { state: { ...STATE, term: 0 } }), 'the term fell'],
-    ['with a changed vote', event('Ready', { state: { ...STATE, vote: '2' } }), 'a vote was changed'],
+    [
+      'with a changed vote',
+      event('Ready', { state: { ...STATE, vote: '2' } }),
+      'a vote was changed',
+    ],
   ])('%s', (_, one, problem) => {
     expect(traceProblems(text(BEGUN, one))[0]).toContain(problem);
   });

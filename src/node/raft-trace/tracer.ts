@@ -44,13 +44,13 @@ export class RaftTracer implements StepObserver {
     this.#ownAppends = [];
     this.#ownVote = 0;
     this.#snapshots.clear();
-    this.#tell('InitState');
+    this.#emit('InitState');
   }
 
   stepped(raft: RaftState, event: RaftEvent, out: RaftOut): void {
     if (raft.config.group !== 0 || this.#view === null) return;
     this.#received(raft, event);
-    if (event.kind === 'synced') this.#diskAnswered(raft);
+    if (event.kind === 'synced') this.#synced(raft);
     this.#committed(raft, decidedBefore(raft, this.#view));
     for (const record of out.records) this.#recorded(record, raft);
     this.#settled(raft);
@@ -58,10 +58,10 @@ export class RaftTracer implements StepObserver {
     for (const message of out.sendNow) this.#sent(message);
     for (const { message } of out.sendAfter) this.#sent(message);
     for (const member of out.snapshotsWanted) this.#snapshotSent(raft, member);
-    if (out.sendNow.length > 0 || event.kind === 'synced') this.#tell('Ready');
+    if (out.sendNow.length > 0 || event.kind === 'synced') this.#emit('Ready');
   }
 
-  #tell(name: TraceName, detail: TraceDetail = {}): void {
+  #emit(name: TraceName, detail: TraceDetail = {}): void {
     this.#sink({ ...eventOf(name, this.#view!), ...detail });
   }
 
@@ -70,28 +70,29 @@ export class RaftTracer implements StepObserver {
     if (event.kind === 'snapshot-installed') {
       const envelope = { from: event.from, to: raft.config.self, term: raft.currentTerm };
       const msg = newMessage('MsgSnap', envelope, { entries: event.meta.index });
-      this.#tell('ReceiveSnapshot', { msg });
+      this.#emit('ReceiveSnapshot', { msg });
     }
     if (event.kind !== 'message' || !sameMember(event.message.to, raft.config.self)) return;
     const { message } = event;
     const traced = tracedMessage(message);
     if (traced === null) return;
-    this.#tell(traced.received, traced.detail);
-    const isLed = message.type === 'append' && message.term === view.term;
-    if (isLed && view.role === 'StateCandidate') this.#become('BecomeFollower', 'StateFollower');
+    this.#emit(traced.received, traced.detail);
+    const isFromLeader = message.type === 'append' && message.term === view.term;
+    if (isFromLeader && view.role === 'StateCandidate')
+      this.#become('BecomeFollower', 'StateFollower');
   }
 
   /** A sync delivers the messages that the node sent to itself. */
-  #diskAnswered(raft: RaftState): void {
+  #synced(raft: RaftState): void {
     const view = this.#view!;
     const hasVote = raft.hardStateTicket <= raft.durableTicket;
     if (this.#ownVote === view.term && view.role === 'StateCandidate' && hasVote) {
       this.#ownVote = 0;
-      this.#tell('ReceiveRequestVoteResponse', { msg: this.#toSelf(raft, 'MsgVoteResp', 0) });
+      this.#emit('ReceiveRequestVoteResponse', { msg: this.#toSelf(raft, 'MsgVoteResp', 0) });
     }
     while (this.#ownAppends.length > 0 && this.#ownAppends[0]! <= raft.durableIndex) {
       const index = this.#ownAppends.shift()!;
-      this.#tell('ReceiveAppendEntriesResponse', { msg: this.#toSelf(raft, 'MsgAppResp', index) });
+      this.#emit('ReceiveAppendEntriesResponse', { msg: this.#toSelf(raft, 'MsgAppResp', index) });
     }
   }
 
@@ -114,17 +115,17 @@ export class RaftTracer implements StepObserver {
 
   #hardState(term: number, votedFor: Member | null, raft: RaftState): void {
     const view = this.#view!;
-    const isNews = term > view.term;
+    const isNewTerm = term > view.term;
     view.term = term;
     view.vote = voteOf(votedFor);
-    if (!isNews) return;
+    if (!isNewTerm) return;
     if (votedFor === null || !sameMember(votedFor, raft.config.self)) {
       this.#become('BecomeFollower', 'StateFollower');
       return;
     }
     this.#become('BecomeCandidate', 'StateCandidate');
     this.#ownVote = term;
-    this.#tell('SendRequestVoteResponse', { msg: this.#toSelf(raft, 'MsgVoteResp', 0) });
+    this.#emit('SendRequestVoteResponse', { msg: this.#toSelf(raft, 'MsgVoteResp', 0) });
   }
 
   #appended(entry: Uint8Array, raft: RaftState): void {
@@ -137,14 +138,14 @@ export class RaftTracer implements StepObserver {
     const configuration = configurationOf(entry);
     if (configuration !== null) view.configuration = configuration;
     // The bootstrapping node writes entry 1 before there is a leader. Others receive it normally.
-    const isFounding = view.log === 1 && raft.role === 'candidate';
-    if (view.role !== 'StateLeader' && !isFounding) return;
-    if (configuration === null) this.#tell('Replicate');
-    else this.#tell('ChangeConf', { prop: { cc: changeBetween(before, configuration) } });
-    if (isFounding) return;
+    const isBootstrap = view.log === 1 && raft.role === 'candidate';
+    if (view.role !== 'StateLeader' && !isBootstrap) return;
+    if (configuration === null) this.#emit('Replicate');
+    else this.#emit('ChangeConf', { prop: { cc: changeBetween(before, configuration) } });
+    if (isBootstrap) return;
     this.#ownAppends.push(view.log);
     const msg = this.#toSelf(raft, 'MsgAppResp', view.log);
-    this.#tell('SendAppendEntriesResponse', { msg });
+    this.#emit('SendAppendEntriesResponse', { msg });
   }
 
   /** Traces changes without a record: stepping down within a term, a log reset by a snapshot. */
@@ -161,7 +162,7 @@ export class RaftTracer implements StepObserver {
       this.#ownAppends = [];
       this.#snapshots.clear();
     }
-    this.#tell(name);
+    this.#emit(name);
   }
 
   /** Only a leader's commit is an event; a follower's comes with the append that brought it. */
@@ -170,17 +171,17 @@ export class RaftTracer implements StepObserver {
     const before = view.commit;
     if (commit <= before) return;
     view.commit = commit;
-    if (view.role === 'StateLeader') this.#tell('Commit');
+    if (view.role === 'StateLeader') this.#emit('Commit');
     for (const { index, configuration } of raft.configurations) {
       if (index <= before || index > view.commit) continue;
       const newconf = configuration.voters.map(({ id }) => `${id}`);
-      this.#tell('ApplyConfChange', { prop: { cc: { changes: [], newconf } } });
+      this.#emit('ApplyConfChange', { prop: { cc: { changes: [], newconf } } });
     }
   }
 
   #sent(message: Message): void {
     const traced = tracedMessage(message);
-    if (traced !== null) this.#tell(traced.sent, traced.detail);
+    if (traced !== null) this.#emit(traced.sent, traced.detail);
   }
 
   /** Raft requests the snapshot again with each heartbeat. The trace shows one send. */
@@ -190,7 +191,7 @@ export class RaftTracer implements StepObserver {
     if (this.#snapshots.get(target) === entries) return;
     this.#snapshots.set(target, entries);
     const msg = newMessage('MsgSnap', { from: config.self, to: member, term }, { entries });
-    this.#tell('SendSnapshot', { msg });
+    this.#emit('SendSnapshot', { msg });
   }
 
   #toSelf({ config }: RaftState, type: 'MsgVoteResp' | 'MsgAppResp', index: number) {

@@ -11,7 +11,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
-import { NO_RESTART, RESTARTS } from '../../node/supervision.ts';
+import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
 import type { DaemonNet, DaemonNetOptions } from '../daemon-net.ts';
 import type { Helper, HelperName } from '../helper.ts';

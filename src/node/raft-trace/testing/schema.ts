@@ -13,12 +13,12 @@ interface Line {
 /** Returns at most one problem per line. Line numbers start at 1. */
 export function traceProblems(text: string): string[] {
   if (!text.endsWith('\n')) return ['the last line is not ended'];
-  const judge = new TraceJudge();
+  const checker = new TraceChecker();
   return text
     .slice(0, -1)
     .split('\n')
     .flatMap((line, at) => {
-      const problem = shapeProblem(line) ?? judge.problem(JSON.parse(line) as Line);
+      const problem = shapeProblem(line) ?? checker.problem(JSON.parse(line) as Line);
       return problem === null ? [] : [`line ${at + 1}: ${problem}`];
     });
 }
@@ -69,10 +69,10 @@ const DETAILS: Shape = {
 };
 const LINE: Shape = { tag: isOneOf(['trace']), ts: isIndex, event: (value) => isEvent(value) };
 
-const fits = (value: unknown, shape: Shape): boolean => misfit(value, shape) === null;
+const fits = (value: unknown, shape: Shape): boolean => invalidKey(value, shape) === null;
 
 /** The first key that is missing, wrong or unknown; null: none. */
-function misfit(value: unknown, shape: Shape): string | null {
+function invalidKey(value: unknown, shape: Shape): string | null {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return 'no object';
   const record = value as Record<string, unknown>;
   const wrong = Object.keys(shape).find((key) => !(key in record && shape[key]!(record[key])));
@@ -87,7 +87,7 @@ function isEvent(value: unknown): boolean {
 
 function shapeProblem(line: string): string | null {
   try {
-    const wrong = misfit(JSON.parse(line), LINE);
+    const wrong = invalidKey(JSON.parse(line), LINE);
     return wrong === null ? null : `${wrong} is not valid`;
   } catch {
     return 'no JSON';
@@ -111,7 +111,7 @@ const ROLE_OF: Readonly<Record<string, string>> = {
 };
 
 /** Checks consistency across lines. */
-class TraceJudge {
+class TraceChecker {
   #ts = 0;
   readonly #last = new Map<string, TraceEvent>();
   readonly #leaders = new Map<number, string>();
@@ -127,7 +127,7 @@ class TraceJudge {
       detailProblem(event) ??
       orderProblem(before, event) ??
       this.#leader(event) ??
-      this.#post(event)
+      this.#delivery(event)
     );
   }
 
@@ -139,11 +139,11 @@ class TraceJudge {
   }
 
   /** If the file traces both nodes, a message must be sent before it is received. */
-  #post({ name, msg }: TraceEvent): string | null {
+  #delivery({ name, msg }: TraceEvent): string | null {
     if (msg === undefined || msg.type === 'MsgSnap') return null;
-    const letter = JSON.stringify(msg);
-    if (name.startsWith('Send')) this.#sent.add(letter);
-    else if (this.#last.has(msg.from) && !this.#sent.has(letter)) return 'received, but never sent';
+    const key = JSON.stringify(msg);
+    if (name.startsWith('Send')) this.#sent.add(key);
+    else if (this.#last.has(msg.from) && !this.#sent.has(key)) return 'received, but never sent';
     return null;
   }
 }

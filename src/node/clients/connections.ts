@@ -1,0 +1,472 @@
+/**
+ * Client connections, with their unanswered requests and unsent replies.
+ *
+ * 1. Replies are sent in request order, unless HELLO negotiated completion order.
+ * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
+ *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write.
+ * 3. The number of connections is limited. Reading from one pauses at its limit of requests in
+ *    flight or of unsent bytes. A client that reads nothing for too long is closed.
+ * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
+ *    even if their clients are still reading.
+ * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
+ */
+
+import type { ErrorCode } from '../../base/errors.ts';
+import { clearList } from '../../base/lists.ts';
+import {
+  type GroupId,
+  type LogIndex,
+  type Millis,
+  type NodeId,
+  ZERO_INDEX,
+} from '../../base/units.ts';
+import { ProtocolOut } from '../../core/protocol/requests.ts';
+import type { ProtocolState } from '../../core/protocol/state.ts';
+import { protocol } from '../../core/protocol/step.ts';
+import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
+import type { WireFailure } from '../../core/protocol/writer.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { isRead } from '../../core/types.ts';
+import type { ConnectionId, NetPort } from '../../ports/net.ts';
+import type { ConnectionLimits } from '../config.ts';
+import type { Latencies } from '../metrics/latencies.ts';
+import type { Requester } from '../requests/requester.ts';
+import { PartialRequests } from './partial-requests.ts';
+import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
+import { SLOT, Slots } from './slots.ts';
+
+/** A stopping node closes a connection that has all its replies and is idle for this long. */
+const IDLE_MS = 100;
+
+/** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
+const COUNT_DELAY_MS = 100;
+const LARGE_REPLIES_BYTES = 64 * 1024;
+
+export interface Connection {
+  readonly id: ConnectionId;
+  readonly requester: Requester;
+  readonly protocol: ProtocolState;
+  readonly slots: Slots;
+  isPaused: boolean;
+  /** Reading is paused because the client writes faster than the log or the leader allows. */
+  isThrottled: boolean;
+  isClosing: boolean;
+  /** The client sends no more, and may still read. */
+  isHalfClosed: boolean;
+  /** From this time on, the port's count of unsent bytes includes the last large replies. */
+  countedAt: number;
+  isDirty: boolean;
+  /** The time of the last request bytes or reply. */
+  activeAt: Millis;
+  /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
+  stuckSince: number;
+  /** By group: the newest entry that a request of this connection runs with. */
+  readonly lastEntries: LogIndex[];
+  /** By group: the newest entry that holds a write of this connection. */
+  readonly lastWrites: LogIndex[];
+  unsentBefore: number;
+  /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
+  unsent: number;
+}
+
+function newConnection(requester: Requester, now: Millis): Connection {
+  const { id } = requester;
+  return {
+    id,
+    requester,
+    protocol: protocol.init({ connection: id, mode: 'unknown' }),
+    slots: new Slots(),
+    isPaused: false,
+    isThrottled: false,
+    isClosing: false,
+    isHalfClosed: false,
+    countedAt: 0,
+    isDirty: false,
+    activeAt: now,
+    stuckSince: 0,
+    lastEntries: [],
+    lastWrites: [],
+    unsentBefore: 0,
+    unsent: 0,
+  };
+}
+
+function noteReplies(connection: Connection, bytes: number, now: Millis): void {
+  connection.activeAt = now;
+  if (bytes >= LARGE_REPLIES_BYTES) connection.countedAt = now + COUNT_DELAY_MS;
+}
+
+/**
+ * Whether a half-closed client has taken all its replies. Closing earlier would cut off a slow but
+ * steady reader, since a port flushes a closed connection for a few seconds only.
+ */
+function isFinished(connection: Connection, now: Millis): boolean {
+  const { isHalfClosed, slots, unsent, countedAt } = connection;
+  return isHalfClosed && slots.pending === 0 && unsent === 0 && now >= countedAt;
+}
+
+/** With this many bytes unsent, a client must make progress or be closed. */
+export function unsentLimit({ isHalfClosed }: Connection, limits: ConnectionLimits): number {
+  return isHalfClosed ? 1 : limits.unsentBytesMax;
+}
+
+export class Connections {
+  readonly out = new ProtocolOut();
+  readonly #rows = new Map<ConnectionId, Connection>();
+  readonly #partial: PartialRequests;
+  /** Caches the last lookup, because requests of one connection come in runs. */
+  #lastFound: Connection | null = null;
+  readonly #net: NetPort;
+  readonly #limits: ConnectionLimits;
+  readonly #writer: ReplyWriter;
+  readonly #dirty: Connection[] = [];
+  readonly #throttled: Connection[] = [];
+  /** Sum of `unsent` over all connections. */
+  #unsent = 0;
+  slowReadersClosed = 0;
+  /** Connections closed because of the total limit on unsent bytes. */
+  evicted = 0;
+  refused = 0;
+
+  constructor(options: {
+    readonly nodeId: number;
+    readonly net: NetPort;
+    readonly limits: ConnectionLimits;
+    readonly local: LocalAnswers;
+  }) {
+    this.#net = options.net;
+    this.#limits = options.limits;
+    this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
+    this.#writer = new ReplyWriter(options.nodeId, options.net, options.local);
+  }
+
+  /** The turn's time in microseconds. */
+  get micros(): number {
+    return this.#writer.micros;
+  }
+
+  set micros(micros: number) {
+    this.#writer.micros = micros;
+  }
+
+  get latencies(): Latencies {
+    return this.#writer.latencies;
+  }
+
+  get count(): number {
+    return this.#rows.size;
+  }
+
+  /** Unsent bytes of all connections, as last measured. */
+  get unsentBytes(): number {
+    return this.#unsent;
+  }
+
+  /** Bytes of large requests that are only partly received. */
+  get partialBytes(): number {
+    return this.#partial.bytes;
+  }
+
+  /** The open connections, oldest first. */
+  all(): Iterable<Connection> {
+    return this.#rows.values();
+  }
+
+  find(id: ConnectionId): Connection | null {
+    if (this.#lastFound !== null && this.#lastFound.id === id) return this.#lastFound;
+    this.#lastFound = this.#rows.get(id) ?? null;
+    return this.#lastFound;
+  }
+
+  #delete(id: ConnectionId): void {
+    const connection = this.#rows.get(id);
+    this.#lastFound = null;
+    if (connection === undefined) return;
+    this.#unsent -= connection.unsent;
+    this.#partial.forget(connection);
+    this.#rows.delete(id);
+  }
+
+  #abort(id: ConnectionId): void {
+    this.#delete(id);
+    this.#net.close(id, true);
+  }
+
+  open(id: ConnectionId, now: Millis): void {
+    if (this.#rows.size >= this.#limits.connectionsMax) {
+      this.refused++;
+      this.#net.close(id, true);
+      return;
+    }
+    this.#rows.set(id, newConnection(new ClientRequester(this, id), now));
+  }
+
+  /** Parses received bytes into rows of `out.requests`. */
+  receive(id: ConnectionId, bytes: Uint8Array, now: Millis): void {
+    const connection = this.find(id);
+    if (connection === null || connection.isClosing) return;
+    connection.activeAt = now;
+    this.#partial.receive(connection, bytes, now);
+  }
+
+  halfClosed(id: ConnectionId): void {
+    const connection = this.find(id);
+    if (connection === null) return;
+    connection.isHalfClosed = true;
+    this.#markDirty(connection);
+  }
+
+  closed(id: ConnectionId): void {
+    this.#delete(id);
+  }
+
+  /** Opens a slot for row `row` of the turn's requests. */
+  openSlot(connection: Connection, row: number): number {
+    const { seq, command, flags } = this.out.requests;
+    const slot = connection.slots.push(seq[row]!, command[row]!, flags[row]!, this.micros);
+    if (connection.slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
+    return slot;
+  }
+
+  /** When a request arrived, in microseconds. Null: it is no longer open. */
+  arrivedAt(id: ConnectionId, slot: number): number | null {
+    const slots = this.find(id)?.slots;
+    return slots?.isOpen(slot) === true ? slots.since[slots.at(slot)]! : null;
+  }
+
+  get hasReplies(): boolean {
+    return this.#dirty.length > 0;
+  }
+
+  /** The request was proposed or forwarded. If it is lost now, its outcome is unknown. */
+  markSent(id: ConnectionId, slot: number): void {
+    const connection = this.find(id);
+    if (connection === null || !connection.slots.isOpen(slot)) return;
+    connection.slots.isSent[connection.slots.at(slot)] = 1;
+  }
+
+  complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
+    const connection = this.find(id);
+    if (connection?.slots.complete(slot, lane, row) === true) this.#markDirty(connection);
+  }
+
+  answerLocally(connection: Connection, slot: number): void {
+    connection.slots.state[connection.slots.at(slot)] = SLOT.LOCAL;
+    this.#markDirty(connection);
+  }
+
+  /** `leader`: the leader of the request's group, or NOBODY if it is unknown. */
+  redirect(connection: Connection, slot: number, leader: NodeId): void {
+    connection.slots.setRedirect(slot, leader);
+    this.#markDirty(connection);
+  }
+
+  /** The request was certainly not applied. */
+  refuse(id: ConnectionId, slot: number, failure: WireFailure): void {
+    const connection = this.find(id);
+    if (connection === null || !connection.slots.isOpen(slot)) return;
+    connection.slots.setFailure(slot, failure);
+    this.#markDirty(connection);
+  }
+
+  /** Ends a request that may or may not be applied, and all later ones (rule 2). */
+  endUnknown(id: ConnectionId, from: number): void {
+    const connection = this.find(id);
+    if (connection === null || !connection.slots.isOpen(from)) return;
+    const { slots } = connection;
+    for (let slot = from; slot < slots.tail; slot++) {
+      if (!slots.isOpen(slot)) continue;
+      const at = slots.at(slot);
+      const isLost = slots.isSent[at] === 1 && !isRead(commandRow(slots.command[at]!)!.operation);
+      const code: ErrorCode = isLost ? 'UNCERTAIN' : 'UNAVAILABLE';
+      slots.setFailure(slot, { code, detail: null });
+    }
+    this.#markDirty(connection);
+  }
+
+  /** Closes the connection once its open requests are answered. */
+  close(id: ConnectionId): void {
+    const connection = this.find(id);
+    if (connection === null) return;
+    connection.isClosing = true;
+    this.#markDirty(connection);
+  }
+
+  /** Closes every connection once its replies are sent. */
+  closeAll(): void {
+    for (const id of this.#rows.keys()) this.close(id);
+  }
+
+  /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
+  closeIdle(now: Millis): void {
+    for (const { id, slots, activeAt } of this.#rows.values()) {
+      if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id);
+    }
+  }
+
+  #markDirty(connection: Connection): void {
+    if (connection.isDirty) return;
+    connection.isDirty = true;
+    this.#dirty.push(connection);
+  }
+
+  /** Sends every reply that is ready, and keeps a copy of those that must wait. */
+  flush(now: Millis): void {
+    for (const connection of this.#dirty) {
+      connection.isDirty = false;
+      if (this.#rows.get(connection.id) !== connection) continue;
+      this.#writeReplies(connection);
+      noteReplies(connection, this.#writer.takeSentBytes(), now);
+      this.#applyBackPressure(connection, now);
+      if (isFinished(connection, now)) connection.isClosing = true;
+      if (connection.isClosing && connection.slots.pending === 0) {
+        this.#delete(connection.id);
+        this.#net.close(connection.id, false);
+      }
+      if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
+    }
+    clearList(this.#dirty);
+  }
+
+  /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */
+  #evict(): void {
+    for (const connection of this.#rows.values()) this.#measureUnsent(connection);
+    while (this.#unsent > this.#limits.unsentTotalBytesMax) {
+      let worst: Connection | null = null;
+      for (const connection of this.#rows.values()) {
+        if (worst === null || connection.unsent > worst.unsent) worst = connection;
+      }
+      this.evicted++;
+      this.#abort(worst!.id);
+    }
+  }
+
+  /** Updates `connection.unsent`. Returns only the part that is queued in the port. */
+  #measureUnsent(connection: Connection): number {
+    const unsent = this.#net.unsentBytes(connection.id);
+    const total = unsent + connection.slots.keptBytes;
+    this.#unsent += total - connection.unsent;
+    connection.unsent = total;
+    return unsent;
+  }
+
+  #writeReplies(connection: Connection): void {
+    const { slots } = connection;
+    const isAnyOrder = (connection.protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
+    let isInOrder = true;
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      const state = slots.state[slots.at(slot)]!;
+      if (state === SLOT.PENDING) {
+        isInOrder = false;
+      } else if (state !== SLOT.GONE) {
+        if (isInOrder || isAnyOrder) this.#writer.write(connection, slot);
+        else if (state === SLOT.RESULT) this.#writer.keep(connection, slot);
+      }
+      if (isInOrder) slots.head = slot + 1;
+    }
+    this.#writer.flush(connection.id);
+  }
+
+  #applyBackPressure(connection: Connection, now: Millis): void {
+    const unsent = this.#measureUnsent(connection);
+    const { pipelineMax } = this.#limits;
+    const unsentBytesMax = unsentLimit(connection, this.#limits);
+    const isFull =
+      connection.isThrottled ||
+      connection.slots.pending >= pipelineMax ||
+      connection.unsent >= unsentBytesMax;
+    if (isFull) this.#pause(connection);
+    else if (connection.isPaused) {
+      connection.isPaused = false;
+      this.#net.resume(connection.id);
+    }
+    if (unsent < unsentBytesMax) connection.stuckSince = 0;
+    else if (connection.stuckSince === 0) connection.stuckSince = now;
+  }
+
+  #pause(connection: Connection): void {
+    if (connection.isPaused) return;
+    connection.isPaused = true;
+    this.#net.pause(connection.id);
+  }
+
+  /** Stops reading from the connection until `unthrottleAll`. */
+  throttle(connection: Connection, now: Millis): void {
+    if (connection.isThrottled) return;
+    connection.isThrottled = true;
+    this.#throttled.push(connection);
+    this.#applyBackPressure(connection, now);
+  }
+
+  /** Resumes reading from all throttled connections. */
+  unthrottleAll(now: Millis): void {
+    for (const connection of this.#throttled) {
+      connection.isThrottled = false;
+      if (this.#rows.get(connection.id) === connection) this.#applyBackPressure(connection, now);
+    }
+    clearList(this.#throttled);
+  }
+
+  /** The client has read all unsent bytes. */
+  drained(id: ConnectionId, now: Millis): void {
+    const connection = this.find(id);
+    if (connection !== null) this.#applyBackPressure(connection, now);
+  }
+
+  /** Closes clients that have read nothing for too long. The next flush checks the half-closed. */
+  closeSlowReaders(now: Millis): void {
+    for (const connection of this.#rows.values()) {
+      if (connection.isHalfClosed) this.#markDirty(connection);
+      if (connection.stuckSince === 0) continue;
+      const unsent = this.#measureUnsent(connection);
+      if (unsent < connection.unsentBefore) connection.stuckSince = now;
+      connection.unsentBefore = unsent;
+      if (now - connection.stuckSince < this.#limits.slowReaderMs) continue;
+      this.slowReadersClosed++;
+      this.#abort(connection.id);
+    }
+  }
+}
+
+class ClientRequester implements Requester {
+  readonly kind = 'client';
+  readonly id: ConnectionId;
+  readonly #connections: Connections;
+
+  constructor(connections: Connections, id: ConnectionId) {
+    this.id = id;
+    this.#connections = connections;
+  }
+
+  isOpen(slot: number): boolean {
+    return this.#connections.find(this.id)?.slots.isOpen(slot) ?? false;
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    this.#connections.complete(this.id, slot, lane, row);
+  }
+
+  refuse(slot: number, code: ErrorCode): void {
+    this.#connections.refuse(this.id, slot, { code, detail: null });
+  }
+
+  endUnknown(slot: number): void {
+    this.#connections.endUnknown(this.id, slot);
+  }
+
+  noteEntry(group: GroupId, index: LogIndex): void {
+    const connection = this.#connections.find(this.id);
+    if (connection === null) return;
+    while (connection.lastEntries.length <= group) connection.lastEntries.push(ZERO_INDEX);
+    connection.lastEntries[group] = index;
+  }
+
+  noteWrite(group: GroupId, index: LogIndex): void {
+    const connection = this.#connections.find(this.id);
+    if (connection !== null) connection.lastWrites[group] = index;
+  }
+
+  lastEntry(group: GroupId): LogIndex {
+    return this.#connections.find(this.id)?.lastEntries[group] ?? ZERO_INDEX;
+  }
+}

@@ -1,0 +1,365 @@
+/**
+ * The follower's side of forwarding: sends requests to the leader in one ordered stream per group.
+ *
+ * 1. A stream belongs to one leader and term. When either changes, unanswered writes end as
+ *    unknown. They are never sent to another leader, so nothing runs twice.
+ * 2. Messages may be lost or duplicated. The leader runs each batch once, in order (leader.ts).
+ * 3. An overdue batch is not simply resent, because copies would pile up on a slow link. The
+ *    follower queries the leader's progress instead. Links keep order: a batch that did not arrive
+ *    before the query is lost, and so is a reply that did not arrive before the progress report.
+ * 4. Only a window of bytes is in flight, because a link drops what its queue cannot hold. While
+ *    the window is full, later batches wait here and clients that write are not read
+ *    (back-pressure.ts).
+ * 5. Unanswered batches and bytes are limited. Above the limits, requests are refused.
+ */
+
+import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
+import { decodeUtf8 } from '../../base/text.ts';
+import { type Millis, NOBODY, type Term } from '../../base/units.ts';
+import {
+  encodeRequestHead,
+  FORWARD_TYPE,
+  PAUSE_NONCE,
+  REPLY_HEAD_BYTES,
+  type ReplyRow,
+  ROW_KIND,
+  readReplyHead,
+  readReplyRow,
+  readRequestHead,
+  STREAMS_PER_BOOT,
+} from '../../core/forward/codec.ts';
+import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
+import { sameMember } from '../../core/members.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
+import { receiveLeaderAddress } from '../requests/redirect-address.ts';
+import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { receivePause } from './back-pressure.ts';
+import { receiveRequest } from './leader.ts';
+import { RETRIED, retryReads } from './retry-reads.ts';
+
+const QUERY_HEARTBEATS = 2;
+
+/** From this fraction of the window on, the bytes in flight count as large. */
+const LARGE_PER_WINDOW = 16;
+
+export interface Outstanding {
+  readonly sequence: number;
+  readonly since: Millis;
+  sentAt: Millis;
+  /** The number of the last progress query before this batch was sent. */
+  lastQuery: number;
+  readonly requests: ReadRows;
+}
+
+export interface ForwardStream {
+  /** Distinguishes this stream from all other streams of this node. */
+  readonly nonce: number;
+  readonly leader: Member;
+  readonly term: Term;
+  nextSequence: number;
+  /** The last batch that was sent. Later ones wait for space in the window. */
+  sentSequence: number;
+  /** The number of progress queries so far, and the time of the last one. */
+  queries: number;
+  queriedAt: Millis;
+  outstanding: Outstanding[];
+  batched: ReadBatchBuilder;
+  batchedBytes: number;
+  /** Bytes of all unanswered requests. */
+  waitingBytes: number;
+  /** The part of `waitingBytes` that was sent. */
+  sentBytes: number;
+  /** The leader has asked us not to read from writing clients until then. */
+  pausedUntil: Millis;
+}
+
+/**
+ * Counts the batches since the oldest unanswered one. The leader caches its replies to all of them,
+ * because only the next batch acknowledges replies.
+ */
+export function windowOf({ outstanding, nextSequence }: ForwardStream): number {
+  const oldest = outstanding[0];
+  return oldest === undefined ? 0 : nextSequence - oldest.sequence;
+}
+
+/**
+ * Whether the stream goes on although its leader has been silent for an election timeout.
+ * Heartbeats queue behind large entries, so the leader is probably still there unless the term has
+ * changed. Small requests explain no silence: they end at once, and their clients can try another
+ * node.
+ */
+export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: number): boolean {
+  return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
+}
+
+function newStream(leader: Member, term: Term, nonce: number): ForwardStream {
+  return {
+    nonce,
+    leader,
+    term,
+    nextSequence: 1,
+    sentSequence: 0,
+    queries: 0,
+    queriedAt: 0 as Millis,
+    outstanding: [],
+    batched: new ReadBatchBuilder(),
+    batchedBytes: 0,
+    waitingBytes: 0,
+    sentBytes: 0,
+    pausedUntil: 0 as Millis,
+  };
+}
+
+export function forward(node: NodeState, group: Group, request: RoutedRequest): void {
+  const leader = group.raft.leaderMember;
+  if (leader === null) {
+    refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
+    return;
+  }
+  const stream = openStream(node, group, leader);
+  const { forwardsMax, waitingBytesMax } = node.config;
+  if (windowOf(stream) >= forwardsMax || stream.waitingBytes + request.bytes > waitingBytesMax) {
+    refuseOne(node, request.requester, request.slot, 'OVERLOADED');
+    return;
+  }
+  const isFull = stream.batched.rows.count >= node.config.forwardRowsMax;
+  const bytes = stream.batchedBytes + request.bytes;
+  if (isFull || bytes > ENTRY_BODY_BYTES_MAX) closeBatch(node, group);
+  stream.batched.append(request.source, request.at, request.bytes, 0);
+  stream.batched.rows.push(request.requester, request.slot);
+  stream.batchedBytes += request.bytes;
+  stream.waitingBytes += request.bytes;
+  if (stream.waitingBytes >= node.config.forwardWindowBytes) node.throttledSince ??= node.now;
+}
+
+function openStream(node: NodeState, group: Group, leader: Member): ForwardStream {
+  group.routing.stream ??= newStream(leader, group.raft.currentTerm, nextNonce(node));
+  return group.routing.stream;
+}
+
+/** Combines the random nonce of this process run with a stream counter. */
+function nextNonce(node: NodeState): number {
+  return node.nonce * STREAMS_PER_BOOT + node.streams++;
+}
+
+/** Ends streams whose leader or term is over; called before a turn's requests are routed. */
+export function endStaleStreams(node: NodeState): void {
+  for (const group of node.groups) {
+    const { raft } = group;
+    const { stream } = group.routing;
+    if (stream === null) continue;
+    const isSameLeader = raft.leaderMember !== null && sameMember(raft.leaderMember, stream.leader);
+    if (isSameLeader && raft.currentTerm === stream.term && raft.leader !== NOBODY) continue;
+    if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) continue;
+    group.routing.stream = null;
+    for (const { requests } of stream.outstanding) endUnknown(requests.rows);
+  }
+}
+
+/** Sends this turn's batches, and queries the leader about overdue ones. */
+export function sendForwards(node: NodeState): void {
+  for (const group of node.groups) {
+    if (group.routing.stream === null) continue;
+    if (group.routing.stream.batched.rows.count > 0) closeBatch(node, group);
+    sendWaiting(node, group, group.routing.stream);
+    if (node.now >= nextQueryAt(node, group.routing.stream))
+      queryProgress(node, group, group.routing.stream);
+  }
+}
+
+function closeBatch(node: NodeState, group: Group): void {
+  const stream = group.routing.stream!;
+  const requests = stream.batched.take();
+  stream.batchedBytes = 0;
+  markSent(node, requests.rows);
+  const sequence = stream.nextSequence++;
+  const batch = { sequence, since: node.now, sentAt: node.now, lastQuery: 0, requests };
+  stream.outstanding.push(batch);
+  sendWaiting(node, group, stream);
+}
+
+/** Sends the unsent batches in order, until the window is full. */
+function sendWaiting(node: NodeState, group: Group, stream: ForwardStream): void {
+  while (stream.sentBytes < node.config.forwardWindowBytes) {
+    const unsent = stream.nextSequence - 1 - stream.sentSequence;
+    if (unsent === 0) return;
+    const batch = stream.outstanding.at(-unsent)!;
+    stream.sentSequence = batch.sequence;
+    stream.sentBytes += batch.requests.batch.bytes.length;
+    sendBatch(node, group, stream, batch);
+  }
+}
+
+function sendBatch(node: NodeState, group: Group, stream: ForwardStream, batch: Outstanding): void {
+  batch.sentAt = node.now;
+  batch.lastQuery = stream.queries;
+  const head = encodeRequestHead({
+    nonce: stream.nonce,
+    term: stream.term,
+    sequence: batch.sequence,
+    lowestUnanswered: stream.outstanding[0]!.sequence,
+    count: batch.requests.batch.count,
+  });
+  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: group.id };
+  node.peers!.send(stream.leader, message, [head, batch.requests.batch.bytes]);
+}
+
+function nextQueryAt({ config }: NodeState, { outstanding, queriedAt }: ForwardStream): number {
+  const oldest = outstanding[0];
+  if (oldest === undefined) return Number.POSITIVE_INFINITY;
+  return Math.max(oldest.sentAt, queriedAt) + QUERY_HEARTBEATS * config.heartbeatMs;
+}
+
+function queryProgress(node: NodeState, group: Group, stream: ForwardStream): void {
+  stream.queriedAt = node.now;
+  const { nonce, term } = stream;
+  const sequence = ++stream.queries;
+  const lowestUnanswered = stream.outstanding[0]!.sequence;
+  const head = encodeRequestHead({ nonce, term, sequence, lowestUnanswered, count: 0 });
+  const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.QUESTION, group: group.id };
+  node.peers!.send(stream.leader, message, [head]);
+}
+
+/** When the next progress query is due. */
+export function forwardDeadline(node: NodeState): number {
+  let deadline = Number.POSITIVE_INFINITY;
+  for (const { routing } of node.groups) {
+    const { stream } = routing;
+    if (stream !== null) deadline = Math.min(deadline, nextQueryAt(node, stream));
+  }
+  return deadline;
+}
+
+export function receiveForward(node: NodeState, view: PeerFrameView, from: Member): void {
+  const group = findGroup(node, view.group as Group['id']);
+  if (group === null) return;
+  switch (view.type) {
+    case FORWARD_TYPE.REQUEST:
+    case FORWARD_TYPE.QUESTION:
+      receiveRequest(node, group, view, from);
+      break;
+    case FORWARD_TYPE.REPLY:
+      receiveReply(node, group, view, from);
+      break;
+    case FORWARD_TYPE.PROGRESS:
+      receiveProgress(node, group, view, from);
+      break;
+    default:
+      node.counters.badFrames++;
+  }
+}
+
+/** Resends the batches that the leader did not receive, and those whose replies were lost. */
+function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
+  const { stream } = group.routing;
+  const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
+  if (progress?.nonce === LEADER_ADDRESS_NONCE) {
+    receiveLeaderAddress(node, group, view, progress);
+    return;
+  }
+  if (stream === null || progress === null || !sameMember(from, stream.leader)) return;
+  if (progress.nonce === PAUSE_NONCE) receivePause(node, stream, progress);
+  if (progress.nonce !== stream.nonce || progress.term !== stream.term) return;
+  const { outstanding } = stream;
+  const wasSentBeforeQuery = ({ lastQuery }: Outstanding): boolean => lastQuery < progress.count;
+  // The leader ignores batches after a gap.
+  const next = outstanding.find(({ sequence }) => sequence > progress.sequence);
+  const hasGap = next !== undefined && wasSentBeforeQuery(next);
+  for (const batch of outstanding) {
+    if (batch.sequence > stream.sentSequence) break;
+    const isAnswered = batch.sequence < progress.lowestUnanswered && wasSentBeforeQuery(batch);
+    if (batch.sequence > progress.sequence ? hasGap : isAnswered) {
+      sendBatch(node, group, stream, batch);
+    }
+  }
+}
+
+function receiveReply(node: NodeState, group: Group, view: PeerFrameView, from: Member): void {
+  const { stream } = group.routing;
+  const end = view.bodyAt + view.bodyBytes;
+  const reply = readReplyHead(view.bytes, view.bodyAt, end);
+  if (stream === null || reply === null || !sameMember(from, stream.leader)) return;
+  if (reply.nonce !== stream.nonce || reply.term !== stream.term) return;
+  if (reply.sequence > stream.sentSequence) return;
+  const at = stream.outstanding.findIndex(({ sequence }) => sequence === reply.sequence);
+  if (at < 0 || stream.outstanding[at]!.requests.rows.count !== reply.count) return;
+  const [batch] = stream.outstanding.splice(at, 1) as [Outstanding];
+  const { requests } = batch;
+  stream.waitingBytes -= requests.batch.bytes.length;
+  stream.sentBytes -= requests.batch.bytes.length;
+  const row = newReplyRow();
+  let hasRefusals = false;
+  let cursor = view.bodyAt + REPLY_HEAD_BYTES;
+  for (let n = 0; n < reply.count; n++) {
+    cursor = readReplyRow(view.bytes, cursor, end, row);
+    if (cursor < 0) return;
+    if (row.kind === ROW_KIND.REFUSED && !hasRefusals) {
+      hasRefusals = true;
+      retryReads(node, group, batch, refusedForSize(view, reply.count));
+    }
+    deliverRow(node, requests, n, { row, bytes: view.bytes });
+  }
+}
+
+const newReplyRow = (): ReplyRow => ({ kind: 0, status: 0, revision: 0, at: 0, bytes: 0 });
+
+/** The rows of a reply that were refused as OVERLOADED after a row with a value. */
+function refusedForSize({ bytes, bodyAt, bodyBytes }: PeerFrameView, count: number): Set<number> {
+  const row = newReplyRow();
+  const refused = new Set<number>();
+  let hasValue = false;
+  let cursor = bodyAt + REPLY_HEAD_BYTES;
+  for (let n = 0; n < count; n++) {
+    cursor = readReplyRow(bytes, cursor, bodyAt + bodyBytes, row);
+    if (cursor < 0) break;
+    if (row.kind === ROW_KIND.RESULT) hasValue ||= row.bytes > 0;
+    else if (hasValue && row.kind === ROW_KIND.REFUSED && codeOf(row, bytes) === 'OVERLOADED') {
+      refused.add(n);
+    }
+  }
+  return refused;
+}
+
+function deliverRow(
+  node: NodeState,
+  { rows }: ReadRows,
+  n: number,
+  { row, bytes }: { readonly row: ReplyRow; readonly bytes: Uint8Array },
+): void {
+  const requester = rows.requester[n]!;
+  const slot = rows.slot[n]!;
+  if (slot === RETRIED) return;
+  switch (row.kind) {
+    case ROW_KIND.RESULT: {
+      const lane = node.forwarded;
+      lane.push(row.status, row.revision, bytes, row.at, row.bytes);
+      requester.complete(slot, lane, lane.count - 1);
+      break;
+    }
+    case ROW_KIND.REFUSED:
+      refuseOne(node, requester, slot, codeOf(row, bytes));
+      break;
+    default:
+      requester.endUnknown(slot);
+  }
+}
+
+function codeOf({ at, bytes: length }: ReplyRow, bytes: Uint8Array): ErrorCode {
+  const text = decodeUtf8(bytes, at, at + length);
+  return isErrorCode(text) ? text : 'UNAVAILABLE';
+}
+
+/** When a stream's oldest batch times out, all its requests end as unknown. */
+export function expireForwards(node: NodeState, before: number): void {
+  for (const group of node.groups) {
+    const { stream } = group.routing;
+    if (stream === null || (stream.outstanding[0]?.since ?? node.now) >= before) continue;
+    for (const { requests } of stream.outstanding) endUnknown(requests.rows);
+    // The leader may still run them. The sequence may have a gap now, so start a new stream.
+    group.routing.stream = null;
+  }
+}

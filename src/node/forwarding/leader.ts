@@ -1,0 +1,454 @@
+/**
+ * The leader's side of forwarding: runs each forwarded request once, in order, and caches the reply
+ * until the follower has it.
+ *
+ * 1. A sender is identified by store, process run, group and term. Only the leader of that term
+ *    runs its batches, and only the next in sequence. Duplicates are answered from the cache.
+ * 2. A sender has one stream at a time. The first request of a newer stream ends the older ones.
+ *    Their late batches are ignored, and new requests run after those already accepted.
+ * 3. A reply is cached until the sender acknowledges it or stays silent for long. The sequence
+ *    number is kept for the whole term, so a stream survives silence.
+ * 4. The reply to a batch must fit into one frame. Each row has reserved space for a number or an
+ *    error code. If a value does not fit, a read or failed compare-and-swap is refused, and an
+ *    applied write is reported without its value.
+ * 5. The same happens to a value that would exceed the stream's cache limit.
+ */
+
+import { assert } from '../../base/assert.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import { clearList } from '../../base/lists.ts';
+import { encodeUtf8 } from '../../base/text.ts';
+import { type GroupId, type LogIndex, type Millis, ZERO_INDEX } from '../../base/units.ts';
+import { newCommandView, readCommand } from '../../core/command.ts';
+import {
+  encodeRequestHead,
+  FORWARD_TYPE,
+  type ForwardRequest,
+  REPLY_HEAD_BYTES,
+  REQUEST_HEAD_BYTES,
+  ROW_KIND,
+  readRequestHead,
+  replyRowBytes,
+  STREAMS_PER_BOOT,
+  writeReplyHead,
+  writeReplyRow,
+} from '../../core/forward/codec.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { isRead, type Member, STATUS } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { addToBatch } from '../requests/propose.ts';
+import type { Requester } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+
+/** Reserved for each row of a reply. Any error code or number fits. */
+export const ROW_RESERVED_BYTES = 48;
+const NO_BYTES = new Uint8Array(0);
+
+interface ServedRow {
+  kind: number;
+  status: number;
+  revision: number;
+  value: Uint8Array;
+  isDone: boolean;
+}
+
+export interface ServedBatch {
+  readonly stream: ServedStream;
+  readonly nonce: number;
+  readonly sequence: number;
+  /** Emptied once the reply is encoded. */
+  readonly rows: ServedRow[];
+  open: number;
+  /** By row: 1 for a read. */
+  readonly isRead: Uint8Array;
+  /** Space left in the frame, beyond ROW_RESERVED_BYTES for each row. */
+  spareBytes: number;
+  /** Space that its values use beyond that reserve. */
+  valueBytes: number;
+  /** The encoded reply, once every row is done. */
+  reply: Uint8Array | null;
+}
+
+/** The newest stream of one process run, for one group and term. */
+export interface ServedStream {
+  readonly from: Member;
+  readonly group: Group;
+  readonly term: number;
+  nonce: number;
+  lastSequence: number;
+  /** Covers the sender's older streams too, because their writes may still be in flight. */
+  lastEntry: LogIndex;
+  /** The newest entry that holds a write of the sender. */
+  lastWrite: LogIndex;
+  lastHeard: Millis;
+  /** Bytes of all requests run for the sender. */
+  requestBytes: number;
+  /** Bytes of the values in `batches`. Recounted with each request. */
+  valueBytes: number;
+  readonly batches: Map<number, ServedBatch>;
+}
+
+export type StreamName = Pick<ForwardRequest, 'nonce' | 'term'>;
+
+function newServedStream(from: Member, group: Group, { nonce, term }: StreamName): ServedStream {
+  return {
+    from,
+    group,
+    term,
+    nonce,
+    lastSequence: 0,
+    lastEntry: ZERO_INDEX,
+    lastWrite: ZERO_INDEX,
+    lastHeard: 0 as Millis,
+    requestBytes: 0,
+    valueBytes: 0,
+    batches: new Map(),
+  };
+}
+
+/** Checks the count of cached bytes. Too high a count would refuse values that fit. */
+function checkStream({ batches, valueBytes }: ServedStream): void {
+  if (batches.size === 0) return;
+  let kept = 0;
+  for (const batch of batches.values()) kept += batch.valueBytes;
+  assert(kept === valueBytes, 'queue-bound', 'values kept for another node are miscounted');
+}
+
+export class ServedStreams {
+  readonly #streams = new Map<string, ServedStream>();
+  readonly #batches = new Map<number, ServedBatch>();
+  #nextBatch = 0;
+  /** Batches whose last row was done in this turn. */
+  readonly #ready: ServedBatch[] = [];
+  readonly #replyBytesMax: number;
+  readonly #keptBytesMax: number;
+  /** When the senders were last asked to pause (back-pressure.ts); null: they need not. */
+  pauseAskedAt: Millis | null = null;
+
+  constructor(replyBytesMax: number, keptBytesMax: number) {
+    this.#replyBytesMax = replyBytesMax;
+    this.#keptBytesMax = keptBytesMax;
+  }
+
+  /** The largest number of batches cached for one stream. */
+  get cachedBatches(): number {
+    let most = 0;
+    for (const { batches } of this.#streams.values()) most = Math.max(most, batches.size);
+    return most;
+  }
+
+  /** Requests that have no answer yet. */
+  get unanswered(): number {
+    let open = 0;
+    for (const batch of this.#batches.values()) open += batch.open;
+    return open;
+  }
+
+  streams(): Iterable<ServedStream> {
+    return this.#streams.values();
+  }
+
+  isOpen(batchId: number, slot: number): boolean {
+    return this.#batches.get(batchId)?.rows[slot]?.isDone === false;
+  }
+
+  /** The sequence number of the stream's last accepted batch. 0: the stream is unknown. */
+  lastSequence(from: Member, group: Group, stream: StreamName): number {
+    const known = this.#streams.get(keyOf(from, group, stream));
+    return known?.nonce === stream.nonce ? known.lastSequence : 0;
+  }
+
+  /** Finds or creates the stream. Null: the sender has replaced it with a newer one. */
+  stream(from: Member, group: Group, request: StreamName): ServedStream | null {
+    const { nonce, term } = request;
+    const key = keyOf(from, group, request);
+    const stream = this.#streams.get(key) ?? newServedStream(from, group, { nonce, term });
+    this.#streams.set(key, stream);
+    if (nonce < stream.nonce) return null;
+    if (nonce > stream.nonce) resetStream(stream, nonce);
+    return stream;
+  }
+
+  /** Opens a batch and returns the requester of its rows. */
+  open(stream: ServedStream, sequence: number, count: number): Requester {
+    const rows: ServedRow[] = [];
+    for (let row = 0; row < count; row++) {
+      rows.push({ kind: ROW_KIND.UNKNOWN, status: 0, revision: 0, value: NO_BYTES, isDone: false });
+    }
+    const rowsBytes = count * replyRowBytes(ROW_RESERVED_BYTES);
+    const spareBytes = this.#replyBytesMax - REPLY_HEAD_BYTES - rowsBytes;
+    const batch = {
+      stream,
+      nonce: stream.nonce,
+      sequence,
+      rows,
+      open: count,
+      isRead: new Uint8Array(count),
+      spareBytes,
+      valueBytes: 0,
+      reply: null,
+    };
+    stream.batches.set(sequence, batch);
+    this.#batches.set(this.#nextBatch, batch);
+    return new PeerRequester(this, this.#nextBatch++);
+  }
+
+  complete(batchId: number, slot: number, lane: ResultLane, at: number): void {
+    if (!this.#reserve(batchId, lane.valueBytes[at]!)) {
+      this.#completeWithoutValue(batchId, slot, lane, at);
+      return;
+    }
+    this.#done(batchId, slot, {
+      kind: ROW_KIND.RESULT,
+      status: lane.status[at]!,
+      revision: lane.revision[at]!,
+      value: lane.value(at).slice(),
+      isDone: true,
+    });
+  }
+
+  /** Reserves reply space for a value. Returns false if it does not fit. */
+  #reserve(batchId: number, bytes: number): boolean {
+    const batch = this.#batches.get(batchId);
+    if (batch === undefined || bytes <= ROW_RESERVED_BYTES) return true;
+    const wanted = replyRowBytes(bytes) - replyRowBytes(ROW_RESERVED_BYTES);
+    const { stream } = batch;
+    // The batch is no longer cached: its stream was abandoned or is silent.
+    if (stream.batches.get(batch.sequence) !== batch) return true;
+    if (wanted > batch.spareBytes || stream.valueBytes + wanted > this.#keptBytesMax) return false;
+    batch.spareBytes -= wanted;
+    batch.valueBytes += wanted;
+    stream.valueBytes += wanted;
+    return true;
+  }
+
+  /** Completes a row whose value does not fit (rule 4). */
+  #completeWithoutValue(batchId: number, slot: number, lane: ResultLane, at: number): void {
+    const isApplied =
+      this.#batches.get(batchId)!.isRead[slot] === 0 && lane.status[at] !== STATUS.CONDITION_FAILED;
+    if (!isApplied) {
+      this.refuse(batchId, slot, 'OVERLOADED');
+      return;
+    }
+    const status = STATUS.APPLIED_RESULT_DROPPED;
+    const revision = lane.revision[at]!;
+    this.#done(batchId, slot, {
+      kind: ROW_KIND.RESULT,
+      status,
+      revision,
+      value: NO_BYTES,
+      isDone: true,
+    });
+  }
+
+  /** Marks the command in `slot` as a read. */
+  markRead(batchId: number, slot: number): void {
+    this.#batches.get(batchId)!.isRead[slot] = 1;
+  }
+
+  refuse(batchId: number, slot: number, code: ErrorCode): void {
+    const value = encodeUtf8(code);
+    this.#done(batchId, slot, {
+      kind: ROW_KIND.REFUSED,
+      status: 0,
+      revision: 0,
+      value,
+      isDone: true,
+    });
+  }
+
+  endUnknown(batchId: number, slot: number): void {
+    const value = NO_BYTES;
+    this.#done(batchId, slot, {
+      kind: ROW_KIND.UNKNOWN,
+      status: 0,
+      revision: 0,
+      value,
+      isDone: true,
+    });
+  }
+
+  #done(batchId: number, slot: number, row: ServedRow): void {
+    const batch = this.#batches.get(batchId);
+    if (batch === undefined || batch.rows[slot]!.isDone) return;
+    batch.rows[slot] = row;
+    batch.open--;
+    if (batch.open > 0) return;
+    this.#batches.delete(batchId);
+    // An abandoned stream needs no reply.
+    if (batch.nonce !== batch.stream.nonce) return;
+    batch.reply = encodeReply(batch);
+    const reservedBytes = REPLY_HEAD_BYTES + batch.rows.length * replyRowBytes(ROW_RESERVED_BYTES);
+    const isFitting = batch.reply.length <= Math.max(this.#replyBytesMax, reservedBytes);
+    assert(isFitting, 'queue-bound', 'the reply to a batch exceeds the message size limit');
+    clearList(batch.rows);
+    this.#ready.push(batch);
+  }
+
+  /** Null once the batch is fully answered. */
+  streamOf(batchId: number): ServedStream | null {
+    return this.#batches.get(batchId)?.stream ?? null;
+  }
+
+  /** After blocked reads were refused, each stream must see only its own writes. */
+  forgetReads(group: Group): void {
+    for (const stream of this.#streams.values()) {
+      if (stream.group === group) stream.lastEntry = stream.lastWrite;
+    }
+  }
+
+  /** Sends the answers that were completed in this turn. */
+  flush(node: NodeState): void {
+    for (const batch of this.#ready) sendReply(node, batch);
+    clearList(this.#ready);
+  }
+
+  check(): void {
+    for (const stream of this.#streams.values()) checkStream(stream);
+  }
+
+  forgetSilent(before: number): void {
+    for (const [key, stream] of this.#streams) {
+      if (stream.group.raft.currentTerm !== stream.term) this.#streams.delete(key);
+      else if (stream.lastHeard < before) stream.batches.clear();
+    }
+  }
+}
+
+/** A stream belongs to one group, so the `group` arguments are not needed. */
+class PeerRequester implements Requester {
+  readonly kind = 'peer';
+  readonly id: number;
+  readonly #served: ServedStreams;
+
+  constructor(served: ServedStreams, id: number) {
+    this.id = id;
+    this.#served = served;
+  }
+
+  isOpen(slot: number): boolean {
+    return this.#served.isOpen(this.id, slot);
+  }
+
+  complete(slot: number, lane: ResultLane, row: number): void {
+    this.#served.complete(this.id, slot, lane, row);
+  }
+
+  refuse(slot: number, code: ErrorCode): void {
+    this.#served.refuse(this.id, slot, code);
+  }
+
+  endUnknown(slot: number): void {
+    this.#served.endUnknown(this.id, slot);
+  }
+
+  noteEntry(_group: GroupId, index: LogIndex): void {
+    const stream = this.#served.streamOf(this.id);
+    if (stream !== null && index > stream.lastEntry) stream.lastEntry = index;
+  }
+
+  noteWrite(_group: GroupId, index: LogIndex): void {
+    const stream = this.#served.streamOf(this.id);
+    if (stream !== null && index > stream.lastWrite) stream.lastWrite = index;
+  }
+
+  lastEntry(_group: GroupId): LogIndex {
+    return this.#served.streamOf(this.id)?.lastEntry ?? ZERO_INDEX;
+  }
+}
+
+function keyOf({ id, store }: Member, group: Group, { nonce, term }: StreamName): string {
+  return `${id} ${store} ${Math.floor(nonce / STREAMS_PER_BOOT)} ${group.id} ${term}`;
+}
+
+function resetStream(stream: ServedStream, nonce: number): void {
+  stream.nonce = nonce;
+  stream.lastSequence = 0;
+  stream.batches.clear();
+}
+
+function encodeReply({ stream, sequence, rows }: ServedBatch): Uint8Array {
+  let size = REPLY_HEAD_BYTES;
+  for (const row of rows) size += replyRowBytes(row.value.length);
+  const bytes = new Uint8Array(size);
+  const { nonce, term } = stream;
+  writeReplyHead(bytes, { nonce, term, sequence, count: rows.length });
+  let at = REPLY_HEAD_BYTES;
+  for (const row of rows) at = writeReplyRow(bytes, at, row, row.value);
+  return bytes;
+}
+
+function sendReply(node: NodeState, { stream, reply }: ServedBatch): void {
+  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REPLY, group: stream.group.id };
+  node.peers!.send(stream.from, head, [reply!]);
+}
+
+export function receiveRequest(
+  node: NodeState,
+  group: Group,
+  view: PeerFrameView,
+  from: Member,
+): void {
+  const end = view.bodyAt + view.bodyBytes;
+  const request = readRequestHead(view.bytes, view.bodyAt, end);
+  if (request === null || request.count > node.config.forwardRowsMax) {
+    node.counters.badFrames++;
+    return;
+  }
+  // Ignore requests for another leader or term. The sender ends them as unknown.
+  if (!isLeading(group) || group.raft.currentTerm !== request.term) return;
+  const stream = node.served.stream(from, group, request);
+  if (stream === null) return;
+  stream.lastHeard = node.now;
+  for (const sequence of stream.batches.keys()) {
+    if (sequence < request.lowestUnanswered) stream.batches.delete(sequence);
+  }
+  stream.valueBytes = 0;
+  for (const { valueBytes } of stream.batches.values()) stream.valueBytes += valueBytes;
+  if (view.type === FORWARD_TYPE.QUESTION) {
+    reportProgress(node, stream, request.sequence);
+    return;
+  }
+  const known = stream.batches.get(request.sequence);
+  if (known !== undefined && known.reply !== null) sendReply(node, known);
+  if (request.sequence !== stream.lastSequence + 1) return;
+  stream.lastSequence = request.sequence;
+  execute(node, { stream, request }, view.bytes, { at: view.bodyAt + REQUEST_HEAD_BYTES, end });
+}
+
+function reportProgress(node: NodeState, stream: ServedStream, query: number): void {
+  const { nonce, term, lastSequence, batches } = stream;
+  const open = [...batches.values()].find(({ reply }) => reply === null);
+  const progress = {
+    nonce,
+    term,
+    sequence: lastSequence,
+    lowestUnanswered: open?.sequence ?? lastSequence + 1,
+    count: query,
+  };
+  const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group: stream.group.id };
+  node.peers!.send(stream.from, head, [encodeRequestHead(progress)]);
+}
+
+function execute(
+  node: NodeState,
+  { stream, request }: { readonly stream: ServedStream; readonly request: ForwardRequest },
+  source: Uint8Array,
+  range: { readonly at: number; readonly end: number },
+): void {
+  const requester = node.served.open(stream, request.sequence, request.count);
+  stream.requestBytes += range.end - range.at;
+  const command = newCommandView();
+  let at = range.at;
+  for (let slot = 0; slot < request.count; slot++) {
+    if (!readCommand(source, at, range.end, command)) {
+      requester.refuse(slot, 'MALFORMED');
+      continue;
+    }
+    const { size, operation } = command;
+    if (isRead(operation)) node.served.markRead(requester.id, slot);
+    addToBatch(node, stream.group, { requester, slot, operation, source, at, bytes: size });
+    at += size;
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Retries reads that the leader refused because earlier values filled its reply. A follower can
+ * then answer everything that the leader could.
+ *
+ * 1. A connection's requests to one group run in order. So its later reads are retried too, and
+ *    their first results are ignored. There is no retry if a write of the connection follows, or if
+ *    a later batch was already answered: the read would see too much.
+ * 2. A read is retried only if an earlier value did fit. Each round answers a request, so the
+ *    retries end.
+ * 3. A client with a full turn's worth of unsent replies is refused, as it would be on the leader.
+ */
+
+import { newCommandView, readCommand } from '../../core/command.ts';
+import { isRead } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import type { RoutedRequest, Rows } from '../requests/batch.ts';
+import { park } from '../requests/park.ts';
+import type { Requester } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+import type { Outstanding } from './follower.ts';
+
+/** Replaces the slot of a retried row, so that its first result is ignored. */
+export const RETRIED = -1;
+
+interface ForwardedRequest {
+  readonly rows: Rows;
+  readonly row: number;
+  readonly request: RoutedRequest;
+}
+
+/** `refused`: the rows of `batch` whose values did not fit into the leader's reply. */
+export function retryReads(
+  node: NodeState,
+  group: Group,
+  batch: Outstanding,
+  refused: ReadonlySet<number>,
+): void {
+  if (refused.size === 0) return;
+  const { outstanding, nextSequence } = group.routing.stream!;
+  const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
+  if (later.length < nextSequence - 1 - batch.sequence) return;
+  const reads: ForwardedRequest[] = [];
+  /** For each requester, the position in `reads` of its first read to retry. */
+  const first = new Map<Requester, number>();
+  for (const forwarded of requestsOf([batch, ...later])) {
+    const { requester, operation } = forwarded.request;
+    if (!isRead(operation)) {
+      first.delete(requester);
+      continue;
+    }
+    const isRefused = forwarded.rows === batch.requests.rows && refused.has(forwarded.row);
+    if (isRefused && !first.has(requester) && isReading(node, requester))
+      first.set(requester, reads.length);
+    if (first.has(requester)) reads.push(forwarded);
+  }
+  for (const [at, { rows, row, request }] of reads.entries()) {
+    if (at < (first.get(request.requester) ?? reads.length)) continue;
+    rows.slot[row] = RETRIED;
+    park(node, group, request);
+  }
+}
+
+function isReading({ connections, config }: NodeState, requester: Requester): boolean {
+  const connection = connections.find(requester.id);
+  return connection !== null && connection.unsent < config.turnValueBytesMax;
+}
+
+/** Yields the requests in execution order. */
+function* requestsOf(batches: readonly Outstanding[]): Generator<ForwardedRequest> {
+  const command = newCommandView();
+  for (const { requests } of batches) {
+    const { rows, batch } = requests;
+    const source = batch.bytes;
+    let at = 0;
+    for (let row = 0; row < rows.count && readCommand(source, at, source.length, command); row++) {
+      const { size: bytes, operation } = command;
+      const requester = rows.requester[row]!;
+      const slot = rows.slot[row]!;
+      if (slot !== RETRIED) {
+        yield { rows, row, request: { requester, slot, operation, source, at, bytes } };
+      }
+      at += bytes;
+    }
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Boots a node: reads its identity, recovers its log, and loads its snapshots.
+ *
+ *   identifying → recovering → loading → serving
+ *        ▲           ↘ repairing ↗
+ *        └─ discarded ────┘
+ *
+ * Each step waits for the disk. A step that cannot continue fails the node with an error code. The
+ * states and transitions are in charts/lifecycle.ts.
+ */
+import { formation } from '../../core/formation/step.ts';
+import type { Identity } from '../../core/identity/state.ts';
+import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
+import { wal } from '../../core/wal/step.ts';
+import { hasNoHistory } from '../membership/bootstrap.ts';
+import { startGossip } from '../membership/gossip.ts';
+import { checkOwnMembership } from '../membership/update.ts';
+import { beginRepair } from '../repair/log-repair.ts';
+import { beginRebuild } from '../repair/rebuild.ts';
+import { Peers } from '../replication/peers.ts';
+import { stepWal } from '../replication/persist.ts';
+import { applySettings } from '../replication/settings.ts';
+import { advance, type NodeState } from '../state.ts';
+import { addGroup, newStore, openFiles } from './create-group.ts';
+
+/** Advances the boot as far as the completed disk operations allow. */
+export function continueBoot(node: NodeState): void {
+  if (node.phase === 'identifying' && node.storedIdentity !== null)
+    beginRecovery(node, node.storedIdentity);
+  if (node.phase === 'recovering' && node.recovery !== null) walRecovered(node, node.recovery);
+  if (node.phase === 'repairing') continueRepair(node);
+  if (node.phase === 'loading') finishLoading(node);
+}
+
+/** Continues once the log is repaired, or once the replacement store has its id. */
+function continueRepair(node: NodeState): void {
+  const { storedIdentity, recovery } = node;
+  if (recovery !== null && recovery.damage === null) loadGroups(node, recovery);
+  else if (storedIdentity !== null && storedIdentity.storeId !== node.self!.store) {
+    advance(node, 'discarded');
+    node.repair = null;
+    node.recovery = null;
+    node.swim = null;
+    beginRecovery(node, storedIdentity);
+  }
+}
+
+function beginRecovery(node: NodeState, { storeId, clusterId, hasLog }: Identity): void {
+  node.self = { id: node.config.id, store: storeId };
+  node.peers = new Peers(node.ports.net, node.self, node.config.advertised);
+  node.cluster = clusterId;
+  node.adopting = hasLog ? null : clusterId;
+  if (clusterId !== null) {
+    node.peers.joinCluster(clusterId);
+    startGossip(node, clusterId);
+  }
+  advance(node, 'identified');
+  const { config } = node;
+  node.wal = wal.init({
+    ...defaultWalConfig(storeId),
+    ...config.logSizes,
+    hasBegun: hasLog,
+    segmentBytes: config.segmentBytes,
+    flushesInFlightMax: config.flushesInFlightMax,
+    idleMarkMs: config.idleMarkMs,
+    durability: config.settings.durability,
+  });
+  stepWal(node, { kind: 'open' });
+}
+
+/** WAL recovery has finished. */
+function walRecovered(node: NodeState, recovery: WalRecovery): void {
+  if (recovery.damage !== null) beginRepair(node, recovery.damage);
+  else loadGroups(node, recovery);
+}
+
+/** The log is intact or repaired. */
+function loadGroups(node: NodeState, recovery: WalRecovery): void {
+  advance(node, node.repair === null ? 'recovered' : 'repaired');
+  node.repair = null;
+  stepWal(node, { kind: 'begin' });
+  for (const recovered of recovery.groups) {
+    const { group, snapshotIndex } = recovered;
+    const files = openFiles(node, group, snapshotIndex);
+    const storeState = newStore(node, group);
+    node.loading.push({ recovered, storeState, files, isDone: false, fault: null });
+  }
+}
+
+/** Starts serving once every group has loaded its state. */
+function finishLoading(node: NodeState): void {
+  if (node.loading.some(({ isDone }) => !isDone) || node.failure !== null) return;
+  for (const loading of node.loading) {
+    const group = addGroup(node, loading);
+    if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
+  }
+  node.loading = [];
+  // Drop the references to the recovered entries, so that log compaction can free them.
+  if (node.recovery !== null) node.recovery = { ...node.recovery, groups: [] };
+  applySettings(node);
+  serve(node);
+}
+
+function serve(node: NodeState): void {
+  advance(node, 'loaded');
+  node.formation = formation.init({
+    self: node.self!,
+    ids: node.config.ids,
+    nonce: node.nonce,
+    announceMs: node.config.announceMs,
+    isEmpty: hasNoHistory(node),
+  });
+  checkOwnMembership(node);
+}

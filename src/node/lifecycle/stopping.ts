@@ -1,0 +1,91 @@
+/**
+ * A graceful stop: transfers leadership, answers open requests, refuses new ones, and closes
+ * connections.
+ *
+ *   stop requested → transfer each group we lead → answer and close → stopped
+ *
+ * Each stage has a deadline, so a stop never hangs on a cluster that cannot take over. The stages
+ * are in charts/lifecycle.ts. A node that is still booting skips the transfer.
+ */
+import { type Millis, millis } from '../../base/units.ts';
+import type { Member } from '../../core/types.ts';
+import { stepGossip } from '../membership/gossip.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { chooseTransferTarget } from '../replication/transfer-target.ts';
+import { refuseParked } from '../requests/park.ts';
+import { advance, type NodeState } from '../state.ts';
+
+/** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
+const TRANSFER_TIMEOUTS = 3;
+const CLOSE_MS = 1000;
+/** Closing starts by refusing requests for this long. Most clients then switch nodes. */
+const REFUSE_MS = 200;
+const POLL_MS = 10;
+
+export interface Stopping {
+  readonly transferUntil: Millis;
+  closeUntil: Millis | null;
+}
+
+/** A closing node refuses new requests. */
+export const isClosing = (stopping: Stopping | null): boolean =>
+  stopping !== null && stopping.closeUntil !== null;
+
+export function beginStopping(node: NodeState): void {
+  if (node.stopping !== null) return;
+  const span = TRANSFER_TIMEOUTS * node.config.electionTimeoutMs;
+  node.stopping = { transferUntil: millis(node.now + span), closeUntil: null };
+  advance(node, 'stop');
+}
+
+/** Runs every turn and advances a requested stop. */
+export function continueStopping(node: NodeState): void {
+  const { stopping } = node;
+  if (stopping === null || node.phase === 'stopped' || node.phase === 'failed') return;
+  const isTransferring = node.lifecycle.state === 'serving.transferring';
+  if (isTransferring && !finishTransfers(node, stopping)) return;
+  if (stopping.closeUntil === null) {
+    stopping.closeUntil = millis(node.now + CLOSE_MS);
+    node.connections.unthrottleAll(node.now);
+    stepGossip(node, { kind: 'leave' });
+  }
+  refuseParked(node);
+  const refuseUntil = stopping.closeUntil - CLOSE_MS + REFUSE_MS;
+  // A booting node has refused its clients all along, so it closes them at once.
+  if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeIdle(node.now);
+  else node.connections.closeAll();
+  if (node.connections.count === 0) advance(node, 'closed');
+  else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
+}
+
+function finishTransfers(node: NodeState, { transferUntil }: Stopping): boolean {
+  const isOverdue = node.now >= transferUntil;
+  if (!isOverdue && !transferLeadership(node)) return false;
+  advance(node, isOverdue ? 'overdue' : 'transferred');
+  return true;
+}
+
+/** Starts transfers. Returns true once we lead no group that has another voter that stays. */
+function transferLeadership(node: NodeState): boolean {
+  const isStaying = ({ id }: Member): boolean => node.swim?.members.get(id)?.state !== 'left';
+  let isDone = true;
+  for (const group of node.groups) {
+    const target = chooseTransferTarget(node, group, isStaying);
+    if (target === null) continue;
+    isDone = false;
+    const { transfer } = group.raft.leading!;
+    if (transfer !== null && isStaying(transfer.target)) continue;
+    stepRaft(node, group, { kind: 'transfer', target: target.member });
+  }
+  return isDone;
+}
+
+export function stoppingDeadline(node: NodeState): number {
+  const { stopping, phase } = node;
+  const isOver = phase === 'stopped' || phase === 'failed';
+  if (stopping === null || isOver) return Number.POSITIVE_INFINITY;
+  if (stopping.closeUntil === null) return Math.min(stopping.transferUntil, node.now + POLL_MS);
+  // The last connection may have closed at the end of this turn.
+  if (node.connections.count === 0) return node.now;
+  return Math.min(stopping.closeUntil, node.now + POLL_MS);
+}

@@ -1,0 +1,121 @@
+/**
+ * Bootstraps a new cluster, or joins the cluster that addresses this store.
+ *
+ * The cluster id is written to the identity first, because a store only ever belongs to one
+ * cluster. The log is flushed even before that, so a member that loses its log never mistakes
+ * itself for a new one.
+ */
+import { putU32, toHex } from '../../base/bytes.ts';
+import type { ClusterId, GroupId } from '../../base/units.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import { encodeStatus, STATUS_TYPE } from '../../core/formation/codec.ts';
+import type { FormationEvent, Status } from '../../core/formation/state.ts';
+import { formation } from '../../core/formation/step.ts';
+import { allMembers } from '../../core/members.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { lastIndex } from '../../core/raft/log.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { encodeFormation } from '../../core/settings.ts';
+import type { Configuration, Member, Settings } from '../../core/types.ts';
+import { hasFlush } from '../../core/wal/state.ts';
+import { ensureGroup } from '../lifecycle/create-group.ts';
+import { stepIdentity } from '../lifecycle/identity.ts';
+import { ANY_STORE } from '../replication/peers.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+import { startGossip } from './gossip.ts';
+import { addReplacements } from './replacement.ts';
+
+export function stepFormation(node: NodeState, event: FormationEvent): void {
+  const out = node.formationOut;
+  out.clear();
+  const state = node.formation!;
+  if (state.isEmpty && !hasNoHistory(node)) {
+    formation.step(state, { kind: 'filled' }, node.now, out);
+  }
+  formation.step(state, event, node.now, out);
+  for (const { to, status } of out.statuses) {
+    const head = { channel: CHANNEL.FORMATION, type: STATUS_TYPE, group: 0 };
+    node.peers!.send({ id: to, store: ANY_STORE }, head, [
+      encodeStatus(withMemberIds(node, status)),
+    ]);
+  }
+  addReplacements(node, out.seekers);
+  if (out.form.length > 0 && node.initialMembers.length === 0) bootstrap(node, out.form);
+}
+
+/**
+ * A node with a configuration reports its member ids instead of its peer list. The ids are fixed at
+ * formation, so an empty node learns whether it can ever join.
+ */
+function withMemberIds({ groups }: NodeState, status: Status): Status {
+  if (status.isEmpty || groups.length === 0) return status;
+  const members = allMembers(currentConfiguration(groups[0]!.raft));
+  const ids = [...new Set(members.map(({ id }) => id))];
+  return ids.length === 0 ? status : { ...status, ids };
+}
+
+/** Whether no group has an entry or a term. */
+export function hasNoHistory(node: NodeState): boolean {
+  return node.groups.every(({ raft }) => lastIndex(raft.log) === 0 && raft.currentTerm === 0);
+}
+
+/**
+ * Creates a cluster id. Runs when all peers are empty and share our peer list, and our id is the
+ * lowest. After a crash between storing the cluster id and writing entry 1, the node keeps that id.
+ */
+function bootstrap(node: NodeState, members: readonly Member[]): void {
+  node.initialMembers = members;
+  if (node.cluster !== null) {
+    writeFormation(node, node.cluster, members);
+    return;
+  }
+  adopt(node, randomHex(node, 4) as ClusterId);
+}
+
+function adopt(node: NodeState, cluster: ClusterId): void {
+  node.adopting = cluster;
+  continueAdopting(node);
+}
+
+function continueAdopting(node: NodeState): void {
+  if (node.adopting === null || !hasFlush(node.wal!)) return;
+  stepIdentity(node, { kind: 'adopt', clusterId: node.adopting });
+  node.adopting = null;
+}
+
+export function randomHex(node: NodeState, words: number): string {
+  const bytes = new Uint8Array(words * 4);
+  for (let word = 0; word < words; word++) putU32(bytes, word * 4, node.ports.entropy.word());
+  return toHex(bytes);
+}
+
+/** Joins the cluster of a frame that is addressed to this store, which has no cluster yet. */
+export function joinCluster(node: NodeState, cluster: ClusterId): void {
+  if (node.initialMembers.length === 0) adopt(node, cluster);
+}
+
+/** Once the cluster id is durable, frames carry it and the bootstrapping node writes entry 1. */
+export function continueBootstrap(node: NodeState): void {
+  if (node.phase !== 'serving') return;
+  continueAdopting(node);
+  const cluster = node.storedIdentity?.clusterId ?? null;
+  if (cluster === null || cluster === node.cluster) return;
+  node.cluster = cluster;
+  node.peers!.joinCluster(cluster);
+  startGossip(node, cluster);
+  if (node.initialMembers.length > 0) writeFormation(node, cluster, node.initialMembers);
+}
+
+function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly Member[]): void {
+  const configuration: Configuration = { voters, outgoing: [], learners: [] };
+  const tableSeed = randomHex(node, 2);
+  const settings: Settings = { ...node.config.settings, clusterId, tableSeed };
+  for (let id = 0; id < settings.groupCount; id++) {
+    const group = ensureGroup(node, id as GroupId);
+    const body = encodeFormation({ settings, configuration });
+    const bytes = new Uint8Array(ENTRY_HEADER_BYTES + body.length);
+    bytes.set(body, ENTRY_HEADER_BYTES);
+    stepRaft(node, group, { kind: 'form', configuration, bytes });
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Runs SWIM, which tracks which nodes are up and where. It serves health and discovery, never a
+ * quorum.
+ *
+ * It starts once there is a cluster id, which its datagrams carry. A graceful stop sends a leave.
+ */
+import type { ClusterId, NodeId } from '../../base/units.ts';
+import { newSwimOut, type Probe, SWIM_DEFAULTS, type SwimEvent } from '../../core/swim/state.ts';
+import { swim } from '../../core/swim/step.ts';
+import type { NodeState } from '../state.ts';
+
+/** Call this only when the cluster id is durable. */
+export function startGossip(node: NodeState, clusterId: ClusterId): void {
+  const { id, ids, probePeriodMs } = node.config;
+  const word = (): number => node.ports.entropy.word();
+  node.swim = swim.init({
+    ...SWIM_DEFAULTS,
+    probePeriodMs,
+    probeTimeoutMs: Math.ceil((probePeriodMs * SWIM_DEFAULTS.probeTimeoutMs) / 1000),
+    id,
+    address: addressOf(node, id),
+    clusterId,
+    peers: ids
+      .filter((peer) => peer !== id)
+      .map((peer) => ({ id: peer, address: addressOf(node, peer) })),
+    seed: [word(), word(), word(), word()],
+  });
+}
+
+/** Gossip identifies a node by its client address. */
+function addressOf(node: NodeState, id: NodeId): string {
+  return node.config.addresses.get(id) ?? `node:${id}`;
+}
+
+export function stepGossip(node: NodeState, event: SwimEvent): void {
+  if (node.swim === null) return;
+  const out = newSwimOut();
+  const { probe } = node.swim;
+  swim.step(node.swim, event, node.now, out);
+  if (node.swim.probe === null) noteRoundTrip(node, probe, event);
+  else if (node.swim.probe !== probe) node.timings.pingedAt = node.connections.micros;
+  for (const { target, bytes } of out.datagrams) node.ports.net.sendGossip(target, bytes);
+}
+
+/** Only the ack of a direct ping measures the round trip. An indirect probe does not. */
+function noteRoundTrip(node: NodeState, probe: Probe | null, event: SwimEvent): void {
+  if (probe === null || probe.helpersAtMs === null || event.kind !== 'datagram') return;
+  const { roundTrips, pingedAt } = node.timings;
+  roundTrips.get(probe.target)?.note(Math.max(0, node.connections.micros - pingedAt));
+}
+
+export function tickGossip(node: NodeState): void {
+  if (node.swim !== null && node.now >= swim.deadline(node.swim))
+    stepGossip(node, { kind: 'tick' });
+}
+
+export function gossipDeadline(node: NodeState): number {
+  return node.swim === null ? Number.POSITIVE_INFINITY : swim.deadline(node.swim);
+}

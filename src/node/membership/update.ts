@@ -1,0 +1,42 @@
+/** The turn's membership step: promotes or removes learners, and checks this node's membership. */
+
+import { millis } from '../../base/units.ts';
+import { allMembers, includesMember } from '../../core/members.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { type Group, isLeading } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { stepFormation } from './bootstrap.ts';
+import { advanceReplacements, SILENT_TIMEOUTS } from './replacement.ts';
+
+const UPDATE_MS = 100;
+
+/** Needs no deadline: the timers of Raft and of formation cause enough turns. */
+export function updateMembership(node: NodeState): void {
+  if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
+  node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
+  advanceReplacements(node);
+  checkOwnMembership(node);
+}
+
+/** Tells the formation machine whether every group's configuration includes this store. */
+export function checkOwnMembership(node: NodeState): void {
+  const isSeated = isMemberOfAllGroups(node);
+  if (isSeated === node.formation!.isSeeking) stepFormation(node, { kind: 'seat', isSeated });
+}
+
+function isMemberOfAllGroups(node: NodeState): boolean {
+  const settings = node.groups.find(({ store }) => store.settings !== null)?.store.settings ?? null;
+  if (settings === null || node.groups.length < settings.groupCount) return false;
+  return node.groups.every(
+    (group) => hasLeaderContact(node, group) && isInConfiguration(node, group),
+  );
+}
+
+const isInConfiguration = (node: NodeState, { raft }: Group): boolean =>
+  includesMember(allMembers(currentConfiguration(raft)), node.self!);
+
+/** Without a leader, our configuration may have been truncated or changed unnoticed. */
+function hasLeaderContact({ now, config }: NodeState, group: Group): boolean {
+  const silence = now - group.raft.lastLeaderContact;
+  return isLeading(group) || silence < SILENT_TIMEOUTS * config.electionTimeoutMs;
+}

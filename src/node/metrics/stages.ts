@@ -1,0 +1,80 @@
+/**
+ * Measures the stages of a request for operators. No decision depends on these times.
+ *
+ *   queue      from its arrival until its entry is proposed
+ *   fsync      from appending a turn's records until they are durable on this node
+ *   replicate  from proposing an entry until it is committed and about to be applied
+ *   apply      the part of a turn that applies committed entries and answers requests
+ *   reply      the part of a turn that writes replies to the sockets
+ *
+ * 1. There is one sample per entry, append or turn, never one per operation.
+ * 2. The first three stages span turns and use the turn's time. That time is constant within a
+ *    turn, so the last two use the driver's stopwatch, if it has one.
+ */
+import { Distribution } from '../../base/distribution.ts';
+import type { NodeId, Ticket } from '../../base/units.ts';
+import type { NodeState } from '../state.ts';
+
+export const STAGES = ['queue', 'fsync', 'replicate', 'apply', 'reply'] as const;
+export type Stage = (typeof STAGES)[number];
+
+/** In microseconds, from a tenth of a millisecond to ten seconds. */
+export const DURATION_EDGES: readonly number[] = [
+  100, 200, 500, 1_000, 2_000, 5_000, 10_000, 20_000, 50_000, 100_000, 200_000, 500_000, 1_000_000,
+  2_000_000, 5_000_000, 10_000_000,
+];
+
+export interface Timings {
+  readonly stages: Readonly<Record<Stage, Distribution>>;
+  /** Round trips of direct pings, by peer. */
+  readonly roundTrips: Map<NodeId, Distribution>;
+  /** WAL appends that are not durable yet, oldest first. */
+  readonly appends: { readonly ticket: Ticket; readonly since: number }[];
+  /** When the current ping was sent. */
+  pingedAt: number;
+  /** Returns microseconds. If null, stages within a turn measure 0. */
+  readonly stopwatch: (() => number) | null;
+}
+
+export const newDurations = (): Distribution => new Distribution(DURATION_EDGES);
+
+export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) | null): Timings {
+  return {
+    stages: {
+      queue: newDurations(),
+      fsync: newDurations(),
+      replicate: newDurations(),
+      apply: newDurations(),
+      reply: newDurations(),
+    },
+    roundTrips: new Map(peers.map((peer) => [peer, newDurations()])),
+    appends: [],
+    pingedAt: 0,
+    stopwatch,
+  };
+}
+
+/** Records a stage that ends in this turn. `since` is a turn's time in microseconds. */
+export function noteStage(node: NodeState, stage: Stage, since: number): void {
+  node.timings.stages[stage].note(Math.max(0, node.connections.micros - since));
+}
+
+/** The turn's records go to the log under `ticket`. */
+export function noteAppend(node: NodeState, ticket: Ticket): void {
+  node.timings.appends.push({ ticket, since: node.connections.micros });
+}
+
+export function noteDurable(node: NodeState, durable: Ticket): void {
+  const { appends } = node.timings;
+  while (appends.length > 0 && appends[0]!.ticket <= durable) {
+    noteStage(node, 'fsync', appends.shift()!.since);
+  }
+}
+
+/** The current time within a turn, in microseconds. */
+export const readStopwatch = ({ timings }: NodeState): number => timings.stopwatch?.() ?? 0;
+
+/** Records a stage within a turn. `since` comes from `readStopwatch`. */
+export function notePart(node: NodeState, stage: Stage, since: number): void {
+  node.timings.stages[stage].note(Math.max(0, readStopwatch(node) - since));
+}

@@ -1,0 +1,81 @@
+/**
+ * A leader approves a damaged store's request to be discarded (docs/protocol/repair.md) when:
+ *
+ * 1. Every committed entry is durable on a quorum without that store. The group is then no worse
+ *    off than after losing one disk. A new leader knows what is committed once its first entry is.
+ * 2. That quorum has acknowledged a round that started after the request. This proves that it
+ *    follows no other leader; a clock could not, after a pause. The damaged node takes no part in
+ *    Raft meanwhile, so no later commit relies on its store.
+ */
+import { ZERO_INDEX } from '../../base/units.ts';
+import { encodeLeave, REPAIR_TYPE } from '../../core/mending/codec.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { matchOf } from '../../core/raft/commit.ts';
+import { isFormed } from '../../core/raft/configurations.ts';
+import { findProgress } from '../../core/raft/progress.ts';
+import { hasQuorum } from '../../core/raft/quorum.ts';
+import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
+import type { Member } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+
+export interface PendingDiscard {
+  readonly from: Member;
+  /** Identifies the process run that sent the request. */
+  readonly nonce: number;
+  /** The leadership under which the request arrived, and the round that it waits for. */
+  readonly leading: LeaderState;
+  readonly round: number;
+}
+
+/** The damaged node repeats its request. A new round starts only if none is pending for it. */
+export function noteDiscardRequest(
+  node: NodeState,
+  group: Group,
+  from: Member,
+  nonce: number,
+): void {
+  const { leading } = group.raft;
+  if (leading === null) return;
+  const isSame = (request: PendingDiscard): boolean =>
+    request.nonce === nonce && request.leading === leading;
+  const known = group.membership.discardRequests.find((request) => request.from.id === from.id);
+  if (known !== undefined && isSame(known)) return;
+  const { round } = leading;
+  stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });
+  if (leading.round === round) return;
+  group.membership.discardRequests = group.membership.discardRequests.filter(
+    (request) => request !== known,
+  );
+  group.membership.discardRequests.push({ from, nonce, leading, round: leading.round });
+}
+
+export function answerDiscardRequests(node: NodeState): void {
+  for (const group of node.groups) {
+    if (group.membership.discardRequests.length === 0) continue;
+    group.membership.discardRequests = group.membership.discardRequests.filter((request) => {
+      if (request.leading !== group.raft.leading) return false;
+      if (!isSafeToDiscard(group.raft, request)) return true;
+      approveDiscard(node, group, request);
+      return false;
+    });
+  }
+}
+
+function approveDiscard(node: NodeState, group: Group, { from, nonce }: PendingDiscard): void {
+  const groupCount = group.store.settings?.groupCount ?? 0;
+  if (groupCount === 0) return;
+  const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.LEAVE, group: group.id };
+  node.peers!.send(from, head, [encodeLeave({ nonce, groupCount })]);
+}
+
+function isSafeToDiscard(raft: RaftState, { from, leading, round }: PendingDiscard): boolean {
+  if (!isFormed(raft) || raft.commitIndex < leading.noopIndex) return false;
+  return hasQuorum(currentConfiguration(raft), (member) => {
+    if (member.id === from.id) return false;
+    if (matchOf(raft, leading, member) < raft.commitIndex) return false;
+    if (member.id === raft.config.self.id) return true;
+    return (findProgress(leading, member)?.ackedRound ?? 0) >= round;
+  });
+}

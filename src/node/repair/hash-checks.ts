@@ -1,0 +1,110 @@
+/**
+ * Drives the hash checks that compare the replicas' states, and acts on their results.
+ *
+ * A replica in the minority is quarantined and rebuilds its state (rebuild.ts). In a tie the leader
+ * stops serving. It takes no snapshot either, because its state may be the wrong one.
+ */
+import { ZERO_INDEX } from '../../base/units.ts';
+import { decodeChain, encodeChain, HASH_TYPE } from '../../core/hashes/codec.ts';
+import { type ChainAt, type HashesEvent, newHashesOut } from '../../core/hashes/state.ts';
+import { hashes } from '../../core/hashes/step.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import type { StoreState } from '../../core/store/state.ts';
+import type { Member } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+import { beginRebuild } from './rebuild.ts';
+
+export const isTied = ({ hashes: { tiedIndex } }: Group): boolean => tiedIndex > 0;
+
+const chainAt = ({ appliedIndex: index, chainLow: low, chainHigh: high }: StoreState): ChainAt => ({
+  index,
+  low,
+  high,
+});
+
+/** Null if this node did not compute the hash chain: it came with a snapshot, or is lost. */
+function chainOf({ store, rebuild, install }: Group): ChainAt | null {
+  const { lastIndex } = install;
+  return rebuild !== null || store.appliedIndex <= lastIndex ? null : chainAt(store);
+}
+
+function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
+  const out = newHashesOut();
+  hashes.step(group.hashes, event, node.now, out);
+  node.counters.stateHashMismatches += out.mismatches;
+  for (const { to, type, chain } of out.messages) {
+    const head = { channel: CHANNEL.HASH, type, group: group.id };
+    node.peers!.send(to, head, [encodeChain(chain)]);
+  }
+  if (out.messages.some(({ type }) => type === HASH_TYPE.CHAIN)) broadcastCommit(node, group);
+  if (out.minority === null || group.rebuild !== null) return;
+  const { index } = out.minority;
+  beginRebuild(node, group, 'STATE_DIVERGED', `at index ${index} most voters have another state`);
+}
+
+/**
+ * A follower responds once it has applied the index. In an idle group it would learn of the commit
+ * only with the next heartbeat. A read round without requests tells it now.
+ */
+function broadcastCommit(node: NodeState, group: Group): void {
+  stepRaft(node, group, { kind: 'read', id: group.readRounds.nextId++, minIndex: ZERO_INDEX });
+}
+
+/** Requests a hash check of the current state, and returns the chain to be confirmed. */
+export function requestHashCheck(node: NodeState, group: Group): ChainAt {
+  const chain = chainAt(group.store);
+  const leader = group.raft.leaderMember;
+  stepHashes(node, group, { kind: 'doubt', chain, leader });
+  return chain;
+}
+
+/** An installed snapshot counts as confirmed, because a majority confirmed it to its sender. */
+export function noteInstalled(node: NodeState, group: Group): void {
+  stepHashes(node, group, { kind: 'installed', chain: chainAt(group.store) });
+}
+
+/** Runs after each applied entry, because a hash check may wait for exactly that index. */
+export function noteApplied(node: NodeState, group: Group): void {
+  const { awaited } = group.hashes;
+  if (awaited === null || group.store.appliedIndex < awaited.chain.index) return;
+  const chain = chainOf(group);
+  if (chain !== null) stepHashes(node, group, { kind: 'applied', chain });
+}
+
+export function tickHashes(node: NodeState): void {
+  for (const group of node.groups) {
+    if (isLeading(group)) {
+      if (node.now < group.hashes.askAt) continue;
+      const configuration = currentConfiguration(group.raft);
+      stepHashes(node, group, { kind: 'tick', applied: chainOf(group), configuration });
+    } else if (group.hashes.inquest !== null) stepHashes(node, group, { kind: 'deposed' });
+  }
+}
+
+export function hashesDeadline(node: NodeState): number {
+  let at = Number.POSITIVE_INFINITY;
+  for (const group of node.groups) {
+    if (isLeading(group)) at = Math.min(at, Math.max(node.now + 1, group.hashes.askAt));
+  }
+  return at;
+}
+
+export function receiveHash(
+  node: NodeState,
+  group: Group,
+  view: PeerFrameView,
+  from: Member,
+): void {
+  const chain = decodeChain(view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes));
+  if (chain === null) {
+    node.counters.badFrames++;
+    return;
+  }
+  const configuration = currentConfiguration(group.raft);
+  const applied = chainOf(group);
+  const { type } = view;
+  stepHashes(node, group, { kind: 'message', from, type, chain, applied, configuration });
+}

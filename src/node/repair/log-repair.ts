@@ -1,0 +1,82 @@
+/**
+ * Repairs a damaged log: asks peers for the lost entries, or for approval to discard the store.
+ *
+ * The node does nothing else meanwhile. The rules are in core/repair and core/wal/repair.ts.
+ * docs/protocol/repair.md explains why they are safe.
+ */
+import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
+import { encodeLeave, encodeWant, type Leave, REPAIR_TYPE } from '../../core/mending/codec.ts';
+import { type MendingEvent, newMendingOut } from '../../core/mending/state.ts';
+import { mending } from '../../core/mending/step.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import type { WalDamage } from '../../core/wal/state.ts';
+import { wal } from '../../core/wal/step.ts';
+import { stepIdentity } from '../lifecycle/identity.ts';
+import { ANY_STORE } from '../replication/peers.ts';
+import { stepWal } from '../replication/persist.ts';
+import { advance, failNode, type NodeState } from '../state.ts';
+
+const FAILED_ROUNDS_MAX = 12;
+const TIMEOUT_MS = 60_000;
+
+export function beginRepair(node: NodeState, damage: WalDamage): void {
+  const { id, ids, announceMs } = node.config;
+  advance(node, 'damaged');
+  node.repair = mending.init({
+    peers: ids.filter((peer) => peer !== id).sort((left, right) => left - right),
+    nonce: node.nonce,
+    askMs: announceMs,
+    fruitlessRoundsMax: FAILED_ROUNDS_MAX,
+    patienceMs: TIMEOUT_MS,
+    missing: damage.missing,
+    isRepairable: damage.isRepairable,
+  });
+  supplyEntries(node, []);
+}
+
+/** Passes a peer's entries to the WAL. The list is empty if the log only needs rewriting. */
+export function supplyEntries(node: NodeState, entries: readonly Uint8Array[]): void {
+  // A discarded store is never repaired: the directory already has a new store id.
+  if (node.phase !== 'repairing' || node.repair!.isOver) return;
+  stepWal(node, { kind: 'repair', entries });
+  const missing = node.wal!.damage?.missing ?? [];
+  stepRepair(node, { kind: 'supplied', missing });
+}
+
+export function receiveDiscardApproval(node: NodeState, group: GroupId, approval: Leave): void {
+  if (node.phase === 'repairing') stepRepair(node, { kind: 'leave', group, ...approval });
+}
+
+function stepRepair(node: NodeState, event: MendingEvent): void {
+  const out = newMendingOut();
+  mending.step(node.repair!, event, node.now, out);
+  if (out.ask !== null) send(node, out.ask.peer, REPAIR_TYPE.WANT, encodeWant(out.ask.wanted));
+  const request = encodeLeave({ nonce: node.nonce, groupCount: 0 });
+  for (const peer of out.plead) send(node, peer, REPAIR_TYPE.PLEA, request);
+  if (out.isExpendable) discardStore(node);
+  if (out.failed !== null) failNode(node, out.failed);
+}
+
+/** Addresses any store of the peer, because the store ids are in the damaged log. */
+function send(node: NodeState, to: NodeId, type: number, body: Uint8Array): void {
+  const head = { channel: CHANNEL.REPAIR, type, group: 0 };
+  node.peers!.send({ id: to, store: ANY_STORE }, head, [body]);
+}
+
+/** Once the new store id is durable, the old store's data is never read again. */
+function discardStore(node: NodeState): void {
+  const word = (): number => node.ports.entropy.word();
+  node.storedIdentity = null;
+  stepIdentity(node, { kind: 'reformat', storeWords: [word(), word(), word(), word()] });
+}
+
+export function tickRepair(node: NodeState): void {
+  if (node.now >= mending.deadline(node.repair!)) stepRepair(node, { kind: 'tick' });
+  if (node.phase === 'repairing' && node.now >= wal.deadline(node.wal!)) {
+    stepWal(node, { kind: 'tick' });
+  }
+}
+
+export function repairDeadline(node: NodeState): Millis {
+  return millis(Math.min(mending.deadline(node.repair!), wal.deadline(node.wal!)));
+}

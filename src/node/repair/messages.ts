@@ -1,0 +1,83 @@
+/**
+ * Handles messages on the REPAIR channel.
+ *
+ * 1. Any node, in any role or state, sends an entry to a peer that requests it by its header.
+ * 2. Only a leader approves discarding a store (discard-requests.ts).
+ */
+import type { GroupId } from '../../base/units.ts';
+import {
+  decodeIndex,
+  decodeLeave,
+  decodeShort,
+  decodeWant,
+  REPAIR_TYPE,
+} from '../../core/mending/codec.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { Member } from '../../core/types.ts';
+import { heldEntry } from '../../core/wal/repair.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { noteLowSpace } from '../storage/disk-space.ts';
+import { noteDiscardRequest } from './discard-requests.ts';
+import { receiveDiscardApproval, supplyEntries } from './log-repair.ts';
+import { answerSnapshotRequest } from './rebuild.ts';
+
+/** Limits the entry bytes sent in response to one request. */
+const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
+
+export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member): void {
+  const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
+  switch (view.type) {
+    case REPAIR_TYPE.WANT:
+      sendEntries(node, from, body);
+      break;
+    case REPAIR_TYPE.ENTRY:
+      // Copy, because the frame's buffer may be reused and should not be kept alive.
+      supplyEntries(node, [body.slice()]);
+      break;
+    case REPAIR_TYPE.PLEA:
+      receiveDiscardRequest(node, from, body);
+      break;
+    case REPAIR_TYPE.LEAVE: {
+      const approval = decodeLeave(body);
+      if (approval === null) node.counters.badFrames++;
+      else receiveDiscardApproval(node, view.group as GroupId, approval);
+      break;
+    }
+    case REPAIR_TYPE.SNAPSHOT: {
+      const group = findGroup(node, view.group as GroupId);
+      const index = decodeIndex(body);
+      if (index === null) node.counters.badFrames++;
+      else if (group !== null && node.phase === 'serving')
+        answerSnapshotRequest(group, from, index);
+      break;
+    }
+    case REPAIR_TYPE.SHORT:
+      noteLowSpace(node, from, decodeShort(body));
+      break;
+    default:
+      node.counters.badFrames++;
+  }
+}
+
+function sendEntries(node: NodeState, from: Member, body: Uint8Array): void {
+  const wanted = decodeWant(body);
+  if (wanted === null) {
+    node.counters.badFrames++;
+    return;
+  }
+  let bytes = 0;
+  for (const missing of wanted) {
+    const entry = heldEntry(node.wal!, missing);
+    if (entry === null) continue;
+    bytes += entry.length;
+    const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.ENTRY, group: missing.group };
+    node.peers!.send(from, head, [entry]);
+    if (bytes >= ANSWER_BYTES_MAX) return;
+  }
+}
+
+function receiveDiscardRequest(node: NodeState, from: Member, body: Uint8Array): void {
+  const request = decodeLeave(body);
+  if (request === null) node.counters.badFrames++;
+  else for (const group of node.groups) noteDiscardRequest(node, group, from, request.nonce);
+}

@@ -1,0 +1,73 @@
+/**
+ * Rebuilds a group's state from the leader's snapshot while replication continues.
+ *
+ * The state is lost (its snapshot is unreadable) or wrong (it differs from the majority's). The
+ * group is quarantined meanwhile; core/raft/quarantine.ts says what it may still do and why. An
+ * older local snapshot cannot help. It is deleted, with the log after it, once the newer snapshot's
+ * mark is durable.
+ */
+import { type LogIndex, logIndex, millis } from '../../base/units.ts';
+import { encodeIndex, REPAIR_TYPE } from '../../core/mending/codec.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { newestInForce } from '../../core/snapshots/state.ts';
+import type { Member } from '../../core/types.ts';
+import { type Group, isLeading, type Rebuild } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { refuse } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+
+const REQUEST_MS = 500;
+
+export function beginRebuild(
+  node: NodeState,
+  group: Group,
+  code: Rebuild['code'],
+  detail: string,
+): void {
+  group.rebuild = { code, detail, requestAt: node.now, minIndex: logIndex(0) };
+  for (const { reads } of group.readRounds.safe) refuse(node, reads.rows, 'UNAVAILABLE');
+  group.readRounds.safe = [];
+  stepRaft(node, group, { kind: 'quarantine' });
+}
+
+/** Raft enters quarantine by itself when the leader's log contradicts entries that we applied. */
+export function rebuildIfQuarantined(node: NodeState, group: Group): void {
+  const { raft, rebuild } = group;
+  if (!raft.isQuarantined || rebuild !== null) return;
+  group.applyThrough = raft.appliedIndex;
+  const detail = `the leader has a different log after index ${raft.commitIndex}`;
+  beginRebuild(node, group, 'STATE_DIVERGED', detail);
+}
+
+export function tickRebuilds(node: NodeState): void {
+  for (const group of node.groups) {
+    const { rebuild } = group;
+    if (rebuild === null || node.now < rebuild.requestAt) continue;
+    rebuild.requestAt = millis(node.now + REQUEST_MS);
+    const { leaderMember } = group.raft;
+    if (leaderMember === null) continue;
+    const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.SNAPSHOT, group: group.id };
+    node.peers!.send(leaderMember, head, [encodeIndex(neededIndex(group))]);
+  }
+}
+
+/**
+ * The oldest usable snapshot index: the log starts after it. It may still advance if a local
+ * snapshot was nearly saved when the rebuild began.
+ */
+export const neededIndex = ({ raft, rebuild }: Group): LogIndex =>
+  logIndex(Math.max(raft.snapshotIndex, rebuild?.minIndex ?? 0));
+
+export function rebuildDeadline(node: NodeState): number {
+  let at = Number.POSITIVE_INFINITY;
+  for (const { rebuild } of node.groups) at = Math.min(at, rebuild?.requestAt ?? at);
+  return at;
+}
+
+/** Sends our newest snapshot to a member that lost its state, or takes one if it is too old. */
+export function answerSnapshotRequest(group: Group, to: Member, minIndex: LogIndex): void {
+  if (!isLeading(group)) return;
+  const newest = newestInForce(group.files);
+  if (newest !== null && newest.index >= minIndex) group.install.targets.push(to);
+  else group.saving.isWanted = true;
+}

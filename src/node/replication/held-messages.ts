@@ -1,0 +1,56 @@
+/**
+ * The one place that holds a Raft message until the state that it reveals is durable.
+ *
+ * 1. Each group has a queue in ticket order. A message is sent only once its ticket is durable.
+ * 2. Messages that are held at a crash are never sent.
+ * 3. The queue is bounded. Raft emits at most one held message per peer and step. At the limit, the
+ *    oldest append reply to the same peer is dropped, because the newest supersedes it.
+ */
+import type { HeldMessage, Message } from '../../core/raft/message.ts';
+
+export const HELD_MAX = 4096;
+
+export class HeldMessages {
+  #messages: HeldMessage[] = [];
+  #head = 0;
+
+  get count(): number {
+    return this.#messages.length - this.#head;
+  }
+
+  /** Messages in memory, including those already sent. */
+  get kept(): number {
+    return this.#messages.length;
+  }
+
+  hold(held: HeldMessage): void {
+    if (this.count >= HELD_MAX) this.#dropOneLike(held.message);
+    // To keep the order, a message waits at least as long as the one before it.
+    const last = this.count === 0 ? 0 : this.#messages[this.#messages.length - 1]!.ticket;
+    this.#messages.push({ ticket: Math.max(last, held.ticket), message: held.message });
+  }
+
+  /** Sends, in order, every message whose ticket is now durable. */
+  release(durableTicket: number, send: (message: Message) => void): void {
+    while (this.count > 0 && this.#messages[this.#head]!.ticket <= durableTicket) {
+      send(this.#messages[this.#head]!.message);
+      this.#head++;
+    }
+    // Free the sent messages once they outnumber the held ones.
+    if (this.#head > this.count) {
+      this.#messages.splice(0, this.#head);
+      this.#head = 0;
+    }
+  }
+
+  /** Raft tolerates loss. The oldest message of the same type to the same peer matters least. */
+  #dropOneLike(message: Message): void {
+    for (let at = this.#head; at < this.#messages.length; at++) {
+      const held = this.#messages[at]!.message;
+      if (held.type !== message.type || held.to.id !== message.to.id) continue;
+      this.#messages.splice(at, 1);
+      return;
+    }
+    this.#head++;
+  }
+}

@@ -1,0 +1,133 @@
+/**
+ * Sends messages to peers: one frame per peer and turn, for all groups and channels.
+ *
+ * A frame starts with its first message and is sent when it is full or the turn ends. Messages to
+ * one peer keep their order. A target that is idle for a minute is forgotten, because its buffer
+ * takes memory and replaced stores never return.
+ */
+
+import { fromHex } from '../../base/bytes.ts';
+import { clearList } from '../../base/lists.ts';
+import {
+  type ClusterId,
+  type GroupId,
+  type Millis,
+  millis,
+  type NodeId,
+  type StoreId,
+} from '../../base/units.ts';
+import { FORWARD_TYPE } from '../../core/forward/codec.ts';
+import { encodeLeaderAddress } from '../../core/forward/leader-address.ts';
+import {
+  CHANNEL,
+  type MessageHead,
+  type PeerAddress,
+  PeerFrameWriter,
+} from '../../core/protocol/peer-frame.ts';
+import { encodeMessage, MESSAGE_TYPE } from '../../core/raft/codec.ts';
+import type { Message } from '../../core/raft/message.ts';
+import type { Member } from '../../core/types.ts';
+import type { NetPort } from '../../ports/net.ts';
+
+const IDLE_MS = 60_000;
+const UNKNOWN_ID = new Uint8Array(16);
+/** Addresses a peer whose store id is unknown. Only for formation and repair messages. */
+export const ANY_STORE = '' as StoreId;
+
+interface Outgoing {
+  readonly to: NodeId;
+  readonly store: StoreId;
+  readonly address: PeerAddress;
+  readonly writer: PeerFrameWriter;
+  isOpen: boolean;
+  /** When its last frame was sent. */
+  sentAt: Millis;
+}
+
+export class Peers {
+  readonly #net: NetPort;
+  readonly #self: Member;
+  readonly #advertised: string | null;
+  #cluster: Uint8Array = UNKNOWN_ID;
+  /** A short list with one item per target member. A replacement store is a new target. */
+  readonly #outgoing: Outgoing[] = [];
+  framesSent = 0;
+  messagesSent = 0;
+
+  constructor(net: NetPort, self: Member, advertised: string | null) {
+    this.#net = net;
+    this.#self = self;
+    this.#advertised = advertised;
+  }
+
+  /** From now on, frames carry this cluster id. */
+  joinCluster(cluster: ClusterId): void {
+    for (const outgoing of this.#outgoing) if (outgoing.isOpen) this.#finish(outgoing);
+    this.#cluster = fromHex(cluster);
+    clearList(this.#outgoing);
+  }
+
+  sendRaft(group: GroupId, message: Message): void {
+    const head = { channel: CHANNEL.RAFT, type: MESSAGE_TYPE[message.type], group };
+    this.send(message.to, head, encodeMessage(message));
+    if (this.#advertised === null || message.type !== 'append') return;
+    // After the append, which brings the follower to this term: see redirect-address.ts.
+    const addressHead = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.PROGRESS, group };
+    this.send(message.to, addressHead, encodeLeaderAddress(message.term, this.#advertised));
+  }
+
+  send(to: Member, head: MessageHead, parts: readonly Uint8Array[]): void {
+    const outgoing = this.#find(to);
+    let bytes = 0;
+    for (const part of parts) bytes += part.length;
+    if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
+    if (!outgoing.isOpen) {
+      outgoing.writer.begin(outgoing.address);
+      outgoing.isOpen = true;
+    }
+    outgoing.writer.addMessage(head, parts);
+    this.messagesSent++;
+  }
+
+  /** The number of target members with a buffer. */
+  get targets(): number {
+    return this.#outgoing.length;
+  }
+
+  /** Runs every turn, so it avoids copying the list. */
+  flush(now: Millis): void {
+    for (let at = 0; at < this.#outgoing.length; at++) {
+      const outgoing = this.#outgoing[at]!;
+      if (outgoing.isOpen) {
+        outgoing.sentAt = now;
+        this.#finish(outgoing);
+      } else if (now - outgoing.sentAt >= IDLE_MS) {
+        this.#outgoing.splice(at--, 1);
+      }
+    }
+  }
+
+  #finish(outgoing: Outgoing): void {
+    outgoing.isOpen = false;
+    this.framesSent++;
+    this.#net.sendPeer(outgoing.to, outgoing.writer.finish());
+  }
+
+  #find(to: Member): Outgoing {
+    for (const known of this.#outgoing) {
+      if (known.to === to.id && known.store === to.store) return known;
+    }
+    const address = {
+      from: this.#self.id,
+      to: to.id,
+      cluster: this.#cluster,
+      fromStore: fromHex(this.#self.store),
+      toStore: to.store === ANY_STORE ? UNKNOWN_ID : fromHex(to.store),
+    };
+    const writer = new PeerFrameWriter();
+    const sentAt = millis(0);
+    const outgoing = { to: to.id, store: to.store, address, writer, isOpen: false, sentAt };
+    this.#outgoing.push(outgoing);
+    return outgoing;
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * Appends the turn's records to the WAL, and releases what waited for them to be durable.
+ *
+ * One append carries the records of all groups under one node ticket. Each group remembers which of
+ * its Raft tickets went with it.
+ */
+import { assert } from '../../base/assert.ts';
+import { logIndex, type Ticket, term, ticket } from '../../base/units.ts';
+import { lastIndex, lastTerm } from '../../core/raft/log.ts';
+import { clearWalOut, type WalEvent } from '../../core/wal/state.ts';
+import { wal } from '../../core/wal/step.ts';
+import type { Group } from '../group.ts';
+import { noteAppend, noteDurable } from '../metrics/stages.ts';
+import { failNode, type NodeState } from '../state.ts';
+import { stepRaft } from './step-raft.ts';
+
+export function persistRecords(node: NodeState): void {
+  // A completed sync may win an election, and the new leader's no-op is another record.
+  while (node.records.length > 0) appendRecords(node);
+}
+
+function appendRecords(node: NodeState): void {
+  const records = node.records;
+  node.records = [];
+  node.reservedBytes = 0;
+  node.lastTicket = ticket(node.lastTicket + 1);
+  noteAppend(node, node.lastTicket);
+  for (const group of node.groups) {
+    if (group.unsynced.turnTicket === 0) continue;
+    group.unsynced.tickets.push({ node: node.lastTicket, raft: group.unsynced.turnTicket });
+    group.unsynced.turnTicket = 0;
+  }
+  for (const record of records) {
+    if (record.kind !== 'snapshot') continue;
+    const group = node.groups.find((candidate) => candidate.id === record.group)!;
+    const raftTicket = group.unsynced.tickets.at(-1)!.raft;
+    group.unsynced.marks.push({ raftTicket, index: record.index });
+  }
+  stepWal(node, { kind: 'append', ticket: node.lastTicket, records });
+}
+
+export function stepWal(node: NodeState, event: WalEvent): void {
+  const out = node.walOut;
+  clearWalOut(out);
+  wal.step(node.wal!, event, node.now, out);
+  if (out.failed !== null) {
+    failNode(node, out.failed);
+    return;
+  }
+  node.diskRouter.submit('wal', 0, out.submissions);
+  const { durable, recovered, repaired } = out;
+  if (recovered !== null) node.recovery = recovered;
+  if (repaired !== null) node.recovery = { verdict: 'clean', groups: repaired, damage: null };
+  if (durable > 0) markDurable(node, durable);
+}
+
+/** Everything up to `durable` is on disk. Informs Raft and sends the held messages. */
+function markDurable(node: NodeState, durable: Ticket): void {
+  noteDurable(node, durable);
+  for (const group of node.groups) {
+    let raftTicket = 0;
+    while (group.unsynced.tickets.length > 0 && group.unsynced.tickets[0]!.node <= durable) {
+      raftTicket = group.unsynced.tickets.shift()!.raft;
+    }
+    if (raftTicket > 0) groupDurable(node, group, raftTicket);
+  }
+}
+
+function groupDurable(node: NodeState, group: Group, raftTicket: number): void {
+  const { log } = group.raft;
+  assert(raftTicket <= group.raft.lastTicket, 'durable-quorum', 'durable before written');
+  stepRaft(node, group, {
+    kind: 'synced',
+    ticket: raftTicket,
+    index: logIndex(lastIndex(log)),
+    term: term(lastTerm(log)),
+  });
+  group.unsynced.held.release(raftTicket, (message) => node.peers!.sendRaft(group.id, message));
+  while (group.unsynced.marks.length > 0 && group.unsynced.marks[0]!.raftTicket <= raftTicket) {
+    const { index } = group.unsynced.marks.shift()!;
+    group.saving.releasable = index;
+    stepWalLater(node, { kind: 'release', group: group.id, index });
+  }
+}
+
+/** The WAL's outbox is being read: its next event waits until that is done. */
+function stepWalLater(node: NodeState, event: WalEvent): void {
+  node.walEvents.push(event);
+}
+
+export function stepWaitingWal(node: NodeState): void {
+  while (node.walEvents.length > 0) stepWal(node, node.walEvents.shift()!);
+}

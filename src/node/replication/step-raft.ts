@@ -1,0 +1,33 @@
+/**
+ * Steps a group's Raft machine and processes its outbox in lane order.
+ *
+ * Records join the turn's WAL append. Messages that depend on them are held until they are durable.
+ * Other output is stored in the group for later steps of the turn.
+ */
+
+import type { RaftEvent } from '../../core/raft/event.ts';
+import type { ProposalOutcome } from '../../core/raft/out.ts';
+import { raft } from '../../core/raft/step.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+export function stepRaft(node: NodeState, group: Group, event: RaftEvent): ProposalOutcome {
+  const out = group.raftOut;
+  out.clear();
+  raft.step(group.raft, event, node.now, out);
+  node.observer?.stepped(group.raft, event, out);
+  if (out.records.length > 0) {
+    for (const record of out.records) {
+      node.records.push(record);
+      if (record.kind === 'entry') node.reservedBytes += record.bytes.length;
+    }
+    group.unsynced.turnTicket = out.ticket;
+  }
+  for (const message of out.sendNow) node.peers!.sendRaft(group.id, message);
+  for (const held of out.sendAfter) group.unsynced.held.hold(held);
+  if (out.applyThrough > group.applyThrough) group.applyThrough = out.applyThrough;
+  for (const read of out.readsSafe) group.readRounds.confirmed.push(read);
+  for (const id of out.readsRefused) group.readRounds.refused.push(id);
+  for (const member of out.snapshotsWanted) group.install.targets.push(member);
+  return out.proposal;
+}

@@ -1,0 +1,77 @@
+/** A batch copies its commands late, with one copy for each contiguous run. */
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import { ReadBatchBuilder, WriteBatchBuilder } from './batch.ts';
+import type { Requester } from './requester.ts';
+
+const WRITER = { kind: 'client', id: 1 } as Requester;
+const READER = { kind: 'client', id: 2 } as Requester;
+const SOURCES = [0, 1, 2].map((at) => Uint8Array.from({ length: 4096 }, (_, n) => n * 7 + at));
+const anyPiece = fc.record({
+  source: fc.nat(2),
+  skip: fc.nat(3),
+  size: fc.integer({ min: 1, max: 40 }),
+});
+
+/** Pieces of one source are adjacent unless bytes are skipped. */
+function piecesOf(drawn: readonly { source: number; skip: number; size: number }[]) {
+  const ends = [0, 0, 0];
+  return drawn.map(({ source, skip, size }) => {
+    const at = ends[source]! + (skip === 0 ? 8 : 0);
+    ends[source] = at + size;
+    return { bytes: SOURCES[source]!, at, size };
+  });
+}
+
+describe('a batch builder', () => {
+  test('holds the commands in order, wherever they came from', () => {
+    fc.assert(
+      fc.property(
+        fc.array(anyPiece, { minLength: 1, maxLength: 80 }),
+        fc.boolean(),
+        (drawn, isRecycled) => {
+          const writes = new WriteBatchBuilder();
+          const reads = new ReadBatchBuilder();
+          const pieces = piecesOf(drawn);
+          // Nothing of one batch is left in the next.
+          for (let batch = 0; batch < 4; batch++) {
+            pieces.forEach(({ bytes, at, size }, row) => {
+              writes.append(bytes, at, size);
+              writes.rows.push(WRITER, row);
+              reads.append(bytes, at, size, row);
+              reads.rows.push(READER, row);
+            });
+            const whole = pieces.flatMap(({ bytes, at, size }) => [
+              ...bytes.subarray(at, at + size),
+            ]);
+            expect(writes.bodyBytes).toBe(whole.length);
+            const write = writes.take();
+            expect([...write.bytes.subarray(ENTRY_HEADER_BYTES)]).toEqual(whole);
+            expect(write.rows.count).toBe(pieces.length);
+            const { batch: read, rows } = reads.take();
+            expect([rows.count, rows.requester[0]]).toEqual([pieces.length, READER]);
+            expect([...read.bytes.subarray(0, read.used)]).toEqual(whole);
+            expect([...read.ordinals.subarray(0, read.count)]).toEqual(pieces.map((_, row) => row));
+            expect(writes.bodyBytes).toBe(0);
+            if (isRecycled) {
+              writes.recycle(write.rows);
+              reads.recycle({ batch: read, rows });
+            }
+          }
+        },
+      ),
+      { seed: 1, numRuns: 100 },
+    );
+  });
+
+  test('returns a copy that later changes to the source do not affect', () => {
+    const source = Uint8Array.of(1, 2, 3, 4);
+    const reads = new ReadBatchBuilder();
+    reads.append(source, 0, 4, 0);
+    reads.rows.push(READER, 0);
+    const { batch } = reads.take();
+    source.fill(9);
+    expect([...batch.bytes]).toEqual([1, 2, 3, 4]);
+  });
+});

@@ -1,0 +1,176 @@
+/**
+ * Collects one group's requests of one turn: the writes as the body of an entry, and the reads.
+ *
+ * 1. Each row records its requester and its slot, the request's number at that requester.
+ * 2. Commands that are adjacent in their source are copied together when the run ends. A turn with
+ *    one kind of request needs one copy. The source bytes must not change until `take`.
+ * 3. The caller may recycle a batch after answering it. The batch after the next reuses its memory.
+ */
+
+import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import type { ReadBatch } from '../../core/store/state.ts';
+import type { Requester } from './requester.ts';
+
+const BYTES_INITIAL = 16 * 1024;
+/** 32 bytes. Allocating a longer array costs a small turn more than its other work on it. */
+const ORDINALS_INITIAL = 8;
+const NONE = new Uint8Array(0);
+
+/** One request. The object is reused for the next request, so callees must not keep it. */
+export interface RoutedRequest {
+  requester: Requester;
+  slot: number;
+  operation: number;
+  source: Uint8Array;
+  at: number;
+  bytes: number;
+}
+
+/** Uses plain arrays, because V8 does not treat a number from a Float64Array as a small integer. */
+export class Rows {
+  count = 0;
+  readonly requester: Requester[] = [];
+  readonly slot: number[] = [];
+
+  push(requester: Requester, slot: number): void {
+    this.requester[this.count] = requester;
+    this.slot[this.count] = slot;
+    this.count++;
+  }
+
+  clear(): void {
+    this.count = 0;
+  }
+}
+
+/** A growing buffer. The last appended run stays in its source until it must be copied. */
+class Bytes {
+  #bytes: Uint8Array = NONE;
+  #copied = 0;
+  #source: Uint8Array = NONE;
+  #from = 0;
+  #to = 0;
+
+  get used(): number {
+    return this.#copied + this.#to - this.#from;
+  }
+
+  append(source: Uint8Array, at: number, size: number): void {
+    if (source !== this.#source || at !== this.#to) {
+      this.#copyRun();
+      this.#source = source;
+      this.#from = at;
+    }
+    this.#to = at + size;
+  }
+
+  /** Empties the buffer into a new array, after `reserved` free bytes. */
+  take(reserved: number): Uint8Array {
+    return this.takeInto(new Uint8Array(reserved + this.used), reserved);
+  }
+
+  /** Like `take`, into `bytes`, which must be large enough. */
+  takeInto(bytes: Uint8Array, reserved: number): Uint8Array {
+    if (this.#copied > 0) bytes.set(this.#bytes.subarray(0, this.#copied), reserved);
+    bytes.set(this.#source.subarray(this.#from, this.#to), reserved + this.#copied);
+    this.#copied = 0;
+    this.#source = NONE;
+    this.#from = 0;
+    this.#to = 0;
+    return bytes;
+  }
+
+  #copyRun(): void {
+    const end = this.used;
+    if (end > this.#bytes.length) {
+      const bytes = new Uint8Array(Math.max(BYTES_INITIAL, end, this.#bytes.length * 2));
+      bytes.set(this.#bytes.subarray(0, this.#copied));
+      this.#bytes = bytes;
+    }
+    this.#bytes.set(this.#source.subarray(this.#from, this.#to), this.#copied);
+    this.#copied = end;
+    this.#from = this.#to;
+  }
+}
+
+export interface WriteBatch {
+  /** Space for the entry header, then the commands, as Raft's `propose` expects. */
+  readonly bytes: Uint8Array;
+  readonly rows: Rows;
+}
+
+export class WriteBatchBuilder {
+  rows = new Rows();
+  #spare: Rows | null = null;
+  readonly #body = new Bytes();
+
+  get bodyBytes(): number {
+    return this.#body.used;
+  }
+
+  append(source: Uint8Array, at: number, size: number): void {
+    this.#body.append(source, at, size);
+  }
+
+  /** Returns a copy of the collected writes and starts a new batch. */
+  take(): WriteBatch {
+    const { rows } = this;
+    this.rows = this.#spare ?? new Rows();
+    this.#spare = null;
+    return { bytes: this.#body.take(ENTRY_HEADER_BYTES), rows };
+  }
+
+  /** Reuses `rows`. The caller must not use them again. */
+  recycle(rows: Rows): void {
+    rows.clear();
+    this.#spare = rows;
+  }
+}
+
+/** The next batch is probably about as large as this one, so allow for a quarter more. */
+const nextCapacity = (count: number): number => Math.max(ORDINALS_INITIAL, count + (count >>> 2));
+
+export interface ReadRows {
+  readonly batch: ReadBatch;
+  readonly rows: Rows;
+}
+
+export class ReadBatchBuilder {
+  rows = new Rows();
+  #ordinals = new Uint32Array(ORDINALS_INITIAL);
+  #spare: ReadRows | null = null;
+  readonly #body = new Bytes();
+
+  /** `ordinal`: how many commands of the turn's entry come before the read. */
+  append(source: Uint8Array, at: number, size: number, ordinal: number): void {
+    this.#body.append(source, at, size);
+    const row = this.rows.count;
+    if (row === this.#ordinals.length) this.#growOrdinals();
+    this.#ordinals[row] = ordinal;
+  }
+
+  take(): ReadRows {
+    const { rows } = this;
+    const { used } = this.#body;
+    const spare = this.#spare;
+    const reusable = spare !== null && spare.batch.bytes.length >= used ? spare.batch.bytes : null;
+    const bytes = reusable === null ? this.#body.take(0) : this.#body.takeInto(reusable, 0);
+    const batch = { bytes, used, count: rows.count, ordinals: this.#ordinals };
+    this.rows = spare?.rows ?? new Rows();
+    this.#ordinals = spare?.batch.ordinals ?? new Uint32Array(nextCapacity(rows.count));
+    this.#spare = null;
+    return { batch, rows };
+  }
+
+  /** Reuses the memory of `reads`. The caller must not use them again. */
+  recycle(reads: ReadRows): void {
+    reads.rows.clear();
+    this.#spare = reads;
+  }
+
+  #growOrdinals(): void {
+    const ordinals = new Uint32Array(this.#ordinals.length * 2);
+    ordinals.set(this.#ordinals);
+    this.#ordinals = ordinals;
+  }
+}

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import type { LogIndex, Millis, Term } from '../../base/units.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { type Freshness, noteCommitted } from './freshness.ts';
+
+/** `hear` delivers a leader's commit index at `now` and returns the resulting goal. */
+function newFollower() {
+  const goal = { index: 0 as LogIndex, since: null };
+  const freshness: Freshness = { currentAt: null, awaited: null, goal };
+  const raft = { appliedIndex: 0 };
+  const group = { raft, store: { appliedIndex: 0, appliedTerm: 0 }, freshness };
+  const hear = (index: number, now: number) => {
+    const node = { now, awakeSince: 0, config: { electionTimeoutMs: 500 } };
+    const moment = { index: index as LogIndex, term: 1 as Term, at: now as Millis };
+    noteCommitted(node as NodeState, group as unknown as Group, moment);
+    return { ...freshness.goal };
+  };
+  return { raft, hear };
+}
+
+test('the goal after a restart stays until the node has applied the missed entries', () => {
+  const { raft, hear } = newFollower();
+  expect(hear(600, 10)).toEqual({ index: 600, since: null });
+  raft.appliedIndex = 599;
+  expect(hear(900, 5000)).toEqual({ index: 600, since: null });
+  raft.appliedIndex = 600;
+  expect(hear(901, 5010)).toEqual({ index: 901, since: 5010 });
+});
+
+test('the goal is lowered when the leader reports a lower commit index', () => {
+  const { hear } = newFollower();
+  hear(600, 10);
+  expect(hear(40, 20)).toEqual({ index: 40, since: null });
+});

@@ -1,0 +1,176 @@
+/**
+ * Batches a turn's requests on the leader. Each group's batch becomes one entry or one read round.
+ *
+ * A turn with writes needs no read round. Its reads are evaluated between the entry's commands, and
+ * the entry's commit in this term proves that this node led when they arrived.
+ */
+
+import type { ErrorCode } from '../../base/errors.ts';
+import { ENTRY_KIND } from '../../core/entry.ts';
+import type { Refusal } from '../../core/raft/out.ts';
+import { ENTRY_BODY_BYTES_MAX, isRead } from '../../core/types.ts';
+import { queueRoomBytes } from '../../core/wal/state.ts';
+import type { Group } from '../group.ts';
+import { noteStage } from '../metrics/stages.ts';
+import { isTied } from '../repair/hash-checks.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import type { NodeState } from '../state.ts';
+import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
+import { hasLogSpace, reservedBytes } from '../storage/log-limits.ts';
+import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
+import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
+import { evaluate } from './reads.ts';
+import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
+
+/** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
+export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+  const { source, at, bytes, requester, slot } = request;
+  const code = refusalOf(node, group, request.operation);
+  if (code !== null) {
+    refuseOne(node, requester, slot, code);
+    return;
+  }
+  if (isRead(request.operation)) {
+    group.batch.reads.append(source, at, bytes, group.batch.writes.rows.count);
+    group.batch.reads.rows.push(requester, slot);
+    return;
+  }
+  if (group.batch.writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
+  group.batch.writes.append(source, at, bytes);
+  group.batch.writes.rows.push(requester, slot);
+  if (group.raft.durability === 'strict') proposeGroup(node, group);
+}
+
+/** Why the leader must refuse the command now, or null. */
+function refusalOf(node: NodeState, group: Group, operation: number): ErrorCode | null {
+  if (isTied(group)) return 'STATE_DIVERGED';
+  if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
+  return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
+}
+
+export function proposeBatches(node: NodeState): void {
+  for (const group of node.groups) {
+    proposeGroup(node, group);
+    if (group.batch.staleReads.rows.count > 0) readStale(node, group);
+  }
+}
+
+function readStale(node: NodeState, group: Group): void {
+  const reads = group.batch.staleReads.take();
+  evaluate(node, group, reads);
+  group.batch.staleReads.recycle(reads);
+}
+
+/** Submits the batch so far. It is called early when an entry is full. */
+export function proposeGroup(node: NodeState, group: Group): void {
+  if (areReadsBlocked(group)) {
+    const unblocked = takeUnblockedReads(group);
+    if (unblocked.rows.count > 0) requestReadIndex(node, group, unblocked.take());
+  }
+  if (group.batch.writes.rows.count > 0) proposeWrites(node, group, group.batch.writes.take());
+  else if (group.batch.reads.rows.count > 0)
+    requestReadIndex(node, group, group.batch.reads.take());
+}
+
+function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatch): void {
+  const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
+  const failure =
+    exceededLimit(node, group, bytes.length) ?? proposeEntry(node, group, bytes, rows.count);
+  if (failure !== null) {
+    const code = refusalCode(failure);
+    node.counters.proposalsFailed[failure]++;
+    refuse(node, rows, code);
+    if (reads !== null) requestReadIndex(node, group, reads);
+    return;
+  }
+  const outcome = group.raftOut.proposal;
+  if (outcome.kind !== 'accepted') return;
+  node.counters.proposals++;
+  const { index, term } = outcome;
+  if ((group.proposals.waiting.at(-1)?.index ?? 0) >= index) group.proposals.isUnordered = true;
+  const proposedAt = node.connections.micros;
+  group.proposals.waiting.push({ index, term, since: node.now, proposedAt, writes: rows, reads });
+  noteQueue(node, rows);
+  markProposed(node, rows, group, index);
+  if (reads !== null) noteEntry(reads.rows, group, index);
+}
+
+/** Measures the entry's first request, which usually waited longest. */
+function noteQueue(node: NodeState, rows: Rows): void {
+  const requester = rows.requester[0]!;
+  const arrivedAt =
+    requester.kind === 'peer' ? null : node.connections.arrivedAt(requester.id, rows.slot[0]!);
+  if (arrivedAt !== null) noteStage(node, 'queue', arrivedAt);
+}
+
+type Limit = 'overloaded' | 'no-room' | 'disk-full';
+
+/** The limit that an entry of this size would exceed, or null. */
+function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
+  if (isBacklogged(node, group)) return 'overloaded';
+  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes + reservedBytes(node);
+  if (!hasQueueSpace || !hasLogSpace(node, bytes)) return 'no-room';
+  return hasDiskSpace(node, bytes) ? null : 'disk-full';
+}
+
+/**
+ * Whether a new entry would queue behind one that has timed out or used half of its timeout. Its
+ * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
+ * work.
+ */
+function isBacklogged({ now, config }: NodeState, { raft, proposals }: Group): boolean {
+  const { waiting, lastTimedOut } = proposals;
+  const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
+  if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
+  return waiting.length > 0 && (now - waiting[0]!.since) * 2 >= config.requestTimeoutMs;
+}
+
+/** Null: accepted. */
+function proposeEntry(
+  node: NodeState,
+  group: Group,
+  bytes: Uint8Array,
+  count: number,
+): Refusal | null {
+  const entryKind = ENTRY_KIND.COMMANDS;
+  const outcome = stepRaft(node, group, {
+    kind: 'propose',
+    entryKind,
+    count,
+    bytes,
+    wall: node.wall,
+  });
+  return outcome.kind === 'refused' ? outcome.reason : null;
+}
+
+export function refusalCode(reason: Refusal | Limit): ErrorCode {
+  switch (reason) {
+    case 'disk-full':
+      return 'DISK_FULL';
+    case 'no-room':
+    case 'overloaded':
+      return 'OVERLOADED';
+    case 'not-formed':
+      return 'STORES_MISSING';
+    case 'not-leader':
+    case 'transferring':
+    case 'no-such-member':
+    case 'change-pending':
+    case 'not-empty':
+      return 'UNAVAILABLE';
+  }
+}
+
+function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void {
+  const { leading, config } = group.raft;
+  if (leading !== null && leading.reads.length >= config.readsMax) {
+    refuse(node, reads.rows, 'OVERLOADED');
+    return;
+  }
+  const id = group.readRounds.nextId++;
+  const minIndex = lastEntry(reads.rows, group);
+  // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
+  if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
+  group.readRounds.requested.push({ id, since: node.now, reads });
+  stepRaft(node, group, { kind: 'read', id, minIndex });
+}

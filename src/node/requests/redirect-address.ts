@@ -1,0 +1,38 @@
+/**
+ * The address that a redirect names: the one the leader advertises, else the one in our peer list.
+ *
+ * 1. A leader with `--advertise` sends its address with every append (peers.ts), so a follower
+ *    learns it from the same frame that tells it who leads.
+ * 2. The address holds for one term. A restarted node leads only in a later term, so a name that
+ *    was changed or removed is not used again, and nothing is stored.
+ *
+ * Gossip carries addresses too, but it does not tell an advertised name from a guessed one.
+ */
+import { NOBODY, type NodeId } from '../../base/units.ts';
+import type { ForwardRequest } from '../../core/forward/codec.ts';
+import { readLeaderAddress } from '../../core/forward/leader-address.ts';
+import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+export function receiveLeaderAddress(
+  node: NodeState,
+  group: Group,
+  { bytes, bodyAt, bodyBytes }: PeerFrameView,
+  { term, count }: ForwardRequest,
+): void {
+  if (term !== group.raft.currentTerm || term === group.routing.advertised?.term) return;
+  const address = readLeaderAddress(bytes.subarray(bodyAt, bodyAt + bodyBytes), count);
+  if (address === null) node.counters.badFrames++;
+  else group.routing.advertised = { term: group.raft.currentTerm, address };
+}
+
+/** Null: no address is known for `leader`. */
+export function redirectAddress({ groups, config }: NodeState, leader: NodeId): string | null {
+  if (leader === NOBODY) return null;
+  for (const { raft, routing } of groups) {
+    const { advertised } = routing;
+    if (raft.leader === leader && advertised?.term === raft.currentTerm) return advertised.address;
+  }
+  return config.addresses.get(leader) ?? null;
+}

@@ -1,0 +1,144 @@
+/** Replies to requesters: client connections, and peers that forwarded requests. */
+
+import type { ErrorCode } from '../../base/errors.ts';
+import type { GroupId, LogIndex } from '../../base/units.ts';
+import type { ResultLane } from '../../core/results.ts';
+import { STATUS } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { notePart, readStopwatch } from '../metrics/stages.ts';
+import type { NodeState } from '../state.ts';
+import type { Rows } from './batch.ts';
+
+/**
+ * Where a request came from, and where its reply goes. `slot` is the request's number there.
+ *
+ * There is one requester for each connection and for each forwarded batch. It is a small handle
+ * that keeps no buffer alive. Once its connection or batch is gone, calls have no effect.
+ */
+export interface Requester {
+  /** A client connection of this node, or a batch that a peer forwarded. */
+  readonly kind: 'client' | 'peer';
+  /** The number of the connection or batch. It is unique within its kind. */
+  readonly id: number;
+  /** Whether the request still waits for its reply. */
+  isOpen(slot: number): boolean;
+  /** Replies with the result in `row` of `lane`. */
+  complete(slot: number, lane: ResultLane, row: number): void;
+  /** Replies that the request was not applied. */
+  refuse(slot: number, code: ErrorCode): void;
+  /** Replies that the request may or may not be applied. */
+  endUnknown(slot: number): void;
+  /** Records that one of its requests runs with the group's entry at `index`. */
+  noteEntry(group: GroupId, index: LogIndex): void;
+  /** Records that this entry holds one of its writes. */
+  noteWrite(group: GroupId, index: LogIndex): void;
+  /** The newest entry of the group that its next read must see. */
+  lastEntry(group: GroupId): LogIndex;
+}
+
+/** Answers the rows with the results in `lane`, starting at `first`. */
+export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {
+  const { count, requester, slot } = rows;
+  for (let row = 0; row < count; row++) {
+    if (lane.isShort(first + row) && !tryDropValue(node, lane, first + row)) {
+      refuseOne(node, requester[row]!, slot[row]!, 'OVERLOADED');
+    } else requester[row]!.complete(slot[row]!, lane, first + row);
+  }
+}
+
+/**
+ * Handles a value that exceeded the turn's budget. An applied write is reported without its value.
+ * Returns false for a read or a failed compare-and-swap, which changed nothing and can be refused.
+ */
+function tryDropValue({ storeOut }: NodeState, lane: ResultLane, row: number): boolean {
+  if (lane === storeOut.reads || lane.status[row] === STATUS.CONDITION_FAILED) return false;
+  lane.drop(row, STATUS.APPLIED_RESULT_DROPPED);
+  return true;
+}
+
+/** Replies that none of the rows was applied. */
+export function refuse(node: NodeState, rows: Rows, code: ErrorCode): void {
+  for (let row = 0; row < rows.count; row++) {
+    refuseOne(node, rows.requester[row]!, rows.slot[row]!, code);
+  }
+}
+
+export function refuseOne(
+  node: NodeState,
+  requester: Requester,
+  slot: number,
+  code: ErrorCode,
+): void {
+  if (code === 'OVERLOADED') node.counters.overloaded++;
+  requester.refuse(slot, code);
+}
+
+/** Replies that the rows may or may not be applied. */
+export function endUnknown(rows: Rows): void {
+  for (let row = 0; row < rows.count; row++) rows.requester[row]!.endUnknown(rows.slot[row]!);
+}
+
+/** The rows are in the group's entry at `index`. If it is lost, their outcome is unknown. */
+export function markProposed(node: NodeState, rows: Rows, group: Group, index: LogIndex): void {
+  markSent(node, rows);
+  noteEntry(rows, group, index);
+  noteWrites(rows, group, index);
+}
+
+/** The rows, reads or writes, are executed with the group's entry at `index`. */
+export function noteEntry(rows: Rows, group: Group, index: LogIndex): void {
+  for (let row = 0; row < rows.count; row++) {
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    requester.noteEntry(group.id, index);
+  }
+}
+
+/** Marks clients' requests as proposed or forwarded. Peers track that for their own clients. */
+export function markSent(node: NodeState, rows: Rows): void {
+  for (let row = 0; row < rows.count; row++) {
+    const { kind, id } = rows.requester[row]!;
+    if (kind === 'client') node.connections.markSent(id, rows.slot[row]!);
+  }
+}
+
+/**
+ * The newest entry that any request of these requesters runs with. Their new requests run after it,
+ * so that no read sees older state than the one before.
+ */
+export function lastEntry(rows: Rows, group: Group): LogIndex {
+  let last = 0;
+  for (let row = 0; row < rows.count; row++) {
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    const index = requester.lastEntry(group.id);
+    if (index > last) last = index;
+  }
+  return last as LogIndex;
+}
+
+/** Records the entry as the requesters' last write. `forgetReads` keeps this record. */
+function noteWrites(rows: Rows, group: Group, index: LogIndex): void {
+  for (let row = 0; row < rows.count; row++) {
+    const requester = rows.requester[row]!;
+    if (row > 0 && requester === rows.requester[row - 1]) continue;
+    requester.noteWrite(group.id, index);
+  }
+}
+
+/** After blocked reads were refused, each requester must see only its own writes. */
+export function forgetReads(node: NodeState, group: Group): void {
+  for (const { lastEntries, lastWrites } of node.connections.all()) {
+    const { id } = group;
+    if (id >= lastEntries.length) continue;
+    lastEntries[id] = Math.min(lastEntries[id]!, lastWrites[id] ?? 0) as LogIndex;
+  }
+  node.served.forgetReads(group);
+}
+
+export function sendReplies(node: NodeState): void {
+  const hasReplies = node.connections.hasReplies;
+  const since = hasReplies ? readStopwatch(node) : 0;
+  node.connections.flush(node.now);
+  if (hasReplies) notePart(node, 'reply', since);
+}

@@ -1,0 +1,147 @@
+/**
+ * Routes each request of the turn to where it runs.
+ *
+ * Requests of one connection take the same route in arrival order. If one waits for a leader, the
+ * later ones wait too.
+ */
+
+import type { Failure } from '../../base/errors.ts';
+import { NOBODY } from '../../base/units.ts';
+import { FLAG } from '../../core/protocol/wire.ts';
+import { isRead } from '../../core/types.ts';
+import type { Connection } from '../clients/connections.ts';
+import { endStaleStreams, forward } from '../forwarding/follower.ts';
+import { type Group, isLeading } from '../group.ts';
+import { isClosing } from '../lifecycle/stopping.ts';
+import { isTied } from '../repair/hash-checks.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { isThrottling } from '../storage/log-limits.ts';
+import type { RoutedRequest } from './batch.ts';
+import { ageOf } from './freshness.ts';
+import { park } from './park.ts';
+import { addToBatch } from './propose.ts';
+import { refuseOne } from './requester.ts';
+
+export function routeRequests(node: NodeState): void {
+  endStaleStreams(node);
+  for (const group of node.groups) unpark(node, group);
+  const { out } = node.connections;
+  const { requests } = out;
+  let request: RoutedRequest | null = null;
+  for (let row = 0; row < requests.count; row++) {
+    const connection = node.connections.find(requests.connection[row]!);
+    if (connection === null) continue;
+    const { requester } = connection;
+    request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
+    routeRow(node, connection, row, request);
+  }
+  for (const { connection } of out.closes) node.connections.close(connection);
+  out.clear();
+}
+
+function routeRow(
+  node: NodeState,
+  connection: Connection,
+  row: number,
+  request: RoutedRequest,
+): void {
+  const { requests } = node.connections.out;
+  const slot = node.connections.openSlot(connection, row);
+  const error = requests.error[row] ?? null;
+  if (error !== null) {
+    refuseOne(node, connection.requester, slot, error);
+  } else if (requests.operation[row] === 0) {
+    node.connections.answerLocally(connection, slot);
+  } else {
+    request.requester = connection.requester;
+    request.slot = slot;
+    request.operation = requests.operation[row]!;
+    request.at = requests.at[row]!;
+    request.bytes = requests.bytes[row]!;
+    routeCommand(node, connection, row, request);
+  }
+}
+
+function routeCommand(
+  node: NodeState,
+  connection: Connection,
+  row: number,
+  request: RoutedRequest,
+): void {
+  const { slot, operation } = request;
+  const group = groupOf(node, row);
+  if (group === null || node.phase !== 'serving' || isClosing(node.stopping)) {
+    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
+    return;
+  }
+  count(node, operation);
+  const flags = node.connections.out.requests.flags[row]!;
+  if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, request);
+  else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
+    node.connections.redirect(connection, slot, group.raft.leader);
+  } else execute(node, group, request);
+  // Last, because this request may have filled the window to the leader.
+  if (!isRead(operation) && isThrottling(node)) node.connections.throttle(connection, node.now);
+}
+
+function count(node: NodeState, operation: number): void {
+  if (isRead(operation)) node.counters.gets++;
+  else node.counters.puts++;
+}
+
+function groupOf(node: NodeState, row: number): Group | null {
+  if (node.ring === null) return null;
+  const { commands, keyAt, keyBytes } = node.connections.out.requests;
+  const from = keyAt[row]!;
+  return findGroup(node, node.ring.ownerOf(commands, from, from + keyBytes[row]!));
+}
+
+/** Why this node cannot serve reads from the group's state, or null. */
+function faultOf(group: Group): Failure | null {
+  const { rebuild, hashes } = group;
+  if (rebuild !== null) return { code: rebuild.code, detail: rebuild.detail };
+  if (!isTied(group)) return null;
+  const detail = `at index ${hashes.tiedIndex} no state has a majority of the voters`;
+  return { code: 'STATE_DIVERGED', detail };
+}
+
+/** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
+export function execute(node: NodeState, group: Group, request: RoutedRequest): void {
+  if (group.routing.parked.length > 0) park(node, group, request);
+  else if (isLeading(group)) addToBatch(node, group, request);
+  else if (group.raft.leader !== NOBODY && request.requester.kind === 'client')
+    forward(node, group, request);
+  else park(node, group, request);
+}
+
+function readStale(
+  node: NodeState,
+  group: Group,
+  connection: Connection,
+  request: RoutedRequest,
+): void {
+  const { slots } = connection;
+  const fault = faultOf(group);
+  if (fault !== null) {
+    node.connections.refuse(connection.id, request.slot, fault);
+    return;
+  }
+  slots.staleMs[slots.at(request.slot)] = ageOf(node, group);
+  group.batch.staleReads.append(request.source, request.at, request.bytes, 0);
+  group.batch.staleReads.rows.push(request.requester, request.slot);
+}
+
+/** Once there is a leader, parked requests run before new ones. */
+function unpark(node: NodeState, group: Group): void {
+  if (group.routing.parked.length === 0) return;
+  if (!isLeading(group) && group.raft.leader === NOBODY) return;
+  const waiting = group.routing.parked;
+  group.routing.parked = [];
+  group.routing.parkedBytes = 0;
+  for (const { requester, slot, operation, command } of waiting) {
+    // A request that was refused meanwhile must not be applied.
+    if (!requester.isOpen(slot)) continue;
+    const request = { requester, slot, operation, source: command, at: 0, bytes: command.length };
+    execute(node, group, request);
+  }
+}

@@ -1,0 +1,53 @@
+/**
+ * Times out requests and closes slow readers.
+ *
+ * A read, or a request that was never proposed or forwarded, was certainly not applied. A proposed
+ * write may still be applied. Its outcome is unknown, and the node does not retry it.
+ */
+import { millis } from '../../base/units.ts';
+import { expireForwards } from '../forwarding/follower.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { refuseBlockedReads } from './blocked-reads.ts';
+import { endUnknown, refuse, refuseOne } from './requester.ts';
+
+const SWEEP_MS = 100;
+
+export function expireRequests(node: NodeState): void {
+  if (node.phase !== 'serving' || node.now < node.nextSweep) return;
+  node.nextSweep = millis(node.now + SWEEP_MS);
+  const before = node.now - node.config.requestTimeoutMs;
+  for (const group of node.groups) expireGroup(node, group, before);
+  expireForwards(node, before);
+  node.served.forgetSilent(node.now - node.config.forwardIdleMs);
+  node.connections.closeSlowReaders(node.now);
+}
+
+/** Only a node with clients wakes up for the sweep. */
+export const sweepDeadline = ({ connections, nextSweep }: NodeState): number =>
+  connections.count > 0 ? nextSweep : Number.POSITIVE_INFINITY;
+
+function expireGroup(node: NodeState, group: Group, before: number): void {
+  const hasReadExpired =
+    group.proposals.waiting.some(({ since, reads }) => since < before && reads !== null) ||
+    (group.readRounds.requested[0]?.since ?? before) < before;
+  while (group.proposals.waiting.length > 0 && group.proposals.waiting[0]!.since < before) {
+    const { index, term, writes, reads } = group.proposals.waiting.shift()!;
+    group.proposals.lastTimedOut = { index, term };
+    endUnknown(writes);
+    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
+  while (group.readRounds.requested.length > 0 && group.readRounds.requested[0]!.since < before) {
+    refuse(node, group.readRounds.requested.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  if (hasReadExpired) refuseBlockedReads(node, group);
+  // Followers may commit entries that our slow disk has not stored, so we cannot apply them.
+  while (group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before) {
+    refuse(node, group.readRounds.safe.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  while (group.routing.parked.length > 0 && group.routing.parked[0]!.since < before) {
+    const { requester, slot, command } = group.routing.parked.shift()!;
+    group.routing.parkedBytes -= command.length;
+    refuseOne(node, requester, slot, 'NO_LEADER');
+  }
+}

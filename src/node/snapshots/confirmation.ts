@@ -1,0 +1,54 @@
+/**
+ * A local snapshot replaces the log only after a majority has confirmed its state hash.
+ *
+ * 1. Until then, the previous snapshot and the log after it stay in use. A lagging member applies
+ *    the entries itself and computes its own hash. A wrong state that was sent out unchecked could
+ *    soon be the majority's (docs/adr/0014-vouched-snapshots.md).
+ * 2. If no majority responds, for example because voters are down, the wait ends after a few hash
+ *    checks. It does not end while a member disagrees. The log limit then refuses writers.
+ */
+import { type Millis, millis } from '../../base/units.ts';
+import { isConfirmed } from '../../core/hashes/state.ts';
+import { isSaving } from '../../core/snapshots/state.ts';
+import { type Group, isLeading } from '../group.ts';
+import { requestHashCheck } from '../repair/hash-checks.ts';
+import type { NodeState } from '../state.ts';
+
+/** The wait ends after this many hash checks without a majority, unless a member disagrees. */
+const HASH_CHECKS_MAX = 5;
+
+/** Starts the hash check together with the snapshot, so that it runs while the file is written. */
+export function beginConfirmation(node: NodeState, group: Group): void {
+  const chain = requestHashCheck(node, group);
+  const waitUntil = millis(node.now + HASH_CHECKS_MAX * node.config.hashMs);
+  group.saving.confirmation = { chain, waitUntil, isWritten: false };
+}
+
+/** Whether the snapshot is fully written and waits only for confirmation. */
+export const awaitsConfirmation = ({ files, saving }: Group): boolean =>
+  isSaving(files) && saving.confirmation?.isWritten === true;
+
+export function mayFinishSave(node: NodeState, { hashes, saving }: Group): boolean {
+  const { confirmation } = saving;
+  if (confirmation === null || isConfirmed(hashes, confirmation.chain)) return true;
+  return hashes.disputedIndex === 0 && node.now >= confirmation.waitUntil;
+}
+
+/**
+ * Whether a follower must accept entries despite a full log. Hashes are compared at the leader's
+ * index, so the follower must be able to reach it.
+ */
+export function isConfirmationStalled(node: NodeState, group: Group): boolean {
+  if (!awaitsConfirmation(group) || isLeading(group)) return false;
+  const { hashes, store } = group;
+  const { confirmation } = group.saving;
+  const isBehind = hashes.awaited !== null && hashes.awaited.chain.index > store.appliedIndex;
+  return isBehind || node.now >= confirmation!.waitUntil;
+}
+
+/** Covers only the timeout. A hash response causes a turn by itself. */
+export function confirmationDeadline(node: NodeState, { saving }: Group): Millis {
+  const { confirmation } = saving;
+  const at = confirmation!.waitUntil;
+  return at > node.now ? at : (Number.POSITIVE_INFINITY as Millis);
+}

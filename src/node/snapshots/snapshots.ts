@@ -1,0 +1,361 @@
+/**
+ * Takes a group's snapshots, sends them to lagging members, and installs those from a leader.
+ *
+ *   store ──slices──► files ──confirmed, saved──► raft (mark) ──► WAL (release), files (release)
+ *   raft (wanted) ──► files ──chunks──► the other node's files ──received──► store ──► raft
+ */
+
+import type { Failure } from '../../base/errors.ts';
+import { type GroupId, logIndex, type Millis, millis, ZERO_INDEX } from '../../base/units.ts';
+import type { DiskCompletion } from '../../core/disk.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import { configurationAt } from '../../core/raft/configurations.ts';
+import { isDisowned, isJoined } from '../../core/raft/quarantine.ts';
+import { isSnapshotUseful } from '../../core/raft/snapshot.ts';
+import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
+import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
+import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
+import { snapshots } from '../../core/snapshots/step.ts';
+import type { StoreEvent, StoreState } from '../../core/store/state.ts';
+import { store } from '../../core/store/step.ts';
+import type { Member, SnapshotMeta } from '../../core/types.ts';
+import { type Group, isLeading } from '../group.ts';
+import { noteInstalled } from '../repair/hash-checks.ts';
+import { neededIndex } from '../repair/rebuild.ts';
+import { TOO_NEW } from '../replication/feature-level.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { endUnknown, refuse } from '../requests/requester.ts';
+import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
+import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
+import {
+  awaitsConfirmation,
+  beginConfirmation,
+  confirmationDeadline,
+  mayFinishSave,
+} from './confirmation.ts';
+
+export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
+  const event = { kind: 'disk', completion } as const;
+  const loading = node.loading.find(({ recovered }) => recovered.group === id);
+  if (loading !== undefined) stepLoading(node, loading, event);
+  else stepFiles(node, findGroup(node, id as GroupId)!, event);
+}
+
+const SLICE_FACTOR_MAX = 4096;
+const SAVE_RETRY_MS = 1000;
+
+/** At boot, loads the newest marked snapshot as the initial state. */
+function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): void {
+  const { files, storeState, recovered } = loading;
+  const out = stepMachine(node, files, event);
+  if (out.failed !== null) return;
+  feedStore(node, storeState, out, false);
+  if (out.loadDone !== null) bootLoaded(node, loading, out.loadDone);
+  if (!out.opened) return;
+  if (recovered.snapshotIndex === ZERO_INDEX) loading.isDone = true;
+  else stepLoading(node, loading, { kind: 'load', index: recovered.snapshotIndex });
+}
+
+function bootLoaded(node: NodeState, loading: Loading, done: LoadEnd): void {
+  const failure = done.failure ?? historyFault(loading, done) ?? endLoad(node, loading.storeState);
+  const isAlone = node.config.ids.every((id) => id === node.config.id);
+  if (failure !== null && (failure.code !== 'SNAPSHOT_DAMAGED' || isAlone)) {
+    failNode(node, failure);
+    return;
+  }
+  // The log is intact and peers have the state, so rebuild.ts requests it.
+  if (failure !== null) stepStore(node, loading.storeState, { kind: 'load-abort' });
+  loading.fault = failure;
+  loading.isDone = true;
+}
+
+/** The file at a mark's index may belong to an abandoned history. Its term then differs. */
+function historyFault({ recovered }: Loading, { index, meta }: LoadEnd): Failure | null {
+  const term = meta!.term;
+  if (term === recovered.snapshotTerm) return null;
+  const detail = `the snapshot at ${index} is of term ${term}, not of ${recovered.snapshotTerm}`;
+  return { code: 'SNAPSHOT_DAMAGED', detail };
+}
+
+function stepMachine(node: NodeState, files: SnapshotsState, event: SnapshotsEvent): SnapshotsOut {
+  const out = node.snapshotsOut;
+  clearSnapshotsOut(out);
+  snapshots.step(files, event, node.now, out);
+  node.diskRouter.submit('snapshots', files.config.group, out.submissions);
+  if (out.failed !== null) failNode(node, out.failed);
+  return out;
+}
+
+/** Streams the bytes read from the file into the store. */
+function feedStore(node: NodeState, state: StoreState, out: SnapshotsOut, rebuild: boolean): void {
+  if (out.loadBegun) stepStore(node, state, { kind: 'load-begin', rebuild });
+  for (const bytes of out.loaded) stepStore(node, state, { kind: 'load', bytes });
+}
+
+function stepStore(node: NodeState, state: StoreState, event: StoreEvent): void {
+  store.step(state, event, node.now, node.storeOut);
+}
+
+/** Returns null if the store now holds the snapshot's state. */
+function endLoad(node: NodeState, state: StoreState): Failure | null {
+  node.storeOut.failed = null;
+  node.storeOut.loaded = null;
+  stepStore(node, state, { kind: 'load-end' });
+  const fault = node.storeOut.failed;
+  if (fault === null) return null;
+  if (fault === 'TOO_NEW') return TOO_NEW;
+  return { code: 'SNAPSHOT_DAMAGED', detail: String(fault) };
+}
+
+function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
+  const out = stepMachine(node, group.files, event);
+  if (out.failed !== null) return;
+  const { saved, received, loadDone, sent, messages, damaged, saveFailed } = out;
+  for (const { to, type, parts } of messages) {
+    node.peers!.send(to, { channel: CHANNEL.SNAPSHOT, type, group: group.id }, parts);
+  }
+  feedStore(node, group.store, out, group.rebuild !== null);
+  for (const transfer of sent) {
+    const { to: member, index, isInstalled } = transfer;
+    stepRaft(node, group, { kind: 'snapshot-sent', member, index, isInstalled });
+  }
+  if (saved !== null) finishSave(node, group, saved);
+  if (damaged > 0) group.saving.isDamaged = true;
+  if (saveFailed !== null) postpone(node, group, saveFailed.failure);
+  if (received !== null) receive(node, group, received);
+  if (loadDone !== null) finishInstall(node, group, loadDone);
+}
+
+function finishSave(node: NodeState, group: Group, meta: SnapshotMeta): void {
+  const { index } = meta;
+  if (isDisowned(group.raft, meta)) {
+    stepFiles(node, group, { kind: 'disowned', index });
+    return;
+  }
+  stepRaft(node, group, { kind: 'snapshot-taken', index, keptMax: keptMax(node, group) });
+  group.saving.newBytes -= group.saving.coveredBytes;
+  group.saving.coveredBytes = 0;
+  group.saving.sliceFactor = 1;
+  group.saving.isDamaged = false;
+  group.saving.isOutOfSpace = false;
+}
+
+/** Schedules a retry after a full disk or a bad write. Earlier snapshots are unaffected. */
+function postpone(node: NodeState, group: Group, { code }: Failure): void {
+  stepStore(node, group.store, { kind: 'snapshot-abort' });
+  group.saving.retryAt = millis(node.now + SAVE_RETRY_MS);
+  if (code === 'DISK_FULL') group.saving.isOutOfSpace = true;
+  group.saving.isWanted = true;
+}
+
+/** A leader's snapshot is complete on disk. Loads it if it is still needed. */
+function receive(
+  node: NodeState,
+  group: Group,
+  received: { readonly meta: SnapshotMeta; readonly from: Member },
+): void {
+  const { index } = received.meta;
+  const isUseful = isNeeded(group, received.meta);
+  if (isUseful) group.install.incoming = received;
+  else if (group.rebuild !== null && index <= group.raft.appliedIndex)
+    group.rebuild.minIndex = logIndex(index + 1);
+  stepFiles(node, group, { kind: isUseful ? 'load' : 'rejected', index });
+}
+
+function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
+  const installing = group.install.incoming;
+  group.install.incoming = null;
+  if (installing === null) return;
+  const { meta, from } = installing;
+  const isUseful = isNeeded(group, meta) && !isLoadSuperseded(group);
+  const failure = isUseful ? (done.failure ?? endLoad(node, group.store)) : null;
+  if (!isUseful || failure !== null) {
+    stepStore(node, group.store, { kind: 'load-abort' });
+    stepFiles(node, group, { kind: 'rejected', index: meta.index });
+    if (failure === TOO_NEW) failNode(node, TOO_NEW);
+    return;
+  }
+  endWaiting(node, group, meta);
+  stopSaving(node, group);
+  const stamp = group.store.logTime;
+  const { wall } = node;
+  if (isSnapshotUseful(group.raft, meta.index)) {
+    stepRaft(node, group, { kind: 'snapshot-installed', meta, stamp, from, wall });
+    group.applyThrough = meta.index;
+  } else {
+    stepRaft(node, group, { kind: 'state-rebuilt', meta, stamp });
+    group.applyThrough = group.raft.appliedIndex;
+    // The state is older than the one before, until the log has been applied again.
+    group.freshness.currentAt = null;
+  }
+  group.rebuild = null;
+  group.saving.isOutOfSpace = false;
+  group.install.lastIndex = meta.index;
+  noteInstalled(node, group);
+  group.saving.newBytes = 0;
+  group.saving.coveredBytes = 0;
+  stepFiles(node, group, { kind: 'installed', index: meta.index });
+}
+
+/** Whether a snapshot is ahead of our log, or restores a lost state. */
+function isNeeded({ raft, rebuild }: Group, meta: SnapshotMeta): boolean {
+  return isSnapshotUseful(raft, meta.index) || (rebuild !== null && isJoined(raft, meta));
+}
+
+/** Whether a rebuild began during a normal load. Only a rebuild's load may move the state back. */
+const isLoadSuperseded = ({ rebuild, store }: Group): boolean =>
+  rebuild !== null && store.loading?.rebuild === false;
+
+/**
+ * Ends the requests that wait for entries that the snapshot covers, because this node will never
+ * apply those. Confirmed reads are refused too: the new state may include later writes of their own
+ * connections.
+ */
+function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
+  const { waiting } = group.proposals;
+  const { safe } = group.readRounds;
+  group.readRounds.safe = safe.filter(({ index }) => index > meta.index);
+  for (const { index, reads } of safe) {
+    if (index <= meta.index) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
+  group.proposals.waiting = waiting.filter(({ index }) => index > meta.index);
+  for (const { index, writes, reads } of waiting) {
+    if (index > meta.index) continue;
+    endUnknown(writes);
+    if (reads !== null) refuse(node, reads.rows, 'UNAVAILABLE');
+  }
+}
+
+export function receiveSnapshotMessage(
+  node: NodeState,
+  group: Group,
+  view: PeerFrameView,
+  from: Member,
+): void {
+  const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
+  const { currentTerm: term } = group.raft;
+  // A rebuilding group accepts any snapshot that its log continues from, even an old one.
+  const isRebuilding = group.rebuild !== null;
+  const commitIndex = isRebuilding ? logIndex(neededIndex(group) - 1) : group.raft.commitIndex;
+  stepFiles(node, group, { kind: 'message', from, type: view.type, body, commitIndex, term });
+}
+
+/** Each turn: sends requested snapshots, releases old files, and saves one slice. */
+export function takeSnapshots(node: NodeState): void {
+  for (const group of node.groups) {
+    sendWanted(node, group);
+    // Wait if a leader's snapshot of the same index is being installed. It may have replaced the
+    // marked file and is not in effect yet.
+    if (
+      group.saving.releasable > 0 &&
+      group.install.incoming?.meta.index !== group.saving.releasable
+    ) {
+      const index = group.saving.releasable;
+      group.saving.releasable = ZERO_INDEX;
+      stepFiles(node, group, { kind: 'release', index });
+    }
+    if (group.files.phase !== 'open') continue;
+    if (group.rebuild !== null) stopSaving(node, group);
+    if (!isSaving(group.files) && isDue(node, group)) beginSave(node, group);
+    if (isSaving(group.files)) continueSave(node, group);
+  }
+}
+
+function sendWanted(node: NodeState, group: Group): void {
+  const wanted = group.install.targets;
+  group.install.targets = [];
+  const term = group.raft.currentTerm;
+  if (isLeading(group)) {
+    for (const to of wanted) stepFiles(node, group, { kind: 'send', to, term });
+  } else if (group.files.transfers.length > 0) {
+    stepFiles(node, group, { kind: 'cancel-sends' });
+  }
+}
+
+function isDue(node: NodeState, group: Group): boolean {
+  if (!maySnapshot(group) || node.now < group.saving.retryAt) return false;
+  if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
+  return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);
+}
+
+/** A failed attempt fills the disk completely, and takes the log space that deletes need. */
+const hasSpaceAgain = ({ space, config }: NodeState, { store }: Group): boolean =>
+  space.freeBytes >= store.table.logicalBytes + config.segmentBytes;
+
+const isWanted = ({ store, raft, saving }: Group): boolean =>
+  saving.isWanted && store.appliedIndex > raft.snapshotIndex;
+
+function beginSave(node: NodeState, group: Group): void {
+  group.saving.isWanted = false;
+  group.saving.coveredBytes = group.saving.newBytes;
+  group.saving.logBytesAtStart = loggedBytes(node);
+  group.saving.logBytesAtSlice = loggedBytes(node);
+  const { appliedIndex: index, appliedTerm: term } = group.store;
+  const configuration = configurationAt(group.raft, index);
+  const meta = { group: group.id, index, term, configuration };
+  stepStore(node, group.store, { kind: 'snapshot-begin', meta });
+  stepFiles(node, group, { kind: 'save-begin', meta });
+  beginConfirmation(node, group);
+}
+
+function continueSave(node: NodeState, group: Group): void {
+  if (!awaitsConfirmation(group)) saveSlice(node, group);
+  if (!awaitsConfirmation(group) || !mayFinishSave(node, group)) return;
+  group.saving.confirmation = null;
+  stepFiles(node, group, { kind: 'save-end' });
+}
+
+function saveSlice(node: NodeState, group: Group): void {
+  if (!wantsBytes(group.files)) return;
+  const { storeOut: out } = node;
+  out.snapshot = null;
+  out.snapshotDone = false;
+  out.snapshotAbandoned = false;
+  // Save faster than the log grows, or the snapshot would never free any of it.
+  const grownBytes = loggedBytes(node) - group.saving.logBytesAtSlice;
+  group.saving.logBytesAtSlice += grownBytes;
+  const bytesMax = (node.config.snapshotSliceBytes + 2 * grownBytes) * group.saving.sliceFactor;
+  stepStore(node, group.store, { kind: 'snapshot-slice', bytesMax });
+  const { snapshot, snapshotDone, snapshotAbandoned } = out;
+  if (snapshotAbandoned) abandon(node, group);
+  if (snapshot !== null) stepFiles(node, group, { kind: 'save', bytes: snapshot });
+  if (snapshotDone) group.saving.confirmation!.isWritten = true;
+}
+
+/**
+ * Aborts the save of a state that is wrong, lost or replaced. The file would be useless, and could
+ * overwrite the leader's snapshot of the same index.
+ */
+function stopSaving(node: NodeState, group: Group): void {
+  if (!isSaving(group.files)) return;
+  stepStore(node, group.store, { kind: 'snapshot-abort' });
+  stepFiles(node, group, { kind: 'save-abort' });
+}
+
+/**
+ * Too much changed between two slices, so the next attempt uses larger ones. It runs even if writes
+ * stop, because the snapshot may have been requested.
+ */
+function abandon(node: NodeState, group: Group): void {
+  stepFiles(node, group, { kind: 'save-abort' });
+  group.saving.isWanted = true;
+  group.saving.sliceFactor = Math.min(group.saving.sliceFactor * 2, SLICE_FACTOR_MAX);
+}
+
+export function tickSnapshots(node: NodeState): void {
+  for (const group of node.groups) {
+    if (node.now >= snapshots.deadline(group.files)) stepFiles(node, group, { kind: 'tick' });
+  }
+}
+
+/** A running save continues in the next turn, or when its state is confirmed. */
+export function snapshotsDeadline(node: NodeState): number {
+  let deadline = Number.POSITIVE_INFINITY;
+  for (const group of node.groups) {
+    const { files } = group;
+    deadline = Math.min(deadline, snapshots.deadline(files));
+    if (awaitsConfirmation(group)) deadline = Math.min(deadline, confirmationDeadline(node, group));
+    else if (isSaving(files) && wantsBytes(files)) deadline = node.now;
+  }
+  return deadline as Millis;
+}

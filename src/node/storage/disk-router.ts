@@ -1,0 +1,50 @@
+/**
+ * Shares one disk port among several machines. Each machine numbers its own submissions; the port
+ * sees numbers that are unique on this node.
+ */
+import { assert } from '../../base/assert.ts';
+import type { DiskCompletion, DiskSubmission } from '../../core/disk.ts';
+import type { DiskPort } from '../../ports/disk.ts';
+
+/** Each group has its own snapshots machine, so 'snapshots' comes with a group number. */
+export type DiskUser = 'identity' | 'wal' | 'snapshots';
+
+export interface RoutedCompletion {
+  readonly user: DiskUser;
+  readonly group: number;
+  readonly completion: DiskCompletion;
+}
+
+export class DiskRouter {
+  readonly #disk: DiskPort;
+  readonly #users = new Map<number, { user: DiskUser; group: number; ticket: number }>();
+  #next = 1;
+
+  constructor(disk: DiskPort) {
+    this.#disk = disk;
+  }
+
+  get inFlight(): number {
+    return this.#users.size;
+  }
+
+  submit(user: DiskUser, group: number, submissions: readonly DiskSubmission[]): void {
+    for (const { ticket, operation } of submissions) {
+      const number = this.#next++;
+      this.#users.set(number, { user, group, ticket });
+      this.#disk.submit(number, operation);
+    }
+  }
+
+  /** Finds the machine that submitted the operation, and restores that machine's ticket. */
+  route(completion: DiskCompletion): RoutedCompletion {
+    const user = this.#users.get(completion.ticket);
+    assert(user !== undefined, 'internal', 'a disk completion without a submission');
+    this.#users.delete(completion.ticket);
+    return {
+      user: user.user,
+      group: user.group,
+      completion: { ...completion, ticket: user.ticket },
+    };
+  }
+}

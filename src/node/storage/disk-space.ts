@@ -1,0 +1,239 @@
+/**
+ * Watches free disk space, and acts before it runs out.
+ *
+ *   ample ──── reserve ──── short ──── last segment ──── exhausted
+ *
+ * 1. Short: a leader refuses commands that grow the state (DISK_FULL). It accepts those that free
+ *    space, and takes snapshots to free the log. A follower reports to its leaders. They refuse the
+ *    same commands while no quorum has space, because they could not commit them. A leader that is
+ *    short transfers leadership if a quorum of other members has space.
+ * 2. Exhausted: the node proposes nothing. Neither does a leader whose exhausted members leave no
+ *    quorum. A follower accepts entries in flight while they fit, then drops them. It still accepts
+ *    heartbeats, so that no election starts, and a new leader's first entry, which reads depend on.
+ * 3. Once short, the log accepts no entry that might have to wait for a segment. The log writes in
+ *    order, so that entry would block the snapshot mark, which alone can free a segment.
+ * 4. No level is permanent. Free space is polled, and a follower's report expires within seconds.
+ * 5. If a write still runs out of space, the file system broke a guarantee and the log stops the
+ *    node (core/wal).
+ * 6. A node is also short if its last snapshot did not fit, because the log cannot be freed without
+ *    one. Space for the next snapshot is not reserved: the state is on disk twice during a save,
+ *    and that is no shortage.
+ */
+import { type Millis, millis } from '../../base/units.ts';
+import { sameMember } from '../../core/members.ts';
+import { encodeShort, REPAIR_TYPE } from '../../core/mending/codec.ts';
+import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import { findProgress } from '../../core/raft/progress.ts';
+import { hasQuorum } from '../../core/raft/quorum.ts';
+import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
+import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { isRead, type Member, OPERATION } from '../../core/types.ts';
+import { writableBytes } from '../../core/wal/segments.ts';
+import type { Group } from '../group.ts';
+import { stepRaft } from '../replication/step-raft.ts';
+import { chooseTransferTarget } from '../replication/transfer-target.ts';
+import type { NodeState } from '../state.ts';
+import { isSnapshotOutOfSpace, reservedBytes } from './log-limits.ts';
+
+const POLL_MS = 100;
+const REPORT_MS = 500;
+/** A member's report of low space is valid for this long. */
+const REPORT_VALID_MS = 2_000;
+
+/** Limits the entries that may use the space reserved for votes. As much stays free for marks. */
+const VOTE_BYTES_MAX = 16 * 1024;
+
+export type SpaceLevel = 'ample' | 'short' | 'exhausted';
+
+export interface DiskSpace {
+  level: SpaceLevel;
+  /** Exhausted, or about to be. */
+  isNearlyFull: boolean;
+  /** Free disk space at the last poll. */
+  freeBytes: number;
+  pollAt: Millis;
+  reportAt: Millis;
+  /** Members that reported low space, and when each report expires. */
+  readonly shortUntil: Map<string, Millis>;
+  /** The same for members that are exhausted or nearly so. */
+  readonly exhaustedUntil: Map<string, Millis>;
+  /** When the level was last ample. */
+  ampleAt: Millis;
+  /** When leadership was last transferred because of low space. */
+  transferredAt: Millis;
+}
+
+export const newDiskSpace = (): DiskSpace => ({
+  level: 'ample',
+  isNearlyFull: false,
+  freeBytes: 0,
+  pollAt: millis(0),
+  reportAt: millis(0),
+  shortUntil: new Map(),
+  exhaustedUntil: new Map(),
+  ampleAt: millis(0),
+  transferredAt: millis(0),
+});
+
+/** Runs every turn and polls the disk at intervals. */
+export function watchDiskSpace(node: NodeState): void {
+  const { space, now } = node;
+  if (node.phase !== 'serving') return;
+  if (now >= space.pollAt) {
+    space.pollAt = millis(now + POLL_MS);
+    space.level = levelOf(node);
+    noteNearlyFull(node);
+    if (space.level !== 'ample') requestSnapshots(node);
+  }
+  if (space.level === 'ample') space.ampleAt = now;
+  if (space.level === 'ample' || now < space.reportAt) return;
+  space.reportAt = millis(now + REPORT_MS);
+  reportToLeaders(node);
+  transferIfShort(node);
+}
+
+function levelOf(node: NodeState): SpaceLevel {
+  node.space.freeBytes = node.ports.disk.freeBytes();
+  if (node.space.freeBytes >= node.config.diskReserveBytes && !isSnapshotOutOfSpace(node))
+    return 'ample';
+  return isSpaceGuaranteed(node, 0) ? 'short' : 'exhausted';
+}
+
+/** Reports a nearly full disk at once, while the entries in flight still fit. */
+function noteNearlyFull(node: NodeState): void {
+  const { space, config, now } = node;
+  const isNearlyFull = space.level !== 'ample' && !isSpaceGuaranteed(node, config.segmentBytes / 8);
+  if (isNearlyFull && !space.isNearlyFull) space.reportAt = now;
+  space.isNearlyFull = isNearlyFull;
+}
+
+/** Whether the disk has space for `bytes` of entries now (rule 3). */
+export function hasDiskSpace(node: NodeState, bytes: number): boolean {
+  return node.space.level === 'ample' || isSpaceGuaranteed(node, bytes);
+}
+
+/** A leader's first entry is small and comes once a term, so it may use the space for votes. */
+export function hasVoteSpace(node: NodeState, bytes: number): boolean {
+  const neededBytes = reservedBytes(node) + bytes + VOTE_BYTES_MAX;
+  return bytes <= VOTE_BYTES_MAX && neededBytes <= writableBytes(node.wal!);
+}
+
+/**
+ * A quarter of the last segment is reserved for copies (core/wal/copy-forward.ts), and an eighth
+ * for votes and marks. These writes free the other segments. Only half of the free disk space
+ * counts, because snapshots need it too.
+ */
+function isSpaceGuaranteed(node: NodeState, bytes: number): boolean {
+  const { segmentBytes } = node.config;
+  const neededBytes = reservedBytes(node) + bytes + (segmentBytes * 3) / 8;
+  if (neededBytes <= writableBytes(node.wal!)) return true;
+  return (neededBytes + node.wal!.queuedBytes + segmentBytes) * 2 <= node.space.freeBytes;
+}
+
+/**
+ * Requests snapshots of all groups, because they share the log. Only entries that no snapshot
+ * covers yet make a new one worthwhile.
+ */
+function requestSnapshots({ groups, config }: NodeState): void {
+  let bytes = 0;
+  for (const { saving } of groups) bytes += saving.newBytes;
+  if (bytes * 4 <= config.segmentBytes) return;
+  for (const group of groups) if (group.saving.newBytes > 0) group.saving.isWanted = true;
+}
+
+function reportToLeaders(node: NodeState): void {
+  const report = encodeShort(node.space.isNearlyFull);
+  const notified = new Set<string>();
+  for (const { raft } of node.groups) {
+    const { leaderMember } = raft;
+    if (leaderMember === null || notified.has(nameOf(leaderMember))) continue;
+    notified.add(nameOf(leaderMember));
+    const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.SHORT, group: 0 };
+    node.peers!.send(leaderMember, head, [report]);
+  }
+}
+
+/**
+ * Only a leader receives reports. It waits for one report lifetime first, or leadership would
+ * circle when all members are short. It waits as long between attempts, because a transfer blocks
+ * writes.
+ */
+function transferIfShort(node: NodeState): void {
+  const { space, now } = node;
+  const waitsSince = Math.max(space.ampleAt, space.transferredAt);
+  for (const group of node.groups) {
+    const { leading } = group.raft;
+    if (leading === null || leading.transfer !== null) continue;
+    if (now - Math.max(waitsSince, leading.since) < REPORT_VALID_MS) continue;
+    const isEligible = (member: Member): boolean => peerHasSpace(node, leading, member);
+    if (!hasQuorum(currentConfiguration(group.raft), isEligible)) continue;
+    const target = chooseTransferTarget(node, group, isEligible);
+    if (target === null) continue;
+    stepRaft(node, group, { kind: 'transfer', target: target.member });
+    space.transferredAt = now;
+  }
+}
+
+/** Whether `member` is a reachable peer that has not reported low space. */
+function peerHasSpace(
+  { self, space, now, config }: NodeState,
+  leading: LeaderState,
+  member: Member,
+) {
+  const progress = findProgress(leading, member);
+  if (progress === null || sameMember(member, self!)) return false;
+  if (now - progress.lastContact > config.electionTimeoutMs) return false;
+  return (space.shortUntil.get(nameOf(member)) ?? 0) <= now;
+}
+
+const nameOf = ({ id, store }: Member): string => `${id}/${store}`;
+
+export function noteLowSpace(
+  { space, now }: NodeState,
+  member: Member,
+  isExhausted: boolean,
+): void {
+  const until = millis(now + REPORT_VALID_MS);
+  space.shortUntil.set(nameOf(member), until);
+  if (isExhausted) space.exhaustedUntil.set(nameOf(member), until);
+}
+
+/** Commands that never grow the state. */
+const FREEING: ReadonlySet<number> = new Set([
+  OPERATION.DELETE,
+  OPERATION.FLUSH_ALL,
+  OPERATION.EXPIRE,
+  OPERATION.CLOSE_SESSION,
+  OPERATION.SETTINGS,
+]);
+
+/** Whether the leader must refuse the command because of its own or its followers' disk space. */
+export function isRefusedForSpace(node: NodeState, group: Group, operation: number): boolean {
+  const { level, shortUntil, exhaustedUntil } = node.space;
+  if ((level === 'ample' && shortUntil.size === 0) || isRead(operation)) return false;
+  if (level === 'exhausted') return true;
+  // It would never be committed, and reads would wait for it.
+  if (exhaustedUntil.size > 0 && !quorumHasSpace(node, group, exhaustedUntil)) return true;
+  if (FREEING.has(operation)) return false;
+  return level === 'short' || !quorumHasSpace(node, group);
+}
+
+/**
+ * Whether the state would outgrow its address space, under a quota that an earlier version allowed.
+ * The leader checks this before proposing, because replicas of both versions must apply an entry
+ * identically.
+ */
+export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
+  if (store.table.logicalBytes < QUOTA_BYTES_MAX || isRead(operation)) return false;
+  return store.settings!.quotaBytes > QUOTA_BYTES_MAX && !FREEING.has(operation);
+}
+
+function quorumHasSpace(
+  node: NodeState,
+  group: Group,
+  shortUntil = node.space.shortUntil,
+): boolean {
+  for (const [name, until] of [...shortUntil]) if (node.now >= until) shortUntil.delete(name);
+  const configuration = currentConfiguration(group.raft);
+  return hasQuorum(configuration, (member) => !shortUntil.has(nameOf(member)));
+}

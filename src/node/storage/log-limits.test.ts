@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { logIndex, type Term } from '../../base/units.ts';
+import { newLog } from '../../core/raft/log.ts';
+import { NODE_DEFAULTS } from '../config.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { isLogLong } from './log-limits.ts';
+
+const MIB = 1024 * 1024;
+
+/** Whether a snapshot is due, given the bytes applied and the bytes in flight. */
+function isDue(newBytes: number, underWayBytes: number): boolean {
+  const store = { appliedIndex: 20, table: { logicalBytes: 0 } };
+  const log = newLog(logIndex(10), 1 as Term);
+  log.entries = [new Uint8Array(newBytes + underWayBytes)];
+  const raft = { snapshotIndex: 10, log };
+  const group = { raft, store, saving: { newBytes, logBytesAtStart: 0 } } as unknown as Group;
+  const wal = { stats: { writtenBytes: 0 } };
+  return isLogLong({ config: NODE_DEFAULTS, groups: [group], wal } as unknown as NodeState, group);
+}
+
+test('only applied entries make a snapshot due', () => {
+  const { snapshotLogBytes } = NODE_DEFAULTS;
+  expect(isDue(snapshotLogBytes, 0)).toBe(true);
+  expect(isDue(snapshotLogBytes - 1, 0)).toBe(false);
+  expect(isDue(MIB, 2 * snapshotLogBytes)).toBe(false);
+});

@@ -1,0 +1,141 @@
+/**
+ * Limits the log on disk and in memory. Clients that write faster than snapshots are taken are
+ * throttled, then refused.
+ *
+ *   log on disk   0 ────────────── slow ──────── full ─────────── limit
+ *                    all accepted    │ sockets     │ OVERLOADED     │ never reached
+ *                                    │ wait        │
+ *
+ * 1. The size counts the bytes in segments or queued for them, including dead ranges in the middle.
+ *    It excludes the rest of the tail, the spare and a segment being created. So `full` is three
+ *    segments below the limit.
+ * 2. From `slow` on, the node finishes a writing connection's requests but reads no more. This
+ *    lasts at most one request timeout, so the client gets a reply in the end. A follower does the
+ *    same when its leader is busy (back-pressure.ts).
+ * 3. At `full` a leader refuses entries. A follower drops appends with entries, and the leader
+ *    retries with its heartbeats. Both apply only while a snapshot is running or due, or its freed
+ *    segments still exist. Otherwise only the limit on uncommitted bytes applies. That includes a
+ *    follower whose snapshot confirmation has stalled (confirmation.ts), and a disk that was too
+ *    full for the last snapshot.
+ * 4. The limit grows with the stored data, and a quarter of it makes a snapshot due. So the cost of
+ *    snapshots stays proportional to the bytes written.
+ * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
+ *    number that makes a snapshot due.
+ * 6. While a member receives a snapshot, the leader keeps later entries in memory, even past newer
+ *    snapshots. It keeps up to the larger of the data size and the log's disk limit, and up to half
+ *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
+ */
+import { isFormed } from '../../core/raft/configurations.ts';
+import type { LogSize } from '../../core/raft/log.ts';
+import { isSaving } from '../../core/snapshots/state.ts';
+import { isLettingGo } from '../../core/wal/segments.ts';
+import { usedBytes } from '../../core/wal/state.ts';
+import { isForwardingPaused, paceFollowers } from '../forwarding/back-pressure.ts';
+import type { Group } from '../group.ts';
+import { isTied } from '../repair/hash-checks.ts';
+import { isConfirmationStalled } from '../snapshots/confirmation.ts';
+import type { NodeState } from '../state.ts';
+
+const SEGMENTS_ON_TOP = 3;
+/** A full log has this many times `snapshotLogEntries`. */
+const FULL_ENTRIES = 4;
+
+/** The log's size limit on disk. */
+function logLimitBytes(node: NodeState): number {
+  let contentBytes = 0;
+  for (const { store } of node.groups) contentBytes += store.table.logicalBytes;
+  return Math.max(node.config.logDiskBytesMax, contentBytes);
+}
+
+/** Bytes that the WAL has written in this process run. */
+export const loggedBytes = (node: NodeState): number => node.wal!.stats.writtenBytes;
+
+/**
+ * Whether a group's next snapshot is due. The triggers are its share of the entries, their bytes,
+ * and the disk bytes written since the last snapshot began (small flushes take whole blocks).
+ * Unapplied entries do not count. A snapshot would not cover them, so snapshots would run back to
+ * back under load.
+ */
+export function isLogLong(node: NodeState, group: Group): boolean {
+  const { raft, store } = group;
+  const { newBytes, logBytesAtStart } = group.saving;
+  if (store.appliedIndex <= raft.snapshotIndex) return false;
+  const newEntries = store.appliedIndex - raft.snapshotIndex;
+  if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
+  const dueBytes = Math.max(node.config.snapshotLogBytes * 4, store.table.logicalBytes);
+  if (newBytes * 4 >= dueBytes) return true;
+  return (loggedBytes(node) - logBytesAtStart) * 4 >= logLimitBytes(node);
+}
+
+/** Whether the group's state is safe to snapshot. */
+export function maySnapshot(group: Group): boolean {
+  if (group.rebuild !== null || group.install.incoming !== null || isTied(group)) return false;
+  // A log compacted past entry 1 implies that every initial member has that entry.
+  return group.store.appliedIndex > 0 && isFormed(group.raft);
+}
+
+/** Whether any group's last snapshot failed on a full disk. All groups share the log. */
+export const isSnapshotOutOfSpace = ({ groups }: NodeState): boolean =>
+  groups.some((group) => group.saving.isOutOfSpace);
+
+/** Whether a snapshot that shortens the log is under way, or due, or has yet to take effect. */
+function canShorten(node: NodeState): boolean {
+  if (isLettingGo(node.wal!)) return true;
+  // Deletes must continue until there is free space.
+  if (isSnapshotOutOfSpace(node)) return false;
+  return node.groups.some((group) => {
+    if (isSaving(group.files)) return !isConfirmationStalled(node, group);
+    return isMarkPending(node, group) || (maySnapshot(group) && isLogLong(node, group));
+  });
+}
+
+/** Whether a snapshot is saved and its mark is not durable yet. The log is freed after that. */
+const isMarkPending = (node: NodeState, { id, unsynced }: Group): boolean =>
+  unsynced.marks.length > 0 ||
+  node.records.some(({ kind, group }) => kind === 'snapshot' && group === id);
+
+function fullBytes(node: NodeState): number {
+  return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
+}
+
+/** The entries in memory as a fraction of their limit (rule 5). */
+function entryShare({ groups, config }: NodeState): number {
+  let entries = 0;
+  for (const { raft } of groups) entries += raft.log.entries.length;
+  return entries / (FULL_ENTRIES * config.snapshotLogEntries);
+}
+
+/** Whether `bytes` of entries may go into the log now (rule 3). */
+export function hasLogSpace(node: NodeState, bytes: number): boolean {
+  const neededBytes = usedBytes(node.wal!) + reservedBytes(node) + bytes;
+  if (neededBytes <= fullBytes(node) && entryShare(node) < 1) return true;
+  return !canShorten(node);
+}
+
+/** How much log a snapshot may keep for a member that is receiving an older one (rule 6). */
+export function keptMax({ groups, config }: NodeState, { store }: Group): LogSize {
+  const share = 1 / groups.length;
+  return {
+    entries: Math.floor((FULL_ENTRIES / 2) * config.snapshotLogEntries * share),
+    bytes: Math.max(config.logDiskBytesMax * share, store.table.logicalBytes),
+  };
+}
+
+/** Entry bytes that this turn has already reserved in the log. */
+export const reservedBytes = (node: NodeState): number => node.reservedBytes;
+
+/** Decides once a turn whether to throttle writers (rule 2). */
+export function throttleWriters(node: NodeState): void {
+  if (node.wal === null) return;
+  const isLong = usedBytes(node.wal) * 8 > fullBytes(node) * 7 || entryShare(node) * 8 > 7;
+  const awaitsSnapshot = isLong && canShorten(node);
+  paceFollowers(node, awaitsSnapshot);
+  if (awaitsSnapshot || isForwardingPaused(node)) node.throttledSince ??= node.now;
+  else node.throttledSince = null;
+  if (!isThrottling(node)) node.connections.unthrottleAll(node.now);
+}
+
+export function isThrottling(node: NodeState): boolean {
+  const { throttledSince, now, config } = node;
+  return throttledSince !== null && now - throttledSince < config.requestTimeoutMs;
+}

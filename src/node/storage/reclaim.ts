@@ -1,0 +1,36 @@
+/**
+ * Frees unused memory and checks stored values, one slice at a time.
+ *
+ *   a table is swapped out (FLUSH_ALL, snapshot load)  ─▶ a slice every turn until it is freed
+ *   otherwise, every `reclaimMs`                       ─▶ a slice: compact records, shrink a
+ *                                                         shard, scrub values
+ *
+ * This must be the turn's last step. It moves records, so no result may still point to one.
+ */
+import { type Millis, millis } from '../../base/units.ts';
+import { store } from '../../core/store/step.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+export function reclaimMemory(node: NodeState): void {
+  if (node.phase !== 'serving') return;
+  const isDue = node.now >= node.nextReclaim;
+  if (isDue) node.nextReclaim = millis(node.now + node.config.reclaimMs);
+  for (const group of node.groups) {
+    if (isDue || isUrgent(node, group)) reclaimSlice(node, group);
+  }
+}
+
+function reclaimSlice(node: NodeState, group: Group): void {
+  const budget = node.config.reclaimRecords;
+  store.step(group.store, { kind: 'background', budget }, node.now, node.storeOut);
+}
+
+const isUrgent = (node: NodeState, group: Group): boolean =>
+  store.deadline(group.store) <= node.now;
+
+/** An idle node has nothing to compact. Scrubbing waits for turns that happen anyway. */
+export function reclaimDeadline(node: NodeState): Millis {
+  for (const group of node.groups) if (isUrgent(node, group)) return node.now;
+  return Number.POSITIVE_INFINITY as Millis;
+}

@@ -1,4 +1,4 @@
-/** What a node's data directory takes, looked at from outside while it works. */
+/** Measures the size of a running node's data directory. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -20,10 +20,10 @@ export function diskUsage(directory: string): DiskUsage {
   return { logBytes, snapshotBytes };
 }
 
-/** A file may go between being listed and being looked at. */
+/** A file may be deleted between the listing and the stat. */
 const sizeOf = (file: string): number => statSync(file, { throwIfNoEntry: false })?.size ?? 0;
 
-/** Looks again and again; `end` answers the most that was seen of each. */
+/** Polls the directory. `end` returns the peak of each size. */
 export function watchDiskUsage(directory: string): { end(): DiskUsage } {
   let most = diskUsage(directory);
   const look = (): void => {

@@ -1,11 +1,11 @@
 /**
- * `npm run bench -- disk`: the native disk against the plain one, in turns.
+ * `npm run bench -- disk`: compares the native disk with the plain one.
  *
- * 1. The port alone: durable writes one after the other into a segment made as the log makes its own
- *    (zeros, then a sync). Milliseconds of CPU are of the whole process, threads included.
- * 2. A single node under PUTs (`kv serve --disk …`, loaded by `kv bench`), and what CPU it took.
- * 3. What is compared are two runs of one round, one right after the other, first one way round, then
- *    the other: the machine's mood is the same for both. A ratio is native ÷ plain.
+ * 1. The port alone: sequential durable writes into a segment prepared like the log's (zeros, then
+ *    a sync). CPU time covers all threads of the process.
+ * 2. A single node under PUTs (`kv serve --disk …`, loaded by `kv bench`), and its CPU time.
+ * 3. The two runs of a round are adjacent and alternate in order, so both see the same background
+ *    load. A ratio is native ÷ plain.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ export interface DiskPlan extends ThroughputPlan {
 export interface DiskRun {
   readonly rate: number;
   readonly p50us: number;
-  /** Of CPU, user and system, a write or a request. */
+  /** User and system CPU time per write or request. */
   readonly cpuUs: number;
 }
 
@@ -77,7 +77,7 @@ function choiceOf(implementation: 'native' | 'node'): Choice {
   return choice;
 }
 
-/** Hands over one operation after another, each when the last has completed. */
+/** Submits one operation at a time and waits for it. */
 class Caller {
   readonly #disk: DaemonDisk;
   #ticket = 0;

@@ -1,4 +1,4 @@
-/** What benches compute from what they see. */
+/** The benchmarks' calculations. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ test.each([
   expect(median(values)).toBe(expected);
 });
 
-test('a table has its first column to the left and the others to the right', () => {
+test('a table aligns its first column left and the others right', () => {
   expect(
     tableOf([
       ['', 'A'],
@@ -47,7 +47,7 @@ test('a table has its first column to the left and the others to the right', () 
   ).toBe('        A\nkeys    1\nk     100\n');
 });
 
-test('log and snapshots are told apart, other files are not counted', () => {
+test('log and snapshots are counted separately, and other files are ignored', () => {
   const directory = mkdtempSync(join(tmpdir(), 'apex-kv-bench-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const [name, bytes] of [

@@ -1,4 +1,4 @@
-/** Where a bench ran: without it a figure means nothing. */
+/** Describes the machine that a benchmark ran on. */
 import { statfsSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 
@@ -8,7 +8,7 @@ export interface Machine {
   readonly memoryBytes: number;
   readonly kernel: string;
   readonly node: string;
-  /** Of the file system with the data, as statfs numbers them. */
+  /** The type of the file system that holds the data, from statfs. */
   readonly fileSystem: string;
   /** Runnable processes over the last minute, before the bench began. */
   readonly load: number;

@@ -1,4 +1,4 @@
-/** `npm run bench -- …`: measures the project itself; docs/performance.md says what came of it. */
+/** `npm run bench -- …`: the project's benchmarks. Results are in docs/performance.md. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
@@ -29,7 +29,7 @@ function integer(low: number, high: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,12}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= low && value <= high) return value;
-    throw new InvalidArgumentError(`It is an integer from ${low} to ${high}.`);
+    throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
   };
 }
 
@@ -44,16 +44,16 @@ const program = new Command('bench').showSuggestionAfterError().showHelpAfterErr
 function peers(text: string): PeerName[] {
   const names = text.split(',').map((name) => PEER_NAMES.find((known) => known === name));
   if (names.every((name) => name !== undefined)) return [...new Set(names)];
-  throw new InvalidArgumentError(`It is a list of ${PEER_NAMES.join(', ')}.`);
+  throw new InvalidArgumentError(`Expected a list of ${PEER_NAMES.join(', ')}.`);
 }
 
-// A flag of ours that follows the name of another bench is that bench's.
+// A flag after a subcommand belongs to that subcommand.
 program
   .enablePositionalOptions()
-  .option('--compare <peers>', 'us beside redis, etcd: ratios of interleaved runs', peers)
-  .option('--rounds <n>', 'rounds that must count', integer(1, 1000), 3)
+  .option('--compare <peers>', 'compare with redis, etcd: ratios of interleaved runs', peers)
+  .option('--rounds <n>', 'undisturbed rounds required', integer(1, 1000), 3)
   .option('--ops <n>', 'requests in a run; etcd gets a tenth', integer(1000, 1e9), 1_000_000)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ compare: asked, rounds, ops: operations, json }) => {
     if (asked === undefined) program.help({ error: true });
     const shape = { connections: 8, pipeline: 64, keys: 100_000, valueBytes: 100 };
@@ -74,7 +74,7 @@ program
   .option('--keys <n>', 'keys', integer(1, 50_000_000), 500_000)
   .option('--value-bytes <n>', 'size of a value', integer(0, MIB), 100)
   .option('--churn-mib <n>', 'overwrites after that, in MiB', integer(1, 1_000_000), 1024)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ keys, valueBytes, churnMib, json }) => {
     const finding = await runMemory({ keys, valueBytes, churnBytes: churnMib * MIB });
     print(json, memoryTable(finding), memoryJson(finding));
@@ -97,9 +97,9 @@ function withLoad(command: Command): Command {
 }
 
 withLoad(program.command('throughput'))
-  .description('requests per second: one node and three, in turns')
+  .description('requests per second on one node and on three, interleaved')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 3)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ ops: operations, json, ...plan }) => {
     const finding = await runThroughput({ ...plan, operations });
     print(json, throughputTable(finding), throughputJson(finding));
@@ -109,7 +109,7 @@ withLoad(program.command('throughput'))
 withLoad(program.command('profile'))
   .description('where a single node spends its CPU while it takes PUTs')
   .option('--rows <n>', 'functions to show', integer(1, 1000), 20)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ ops: operations, json, rows, ...plan }) => {
     const times = await runProfile({ ...plan, operations, rounds: 1 });
     const shown = times.slice(0, rows);
@@ -120,7 +120,7 @@ withLoad(program.command('disk'))
   .description('the native disk against the plain one: durable writes, and PUTs to a single node')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
   .option('--writes <n>', 'durable writes of each size in a round', integer(1, 1_000_000), 1000)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ ops: operations, json, ...plan }) => {
     const rows = await runDisk({ ...plan, operations });
     print(json, diskTable(rows), diskJson(rows));
@@ -129,7 +129,7 @@ withLoad(program.command('disk'))
 withLoad(program.command('net'))
   .description('native sockets against plain ones: PUTs and GETs to single nodes')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 5)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ ops: operations, json, ...plan }) => {
     const rows = await runNet({ ...plan, operations });
     print(json, diskTable(rows), diskJson(rows, 'net'));
@@ -137,9 +137,9 @@ withLoad(program.command('net'))
 
 withLoad(program.command('path'))
   .description('CPU of a request in the node itself, without sockets and disks')
-  .option('--against <folder>', 'another checkout, measured in turns with this one')
+  .option('--against <folder>', 'another checkout, measured alternately with this one')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 7)
-  .option('--json', 'as the last line, one JSON object', false)
+  .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ against, ops: operations, rounds, json, ...load }) => {
     const trees = [ROOT, ...(against === undefined ? [] : [resolve(against)])];
     const findings: PathFinding[] = [];

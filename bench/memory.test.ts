@@ -1,4 +1,4 @@
-/** The memory bench on a store that is too small to say anything, but takes every step of it. */
+/** Runs every step of the memory benchmark on a tiny store. */
 import { expect, test } from 'vitest';
 import { isPassed, runMemory } from './memory.ts';
 import { memoryJson, memoryTable } from './memory-report.ts';

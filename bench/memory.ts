@@ -1,14 +1,14 @@
 /**
- * `npm run bench -- memory`: what a key costs beyond its own bytes, what the log takes on disk, and
- * how long a killed node needs to come back. One node, its own process, real sockets and disk.
+ * `npm run bench -- memory`: measures memory overhead per key, log size on disk and recovery time
+ * after a kill. It runs one node in a separate process, with real sockets and a real disk.
  *
  *   load ─▶ overwrite half ─▶ kill, start again ─▶ overwrite for many times the log's bound
  *
- * 1. Keys are overwritten at random, with values of 20 to 3 times the first size in bytes: slots of
- *    all sizes come free and are taken again.
- * 2. A restart must give the same content: digests are compared.
- * 3. The endless overwrites go round some keys of their own, in values of 4 KiB, so that the log is
- *    filled many times over in seconds; the whole content is in every snapshot all the same.
+ * 1. Random keys are overwritten with values from 20 bytes to 3 times the initial size. That frees
+ *    and reuses slots of all sizes.
+ * 2. The content's digest must be the same after the restart.
+ * 3. The last phase cycles through separate keys with 4 KiB values, so it fills the log many times
+ *    in seconds. Each snapshot still contains all data.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -20,14 +20,14 @@ import { KEY_OVERHEAD_BYTES } from '../src/core/types.ts';
 import { NODE_DEFAULTS } from '../src/node/config.ts';
 import { type DiskUsage, diskUsage, watchDiskUsage } from './disk-usage.ts';
 import { type Machine, machineAt } from './machine.ts';
-import type { NodeFigures } from './node/door.ts';
+import type { NodeFigures } from './node/messages.ts';
 import { NodeProcess } from './node/process.ts';
 import { writeAll } from './writer.ts';
 
 export const OVERHEAD_BYTES_MAX = 64;
 /**
- * This bench's own idea of a bounded log: four times what calls for a snapshot, or as much as there is
- * content where that is more.
+ * The log bound that this benchmark checks: four times the snapshot threshold, or the content size
+ * if that is larger.
  */
 export function logBytesMax({ churn }: MemoryFinding): number {
   const { keys, contentBytes } = churn.figures.store;
@@ -56,11 +56,11 @@ export interface MemoryPoint {
 
 export interface Recovery {
   readonly disk: DiskUsage;
-  /** From the process's begin to listening: the program is loaded. */
+  /** From process start to listening: loading the program. */
   readonly startMs: number;
-  /** From there to serving: the log read and checked, the snapshot in the store. */
+  /** From listening to serving: reading and checking the log, and loading the snapshot. */
   readonly recoverMs: number;
-  /** From there to leading with everything applied: an election timeout, and the log's entries. */
+  /** From serving to leading: an election timeout, and applying the log. */
   readonly leadMs: number;
   readonly isSame: boolean;
 }
@@ -72,7 +72,7 @@ export interface MemoryFinding {
   readonly afterOverwrites: MemoryPoint;
   readonly recovery: Recovery;
   readonly churn: MemoryPoint;
-  /** The most that was seen during the endless overwrites. */
+  /** The peak during the last phase. */
   readonly diskMost: DiskUsage;
 }
 
@@ -93,7 +93,7 @@ export const isPassed = (finding: MemoryFinding): boolean =>
   finding.diskMost.logBytes <= logBytesMax(finding) &&
   finding.recovery.isSame;
 
-/** Room for all keys at their largest. */
+/** A quota that fits all keys at their largest. */
 function quotaFor({ keys, valueBytes }: MemoryPlan): number {
   const largest = KEY_BYTES + Math.max(valueBytes, OVERWRITE_BYTES_MIN) * OVERWRITE_FACTOR;
   return Math.max(

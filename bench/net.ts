@@ -1,10 +1,9 @@
 /**
- * `npm run bench -- net`: native sockets, on the event loop and on a thread, against plain Node's, in
- * turns, on single nodes.
+ * `npm run bench -- net`: compares native sockets, on the event loop and on a thread, with plain
+ * Node sockets, on single nodes.
  *
- * As in disk.ts, what is compared are two runs of one round, one right after the other, first one
- * way round, then the other; plain is in the middle, so both neighbours are compared with the same
- * run. All nodes run through all rounds, on the same disk.
+ * As in disk.ts, compared runs are adjacent and alternate in order. The plain run is in the middle,
+ * so both native runs are compared with it. All nodes stay up for all rounds and share one disk.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +29,7 @@ const FLAGS: Record<Place, { readonly net: Implementation; readonly netThread: '
   thread: { net: 'native', netThread: 'on' },
 };
 
-/** A node whose sockets `implementation` moves, with every key in place. */
+/** Starts a node with the given sockets and writes every key. */
 async function startNode(
   { net, netThread }: { readonly net: Implementation; readonly netThread: string },
   walDirectory: string,

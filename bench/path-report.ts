@@ -27,7 +27,7 @@ export function pathTable(findings: readonly PathFinding[]): string {
   );
   return [
     machineLine(machineAt('.')),
-    "CPU of the leader's thread, nanoseconds an operation\n",
+    "CPU of the leader's thread, nanoseconds per operation\n",
     tableOf([['', 'NS', ...more], ...rows]),
     tableOf([['OF THAT', 'NS'], ...stages]),
   ].join('\n');

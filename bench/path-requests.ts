@@ -12,7 +12,7 @@ export interface PathShape {
   readonly pipeline: number;
   readonly keys: number;
   readonly valueBytes: number;
-  /** One key after the other, or drawn. */
+  /** Sequential or random keys. */
   readonly isSequential: boolean;
 }
 
@@ -43,7 +43,7 @@ export class PathRequests {
     return this.#answered === this.#asked;
   }
 
-  /** A pipeline's worth of requests of every connection. */
+  /** A full pipeline of requests for each connection. */
   next(): { readonly connection: ConnectionId; readonly bytes: Uint8Array }[] {
     return this.connections.map((connection) => {
       for (let seq = 0; seq < this.#shape.pipeline; seq++) {

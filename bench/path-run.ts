@@ -1,13 +1,13 @@
 /**
- * `npm run bench -- path`: what a request costs in the node itself, without sockets and disks.
+ * `npm run bench -- path`: the CPU cost of a request inside the node, without sockets and disks.
  *
- * 1. Counted is the CPU that the thread takes within the leader's turns, the inputs that led to
- *    them included. Building requests, reading replies, disks and followers are not in it.
- * 2. A batch of every connection comes in one turn; the next one when all of it is answered.
- * 3. Two trees run in one process, in turns of a few batches: whatever disturbs the machine
- *    disturbs both. What counts are the ratios of adjacent turns, and their median.
- * 4. A last round is profiled, and its CPU split by the pages of the turn (src/node/turn.ts).
- *    Profiling costs something itself: only its shares are of use.
+ * 1. It counts the thread's CPU time in the leader's turns, including their inputs. It excludes
+ *    building requests, reading replies, disks and followers.
+ * 2. All connections deliver a batch in one turn. The next batch follows the last reply.
+ * 3. Two checkouts alternate in one process, a few batches at a time, so noise affects both. The
+ *    result is the median ratio of adjacent rounds.
+ * 4. A last round is profiled and split by the steps of the turn (src/node/turn.ts). Profiling adds
+ *    overhead, so only the shares are meaningful.
  */
 import { Session } from 'node:inspector';
 import { PathRequests, type PathShape } from './path-requests.ts';
@@ -16,12 +16,12 @@ import { type CpuProfile, microsUnder } from './profile.ts';
 import { median } from './table.ts';
 
 export interface PathPlan {
-  /** Folders; the first is measured, a second is what it is compared with. */
+  /** Checkouts: the first is measured, and an optional second is the baseline. */
   readonly trees: readonly string[];
   readonly nodes: number;
   readonly shape: PathShape;
   readonly rounds: number;
-  /** Requests of a round, at each tree. */
+  /** Requests per round and tree. */
   readonly operations: number;
 }
 
@@ -32,9 +32,9 @@ export interface PathFinding {
   readonly nsPerOp: readonly number[];
   /** First tree ÷ second, by round; empty without a second. */
   readonly ratios: readonly number[];
-  /** Of the leader, to a batch. */
+  /** The leader's turns per batch. */
   readonly turnsPerBatch: number;
-  /** Nanoseconds of an operation in the first tree, by page of the turn. */
+  /** Nanoseconds per operation in the first tree, by step of the turn. */
   readonly stages: readonly { readonly name: string; readonly nsPerOp: number }[];
 }
 
@@ -58,7 +58,7 @@ class Contender {
     world.step();
   }
 
-  /** Warm, with every key in place. */
+  /** Writes every key and warms up. */
   static async ready(tree: string, { nodes, shape }: PathPlan): Promise<Contender> {
     const world = new PathWorld(await loadTree(tree), nodes);
     const filling = new PathRequests({ ...shape, kind: 'put', isSequential: true }, 1);
@@ -81,7 +81,7 @@ class Contender {
     for (let batch = 0; batch < batches; batch++) this.#batch();
   }
 
-  /** Hands over a batch and runs turns until it is answered. */
+  /** Delivers a batch and runs turns until it is answered. */
   #batch(): void {
     const { leader } = this.#world;
     for (const { connection, bytes } of this.#requests.next()) {
@@ -141,7 +141,7 @@ export async function runPath(plan: PathPlan): Promise<PathFinding> {
   return { nodes, shape, nsPerOp, ratios, turnsPerBatch: first.turns, stages };
 }
 
-/** Shares of the whole; what is less than a hundredth of it is left out. */
+/** Shares of the total. Those below 1 % are omitted. */
 function stagesOf(micros: Readonly<Record<string, number>>, nsPerOp: number) {
   const total = Object.values(micros).reduce((sum, spent) => sum + spent, 0);
   return Object.entries(micros)

@@ -1,9 +1,9 @@
 /**
- * Nodes of one tree in one thread, without sockets and disks: what `npm run bench -- path` drives.
+ * The cluster that `npm run bench -- path` drives: one thread, no sockets and no disks.
  *
- * 1. What a node sends, and what it asks of its disk, is put aside while its turn lasts and carried
- *    out between turns: a turn's CPU is the node's own.
- * 2. Modules come from the tree that is asked for, so that one bench measures any two of them.
+ * 1. Sends and disk operations are queued during a turn and executed between turns, so a turn's CPU
+ *    time is the node's alone.
+ * 2. Modules load from a given checkout, so the benchmark can compare any two.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -19,7 +19,7 @@ import { openMemory } from '../src/runtime/open-memory.ts';
 const NO_BYTES = new Uint8Array(0);
 const FREE_BYTES = 1e12;
 const BOOT_TURNS_MAX = 20_000;
-/** So much log that no snapshot is due while the bench runs. */
+/** Large enough that no snapshot starts during the benchmark. */
 const LOG_BYTES_MAX = 1e12;
 
 /** What the bench needs of a tree. */
@@ -38,7 +38,7 @@ export async function loadTree(folder: string): Promise<Tree> {
   };
 }
 
-/** As the daemon's: with huge pages, where the native helper is. */
+/** Like the daemon, uses huge pages if the native helper is built. */
 function memoryOf(): MemoryPort {
   return openMemory(loadAddon().addon);
 }
@@ -194,7 +194,7 @@ export class PathWorld {
     return this.nodes.find((node) => node.isLeading)!;
   }
 
-  /** For the node's next turn. */
+  /** Queues an event for the node's next turn. */
   hand(node: PathNode, event: NodeEvent): void {
     this.#inboxes[this.nodes.indexOf(node)]!.push(event);
   }

@@ -1,4 +1,4 @@
-/** The path bench on a store that is too small to say anything, but with every step of it. */
+/** Runs every step of the path benchmark on a tiny store. */
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { pathJson, pathTable } from './path-report.ts';
@@ -7,7 +7,7 @@ import { runPath } from './path-run.ts';
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const LOAD = { connections: 2, pipeline: 8, keys: 64, valueBytes: 10, isSequential: false };
 
-/** Every batch is one turn's, and no turn is spent on waiting: these are counts, not times. */
+/** Each batch arrives in one turn and no turn is idle, so these counts are exact. */
 test.each([
   ['get', 1, 1],
   ['stale', 1, 1],

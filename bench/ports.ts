@@ -1,15 +1,12 @@
-/** Ports on loopback that nobody has, below those that the kernel gives to those who connect. */
+/** Finds free loopback ports below the ephemeral range. */
 import net from 'node:net';
 
 export const HOST = '127.0.0.1';
 
-/** Where a search begins differs from process to process. */
+/** Each process starts its search at a different port. */
 const STARTS = 900;
 
-/**
- * The first `count` ports from `from` on, and below `below`, whose neighbours at `offsets` are free as
- * well, as far as can be told beforehand.
- */
+/** The first `count` ports in the range that are free at all `offsets` right now. */
 export async function freePorts(
   count: number,
   range: { readonly from: number; readonly below: number },

@@ -1,8 +1,8 @@
 /**
- * `npm run bench -- profile`: where a single node spends its CPU while it takes PUTs.
+ * `npm run bench -- profile`: where a single node spends its CPU under PUTs.
  *
- * V8's sampling profiler runs in the node from its start, so booting is in the figures too: little,
- * beside a load of some seconds. Shares are of the samples that were not idle.
+ * V8's sampling profiler runs from the node's start, so the figures include a little boot time.
+ * Shares are relative to the non-idle samples.
  */
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -56,8 +56,8 @@ async function readProfile(folder: string): Promise<SelfTime[]> {
 }
 
 /**
- * Microseconds by what the function at `place` called, with all that those called in turn; what it
- * spent itself goes by its own name, and what was not under it is left out.
+ * Inclusive microseconds for each callee of the function at `place`. Its self time is listed under
+ * its own name. Samples outside it are ignored.
  */
 export function microsUnder(profile: CpuProfile, place: string): Record<string, number> {
   const parents = new Map<number, number>();

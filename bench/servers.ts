@@ -22,7 +22,7 @@ export interface ServeOptions {
   readonly walDirectory: string;
   /** Passed to Node, in NODE_OPTIONS. */
   readonly nodeFlags: readonly string[];
-  /** Passed to `kv serve`, behind its own. */
+  /** Extra flags for `kv serve`. */
   readonly serveFlags?: readonly string[];
 }
 
@@ -58,7 +58,7 @@ export class Servers {
     return [...this.ports.slice(at), ...this.ports.slice(0, at)].map((port) => `${HOST}:${port}`);
   }
 
-  /** As the first node's metrics say; one of `unsafe`, `durable`, `strict`. */
+  /** From the first node's metrics: `unsafe`, `durable` or `strict`. */
   async durability(): Promise<string> {
     const metrics = (await ask(this.ports[0]!, '/metrics')) ?? '';
     return /^apex_durability\{mode="([a-z]+)"\} 1$/m.exec(metrics)?.[1] ?? 'unknown';
@@ -69,18 +69,18 @@ export class Servers {
     return this.#children.reduce((sum, { pid }) => sum + cpuTicksOf(pid!), 0) / TICKS_PER_SECOND;
   }
 
-  /** As SIGTERM asks; who does not go in time is killed. */
+  /** Sends SIGTERM, then SIGKILL after a timeout. */
   async stop(): Promise<void> {
     await Promise.all(this.#children.map(stopChild));
   }
 
   async #untilReady(): Promise<void> {
-    const giveUpAt = performance.now() + READY_WITHIN_MS;
+    const deadline = performance.now() + READY_WITHIN_MS;
     for (;;) {
       if (this.#children.some((child) => !isRunning(child))) throw new Error('a node ended');
       const answers = await Promise.all(this.ports.map((port) => ask(port, '/readyz')));
       if (answers.every((answer) => answer !== null)) return;
-      if (performance.now() > giveUpAt) throw new Error('the nodes do not become ready');
+      if (performance.now() > deadline) throw new Error('the nodes do not become ready');
       await sleep(POLL_EVERY_MS);
     }
   }
@@ -96,7 +96,7 @@ function boot(ports: readonly number[], at: number, options: ServeOptions): Chil
   return spawn(LAUNCHER, args, { stdio: ['ignore', 'ignore', 'inherit'], env });
 }
 
-/** Fields 14 and 15 of proc(5); the second field may hold blanks, so counting begins behind it. */
+/** Fields 14 and 15 of proc(5). The second field may contain spaces, so count from its end. */
 function cpuTicksOf(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ');
   return Number(fields[11]) + Number(fields[12]);
@@ -119,7 +119,7 @@ async function leads(port: number): Promise<boolean> {
   return metrics !== null && /^apex_raft_role\{role="leader"\} 1$/m.test(metrics);
 }
 
-/** The body of a good answer; null when there is none. */
+/** The body of a successful response, or null. */
 async function ask(port: number, path: string): Promise<string | null> {
   try {
     const answer = await fetch(`http://${HOST}:${port + HTTP_PORT_OFFSET}${path}`);

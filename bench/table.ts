@@ -1,4 +1,4 @@
-/** Aligned rows for people: the first column to the left, the others to the right. */
+/** Formats a table: the first column is left-aligned, the others right-aligned. */
 export function tableOf(rows: readonly (readonly string[])[]): string {
   const columns = Math.max(...rows.map((row) => row.length));
   const widths = Array.from({ length: columns }, (_, at) =>

@@ -13,7 +13,7 @@ export function throughputTable(finding: ThroughputFinding): string {
   return [
     machineLine(machine),
     'load from the same machine, all of it to the leader: figures are lower bounds',
-    `${connections} connections × ${pipeline} in flight; ${operations} requests a run;` +
+    `${connections} connections × ${pipeline} in flight; ${operations} requests per run;` +
       ` ${keys} keys of 16 bytes, values of ${valueBytes} bytes`,
     `durability of one node and of three: ${durability.join(', ')}`,
     `medians of ${rounds} interleaved rounds\n`,

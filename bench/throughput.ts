@@ -1,11 +1,11 @@
 /**
- * `npm run bench -- throughput`: one node and three nodes in turns, loaded by `kv bench`.
+ * `npm run bench -- throughput`: loads one node and three nodes alternately with `kv bench`.
  *
- * 1. A round runs every shape once against each cluster, so that what disturbs the machine disturbs
- *    them alike; figures are medians over the rounds, with the lowest and highest beside them.
- * 2. Linearizable and stale reads are shapes of their own: a figure never mixes them.
- * 3. The load runs on the same machine. It takes CPU from the nodes, so figures are lower
- *    bounds, and comparisons between shapes mean more than any of them.
+ * 1. A round runs each workload once against each cluster, so noise affects both. Figures are
+ *    medians over the rounds, with the minimum and maximum.
+ * 2. Linearizable and stale reads are separate workloads.
+ * 3. The load generator shares the machine with the nodes. So the figures are lower bounds, and
+ *    comparisons between workloads mean more than absolute values.
  */
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -55,7 +55,7 @@ export interface Series {
 export interface ThroughputFinding {
   readonly machine: Machine;
   readonly plan: ThroughputPlan;
-  /** Of each cluster. */
+  /** One per cluster. */
   readonly durability: readonly string[];
   readonly series: readonly Series[];
 }
@@ -83,7 +83,7 @@ async function runRounds(plan: ThroughputPlan, clusters: ReadonlyMap<number, Ser
     CLUSTERS.map((nodes) => ({ nodes, shape, samples: [] as Sample[] })),
   );
   for (const servers of clusters.values()) {
-    // Every key is there before the first read; nothing of this is counted.
+    // Write every key before the first read. This is not measured.
     await load(servers, { ...plan, operations: 1 }, ['--fill', '--mix', 'put=1']);
   }
   for (let round = 0; round < plan.rounds; round++) {
@@ -94,7 +94,7 @@ async function runRounds(plan: ThroughputPlan, clusters: ReadonlyMap<number, Ser
   return series.map(({ nodes, shape, samples }) => ({ nodes, shape: shape.name, samples }));
 }
 
-/** All connections go to the leader: what forwarding costs is another question. */
+/** All connections go to the leader, so that forwarding is not measured. */
 export async function load(
   servers: Servers,
   plan: ThroughputPlan,

@@ -1,8 +1,8 @@
 /**
- * PUTs through the client protocol, from one connection with a bounded number in flight: what the
- * memory bench loads with, since it wants another size with every value.
+ * The memory benchmark's load: PUTs with varying value sizes, on one connection with a bounded
+ * pipeline.
  *
- * A refusal ends it: a bench that lost writes has measured something else.
+ * A refusal aborts it, because lost writes would invalidate the measurement.
  */
 import net from 'node:net';
 import { newRequestView, writeRequest } from '../src/core/protocol/client.ts';
@@ -11,13 +11,13 @@ import { ReplyReader, readRefusal } from '../src/core/protocol/replies.ts';
 import { REPLY, REQUEST } from '../src/core/protocol/wire.ts';
 
 const HOST = '127.0.0.1';
-/** Of requests, for a start; the node's own limit is 4,096. */
+/** Requests in flight. The node's own limit is 4,096. */
 const PIPELINE = 1024;
 const PIPELINE_BYTES_MAX = 4 * 1024 * 1024;
 const KEY_BYTES = 20;
 const PREFIX = 'key:';
 
-/** One write: which key, how long a value. */
+/** One write: the key number and the value size. */
 export interface Put {
   key: number;
   valueBytes: number;
@@ -30,7 +30,7 @@ export interface Writing {
   readonly next: (put: Put, at: number) => void;
 }
 
-/** Writes all of it to the node at `port`; answers the seconds it took. */
+/** Sends all writes to the node at `port`. Returns the elapsed seconds. */
 export function writeAll(port: number, writing: Writing): Promise<number> {
   const startedAt = performance.now();
   const socket = net.connect({ host: HOST, port }).setNoDelay(true);
@@ -77,7 +77,7 @@ class WriteStream {
     return this.#answered === this.#writing.count;
   }
 
-  /** Sends whatever may leave now, in one write. */
+  /** Fills the pipeline in one write. */
   fill(): void {
     while (this.#sent < this.#writing.count && this.#sent - this.#answered < this.#pipeline) {
       this.#writing.next(this.#put, this.#sent);
@@ -89,7 +89,7 @@ class WriteStream {
     if (this.#writer.pendingBytes > 0) this.#socket.write(this.#writer.take());
   }
 
-  /** Null, or why it cannot go on. */
+  /** Returns an error message, or null. */
   receive(chunk: Uint8Array): string | null {
     const reader = this.#reader;
     reader.clear();

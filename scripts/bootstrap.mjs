@@ -1,11 +1,11 @@
-// The first step of `npm start`, `npm test` and `npm run ci`, on whatever Node the machine has.
+// The first step of `npm start`, `npm test` and `npm run ci`, on the machine's own Node.
 //
 // 1. Runs on Node 20 and imports nothing that has to be installed first.
-// 2. Installs with `npm ci` when what stands in node_modules is not what the lockfile says.
-//    A production install is enough to run nodes, if the machine's Node is new enough.
-// 3. Finds a Node that runs TypeScript as it is (24 or newer): the one that the npm package
-//    `node` brought, else the one that runs this file.
-// 4. Hands over to the real script under that Node, and takes over its exit code.
+// 2. Runs `npm ci` if node_modules does not match the lockfile. A production install is enough to
+//    run nodes, if the machine's Node is new enough.
+// 3. Finds a Node that runs TypeScript directly (24 or newer): the one from the npm package `node`,
+//    or else the current one.
+// 4. Runs the real script with that Node and exits with its code.
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
@@ -18,13 +18,13 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const binFolder = join(root, 'node_modules', '.bin');
 
 /** Runs `script` (a path below the repository) under a new enough Node; never returns. */
-export function handOver(script, args, { needsDevPackages = false } = {}) {
+export function runScript(script, args, { needsDevPackages = false } = {}) {
   // The package `node` is a dev package too, and NODE_ENV=production makes npm omit those.
   if (!isInstalled(needsDevPackages || !isNewEnough(process.execPath))) npm('ci', '--include=dev');
   const node = newEnoughNode() ?? rebuiltNode();
   if (node === null) fail(`no Node ${NODE_MAJOR_MIN} or newer here; ${remedy}`);
   writeLauncher();
-  // Whether it succeeds is said by whoever loads the addon.
+  // The code that loads the addon reports a failed build.
   buildNative();
 
   const path = [binFolder, process.env.PATH ?? ''].join(delimiter);
@@ -33,8 +33,8 @@ export function handOver(script, args, { needsDevPackages = false } = {}) {
     stdio: 'inherit',
     env: { ...process.env, PATH: path },
   });
-  // A Ctrl-C reaches the whole process group, so the child has it already: here it only must not
-  // end the parent first. The other signals are sent to one process and have to be passed on.
+  // Ctrl-C reaches the whole process group, so the child gets it directly. The parent must not exit
+  // first. The other signals go to one process and must be forwarded.
   process.on('SIGINT', () => {});
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
   child.on('error', (error) => fail(error.message));
@@ -81,7 +81,7 @@ function isNewEnough(node) {
   return asked.status === 0 && Number.parseInt(asked.stdout.slice(1), 10) >= NODE_MAJOR_MIN;
 }
 
-/** The install script of the package `node` was kept from running, or failed: once more, aloud. */
+/** Reruns the install script of the package `node`, with output. It was skipped or failed. */
 function rebuiltNode() {
   npm('rebuild', 'node', '--ignore-scripts=false', '--foreground-scripts');
   return newEnoughNode();
@@ -89,7 +89,7 @@ function rebuiltNode() {
 
 function npm(...args) {
   process.stderr.write(`npm ${args.join(' ')}\n`);
-  // Packages name the Node they want; until the right one is installed that is only noise.
+  // Engine warnings are only noise until the right Node is installed.
   const done = spawnSync('npm', [...args, '--loglevel=error'], {
     cwd: root,
     // Standard output belongs to the script that follows.

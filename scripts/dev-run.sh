@@ -1,17 +1,17 @@
 #!/bin/sh
 # The development cluster in the background: three nodes on 127.0.0.1, clients at 7001 to 7003.
-# APEX_DEV_PORT names another first port, APEX_DEV_FOLDER another folder than .apex-dev.
+# APEX_DEV_PORT sets the first port, and APEX_DEV_FOLDER the folder (default: .apex-dev).
 #
 #   start    builds what is missing, starts the nodes that are down, returns when all are ready
-#   stop     asks its nodes to stop, and ends those that do not
-#   status   one line a node; ends with 9 unless all are ready
-#   logs     prints the logs in the order of time; logs -f goes on as they grow
-#   bench    runs `kv bench` against all three; what follows is handed on
+#   stop     stops the nodes, and kills those that do not exit in time
+#   status   prints one line per node; exits with 9 unless all are ready
+#   logs     prints the logs in time order; logs -f follows them
+#   bench    runs `kv bench` against all three; further arguments are forwarded
 #   clean    stops the nodes and removes their data
 #
-# 1. Everything it makes is in that folder, beside the sources: data, logs, process ids.
-# 2. It signals a process only if that process is the node of this folder that the id was noted for:
-#    ids are used again.
+# 1. Data, logs and process ids are all in that folder, beside the sources.
+# 2. It signals a process only after checking that it is still this folder's node, because
+#    process ids are reused.
 # 3. The folder identifies the cluster. While its nodes run, their ports override APEX_DEV_PORT.
 # 4. It starts no node where another one answers, and removes no data that a process has locked.
 set -eu
@@ -56,7 +56,7 @@ addresses_at() {
   echo "$addresses"
 }
 
-# Fails when there is no such process, or it ends while it is looked at.
+# Fails when there is no such process, or it exits during the check.
 arguments_of_process() {
   if [ -r "/proc/$1/cmdline" ]; then
     tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline"
@@ -116,21 +116,21 @@ is_ready() { "$kv" healthcheck "127.0.0.1:$(port_of "$1")" 2>/dev/null; }
 
 must_be_built() { [ -x "$kv" ] || fail 'nothing is built yet; scripts/dev-run.sh start does it'; }
 
-# Installs what the lockfile names and is not there, a new enough Node included.
+# Installs missing packages from the lockfile, including a new enough Node.
 build() {
-  command -v node >/dev/null 2>&1 || fail 'Node 20 or newer is needed to begin with'
+  command -v node >/dev/null 2>&1 || fail 'Node 20 or newer is required'
   node scripts/prepare.mjs >/dev/null || fail 'the installation failed'
 }
 
 start_node() {
   if running_pid "$1" >/dev/null; then
-    echo "node $1 runs already"
+    echo "node $1 is already running"
     return
   fi
   if is_alive "$1"; then
     fail "port $(port_of "$1") belongs to a node that this script did not start"
   fi
-  # A session of its own: a Ctrl-C for this script is not meant for the nodes.
+  # A separate session keeps this script's Ctrl-C from reaching the nodes.
   detach=nohup
   if command -v setsid >/dev/null 2>&1; then detach=setsid; fi
   "$detach" "$kv" serve --id "$1" --port "$(port_of "$1")" \
@@ -149,7 +149,7 @@ wait_until_ready() {
       fi
       if [ "$(date +%s)" -ge "$deadline" ]; then
         status >&2 || true
-        fail "not ready after $ready_within_s s; $(invocation) logs says more"
+        fail "not ready after $ready_within_s s; see $(invocation) logs"
       fi
       sleep 0.2
     done
@@ -182,7 +182,7 @@ bench() {
 
 stop_node() {
   pid=$(running_pid "$1") || return 0
-  # It may end by itself between the look and the signal.
+  # The process may exit between the check and the signal.
   kill "-$2" "$pid" 2>/dev/null || true
 }
 

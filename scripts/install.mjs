@@ -1,13 +1,17 @@
-// Writes the launcher ./build/kv and builds the native helper (native.mjs). npm runs this after every
-// install (package.json, postinstall).
+// Writes the launcher ./build/kv and builds the native helper (native.mjs). npm runs this after
+// every install (package.json, postinstall).
 //
-// The launcher is POSIX sh: it finds the repository from its own place, through symlinks, and runs
-// src/main.ts under the Node that the npm package `node` brought, else under the machine's own.
-// Node keeps there what it has compiled: half of a start is stripping types and compiling. Where it
-// may not write, it goes on without. A node's heap begins as large as it becomes under load: grown
-// from the engine's own beginning it is collected whole six times a second (docs/adr/0011-scout.md).
-// What is no node is told apart by its first letter: --client, --bench, --test, and commands.
-// Runs on Node 20 and imports nothing that has to be installed first.
+// The launcher is POSIX sh. It finds the repository from its own path, through symlinks. It runs
+// src/main.ts with the Node from the npm package `node`, or else with the machine's Node.
+//
+// It enables Node's compile cache, because stripping types and compiling take half of the startup
+// time. Node ignores a cache that it cannot write.
+//
+// A node starts with the heap size that it needs under load. Grown from the default, the heap gets
+// six full collections per second (docs/adr/0011-scout.md). Other commands keep the default; the
+// launcher recognizes --client, --bench and --test by their first letter.
+//
+// This file runs on Node 20 and imports nothing that has to be installed first.
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -22,7 +26,7 @@ import {
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { buildNativeOrSay } from './native.mjs';
+import { buildNativeOrWarn } from './native.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -87,5 +91,5 @@ export function unlinkBrokenNode() {
 if (realpathSync(process.argv[1]) === fileURLToPath(import.meta.url)) {
   unlinkBrokenNode();
   writeLauncher();
-  buildNativeOrSay();
+  buildNativeOrWarn();
 }

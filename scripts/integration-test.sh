@@ -1,9 +1,9 @@
 #!/bin/sh
-# Boots real clusters on this machine, does to them what machines do, and judges what clients saw.
+# Boots real clusters on this machine, injects faults, and checks what clients saw.
 #
 # Usage: scripts/integration-test.sh [--only NAME,…] [--out DIR] [--seed N] [--keep]
 #
-# Ends with 0 if everything held, else with 1. scripts/integration/main.ts has the rest.
+# Exits with 0 on success, otherwise with 1. See scripts/integration/main.ts for details.
 set -eu
 
 root=$(CDPATH='' cd "$(dirname "$0")/.." && pwd -P)

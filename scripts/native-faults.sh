@@ -1,24 +1,24 @@
 #!/bin/bash
-# Real system calls of real nodes fail, and what becomes of the node is as written here.
+# Makes system calls of real nodes fail, and checks how the nodes react.
 #
-# Usage: scripts/native-faults.sh [native|node …]        the disk; without any: both
+# Usage: scripts/native-faults.sh [native|node …]        the disk implementation (default: both)
 #
-# For each fault a node of `kv serve` is started and written to; then strace lets the calls of its
-# threads fail, and it is written to again. Expected is either that it ends with DISK_FAILED and
-# status 1, its log having said the machine's own words, or that it goes on as if nothing had been.
-# Whatever was acknowledged must be there when the directory is started again without the fault.
+# For each fault it starts a node and writes to it. Then strace injects the fault into all its
+# threads, and the script writes again. The node must either exit with DISK_FAILED and
+# status 1 after logging the system's error message, or continue unaffected.
+# All acknowledged writes must survive a restart without the fault.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 PATH=$PWD/node_modules/.bin:$PATH
 command -v strace >/dev/null || { echo 'skipped: strace is not installed'; exit 0; }
 [ $# -gt 0 ] || set -- native node
 
-# | name | what strace injects | what becomes of the node |
+# | name | what strace injects | expected outcome |
 FAULTS=(
   'eio-sync      pwrite64,pwritev,fdatasync:error=EIO   ends'
   'eio-once      pwrite64,fdatasync:error=EIO:when=1    ends'
   'sync-only     fdatasync:error=EIO                    ends'
-  'no-room       pwrite64,pwritev:error=ENOSPC          ends'
+  'no-space      pwrite64,pwritev:error=ENOSPC          ends'
   'interrupted   pwrite64,pwritev,fdatasync:error=EINTR:when=1+2  goes-on'
 )
 
@@ -31,7 +31,7 @@ finish() {
 }
 trap finish EXIT
 
-# A port p with p + 1000 and p + 2000 likely free: below those that the kernel hands out.
+# A port p with p + 1000 and p + 2000 likely free: below the ephemeral range.
 port=$((21000 + $$ % 900 * 10))
 
 start() { # directory, disk
@@ -109,5 +109,5 @@ for disk in "$@"; do
     tried=$((tried + 1))
   done
 done
-echo "$tried faults, $failed claims did not hold"
+echo "$tried faults, $failed checks failed"
 [ "$failed" = 0 ]

@@ -1,10 +1,11 @@
-// Builds the native helper (native/) into native/build, where there are CMake and a compiler.
+// Builds the native helper (native/) into native/build, if CMake and a compiler are installed.
 //
-// 1. Without them, or when the build fails, the plain ports run; one line says so and why.
+// 1. Without them, or if the build fails, the plain ports run. One line gives the reason.
 // 2. Nothing is downloaded: Node's headers come with the npm package `node`.
-// 3. Building what is built already takes a tenth of a second, so it is done before every run of the
-//    checks and of `npm start`: nobody meets an addon that is older than its sources.
-// Runs on Node 20 and imports nothing that has to be installed first.
+// 3. An up-to-date build takes a tenth of a second. So it runs before all checks and `npm start`,
+//    and the addon is never older than its sources.
+//
+// This file runs on Node 20 and imports nothing that has to be installed first.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -15,7 +16,7 @@ const source = join(root, 'native');
 const build = join(source, 'build');
 const logFile = join(build, 'build.log');
 
-/** Answers null when the addon is there, else why it is not. */
+/** Returns null on success, or the reason why there is no addon. */
 export function buildNative() {
   if (!existsSync(join(source, 'CMakeLists.txt'))) return 'there is no native/ here';
   if (run('cmake', ['--version']).error !== undefined) return 'cmake is not installed';
@@ -34,8 +35,8 @@ export function buildNative() {
   return null;
 }
 
-/** The same, with the one line where it did not come about. */
-export function buildNativeOrSay() {
+/** Builds, and prints one line on failure. */
+export function buildNativeOrWarn() {
   const reason = buildNative();
   if (reason !== null) {
     process.stderr.write(`apex-kv: no native helper: ${reason}; the plain ports run\n`);

@@ -1,4 +1,4 @@
-// What scripts/dev-run.sh does first: installs what is missing, and sees whether the command runs.
-import { handOver } from './bootstrap.mjs';
+// The first step of scripts/dev-run.sh: installs missing packages and checks that `kv` runs.
+import { runScript } from './bootstrap.mjs';
 
-handOver('src/main.ts', ['--version']);
+runScript('src/main.ts', ['--version']);

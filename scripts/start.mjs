@@ -1,4 +1,4 @@
 // `npm start`: three nodes on this machine, in the foreground.
-import { handOver } from './bootstrap.mjs';
+import { runScript } from './bootstrap.mjs';
 
-handOver('scripts/cluster/main.ts', process.argv.slice(2));
+runScript('scripts/cluster/main.ts', process.argv.slice(2));

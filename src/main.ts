@@ -1,11 +1,12 @@
 /**
- * The entry point: `kv COMMAND …`. One line a command; each is a file in cli/.
+ * The entry point: `kv COMMAND …`. Each command is a file in cli/.
  *
- * Only the file of the command that was asked for is loaded, since a health check that first loads
- * a whole node costs more than what it checks. Help and mistakes take all of them.
+ * Only the requested command is loaded, so that a health check does not pay for loading a whole
+ * node. Help and usage errors load all commands.
  */
+
+import { withCommand } from './cli/command-aliases.ts';
 import { type CommandFile, newProgram, runProgram } from './cli/program.ts';
-import { withCommand } from './cli/seed-forms.ts';
 
 const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['serve', () => import('./cli/serve.ts')],

@@ -1,4 +1,4 @@
-/** Engines that do the same, and one that does not; `npm run sim:engines` asks the real ones. */
+/** Tests the comparison of engines. `npm run sim:engines` runs the real ones. */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { chromiumEngine } from '../scripts/engines/chromium-engine.ts';
 import { compareAnswers } from '../scripts/engines/compare.ts';
 import { EngineMissing } from '../scripts/engines/engine.ts';
 import { nodeEngine } from '../scripts/engines/node-engine.ts';
-import { askAll, report } from '../scripts/engines/ride.ts';
+import { report, runAll } from '../scripts/engines/run-all.ts';
 import type { EngineAnswer, EngineOrder } from '../scripts/engines/simulator.ts';
 
 const ORDERS: readonly EngineOrder[] = [
@@ -17,19 +17,19 @@ const ORDERS: readonly EngineOrder[] = [
 ];
 const folder = mkdtempSync(join(tmpdir(), 'apex-engines-'));
 
-/** What the bundle makes of `ORDERS` beside what the sources do, as lines and an exit code. */
+/** Runs the bundle and the sources. Returns the comparison's lines and exit code. */
 async function compareWith(bundle: string): Promise<{ exit: number; text: string }> {
   const engine = await nodeEngine(process.execPath);
-  const rides = [
+  const engineRuns = [
     { engine, module: ENTRY },
     { engine, module: bundle },
   ];
   const lines: string[] = [];
-  const exit = report(await askAll(rides, ORDERS), true, (line) => lines.push(line));
+  const exit = report(await runAll(engineRuns, ORDERS), true, (line) => lines.push(line));
   return { exit, text: lines.join('\n') };
 }
 
-test('the bundle does what the sources do, event by event', async () => {
+test('the bundle matches the sources, event by event', async () => {
   const bundle = join(folder, 'sound.js');
   await writeBundle(ENTRY, bundle);
   const { exit, text } = await compareWith(bundle);
@@ -37,7 +37,7 @@ test('the bundle does what the sources do, event by event', async () => {
   expect(exit).toBe(0);
 }, 120_000);
 
-test('a leak of what an engine alone knows is a difference: exit 10, and both digests', async () => {
+test('an engine-specific value causes a difference: exit 10 and both digests', async () => {
   const sound = join(folder, 'to-patch.js');
   const leaky = join(folder, 'leaky.js');
   await writeBundle(ENTRY, sound);
@@ -52,7 +52,7 @@ test('a leak of what an engine alone knows is a difference: exit 10, and both di
   expect(last.failed).toContain('swim 2');
 }, 120_000);
 
-test('an answer that differs in one figure, or is not there, is a difference', () => {
+test('a missing result or one differing figure is a difference', () => {
   const answer: EngineAnswer = {
     ...{ seed: '1', world: 'cluster', verdict: 'pass', checker: null, digest: 'aa' },
     ...{ simulatedMs: 1, events: 2, operations: 3, wallMs: 4 },
@@ -69,13 +69,13 @@ test('an answer that differs in one figure, or is not there, is a difference', (
   expect(agrees([])).toBe(false);
 });
 
-test('a module of Node is refused a place in the bundle', async () => {
+test('the bundle rejects Node modules', async () => {
   const entry = join(folder, 'worldly.ts');
   writeFileSync(entry, "import { readFileSync } from 'node:fs';\nconsole.log(readFileSync);\n");
   await expect(writeBundle(entry, join(folder, 'worldly.js'))).rejects.toThrow('node:fs');
 });
 
-test('a Chromium that is not there is said to be missing', async () => {
+test('a missing Chromium is reported', async () => {
   await expect(chromiumEngine(join(folder, 'chromium'))).rejects.toThrow(EngineMissing);
   await expect(chromiumEngine(join(folder, 'chromium'))).rejects.toThrow('there is no Chromium');
 });

@@ -11,8 +11,8 @@ const value = (text: string) =>
   ({ kind: 'result', status: STATUS.VALUE, value: encodeUtf8(text), revision: 1 }) as const;
 const lost = { kind: 'lost', reason: 'a test' } as const;
 
-/** What became of a write of "new" over an acknowledged "old", and what a read saw afterwards. */
-function judged(fate: Parameters<typeof record>[2], seen: string, isRepeated = false): string {
+/** Checks a history: "old" is acknowledged, "new" is written, and a read follows. */
+function verdictOf(fate: Parameters<typeof record>[2], seen: string, isRepeated = false): string {
   const recorder = new Recorder(null);
   const write = (text: string) => {
     const { key, call } = putOf('k', text);
@@ -21,30 +21,30 @@ function judged(fate: Parameters<typeof record>[2], seen: string, isRepeated = f
   record(recorder, write('old'), ok);
   record(recorder, write('new'), fate, isRepeated);
   record(recorder, recorder.call('reader', 'k', getOf('k').call), value(seen));
-  return recorder.judge(1000).verdict;
+  return recorder.checkHistory(1000).verdict;
 }
 
 describe('a recorded history', () => {
   test('with a stale read is not linearizable', () => {
-    expect(judged(ok, 'new')).toBe('linearizable');
-    expect(judged(ok, 'old')).toBe('not-linearizable');
+    expect(verdictOf(ok, 'new')).toBe('linearizable');
+    expect(verdictOf(ok, 'old')).toBe('not-linearizable');
   });
 
   test('may show a write of unknown outcome or not', () => {
-    expect(judged(lost, 'new')).toBe('linearizable');
-    expect(judged(lost, 'old')).toBe('linearizable');
-    expect(judged(refused('UNCERTAIN', ''), 'new')).toBe('linearizable');
+    expect(verdictOf(lost, 'new')).toBe('linearizable');
+    expect(verdictOf(lost, 'old')).toBe('linearizable');
+    expect(verdictOf(refused('UNCERTAIN', ''), 'new')).toBe('linearizable');
   });
 
-  test('must not show what was refused, unless it had been sent before', () => {
+  test('must not show a refused write, unless it was a retry', () => {
     const refusal = refused('NO_LEADER', '');
-    expect(judged(refusal, 'old')).toBe('linearizable');
-    expect(judged(refusal, 'new')).toBe('not-linearizable');
-    expect(judged(refusal, 'new', true)).toBe('linearizable');
+    expect(verdictOf(refusal, 'old')).toBe('linearizable');
+    expect(verdictOf(refusal, 'new')).toBe('not-linearizable');
+    expect(verdictOf(refusal, 'new', true)).toBe('linearizable');
   });
 });
 
-test('the ledger misses what was acknowledged, and nothing that was not', () => {
+test('the ledger reports a missing write only if it was acknowledged', () => {
   const ledger = new Ledger();
   ledger.acknowledged.set('a', '1');
   ledger.uncertain.set('b', '2');

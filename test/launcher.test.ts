@@ -1,4 +1,4 @@
-/** What ./build/kv makes of a command line: Node is replaced by a script that says what it was given. */
+/** Tests ./build/kv with a fake Node that prints its arguments. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ const main = join(root, 'src/main.ts');
 const isHeapFlag = (word: string): boolean => /^--(initial-heap|min-semi|heap-growing)/.test(word);
 
 test.each([[['serve', '--id', '1']], [['--id', '1', '--peers', 'a b']], [['--port', '7001']]])(
-  'a node gets a heap of the size that load makes it: %j',
+  'a node gets the heap flags: %j',
   (args) => {
     const words = given(kv, args);
     expect(words.filter(isHeapFlag)).toHaveLength(3);
@@ -41,10 +41,10 @@ test.each([
   [['--test']],
   [['client', 'HOST:1', 'PUT a "b c"']],
   [['healthcheck']],
-])('whatever is no node does not: %j', (args) => {
+])('other commands get no heap flags: %j', (args) => {
   expect(given(kv, args)).toEqual([main, ...args]);
 });
 
-test('through a link it finds the same sources', () => {
+test('finds the sources through a symlink', () => {
   expect(given(join(root, 'link'), ['status'])).toEqual([main, 'status']);
 });

@@ -1,6 +1,6 @@
 /**
- * `npm ci` refuses a lockfile that leaves out a package for another platform, and npm leaves one
- * out whenever the registry of the day does not have it. It has to show here, not in a fresh clone.
+ * `npm ci` rejects a lockfile that omits a package for another platform. npm omits one whenever the
+ * registry lacks it at the time. This test catches that before a fresh clone does.
  */
 import { readFileSync } from 'node:fs';
 

@@ -1,4 +1,4 @@
-/** Where the native helper cannot be built, an install goes on, and says so in one line. */
+/** If the native helper cannot be built, the install prints one line and continues. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ const SCRIPT = new URL('../scripts/native.mjs', import.meta.url).href;
 test('without CMake an install says that the plain ports run, and does not fail', () => {
   const nothing = mkdtempSync(join(tmpdir(), 'apex-kv-path-'));
   try {
-    const program = `import { buildNativeOrSay } from '${SCRIPT}'; buildNativeOrSay();`;
+    const program = `import { buildNativeOrWarn } from '${SCRIPT}'; buildNativeOrWarn();`;
     const args = ['--input-type=module', '--eval', program];
     const env = { ...process.env, PATH: nothing };
     const { status, stderr, stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' });

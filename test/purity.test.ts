@@ -1,4 +1,4 @@
-/** The lint wall: the machines' world is free of clocks, chance, asynchrony and locales. */
+/** The purity rules: machines use no clocks, randomness, asynchrony or locales. */
 import { readFileSync } from 'node:fs';
 
 import ts from 'typescript';
@@ -7,12 +7,12 @@ import { describe, expect, test } from 'vitest';
 import { impurities } from './purity.ts';
 import { productFiles } from './sources.ts';
 
-/** Outside the simulated world: where the simulator meets the machine that it runs on. */
+/** The parts of the simulator that use the host system. */
 const realWorld = /^sim\/(cli|conformance)\//;
 
-/** Files that name the forbidden on purpose, each with the reason. */
+/** Files that use forbidden names on purpose, each with the reason. */
 const exempt: ReadonlyMap<string, string> = new Map([
-  ['sim/world/walls.ts', 'puts traps in the place of chance and clocks while a run lasts'],
+  ['sim/world/walls.ts', 'replaces randomness and clocks with traps during a run'],
 ]);
 
 function findings(folder: string, strictness: 'machine' | 'driver'): readonly string[] {
@@ -28,12 +28,12 @@ describe('the machines and the simulated world', () => {
     expect(findings(folder, 'machine')).toEqual([]);
   });
 
-  test('src/node is pure but for arithmetic that decides nothing', () => {
+  test('src/node is pure, except for arithmetic that decides nothing', () => {
     expect(findings('src/node', 'driver')).toEqual([]);
   });
 });
 
-test('ports hold types and nothing that runs', () => {
+test('ports contain only types', () => {
   const running = productFiles('src/ports').filter((file) => {
     const { outputText } = ts.transpileModule(readFileSync(file, 'utf8'), {
       compilerOptions: { module: ts.ModuleKind.ESNext, removeComments: true },
@@ -79,11 +79,11 @@ describe('the scan', () => {
     "const text = 'await a Promise';",
     'const age = entry.Date; const row = { Promise: 1 };',
     'interface Row { readonly Intl: string; eval(): void }',
-  ])('lets %s pass', (text) => {
+  ])('allows %s', (text) => {
     expect(impurities(text, 'machine')).toEqual([]);
   });
 
-  test('lets a driver use logarithms, not chance', () => {
+  test('allows logarithms in a driver, but no randomness', () => {
     expect(impurities('Math.log2(8);', 'driver')).toEqual([]);
     expect(impurities('Math.random();', 'driver')).toEqual(['1: Math.random']);
   });

@@ -1,21 +1,21 @@
 /**
- * Finds in a source text what would make a machine differ between two runs, two engines or two
- * replicas: clocks, randomness, asynchrony, locales, and arithmetic that engines may round apart.
+ * Finds code that could make a machine differ between runs, engines or replicas: clocks,
+ * randomness, asynchrony, locales, and arithmetic that engines round differently.
  *
- * It reads the syntax tree, so comments and strings are free to name these things. Types count as
- * well: a `Promise<void>` in a signature is a promise.
+ * It reads the syntax tree, so comments and strings may mention these. Types count too, such as a
+ * `Promise<void>` in a signature.
  */
 import ts from 'typescript';
 
 export type Strictness = 'machine' | 'driver';
 
-/** What the language itself offers; the names of Node and the browser are the type wall's. */
+/** ECMAScript's own globals. The type check rejects those of Node and the browser. */
 const forbiddenNames: ReadonlySet<string> = new Set([
   ...['Date', 'Temporal', 'Intl', 'Promise', 'globalThis', 'eval', 'Function'],
   ...['WeakRef', 'FinalizationRegistry', 'Atomics', 'SharedArrayBuffer'],
 ]);
 
-/** What ECMAScript defines to the last bit. The rest of Math is an engine's own approximation. */
+/** Functions that ECMAScript defines exactly. Engines approximate the rest of Math. */
 const exactMath: ReadonlySet<string> = new Set([
   ...['abs', 'ceil', 'clz32', 'floor', 'imul', 'max', 'min', 'round', 'sign', 'trunc'],
 ]);
@@ -51,7 +51,7 @@ function impurityOf(node: ts.Node, strictness: Strictness): string | null {
 function impurityOfMath(node: ts.Identifier, strictness: Strictness): string | null {
   if (isMemberName(node)) return null;
   const access = node.parent;
-  // Math handed on as a value, or Math[name]: nobody can tell which function that is.
+  // With Math as a value, or Math[name], the function cannot be determined.
   if (!ts.isPropertyAccessExpression(access)) return 'Math';
   const member = access.name.text;
   const allowed = strictness === 'machine' ? exactMath.has(member) : member !== 'random';

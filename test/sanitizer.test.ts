@@ -30,8 +30,8 @@ const ERROR = `==13==ERROR: AddressSanitizer: heap-use-after-free on address 0x6
 SUMMARY: AddressSanitizer: heap-use-after-free
 `;
 
-describe('what the sanitizer says', () => {
-  it('counts as a leak what the helper has asked for, not what the engine has', () => {
+describe('a sanitizer report', () => {
+  it('counts leaks of the helper, but not of the engine', () => {
     const found = complaintsIn(LEAKS);
     expect(found).toHaveLength(2);
     expect(found[0]).toContain('apex::Ring');

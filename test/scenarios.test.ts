@@ -1,6 +1,6 @@
 /**
- * The index of directed scenarios tells the truth: its tests are there, its bugs are known, and a
- * sample of them does fail under its bug. `npm run scenarios:mutants` tries them all.
+ * Checks the index of directed scenarios: its tests and mutants exist, and a sample of the tests
+ * fails under its mutant. `npm run scenarios:mutants` tries them all.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -26,10 +26,10 @@ const { scenarios, absences } = readIndex();
 const sourceOf = (file: string): string => readFileSync(new URL(file, ROOT), 'utf8');
 
 test('every row has a test or a reason, and none has both', () => {
-  const told = new Set(scenarios.map(({ id }) => id));
+  const tested = new Set(scenarios.map(({ id }) => id));
   const absent = absences.map(({ id }) => id);
-  expect(absent.filter((id) => told.has(id))).toEqual([]);
-  expect(IDS.filter((id) => !told.has(id) && !absent.includes(id))).toEqual([]);
+  expect(absent.filter((id) => tested.has(id))).toEqual([]);
+  expect(IDS.filter((id) => !tested.has(id) && !absent.includes(id))).toEqual([]);
   for (const { reason } of absences) expect(reason.length).toBeGreaterThan(20);
 });
 

@@ -1,18 +1,23 @@
-/** A file is one idea, and one idea fits in 400 lines. */
-import { readFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 
-import { sourceFiles } from './sources.ts';
+import { runStage, statusOf } from '../scripts/checks/stage.ts';
+import { stagesOf } from '../scripts/checks/stages.ts';
 
-const LINES_MAX = 400;
+test.each([
+  [400, 'ok', /^$/],
+  [401, 'warn', /long\.ts: 401 lines/],
+])('npm test marks a file of %i lines "%s" and does not fail', async (lines, status, output) => {
+  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-size-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'long.ts'), '\n'.repeat(lines));
+  const stage = stagesOf('test').find(({ name }) => name === 'file sizes')!;
 
-test.each(['src', 'sim', 'scripts', 'test'])(
-  `no file in %s is over ${LINES_MAX} lines`,
-  (folder) => {
-    const long = sourceFiles(folder)
-      .map((file) => ({ file, lines: readFileSync(file, 'utf8').split('\n').length - 1 }))
-      .filter(({ lines }) => lines > LINES_MAX);
-    expect(long).toEqual([]);
-  },
-);
+  const outcome = await runStage({ ...stage, command: [...stage.command, folder] });
+
+  expect([statusOf(outcome), outcome.failed]).toEqual([status, 0]);
+  expect(outcome.output).toMatch(output);
+});

@@ -1,4 +1,4 @@
-/** Which source files there are, as paths from the repository's root in a fixed order. */
+/** Lists source files, sorted and relative to the repository's root. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 

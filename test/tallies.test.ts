@@ -1,4 +1,4 @@
-/** The last line of `npm test` is only as true as the tallies that it sums. */
+/** Tests the counts behind the last line of `npm test`. */
 import { describe, expect, test } from 'vitest';
 
 import { type Report, runStage, type Stage } from '../scripts/checks/stage.ts';
@@ -24,8 +24,8 @@ test('a mutant that was killed is a test that passed', () => {
 
 describe('a stage', () => {
   test.each([
-    ['a tool that is content is one check', 'process.exit(0)', null, 1, 0],
-    ['a tool that complains is one failure', 'process.exit(3)', null, 0, 1],
+    ['a tool that succeeds is one check', 'process.exit(0)', null, 1, 0],
+    ['a tool that fails is one failure', 'process.exit(3)', null, 0, 1],
     ['a runner counts its tests', `say({ passed: 5, failed: [] })`, simulator, 5, 0],
     ['failures are counted', `say({ passed: 3, failed: [7, 9] }, 10)`, simulator, 3, 2],
     [

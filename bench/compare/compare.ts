@@ -1,8 +1,8 @@
 /**
- * `npm run bench -- --compare redis,etcd`: us beside redis-server and etcd, on one machine, in one run.
+ * `npm run bench -- --compare redis,etcd`: compares APEX-KV with redis-server and etcd in one run.
  *
- * Everything listens on loopback, keeps its data in one temporary folder, and is ended by its process
- * id. Who is asked for and not installed is named and left out.
+ * All servers listen on loopback, keep their data in one temporary folder and are stopped by
+ * process id. A requested server that is not installed is reported and skipped.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ export const PEER_NAMES: readonly PeerName[] = ['redis', 'etcd'];
 export interface Comparison {
   readonly machine: Machine;
   readonly plan: ComparePlan;
-  /** Who was asked for and is not there, and why. */
+  /** The requested servers that are unavailable, with the reasons. */
   readonly missing: readonly string[];
   readonly rounds: readonly MeasuredRound[];
   readonly verdict: Verdict;
@@ -30,19 +30,19 @@ export interface Comparison {
 
 const MISSING = { redis: redisMissing, etcd: etcdMissing } as const;
 
-/** A string: there is nothing to compare, and why. */
+/** Returns an error message if there is nothing to compare. */
 export async function compare(
   asked: readonly PeerName[],
   plan: ComparePlan,
   say: (line: string) => void,
 ): Promise<Comparison | string> {
   const addon = nativeLoad();
-  if (addon === null) return 'the native helper is not built: it makes the load';
+  if (addon === null) return 'the native helper generates the load, but it is not built';
   const reasons = asked.map((name) => [name, MISSING[name]()] as const);
   const missing = reasons.flatMap(([, reason]) => reason ?? []);
-  for (const reason of missing) say(`${reason}: going on without it`);
+  for (const reason of missing) say(`${reason}: skipping it`);
   const present = reasons.filter(([, reason]) => reason === null).map(([name]) => name);
-  if (present.length === 0) return `nobody to compare with: ${missing.join('; ')}`;
+  if (present.length === 0) return `nothing to compare with: ${missing.join('; ')}`;
   const folder = await mkdtemp(join(tmpdir(), 'apex-kv-compare-'));
   try {
     const machine = machineAt(folder);
@@ -82,7 +82,7 @@ async function contest(addon: Addon, { folder, present, plan, say }: Field) {
         for (const complaint of complaints) say(complaint);
         const { stealShare, foreignShare } = surroundings;
         const shares = [stealShare, foreignShare].map((share) => `${Math.round(share * 100)} %`);
-        const fate = disturbance === null ? 'counts' : `thrown out: ${disturbance}`;
+        const fate = disturbance === null ? 'counts' : `was discarded: ${disturbance}`;
         say(`a round ${fate} (steal ${shares[0]}, others ${shares[1]})`);
       },
     );

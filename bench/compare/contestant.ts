@@ -1,4 +1,4 @@
-/** Who takes part in a comparison, and the load that all but etcd get from the same native threads. */
+/** A system under comparison, and the native load that all of them except etcd get. */
 
 import { runNativeShares } from '../../src/cli/bench/native-run.ts';
 import {
@@ -33,13 +33,13 @@ export interface Contestant {
   readonly name: string;
   /** CPU ticks that its servers have taken. */
   cpuTicks(): number;
-  /** Every key is there afterwards. */
+  /** Writes every key. */
   fill(shape: Shape): Promise<void>;
   run(operation: Operation, shape: Shape, operations: number): Promise<Sample>;
   stop(): Promise<void>;
 }
 
-/** Null: no comparison without one, since a client in JavaScript would be what is measured. */
+/** Null without the addon. A JavaScript client cannot replace it: it would be the bottleneck. */
 export const nativeLoad = (): Addon | null => loadAddon().addon;
 
 export interface Target {

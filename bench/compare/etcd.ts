@@ -1,8 +1,8 @@
 /**
- * Three etcd nodes, loaded by a Go program on etcd's own client (bench/etcd-load).
+ * Three etcd nodes, loaded by a Go program that uses etcd's own client (bench/etcd-load).
  *
- * They are started anew before GETs: an etcd that has just taken PUTs answers them at half the rate of
- * one that has just come up, and the better figure is the one to compare with.
+ * They restart before the GETs. Right after PUTs, etcd serves GETs at half its rate after a
+ * restart, and we compare with the better figure.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -22,10 +22,10 @@ const GO_PLACES = ['go', '/usr/local/go/bin/go'];
 const findGo = (): string | null =>
   GO_PLACES.find((place) => isInstalled(place, 'version')) ?? null;
 
-/** Null, or what is not there. */
+/** Names the missing tool, or returns null. */
 export function etcdMissing(): string | null {
   if (!isInstalled(PROGRAM)) return `${PROGRAM} is not installed`;
-  return findGo() === null ? 'go is not installed, which the load for etcd is built with' : null;
+  return findGo() === null ? 'go is not installed, and the etcd load needs it' : null;
 }
 
 export async function startEtcd(folder: string): Promise<Contestant> {
@@ -69,10 +69,10 @@ class EtcdNodes {
   readonly #folder: string;
   readonly #ports: readonly number[];
   #daemons: readonly Daemon[] = [];
-  /** Of nodes that have been stopped. */
+  /** CPU ticks of stopped nodes. */
   #ticksBefore = 0;
 
-  /** Two ports a node: for clients, and for each other. */
+  /** Two ports per node: one for clients, one for peers. */
   constructor(folder: string, ports: readonly number[]) {
     this.#folder = folder;
     this.#ports = ports;

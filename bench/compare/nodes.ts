@@ -16,11 +16,11 @@ const SETTING_TRIES = 20;
 const SETTING_PAUSE_MS = 500;
 
 export interface OwnNodes extends Contestant {
-  /** What the cluster is asked to promise from now on. */
+  /** Changes the cluster's durability setting. */
   setDurability(durability: 'durable' | 'strict'): Promise<void>;
 }
 
-/** On a busy machine there may be an election under way: then again, for as long as one may take. */
+/** Retries for the length of an election, because a busy machine may cause one. */
 async function setDurability(durability: string, http: string): Promise<void> {
   const args = [KV_MAIN, 'config', 'set', 'durability', durability, '--http', http];
   for (let triesLeft = SETTING_TRIES; ; triesLeft--) {
@@ -43,7 +43,7 @@ export async function startNodes(
   const walDirectory = join(folder, name);
   const serveFlags = SERVE_FLAGS;
   const servers = await Servers.start({ nodes, walDirectory, nodeFlags: [], serveFlags });
-  // Everything goes to the leader: what forwarding costs is another question.
+  // Send everything to the leader, so that forwarding is not measured.
   const leader = async (): Promise<Target> => {
     const [address] = await servers.addresses();
     return { port: Number(address!.split(':').at(-1)), wire: 'client' };

@@ -1,4 +1,4 @@
-/** Processes of a comparison: started here, ended by their id, and asked for their CPU time. */
+/** Starts the processes of a comparison, reads their CPU time and stops them by id. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import net from 'node:net';
@@ -7,7 +7,7 @@ import { HOST } from '../ports.ts';
 
 /** USER_HZ, the same on every Linux that Node runs on. */
 export const TICKS_PER_SECOND = 100;
-/** Where our own nodes are not looked for. */
+/** Outside the port range of our own nodes. */
 export const PEER_PORTS = { from: 31_000, below: 32_700 };
 const STOP_WITHIN_MS = 10_000;
 const READY_WITHIN_MS = 30_000;
@@ -40,12 +40,12 @@ export class Daemon {
     return this.isRunning ? cpuTicksOf(this.#child.pid!) : 0;
   }
 
-  /** What it said last, for whoever has to explain why it ended. */
-  lastWords(): string {
+  /** Its last lines of output, to explain an exit. */
+  lastOutput(): string {
     return this.#said.join('').trimEnd().split('\n').slice(-3).join('\n');
   }
 
-  /** As SIGTERM asks; killed when it does not go in time. */
+  /** Sends SIGTERM, then SIGKILL after a timeout. */
   async stop(): Promise<void> {
     if (!this.isRunning) return;
     const ended = new Promise((resolve) => this.#child.once('exit', resolve));
@@ -63,22 +63,22 @@ export function cpuTicksOf(pid: number | 'self', withChildren = false): number {
   return withChildren ? own + fields[13]! + fields[14]! : own;
 }
 
-/** Resolves when `isReady` says so; rejects when a daemon ends before, or it takes too long. */
+/** Polls `isReady`. Rejects if a daemon exits first, or on timeout. */
 export async function untilReady(
   what: string,
   daemons: readonly Daemon[],
   isReady: () => Promise<boolean>,
 ): Promise<void> {
-  const giveUpAt = performance.now() + READY_WITHIN_MS;
+  const deadline = performance.now() + READY_WITHIN_MS;
   while (!(await isReady())) {
     const ended = daemons.find(({ isRunning }) => !isRunning);
-    if (ended !== undefined) throw new Error(`${what} ended: ${ended.lastWords()}`);
-    if (performance.now() > giveUpAt) throw new Error(`${what} does not become ready`);
+    if (ended !== undefined) throw new Error(`${what} ended: ${ended.lastOutput()}`);
+    if (performance.now() > deadline) throw new Error(`${what} does not become ready`);
     await sleep(POLL_EVERY_MS);
   }
 }
 
-/** Whether somebody there answers `question` with something that begins with `answer`. */
+/** Whether the reply to `question` on `port` starts with `answer`. */
 export function answers(port: number, question: string, answer: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect({ host: HOST, port });

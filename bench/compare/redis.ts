@@ -8,7 +8,7 @@ import { answers, Daemon, isInstalled, PEER_PORTS, untilReady } from './processe
 
 const PROGRAM = 'redis-server';
 
-/** Null, or what is not there. */
+/** Names the missing tool, or returns null. */
 export const redisMissing = (): string | null =>
   isInstalled(PROGRAM) ? null : `${PROGRAM} is not installed`;
 

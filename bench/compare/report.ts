@@ -1,4 +1,4 @@
-/** What a comparison prints: figures of everybody and medians of ratios, and one line of JSON. */
+/** Formats a comparison: each server's figures, the median ratios and one line of JSON. */
 import { machineLine } from '../machine.ts';
 import { median, rounded, tableOf } from '../table.ts';
 import type { Comparison } from './compare.ts';
@@ -11,7 +11,7 @@ export function compareTable(comparison: Comparison): string {
   const good = rounds.filter(({ disturbance }) => disturbance === null);
   const shown = good.length > 0 ? good : rounds;
   const fate = verdict.isConclusive
-    ? `${good.length} rounds count, ${verdict.discarded} were thrown out`
+    ? `${good.length} rounds count, ${verdict.discarded} were discarded`
     : `inconclusive: only ${good.length} of ${plan.rounds} rounds were undisturbed`;
   const lines = [
     machineLine(machine),
@@ -20,7 +20,7 @@ export function compareTable(comparison: Comparison): string {
     fate,
     good.length > 0
       ? 'medians of these rounds'
-      : 'medians of disturbed rounds, ratios too: they mean little',
+      : 'medians and ratios of disturbed rounds: unreliable',
   ];
   return `${lines.join('\n')}\n\n${figureRows(shown)}\n${ratioRows(shown)}`;
 }
@@ -52,7 +52,7 @@ function figureRows(rounds: readonly MeasuredRound[]): string {
   return tableOf([title, ...rows]);
 }
 
-/** Of these rounds, whether they count or not: the line above says which. */
+/** Uses all given rounds, even disturbed ones. The header says which they are. */
 function ratioRows(rounds: readonly MeasuredRound[]): string {
   const shown = rounds.map((round) => ({ ...round, disturbance: null }));
   const { ratios, spread } = verdictOf(shown, shown.length);
@@ -67,7 +67,7 @@ function ratioRows(rounds: readonly MeasuredRound[]): string {
   return tableOf([['RATIO', '', 'MEDIAN', 'LOWEST', 'HIGHEST'], ...rows]);
 }
 
-/** The names are a contract: others read them. */
+/** Programs rely on these keys. */
 export function compareJson({ verdict, rounds, missing }: Comparison): string {
   const { ratios, spread, discarded, isConclusive } = verdict;
   const verdictWord = isConclusive ? 'conclusive' : 'inconclusive';

@@ -1,10 +1,9 @@
 /**
- * Runs a comparison: everybody started once and filled, then rounds in which everybody takes the same
- * load in turns, each round beginning with another.
+ * Runs a comparison. Each server is started and filled once. In each round the servers take the
+ * same load one after another, in rotating order, while the others are idle.
  *
- * Only one of them works at a time; the others stand idle beside it. A round is PUTs, then GETs, then
- * PUTs to our three nodes while their durability is `strict`. A run in which requests failed throws its
- * round out.
+ * A round is PUTs, then GETs, then PUTs to our three nodes with `strict` durability. Failed
+ * requests discard the round.
  */
 import type { Contestant, Operation, Sample, Shape } from './contestant.ts';
 import type { OwnNodes } from './nodes.ts';
@@ -37,7 +36,7 @@ export interface Contest {
 }
 
 const OPERATIONS: readonly Operation[] = ['put', 'get'];
-/** How many fewer requests the slow ones get, so that each run takes about as long. */
+/** Divisors of the request count for slow servers, so that all runs take about equally long. */
 const ETCD_SHARE = 10;
 const STRICT_SHARE = 150;
 
@@ -86,7 +85,7 @@ async function runRound(contest: Contest, plan: ComparePlan, turn: number): Prom
   return { figures, samples, surroundings, complaints, disturbance };
 }
 
-/** Its failure says nothing about the rest of the round: it is slow, and elections are not. */
+/** A failure here does not discard the round: `strict` is slow compared with election timeouts. */
 async function measureStrict(
   three: OwnNodes,
   { shape, operations }: ComparePlan,
@@ -99,7 +98,7 @@ async function measureStrict(
   return sample;
 }
 
-/** Null, and a complaint: requests failed. */
+/** Reports the error and returns null if requests failed. */
 async function measured(
   contestant: Contestant,
   run: () => Promise<Sample>,

@@ -1,4 +1,4 @@
-/** What the machine did besides us, from the first line of /proc/stat (proc(5)). Linux only. */
+/** Measures background load from the first line of /proc/stat (proc(5)). Linux only. */
 import { readFileSync } from 'node:fs';
 import type { Surroundings } from './verdict.ts';
 
@@ -11,7 +11,7 @@ export interface Busy {
 
 export const busyNow = (): Busy => busyOf(readFileSync('/proc/stat', 'utf8'));
 
-/** user nice system idle iowait irq softirq steal; what guests took is in the first two. */
+/** The fields: user nice system idle iowait irq softirq steal. The first two include guest time. */
 export function busyOf(stat: string): Busy {
   const numbers = stat.split('\n')[0]!.trim().split(/\s+/).slice(1, 9).map(Number);
   const [user, nice, system, , , irq, softirq, steal] = numbers as [number, ...number[]];
@@ -19,7 +19,7 @@ export function busyOf(stat: string): Busy {
   return { busy, steal: steal!, all: numbers.reduce((sum, each) => sum + each, 0) };
 }
 
-/** `ownTicks`: what servers and clients took between the two. */
+/** `ownTicks`: the CPU ticks of our servers and clients in that interval. */
 export function surroundingsOf(before: Busy, after: Busy, ownTicks: number): Surroundings {
   const all = after.all - before.all;
   const foreign = Math.max(0, after.busy - before.busy - ownTicks);

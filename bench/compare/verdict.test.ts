@@ -1,4 +1,4 @@
-/** Which rounds of a comparison count, and what comes of them. */
+/** Which rounds of a comparison count, and their result. */
 import { describe, expect, test } from 'vitest';
 import { busyOf, surroundingsOf } from './surroundings.ts';
 import { disturbanceOf, type Figures, isFinished, type Round, verdictOf } from './verdict.ts';
@@ -35,7 +35,7 @@ describe('a round', () => {
     else expect(reason).toMatch(expected);
   });
 
-  test('without etcd is not judged by it', () => {
+  test('without etcd skips the etcd check', () => {
     expect(disturbanceOf(FIGURES, CALM)).toBe(null);
     expect(disturbanceOf({}, CALM)).toBe(null);
   });
@@ -57,7 +57,7 @@ describe('the verdict', () => {
     expect(isConclusive).toBe(true);
   });
 
-  test('who was not measured has no ratio', () => {
+  test('an unmeasured server has no ratio', () => {
     const { ratios, spread } = verdictOf([good()], 1);
     expect([ratios['put.etcd'], spread['put.etcd']]).toEqual([null, null]);
     expect(ratios['get.etcd']).toBe(30);
@@ -76,7 +76,7 @@ describe('the verdict', () => {
     expect(isFinished([bad, bad, bad, bad, bad, bad], 2)).toBe(true);
   });
 
-  test('with too few good rounds it is inconclusive, and says what it has seen', () => {
+  test('too few good rounds are inconclusive but still reported', () => {
     const verdict = verdictOf([bad, good(), bad, bad, bad, bad], 2);
     expect(verdict.isConclusive).toBe(false);
     expect(verdict.ratios['get.redis']).toBe(1.5);
@@ -88,15 +88,15 @@ describe('the verdict', () => {
 describe('surroundings', () => {
   const STAT = 'cpu  100 20 300 4000 50 6 70 800 9 9\ncpu0 1 1 1 1 1 1 1 1 0 0\n';
 
-  test('of the line of /proc/stat: idle and waiting are not busy, guests count once', () => {
+  test('/proc/stat: idle and iowait are not busy, guest time counts once', () => {
     expect(busyOf(STAT)).toEqual({ busy: 100 + 20 + 300 + 6 + 70, steal: 800, all: 5346 });
   });
 
-  test('what is neither ours nor idle is foreign; steal is of everything', () => {
+  test('busy time that is not ours is foreign; steal is a share of the total', () => {
     const before = { busy: 100, steal: 10, all: 1000 };
     const after = { busy: 400, steal: 110, all: 2000 };
     expect(surroundingsOf(before, after, 250)).toEqual({ stealShare: 0.1, foreignShare: 0.05 });
-    // Ticks are rounded for every process: ours may seem to be more than all.
+    // Ticks are rounded per process, so ours may exceed the total.
     expect(surroundingsOf(before, after, 301).foreignShare).toBe(0);
     expect(surroundingsOf(before, before, 0)).toEqual({ stealShare: 0, foreignShare: 0 });
   });

@@ -1,22 +1,22 @@
 /**
- * What rounds of a comparison mean: which of them count, their ratios, and whether that is enough.
+ * Evaluates a comparison: which rounds count, their ratios, and whether there are enough.
  *
- * 1. Ratios are of runs in one round, which saw much the same machine; figures of different rounds are
- *    never divided by each other.
- * 2. A round that was disturbed is thrown out as a whole, with its reason, whatever it says.
- * 3. There are at most three times as many rounds as wanted. Fewer good ones than wanted: inconclusive.
- * Pure; the measuring is in rounds.ts.
+ * 1. A ratio compares runs of the same round, which had similar conditions.
+ * 2. A disturbed round is discarded whole, with its reason, regardless of its figures.
+ * 3. At most three times the wanted number of rounds run. Too few good ones are inconclusive.
+ *
+ * This file is pure. rounds.ts does the measuring.
  */
 import { median } from '../table.ts';
 
-/** Requests a second by `server.operation`, as in `three.get`; null: was not measured. */
+/** Requests per second by `server.operation`, as in `three.get`; null: not measured. */
 export type Figures = Readonly<Record<string, number | null>>;
 
-/** What went on beside the servers and clients of a round, as shares of all cores' time. */
+/** Background load during a round, as shares of all cores' time. */
 export interface Surroundings {
-  /** What the hypervisor gave to others. */
+  /** Time that the hypervisor gave to other guests. */
   readonly stealShare: number;
-  /** What processes that are no part of this took. */
+  /** Time used by unrelated processes. */
   readonly foreignShare: number;
 }
 
@@ -34,13 +34,13 @@ export interface Spread {
 
 export interface Verdict {
   readonly isConclusive: boolean;
-  /** Medians over the rounds that count; null: nobody to compare with. */
+  /** Medians over the rounds that count; null: nothing to compare with. */
   readonly ratios: Readonly<Record<string, number | null>>;
   readonly spread: Readonly<Record<string, Spread | null>>;
   readonly discarded: number;
 }
 
-/** Name, and what is divided by what. Others read the names. */
+/** Name, numerator and denominator. Programs rely on the names. */
 export const RATIOS: readonly (readonly [string, string, string])[] = [
   ['get.redis', 'three.get', 'redis.get'],
   ['put.redis', 'three.put', 'redis.put'],
@@ -52,9 +52,9 @@ export const RATIOS: readonly (readonly [string, string, string])[] = [
 ];
 
 export const STEAL_SHARE_MAX = 0.05;
-/** The kernel's own threads count as strangers, since nobody says for whom they work. */
+/** Kernel threads count as foreign, because their work cannot be attributed to a process. */
 export const FOREIGN_SHARE_MAX = 0.2;
-/** An etcd that does less with 512 requests in flight is starved, whoever does it. */
+/** Below this rate, with 512 requests in flight, something is starving etcd. */
 export const ETCD_PUTS_MIN = 4000;
 const ROUNDS_FACTOR_MAX = 3;
 

@@ -1,8 +1,7 @@
-// Load for etcd, as `kv bench` makes it for us: so many connections, so many requests in flight on each,
-// keys `key:` and twelve digits, latencies from send to reply. The last line is one JSON object.
+// A load generator for etcd that mirrors `kv bench`: pipelined connections, keys of `key:` and
+// twelve digits, latencies from send to reply. The last line is one JSON object.
 //
-// It speaks through etcd's own client, since that is what its users have: gRPC in Go costs what it
-// costs, and the client's CPU time is told.
+// It uses etcd's own Go client, as etcd's users do, and reports the client's CPU time.
 package main
 
 import (
@@ -43,15 +42,15 @@ type finding struct {
 	ClientCPUSeconds float64 `json:"clientCpuSeconds"`
 }
 
-// One request in flight: asks again and again until all operations are taken.
-type asker struct {
+// A requester keeps one request in flight until no operations are left.
+type requester struct {
 	client *clientv3.Client
 	random *rand.Rand
 	micros []int64
 	errors int64
 }
 
-func (a *asker) run(p *plan, next *atomic.Int64) {
+func (a *requester) run(p *plan, next *atomic.Int64) {
 	for {
 		number := next.Add(1) - 1
 		if number >= p.operations {
@@ -73,7 +72,7 @@ func (a *asker) run(p *plan, next *atomic.Int64) {
 	}
 }
 
-func (a *asker) ask(p *plan, key string) error {
+func (a *requester) ask(p *plan, key string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	var err error
@@ -87,7 +86,7 @@ func (a *asker) ask(p *plan, key string) error {
 }
 
 func load(p *plan) (finding, error) {
-	askers := make([]*asker, 0, p.connections*p.pipeline)
+	requesters := make([]*requester, 0, p.connections*p.pipeline)
 	for connection := 0; connection < p.connections; connection++ {
 		client, err := clientv3.New(clientv3.Config{Endpoints: p.endpoints, DialTimeout: 10 * time.Second})
 		if err != nil {
@@ -99,29 +98,29 @@ func load(p *plan) (finding, error) {
 			return finding{}, err
 		}
 		for at := 0; at < p.pipeline; at++ {
-			random := rand.New(rand.NewSource(int64(len(askers))))
-			askers = append(askers, &asker{client: client, random: random})
+			random := rand.New(rand.NewSource(int64(len(requesters))))
+			requesters = append(requesters, &requester{client: client, random: random})
 		}
 	}
 	cpu := cpuSeconds()
 	began := time.Now()
 	var next atomic.Int64
 	var wait sync.WaitGroup
-	for _, one := range askers {
+	for _, one := range requesters {
 		wait.Add(1)
-		go func(one *asker) {
+		go func(one *requester) {
 			defer wait.Done()
 			one.run(p, &next)
 		}(one)
 	}
 	wait.Wait()
-	return sum(askers, time.Since(began).Seconds(), cpuSeconds()-cpu), nil
+	return sum(requesters, time.Since(began).Seconds(), cpuSeconds()-cpu), nil
 }
 
-func sum(askers []*asker, seconds, cpu float64) finding {
+func sum(requesters []*requester, seconds, cpu float64) finding {
 	var micros []int64
 	found := finding{Seconds: seconds, ClientCPUSeconds: cpu}
-	for _, one := range askers {
+	for _, one := range requesters {
 		micros = append(micros, one.micros...)
 		found.Errors += one.errors
 	}
@@ -150,8 +149,8 @@ func main() {
 	operation := flag.String("op", "put", "put or get, or fill: every key once")
 	connections := flag.Int("connections", 8, "connections")
 	pipeline := flag.Int("pipeline", 64, "requests in flight on each")
-	operations := flag.Int64("ops", 20_000, "requests in all")
-	keys := flag.Int64("keys", 100_000, "how many keys there are")
+	operations := flag.Int64("ops", 20_000, "total number of requests")
+	keys := flag.Int64("keys", 100_000, "number of keys")
 	valueBytes := flag.Int("value-bytes", 100, "size of a value")
 	flag.Parse()
 	p := &plan{

@@ -1,9 +1,9 @@
 /**
- * A node's process for benches: the daemon of `kv serve`, with the same configuration, on ports of
- * the kernel's choice, and with a door to its parent that tells what its memory holds.
+ * A node process for benchmarks: the daemon and configuration of `kv serve`, on ephemeral ports. It
+ * reports its memory use to its parent over IPC.
  *
- * It is a composition root of its own, so that the daemon needs no door for benches. The parent is
- * another process: neither the load nor the parent's memory is in this one's figures.
+ * It is a separate composition root, so the daemon needs no benchmark hooks. The parent generates
+ * the load, so the figures cover only the node.
  */
 import { readFileSync } from 'node:fs';
 import { nodeId } from '../../src/base/units.ts';
@@ -20,7 +20,7 @@ import { openDataDirectory } from '../../src/runtime/data-directory.ts';
 import { openListeners } from '../../src/runtime/listeners.ts';
 import { DaemonLog } from '../../src/runtime/log.ts';
 import { bestImplementation } from '../../src/runtime/native/choice.ts';
-import { MILESTONES, type NodeFigures, type NodeMessage, type NodeOptions } from './door.ts';
+import { MILESTONES, type NodeFigures, type NodeMessage, type NodeOptions } from './messages.ts';
 
 const HOST = '127.0.0.1';
 const LOOK_EVERY_MS = 2;
@@ -28,10 +28,10 @@ const ID = nodeId(1);
 
 async function main({ walDirectory, quotaBytes }: NodeOptions): Promise<void> {
   const directory = openDataDirectory(walDirectory, ID);
-  if ('code' in directory) return leave(`${directory.code}: ${directory.detail}`);
+  if ('code' in directory) return exitWith(`${directory.code}: ${directory.detail}`);
   const wanted = { port: 0, peerPort: null, gossipPort: 0, httpPort: 0 };
   const listeners = await openListeners(HOST, wanted);
-  if ('code' in listeners) return leave(`${listeners.code}: ${listeners.detail}`);
+  if ('code' in listeners) return exitWith(`${listeners.code}: ${listeners.detail}`);
   const { port } = listeners.ports;
   const daemon = new Daemon({
     version: '0.0.0',
@@ -49,11 +49,11 @@ async function main({ walDirectory, quotaBytes }: NodeOptions): Promise<void> {
   });
   void daemon.ended.then((end) => {
     const { kind } = end;
-    leave(kind === 'failed' ? `${end.failure.code}: ${end.failure.detail}` : kind);
+    exitWith(kind === 'failed' ? `${end.failure.code}: ${end.failure.detail}` : kind);
   });
-  say({ kind: 'port', port });
+  send({ kind: 'port', port });
   watchMilestones(daemon.node.state);
-  process.on('message', () => say({ kind: 'figures', figures: figuresOf(daemon.node.state) }));
+  process.on('message', () => send({ kind: 'figures', figures: figuresOf(daemon.node.state) }));
   process.on('disconnect', () => process.exit());
 }
 
@@ -86,7 +86,7 @@ function watchMilestones(node: NodeState): void {
       one !== undefined && isReached[one]();
       one = MILESTONES[next]
     ) {
-      say({ kind: 'milestone', milestone: one, ms: performance.now() });
+      send({ kind: 'milestone', milestone: one, ms: performance.now() });
       next++;
     }
     if (next === MILESTONES.length) clearInterval(timer);
@@ -125,11 +125,11 @@ function peakOf(file: string): number | null {
   }
 }
 
-function say(message: NodeMessage): void {
+function send(message: NodeMessage): void {
   process.send?.(message);
 }
 
-function leave(reason: string): void {
+function exitWith(reason: string): void {
   process.send?.({ kind: 'ended', reason } satisfies NodeMessage, () => process.exit());
 }
 

@@ -1,7 +1,7 @@
-/** A bench's own node, seen from outside: started, asked, killed. */
+/** Starts, queries and kills a benchmark's node process. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Milestone, NodeFigures, NodeMessage, NodeOptions } from './door.ts';
+import type { Milestone, NodeFigures, NodeMessage, NodeOptions } from './messages.ts';
 
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
 
@@ -44,7 +44,7 @@ export class NodeProcess {
     });
   }
 
-  /** As a crash does. */
+  /** Sends SIGKILL, to simulate a crash. */
   kill(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return Promise.resolve();
     return new Promise((resolve) => {

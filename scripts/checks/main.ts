@@ -1,12 +1,12 @@
 /**
- * Runs a list of stages and sums their tallies. The last line, alone: `N passed, N failed`.
+ * Runs a list of stages and sums their tallies. The last line is `N passed, N failed`.
  *
  * Usage: node scripts/checks/main.ts [test|core|ci]
  */
-import { type Outcome, runStage, type Stage } from './stage.ts';
+import { type Outcome, runStage, type Stage, statusOf } from './stage.ts';
 import { listNames, stagesOf } from './stages.ts';
 
-/** The machine that the time budget is stated for has two cores. */
+/** The time budget assumes two cores. */
 const STAGES_AT_ONCE = 2;
 
 async function main(): Promise<void> {
@@ -45,12 +45,13 @@ async function runSideBySide(stages: readonly Stage[]): Promise<Outcome[]> {
 
 async function runAndReport(stage: Stage): Promise<Outcome> {
   const outcome = await runStage(stage);
-  const mark = outcome.failed === 0 ? 'ok  ' : 'FAIL';
+  const status = statusOf(outcome);
+  const mark = status.padEnd(4);
   const figures = stage.report === null ? '' : `${outcome.passed} passed, ${outcome.failed} failed`;
   const seconds = `${outcome.seconds.toFixed(1)} s`.padStart(7);
   process.stdout.write(`${mark} ${stage.name.padEnd(26)} ${seconds}  ${figures}`.trimEnd());
   process.stdout.write('\n');
-  if (outcome.failed > 0) process.stdout.write(`${indented(outcome.output)}\n`);
+  if (status !== 'ok') process.stdout.write(`${indented(outcome.output)}\n`);
   return outcome;
 }
 

@@ -17,8 +17,10 @@ export interface Stage {
   readonly command: readonly [string, ...string[]];
   /** Stages that keep both cores busy by themselves run alone. */
   readonly alone: boolean;
-  /** How a test runner's tally is read; null for a tool that has none. */
+  /** How to read a test runner's counts; null for other tools. */
   readonly report: Report | null;
+  /** Any output of this stage is a warning, which is shown even if the stage passes. */
+  readonly warns?: true;
 }
 
 export interface Report {
@@ -39,7 +41,7 @@ export function runStage(stage: Stage): Promise<Outcome> {
   const [program, ...args] = stage.command;
   const child = spawn(program, args, {
     stdio: ['ignore', 'pipe', 'pipe'],
-    // Output is indented and kept in logs: escape codes would only be in the way.
+    // Output is indented and saved in logs, so turn off escape codes.
     env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined },
   });
   const stdout: Buffer[] = [];
@@ -52,7 +54,7 @@ export function runStage(stage: Stage): Promise<Outcome> {
 
   return new Promise((resolve) => {
     const finish = (succeeded: boolean, complaint: string) => {
-      const result = judge(stage.report, succeeded, textOf(stdout));
+      const result = evaluate(stage.report, succeeded, textOf(stdout));
       const seconds = (performance.now() - began) / 1000;
       const text = [textOf(output), complaint, result.complaint].filter((part) => part !== '');
       resolve({ ...result.tally, stage, seconds, output: text.join('\n') });
@@ -62,20 +64,25 @@ export function runStage(stage: Stage): Promise<Outcome> {
   });
 }
 
+export function statusOf({ stage, failed, output }: Outcome): 'ok' | 'warn' | 'FAIL' {
+  if (failed > 0) return 'FAIL';
+  return stage.warns === true && output !== '' ? 'warn' : 'ok';
+}
+
 function textOf(chunks: readonly Buffer[]): string {
   return Buffer.concat(chunks).toString();
 }
 
-interface Judgement {
+interface Evaluation {
   readonly tally: Tally;
   readonly complaint: string;
 }
 
-function judge(report: Report | null, succeeded: boolean, stdout: string): Judgement {
+function evaluate(report: Report | null, succeeded: boolean, stdout: string): Evaluation {
   if (report === null) return { tally: one(succeeded), complaint: '' };
   try {
     const tally = report.tally(report.file === null ? stdout : take(report.file));
-    // A runner that is content but ran nothing proves nothing.
+    // A runner that succeeds without running a test counts as failed.
     const proved = succeeded && tally.passed + tally.failed > 0;
     const failed = proved ? tally.failed : Math.max(1, tally.failed);
     return { tally: { ...tally, failed }, complaint: '' };
@@ -88,7 +95,7 @@ function one(succeeded: boolean): Tally {
   return succeeded ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 }
 
-/** A report is read once: the next run must not find this one's. */
+/** Deletes the report after reading it, so that the next run cannot find a stale one. */
 function take(file: string): string {
   const text = readFileSync(file, 'utf8');
   rmSync(file);

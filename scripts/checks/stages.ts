@@ -15,15 +15,15 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 /** The seeds that every change has to pass; nightly runs and hunts take others. */
 const SIMULATOR_SEEDS = '1..12';
 
-/** The seeds that do the same on every engine, in both worlds. */
+/** The seeds that are compared across engines, in both worlds. */
 const ENGINE_SEEDS = '1..5';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
-/** What npm run ci, npm test and npm start build before anything else, where they can. */
+/** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
 
 /** Tests that need src/runtime or native; the rest stays green when both are deleted. */
-const WORLDLY_TESTS = ['src/runtime/**', 'src/cli/**', 'sim/conformance/**', 'bench/**', 'test/**'];
+const RUNTIME_TESTS = ['src/runtime/**', 'src/cli/**', 'sim/conformance/**', 'bench/**', 'test/**'];
 
 export type ListName = 'test' | 'core' | 'ci';
 
@@ -32,14 +32,15 @@ export const listNames: readonly ListName[] = ['test', 'core', 'ci'];
 export function stagesOf(list: ListName): readonly Stage[] {
   switch (list) {
     case 'core':
-      return [types('pure'), types('sim'), coreWalls, vitest('core', withoutWorld())];
+      return [types('pure'), types('sim'), coreImportRules, vitest('core', withoutRuntime())];
     case 'test':
       return [
         types('pure'),
         types('sim'),
         types('all'),
         lint,
-        walls,
+        fileSizes,
+        importRules,
         vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', []),
         ...simulator(),
       ];
@@ -47,22 +48,27 @@ export function stagesOf(list: ListName): readonly Stage[] {
       return [
         ...stagesOf('test'),
         native(),
-        door('native faults', ['scripts/native-faults.sh']),
+        exclusive('native faults', ['scripts/native-faults.sh']),
         mutants,
-        door(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
-        door('npm start', ['node', 'scripts/checks/start-smoke.ts']),
-        door('integration', ['scripts/integration-test.sh']),
-        door('storms', ['node', 'scripts/storms/main.ts', '--scale', '0.01']),
+        exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
+        exclusive('npm start', ['node', 'scripts/checks/start-smoke.ts']),
+        exclusive('integration', ['scripts/integration-test.sh']),
+        exclusive('storms', ['node', 'scripts/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
       ];
   }
 }
 
 const lint = tool('lint', ['biome', 'check', '.', '--error-on-warnings', '--colors=off']);
+const fileSizes: Stage = {
+  ...tool('file sizes', ['node', 'scripts/checks/file-sizes.ts']),
+  warns: true,
+};
+
 const CRUISE = ['depcruise', '--config', '.dependency-cruiser.mjs'] as const;
-const walls = tool('import walls', [...CRUISE, ...present(['src', 'sim'])]);
-/** Without what imports src/runtime, which may not be there. */
-const coreWalls = tool('import walls (core)', [
+const importRules = tool('import rules', [...CRUISE, ...present(['src', 'sim'])]);
+/** Excludes code that imports src/runtime, which may be absent. */
+const coreImportRules = tool('import rules (core)', [
   ...CRUISE,
   '--exclude',
   '^sim/conformance',
@@ -81,8 +87,8 @@ function vitest(what: string, args: readonly string[]): Stage {
   return runner(`vitest (${what})`, command, { file, tally: vitestTally });
 }
 
-function withoutWorld(): readonly string[] {
-  return WORLDLY_TESTS.flatMap((pattern) => ['--exclude', pattern]);
+function withoutRuntime(): readonly string[] {
+  return RUNTIME_TESTS.flatMap((pattern) => ['--exclude', pattern]);
 }
 
 function simulator(): readonly Stage[] {
@@ -100,16 +106,16 @@ function native(): Stage {
   return runner('native (ctest)', command, { file: null, tally: ctestTally });
 }
 
-/** Small ones: whatever the helper does amiss, it does to few as to many. */
+/** A small scale is enough: the helper's memory errors do not depend on volume. */
 function sanitizedStorms(): Stage {
   if (!hasCMake()) return tool('storms, sanitized: skipped, no cmake', ['true']);
   const command: Stage['command'] = ['node', 'scripts/storms/main.ts', '--scale', '0.001'];
-  return door('storms, sanitized', [...command, '--sanitized']);
+  return exclusive('storms, sanitized', [...command, '--sanitized']);
 }
 
 const hasCMake = (): boolean => spawnSync('cmake', ['--version']).status === 0;
 
-/** Known bugs, put back one by one: the simulator must see each of them. */
+/** The simulator must detect each injected bug. */
 const HUNT = ['--recorded', '--seeds', '1..60', '--jobs', '2', '--json'];
 const MUTANTS = ['--mutants', 'gate', ...HUNT];
 const mutants = runner('mutants (gate)', ['node', 'sim/cli/main.ts', ...MUTANTS], {
@@ -121,8 +127,8 @@ function tool(name: string, command: Stage['command']): Stage {
   return { name, command, alone: false, report: null };
 }
 
-/** Real processes, which want the machine for themselves. */
-function door(name: string, command: Stage['command']): Stage {
+/** A stage that starts real processes and needs the whole machine. */
+function exclusive(name: string, command: Stage['command']): Stage {
   return { name, command, alone: true, report: null };
 }
 

@@ -1,6 +1,6 @@
 /**
- * `npm start` as a user runs it, but on free ports and in a folder of its own: it says where to
- * connect, a value written at one node is read at another, and Ctrl-C ends it with nothing left.
+ * Runs `npm start` on free ports and in a temporary folder. It must print where to connect, serve a
+ * write from one node at another, and leave no process after Ctrl-C.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,11 +20,11 @@ const first = await freePorts(3, new Set());
 
 function start(): ChildProcess {
   const env = { ...process.env, APEX_DEV_PORT: `${first}`, APEX_DEV_FOLDER: folder };
-  // A group of its own: Ctrl-C is a signal to all of it.
+  // A separate process group, because Ctrl-C signals the whole group.
   return spawn('npm', ['start'], { env, detached: true, stdio: ['ignore', 'pipe', 'inherit'] });
 }
 
-async function untilSaid(child: ChildProcess, word: string): Promise<void> {
+async function untilPrinted(child: ChildProcess, word: string): Promise<void> {
   const giveUp = AbortSignal.timeout(READY_WITHIN_MS);
   let said = '';
   while (!said.includes(word)) {
@@ -41,10 +41,10 @@ async function client(port: number, ...words: string[]): Promise<string> {
 }
 
 async function untilGone(): Promise<void> {
-  const giveUpAt = performance.now() + STOP_WITHIN_MS;
+  const deadline = performance.now() + STOP_WITHIN_MS;
   const isThere = () => fetch(`http://${HOST}:${first + 2000}/livez`).then(Boolean, () => false);
   while (await isThere()) {
-    demand(performance.now() < giveUpAt, 'a node is still there');
+    demand(performance.now() < deadline, 'a node is still running');
     await sleep(100);
   }
 }
@@ -56,14 +56,14 @@ function demand(holds: boolean, promise: string): void {
 const child = start();
 const ended = once(child, 'exit', { signal: AbortSignal.timeout(READY_WITHIN_MS * 2) });
 try {
-  await untilSaid(child, `Talk to it:  ./build/kv --client ${HOST}:${first}`);
+  await untilPrinted(child, `Talk to it:  ./build/kv --client ${HOST}:${first}`);
   demand((await client(first, 'PUT', 'key', 'a value')) === 'OK', 'PUT is not answered by OK');
   demand((await client(first + 1, 'GET', 'key')) === 'a value', 'another node has no such value');
   process.kill(-child.pid!, 'SIGINT');
   const timer = setTimeout(() => process.kill(-child.pid!, 'SIGKILL'), STOP_WITHIN_MS);
   const [status, signal] = await ended;
   clearTimeout(timer);
-  // npm passes a Ctrl-C on as its own end.
+  // npm re-raises SIGINT on itself.
   demand(status === 0 || signal === 'SIGINT', `Ctrl-C ended it with ${status ?? signal}`);
   await untilGone();
 } finally {

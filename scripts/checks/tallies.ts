@@ -1,4 +1,4 @@
-/** How each test runner reports: its output in, the numbers of passed and failed tests out. */
+/** Parses each test runner's output into counts of passed and failed tests. */
 import type { Tally } from './stage.ts';
 
 interface VitestReport {
@@ -36,7 +36,7 @@ export function mutantsTally(stdout: string): Tally {
   return { passed, failed: mutants.length - passed };
 }
 
-/** CTest's summaries, one a build: "90% tests passed, 1 tests failed out of 10". */
+/** CTest's summaries, one per build: "90% tests passed, 1 tests failed out of 10". */
 export function ctestTally(stdout: string): Tally {
   const summaries = [...stdout.matchAll(/tests passed, (\d+) tests failed out of (\d+)/g)];
   const failed = summaries.reduce((sum, found) => sum + Number(found[1]), 0);

@@ -1,11 +1,11 @@
 /**
  * `npm start`: a cluster of three nodes on this machine, in the foreground.
  *
- * 1. Each node is a process of its own, started by the launcher as a user would start it.
- * 2. Ready is what the nodes say of themselves at /readyz; the leader is who says so in /metrics.
- * 3. Ctrl-C stops all three; one that has not ended by then is killed. The data stays, in .apex-dev
- *    or the folder that APEX_DEV_FOLDER names.
- * 4. A node that ends by itself is told and not restarted: two of three go on, and are seen to.
+ * 1. The launcher starts each node as a separate process.
+ * 2. Readiness comes from /readyz, and the leader from /metrics.
+ * 3. Ctrl-C stops all three, and kills a node that does not exit in time. The data stays in
+ *    .apex-dev, or in APEX_DEV_FOLDER.
+ * 4. A node that exits is reported and not restarted, so the user sees two of three continue.
  * 5. Logs go to files in that folder. The terminal shows warnings and errors, or every line if
  *    APEX_LOG_FORMAT is set.
  */
@@ -36,7 +36,7 @@ function boot(node: NodeAddress): ChildProcess {
   const args = [...own, '--peers', peersOf(node), '--wal-dir', DATA_FOLDER];
   const child = spawn('build/kv', args, {
     stdio: ['ignore', 'pipe', 'inherit'],
-    // A group of its own: Ctrl-C comes to this script, which stops the nodes in its own manner.
+    // A separate process group: Ctrl-C reaches only this script, which then stops the nodes.
     detached: true,
   });
   followLog(node, child.stdout);

@@ -1,6 +1,6 @@
 /**
- * The three nodes of the development cluster, and what their HTTP doors say. The environment names
- * another first port, as for scripts/dev-run.sh.
+ * The three nodes of the development cluster, and queries to their HTTP endpoints. APEX_DEV_PORT
+ * sets the first port, as for scripts/dev-run.sh.
  */
 
 export interface NodeAddress {
@@ -37,7 +37,7 @@ export async function leads(node: NodeAddress): Promise<boolean> {
   return metrics !== null && /^apex_raft_role\{.*role="leader".*\} 1$/m.test(metrics);
 }
 
-/** The body of a good answer; null when there is none in time, as while a node boots. */
+/** The body of a successful response; null on an error or timeout, as while a node boots. */
 async function ask(node: NodeAddress, path: string): Promise<string | null> {
   try {
     const url = `http://127.0.0.1:${node.httpPort}${path}`;

@@ -1,9 +1,9 @@
 /**
- * `npm run sim:bundle`: the simulator, without its command line, as one file for a page.
+ * `npm run sim:bundle`: bundles the simulator, without its command line, for a browser.
  *
- * 1. It is the production machines and the simulated world as they are, joined and with the types
- *    taken off. Nothing is minified, so that a stack names what the sources name.
- * 2. A module of Node in it is an error, and no bundle is written.
+ * 1. The bundle has the production machines and the simulated world, with only the types removed.
+ *    It is not minified, so stack traces keep their names.
+ * 2. Importing a Node module is an error, and no bundle is written.
  */
 import { mkdirSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
@@ -17,7 +17,7 @@ export async function writeBundle(entry: string, file: string): Promise<void> {
   const build = await rolldown({
     input: entry,
     platform: 'browser',
-    // What cannot be resolved for a page stays an import: that is looked for below.
+    // A module that a browser cannot resolve stays an import. The check below finds those.
     onwarn: (warning) => {
       if (warning.code === 'UNRESOLVED_IMPORT') throw new Error(warning.message);
     },
@@ -25,7 +25,7 @@ export async function writeBundle(entry: string, file: string): Promise<void> {
   try {
     const { output } = await build.generate({ format: 'esm' });
     const outside = output.flatMap((part) => (part.type === 'chunk' ? part.imports : []));
-    if (outside.length > 0) throw new Error(`not for a page: ${outside.join(', ')}`);
+    if (outside.length > 0) throw new Error(`not available in a browser: ${outside.join(', ')}`);
     mkdirSync(dirname(file), { recursive: true });
     await build.write({ format: 'esm', file });
   } finally {

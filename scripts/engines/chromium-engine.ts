@@ -51,7 +51,7 @@ async function runInPage(
   }
 }
 
-// Both run in the page, and are sent there as text: they may name nothing of this file.
+// Both are serialized and run in the browser, so they cannot refer to anything in this file.
 
 const LOAD = async (source: string): Promise<void> => {
   const url = URL.createObjectURL(new Blob([source], { type: 'text/javascript' }));

@@ -1,4 +1,4 @@
-/** Whether engines agree: every answer but the time it took, seed by seed. */
+/** Compares the engines' results seed by seed, ignoring wall time. */
 import type { EngineAnswer } from './simulator.ts';
 
 export interface EngineAnswers {
@@ -18,8 +18,8 @@ export function compareAnswers(engines: readonly EngineAnswers[]): Comparison[] 
   const [first] = engines;
   return (first?.answers ?? []).map(({ seed, world }) => {
     const answers = engines.map((engine) => answerTo(engine, seed, world));
-    const told = new Set(answers.map(withoutTime));
-    return { seed, world, answers, agrees: told.size === 1 };
+    const results = new Set(answers.map(withoutTime));
+    return { seed, world, answers, agrees: results.size === 1 };
   });
 }
 

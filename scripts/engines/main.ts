@@ -1,9 +1,8 @@
 /**
- * `npm run sim:engines -- --seeds 1..10`: the same seeds on several engines, which must do the
- * same to the last event: Node as installed, from the sources and from the bundle; Node 24;
- * Chromium. Every seed runs in both worlds.
+ * `npm run sim:engines -- --seeds 1..10`: checks that seeds give identical runs on several engines:
+ * the installed Node (sources and bundle), Node 24 and Chromium. Each seed runs in both worlds.
  *
- * Exit: 0 equal everywhere · 10 a difference · 12 an engine is not there · 2 usage.
+ * Exit: 0 equal everywhere · 10 a difference · 12 an engine is missing · 2 usage.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +12,7 @@ import { BUNDLE, ENTRY, writeBundle } from './bundle.ts';
 import { chromiumEngine } from './chromium-engine.ts';
 import { EngineMissing } from './engine.ts';
 import { fetchedNode, nodeEngine } from './node-engine.ts';
-import { askAll, EXIT, type Ride, report } from './ride.ts';
+import { type EngineRun, EXIT, report, runAll } from './run-all.ts';
 import type { EngineOrder } from './simulator.ts';
 
 const OTHER_NODE_MAJOR = 24;
@@ -51,9 +50,9 @@ function ordersOf(first: number, last: number): EngineOrder[] {
   return (['cluster', 'swim'] as const).flatMap((world) => seeds.map((seed) => ({ seed, world })));
 }
 
-async function rides(asked: Asked, folder: string): Promise<Ride[]> {
+async function engineRuns(asked: Asked, folder: string): Promise<EngineRun[]> {
   const own = await nodeEngine(process.execPath);
-  // What is missing at once before what takes a download.
+  // Check for Chromium first, to fail before the download.
   const browser = await chromiumEngine(asked.chromium);
   const other = await fetchedNode(OTHER_NODE_MAJOR, folder);
   await writeBundle(ENTRY, BUNDLE);
@@ -69,8 +68,8 @@ async function main(args: readonly string[]): Promise<number> {
   }
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-engines-'));
   try {
-    const told = await askAll(await rides(asked, folder), asked.orders);
-    return report(told, asked.isJson, console.log);
+    const results = await runAll(await engineRuns(asked, folder), asked.orders);
+    return report(results, asked.isJson, console.log);
   } catch (error) {
     if (!(error instanceof EngineMissing)) throw error;
     console.error(`nothing was compared: ${error.message}`);

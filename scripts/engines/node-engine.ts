@@ -1,8 +1,8 @@
 /**
- * A Node as an engine: a process of its own, whatever its version.
+ * Node of any version as an engine, in a separate process.
  *
- * Node 24 comes from the npm registry, into a folder that is gone afterwards: the project itself
- * has one Node only (docs/adr/0001-toolchain.md).
+ * Node 24 is installed from npm into a temporary folder, because the project itself has only one
+ * Node (docs/adr/0001-toolchain.md).
  */
 import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ export async function nodeEngine(program: string): Promise<Engine> {
 
 /** The newest Node of a major version, installed into `folder`. */
 export async function fetchedNode(major: number, folder: string): Promise<Engine> {
-  // The package fetches its binary in an install script, which newer npms run only if told to.
+  // The package fetches its binary in an install script, which newer npm versions must allow.
   const manifest = { private: true, allowScripts: { node: true } };
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
   const flags = ['--no-save', '--no-audit', '--no-fund', '--loglevel=error', '--prefix', folder];
@@ -34,7 +34,7 @@ export async function fetchedNode(major: number, folder: string): Promise<Engine
     await run('npm', ['install', ...flags, `node@${major}`], { cwd: folder });
   } catch (error) {
     const said = (error as { readonly stderr?: string }).stderr ?? String(error);
-    throw new EngineMissing(`npm could not bring node@${major} from the registry:\n${said.trim()}`);
+    throw new EngineMissing(`npm could not install node@${major}:\n${said.trim()}`);
   }
   return nodeEngine(join(folder, 'node_modules', '.bin', 'node'));
 }

@@ -1,4 +1,4 @@
-/** Runs under each Node: `node run-orders.ts MODULE ORDERS`, both as the engine below gives them. */
+/** The child process of node-engine.ts. Arguments: the module, and the runs as JSON. */
 import { pathToFileURL } from 'node:url';
 import type { EngineOrder } from './simulator.ts';
 

@@ -1,10 +1,10 @@
 /**
- * The simulator as one module that needs nothing of its engine: the entry of the bundle, and what
- * each engine of `npm run sim:engines` is asked. The runs are those of the command line.
+ * The simulator as one engine-independent module. It is the bundle's entry point, which `npm run
+ * sim:engines` calls. Its runs are the same as the command line's.
  */
 
 import type { WorldName } from '../../sim/cli/report.ts';
-import { NOBODY_LOOKS, runOne } from '../../sim/cli/run-one.ts';
+import { NO_OBSERVERS, runOne } from '../../sim/cli/run-one.ts';
 import { WHOLE_SCHEDULE } from '../../sim/run/schedule.ts';
 
 export interface EngineOrder {
@@ -12,7 +12,7 @@ export interface EngineOrder {
   readonly world: WorldName;
 }
 
-/** What must be equal on every engine, and how long it took there. */
+/** All fields except `wallMs` must be equal on every engine. */
 export interface EngineAnswer extends EngineOrder {
   readonly verdict: string;
   readonly checker: string | null;
@@ -28,7 +28,7 @@ export function answerOrder({ seed, world }: EngineOrder): EngineAnswer {
   const { verdict, checker, digest, simulatedMs, events, operations, wallMs } = runOne(
     seed,
     spec,
-    NOBODY_LOOKS,
+    NO_OBSERVERS,
   );
   return { seed, world, verdict, checker, digest, simulatedMs, events, operations, wallMs };
 }

@@ -1,8 +1,8 @@
 /**
- * Three nodes of `kv serve`, their directories, and the ways between them.
+ * Three `kv serve` nodes, their directories and their links.
  *
- * A proxied cluster's peers talk through forwarders that can be cut; clients and gossip do not (no
- * decision hangs on gossip).
+ * In a proxied cluster, peer traffic goes through proxies that can be cut. Clients and gossip
+ * bypass them; no decision depends on gossip.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export interface Member {
   readonly store: string;
 }
 
-/** One group as /health tells it; there is but one. */
+/** The only group, as /health reports it. */
 export interface GroupHealth {
   readonly role: string;
   readonly leader: number | null;
@@ -47,7 +47,7 @@ export interface Health {
   readonly checks: readonly { readonly name: string; readonly detail: string }[];
 }
 
-export interface Seat {
+export interface ClusterNode {
   readonly id: number;
   readonly port: number;
   process: NodeProcess | null;
@@ -56,17 +56,17 @@ export interface Seat {
 export class Cluster {
   readonly name: string;
   readonly folder: string;
-  readonly seats: readonly Seat[];
+  readonly members: readonly ClusterNode[];
   readonly #proxies: ReadonlyMap<string, LinkProxy>;
 
   private constructor(
     at: { readonly name: string; readonly folder: string },
-    seats: readonly Seat[],
+    members: readonly ClusterNode[],
     proxies: ReadonlyMap<string, LinkProxy>,
   ) {
     this.name = at.name;
     this.folder = at.folder;
-    this.seats = seats;
+    this.members = members;
     this.#proxies = proxies;
   }
 
@@ -76,35 +76,35 @@ export class Cluster {
     isProxied: boolean,
   ): Promise<Cluster> {
     const taken = new Set<number>();
-    const seats: Seat[] = [];
-    for (const id of [1, 2, 3]) seats.push({ id, port: await freePort(taken), process: null });
+    const members: ClusterNode[] = [];
+    for (const id of [1, 2, 3]) members.push({ id, port: await freePort(taken), process: null });
     const proxies = new Map<string, LinkProxy>();
-    for (const from of isProxied ? seats : []) {
-      for (const to of seats.filter((seat) => seat !== from)) {
+    for (const from of isProxied ? members : []) {
+      for (const to of members.filter((member) => member !== from)) {
         proxies.set(`${from.id}>${to.id}`, await LinkProxy.open(to.port));
       }
     }
     mkdirSync(at.folder, { recursive: true });
-    const cluster = new Cluster(at, seats, proxies);
-    for (const { id } of seats) cluster.start(id);
+    const cluster = new Cluster(at, members, proxies);
+    for (const { id } of members) cluster.start(id);
     await cluster.untilReady();
     return cluster;
   }
 
   get ids(): number[] {
-    return this.seats.map(({ id }) => id);
+    return this.members.map(({ id }) => id);
   }
 
   others(id: number): number[] {
     return this.ids.filter((other) => other !== id);
   }
 
-  seat(id: number): Seat {
-    return this.seats[id - 1]!;
+  member(id: number): ClusterNode {
+    return this.members[id - 1]!;
   }
 
   address(id: number): Address {
-    return { host: HOST, port: this.seat(id).port };
+    return { host: HOST, port: this.member(id).port };
   }
 
   directory(id: number): string {
@@ -116,27 +116,27 @@ export class Cluster {
   }
 
   start(id: number): NodeProcess {
-    const seat = this.seat(id);
-    demand(!seat.process?.isRunning, `node ${id} runs already`);
-    const args = ['--id', `${id}`, '--port', `${seat.port}`, '--peers', this.#peersOf(id)];
+    const member = this.member(id);
+    demand(!member.process?.isRunning, `node ${id} is already running`);
+    const args = ['--id', `${id}`, '--port', `${member.port}`, '--peers', this.#peersOf(id)];
     const at = { logFile: this.logFile(id), folder: this.folder };
-    seat.process = new NodeProcess(id, ['serve', ...args, '--wal-dir', this.folder], at);
-    return seat.process;
+    member.process = new NodeProcess(id, ['serve', ...args, '--wal-dir', this.folder], at);
+    return member.process;
   }
 
   async end(id: number, signal: NodeJS.Signals): Promise<Ended> {
-    return await this.seat(id).process!.end(signal);
+    return await this.member(id).process!.end(signal);
   }
 
   signal(id: number, signal: NodeJS.Signals): void {
-    this.seat(id).process!.signal(signal);
+    this.member(id).process!.signal(signal);
   }
 
   wipe(id: number): void {
     rmSync(this.directory(id), { recursive: true });
   }
 
-  /** Nothing passes any more on the links from and to `id`, or on those to it alone. */
+  /** Cuts all links of `id`, or only its inbound links. */
   isolate(id: number, way: 'both' | 'inbound'): void {
     for (const [link, proxy] of this.#proxies) {
       const isInbound = link.endsWith(`>${id}`);
@@ -150,7 +150,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.heal();
-    const left = this.seats.flatMap(({ process }) => (process?.isRunning ? [process] : []));
+    const left = this.members.flatMap(({ process }) => (process?.isRunning ? [process] : []));
     for (const process of left) process.signal('SIGCONT');
     await Promise.all(left.map((process) => process.end('SIGKILL')));
     for (const proxy of this.#proxies.values()) proxy.close();
@@ -159,7 +159,7 @@ export class Cluster {
   /** Null: it does not answer. */
   async health(id: number): Promise<Health | null> {
     try {
-      const url = `http://${HOST}:${this.seat(id).port + 2000}/health`;
+      const url = `http://${HOST}:${this.member(id).port + 2000}/health`;
       const answer = await fetch(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
       return (await answer.json()) as Health;
     } catch {
@@ -171,7 +171,7 @@ export class Cluster {
     return await Promise.all(ids.map((id) => this.health(id)));
   }
 
-  /** Of those that say so, the one of the highest term. */
+  /** The node that claims leadership in the highest term. */
   async leader(ids: readonly number[] = this.ids): Promise<number | null> {
     let found: { id: number; term: number } | null = null;
     for (const health of await this.healthOf(ids)) {
@@ -182,7 +182,7 @@ export class Cluster {
     return found?.id ?? null;
   }
 
-  async untilLed(ids: readonly number[] = this.ids): Promise<number> {
+  async untilLeader(ids: readonly number[] = this.ids): Promise<number> {
     let leader: number | null = null;
     await until('a leader', READY_WITHIN_MS, async () => {
       leader = await this.leader(ids);
@@ -193,7 +193,7 @@ export class Cluster {
 
   async untilReady(ids: readonly number[] = this.ids): Promise<void> {
     await until(`nodes ${ids.join(', ')} ready`, READY_WITHIN_MS, async () => {
-      const lost = ids.find((id) => !this.seat(id).process?.isRunning);
+      const lost = ids.find((id) => !this.member(id).process?.isRunning);
       demand(lost === undefined, `node ${lost} has ended; see ${this.logFile(lost ?? 0)}`);
       return (await this.healthOf(ids)).every((health) => health?.status === 'ready');
     });
@@ -202,7 +202,7 @@ export class Cluster {
   #peersOf(id: number): string {
     const peers = this.others(id).map((other) => {
       const proxy = this.#proxies.get(`${id}>${other}`);
-      const { port } = this.seat(other);
+      const { port } = this.member(other);
       return `${HOST}:${port}${proxy === undefined ? '' : `/${proxy.port}`}:${other}`;
     });
     return peers.join(',');
@@ -214,9 +214,9 @@ export async function until(
   withinMs: number,
   isReached: () => Promise<boolean>,
 ): Promise<void> {
-  const giveUpAt = performance.now() + withinMs;
+  const deadline = performance.now() + withinMs;
   while (!(await isReached())) {
-    demand(performance.now() < giveUpAt, `not within ${withinMs / 1000} s: ${what}`);
+    demand(performance.now() < deadline, `timed out after ${withinMs / 1000} s: ${what}`);
     await sleep(POLL_EVERY_MS);
   }
 }

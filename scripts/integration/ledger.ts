@@ -1,19 +1,19 @@
 /**
- * Keys that are written once and never again: what was acknowledged must be found for ever after.
+ * Keys that are written exactly once. An acknowledged write must stay readable forever.
  *
- * The history says the same, but a lost write there may hide behind a later one; here it cannot.
+ * In the history, a later write can hide a lost one. Here it cannot.
  */
 export class Ledger {
   /** Value by key. */
   readonly acknowledged = new Map<string, string>();
-  /** Written, with an unknown outcome: found or not, but never with another value. */
+  /** Writes with an unknown outcome. The key may be absent, but cannot have another value. */
   readonly uncertain = new Map<string, string>();
 
   get keys(): string[] {
     return [...this.acknowledged.keys(), ...this.uncertain.keys()];
   }
 
-  /** A sentence about what is wrong with `found`; null: nothing is. */
+  /** Returns what is wrong with `found`, or null. */
   complain(key: string, found: string | null): string | null {
     const promised = this.acknowledged.get(key);
     if (promised === undefined) {

@@ -1,9 +1,9 @@
 /**
- * A forwarder in the way of one node's link to another, which can be cut.
+ * A TCP proxy on the link from one node to another. It can be cut.
  *
- * A cut is a partition, not a refusal: connections stay open and nothing passes, either way; what
- * was on its way arrives late, after the cut is healed. Whoever connects meanwhile is accepted, as
- * by a kernel's backlog, and led on afterwards.
+ * A cut is a partition: connections stay open, but no bytes pass in either direction. Bytes in
+ * flight arrive after the link heals. New connections are accepted, as by a kernel's backlog, and
+ * forwarded after it heals.
  */
 import net from 'node:net';
 import { HOST } from '../../src/runtime/testing/ports.ts';
@@ -71,7 +71,9 @@ export class LinkProxy {
     this.#relay(called, caller);
   }
 
-  /** An end of one side is an end of the other; while cut it is not read, so it comes late too. */
+  /**
+   * Closing one side closes the other. During a cut nothing is read, so the close is delayed too.
+   */
   #relay(source: net.Socket, target: net.Socket): void {
     source.on('error', () => {});
     source.on('data', (chunk) => target.write(chunk));

@@ -1,12 +1,11 @@
 /**
- * A client under load: keeps several requests in flight over one connection to one node, writes
- * values that nobody else writes, and writes down what it was told.
+ * A load client. It pipelines requests on one connection, writes unique values and records the
+ * replies.
  *
- * 1. Each client has a node where it is at home. It goes elsewhere when home cannot be reached, and
- *    comes back when it is told to.
- * 2. A client with a session asks again, under the same sequence, for whatever it was not answered;
- *    without one the outcome of a lost write stays unknown.
- * 3. Every few writes one is for the ledger.
+ * 1. Each client has a home node. It fails over if that is unreachable, and returns on `work`.
+ * 2. With a session it retries unanswered writes under the same sequence number. Without one, a
+ *    lost write has an unknown outcome.
+ * 3. Some writes go to ledger keys.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Action, drawAction } from '../../sim/run/actions.ts';
@@ -21,8 +20,8 @@ import type { Ledger } from './ledger.ts';
 import type { Asked, Recorder } from './recorder.ts';
 import { putOf, record, viewOf } from './requests.ts';
 
-/** Longer than any pause of a node, so that what waits in a paused node's socket is answered late. */
-const PATIENCE_MS = 8000;
+/** Longer than any pause, so that a paused node still answers the requests in its socket. */
+const TIMEOUT_MS = 8000;
 const DIAL_AGAIN_MS = 50;
 const LEDGER_PERMILLE = 200;
 
@@ -48,7 +47,7 @@ interface Flight {
   isRepeated: boolean;
 }
 
-/** Half of the swaps expect what was there lately: see below. */
+/** Empty, because `#draw` chooses the expected values of swaps itself. */
 const NOTHING_SEEN: ReadonlyMap<string, string | null> = new Map();
 
 export class LoadClient {
@@ -56,7 +55,7 @@ export class LoadClient {
   #connection: Connection | null = null;
   #at = 0;
   #inFlight: Flight[] = [];
-  /** Of the session, without an answer; to be asked again first of all, in this order. */
+  /** Unanswered session writes. They are retried first, in this order. */
   #again: Flight[] = [];
   #session = 0;
   #sequence = 0;
@@ -72,7 +71,7 @@ export class LoadClient {
     this.#loop = this.#run();
   }
 
-  /** From now on under keys with this prefix, and from home if that can be reached. */
+  /** Switches to keys with this prefix, and back to the home node if it is reachable. */
   work(prefix: string): void {
     this.#prefix = prefix;
     this.#seen.clear();
@@ -80,7 +79,7 @@ export class LoadClient {
     if (this.#at !== 0) this.#leave();
   }
 
-  /** Asks no more; resolves when everything is answered or given up. */
+  /** Stops sending. Resolves when every request is answered or abandoned. */
   async rest(): Promise<void> {
     this.#isResting = true;
     while (this.#inFlight.length > 0 || this.#again.length > 0) await sleep(10);
@@ -91,7 +90,7 @@ export class LoadClient {
     this.#isOver = true;
     await this.#loop;
     this.#leave();
-    for (const flight of [...this.#inFlight, ...this.#again]) this.#giveUp(flight);
+    for (const flight of [...this.#inFlight, ...this.#again]) this.#abandon(flight);
   }
 
   #leave(): void {
@@ -111,7 +110,7 @@ export class LoadClient {
 
   async #connect(): Promise<void> {
     const { addresses } = this.#options;
-    const made = await Connection.open(addresses[this.#at]!, PATIENCE_MS);
+    const made = await Connection.open(addresses[this.#at]!, TIMEOUT_MS);
     if (typeof made === 'string') {
       this.#at = (this.#at + 1) % addresses.length;
       await sleep(DIAL_AGAIN_MS);
@@ -129,8 +128,8 @@ export class LoadClient {
       await this.#openSession(connection);
       return;
     }
-    const room = workload.pipeline - this.#inFlight.length;
-    const count = room <= 0 ? 0 : stream.between(1, room);
+    const capacity = workload.pipeline - this.#inFlight.length;
+    const count = capacity <= 0 ? 0 : stream.between(1, capacity);
     for (let n = 0; n < count; n++) this.#askOne(connection);
   }
 
@@ -168,7 +167,7 @@ export class LoadClient {
     const drawn = drawAction(stream, workload, serial, NOTHING_SEEN);
     const action = { ...drawn, key: `${this.#prefix}${drawn.key}` };
     if (action.call.name !== 'swap') return action;
-    // Half of them expect what was there lately, so that some hold and some do not.
+    // Half of the swaps expect the last value read, so that some succeed and some fail.
     const expected = stream.permille(500) ? (this.#seen.get(action.key) ?? null) : null;
     return { ...action, expected, call: { ...action.call, expected } };
   }
@@ -205,7 +204,7 @@ export class LoadClient {
     if (fate === 'answered') ledger.acknowledged.set(ledgerKey, value);
   }
 
-  #giveUp(flight: Flight): void {
+  #abandon(flight: Flight): void {
     this.#options.recorder.lost(flight.asked);
   }
 }

@@ -1,4 +1,4 @@
-/** The clients of one cluster: six, two at home at each node, every other one with a session. */
+/** The six clients of a cluster: two per node, one of them with a session. */
 
 import type { WorkloadConfig } from '../../sim/run/config.ts';
 import type { Streams } from '../../sim/world/streams.ts';
@@ -55,14 +55,14 @@ export class Load {
     });
   }
 
-  /** Goes on, or begins, under fresh keys: a key's history stays short enough to be judged. */
+  /** Starts or continues with fresh keys, so that each key's history is short enough to check. */
   work(): void {
     this.#isWorking = true;
     this.#epoch++;
     for (const client of this.#clients) client.work(`${this.#cluster.name}.${this.#epoch}.`);
   }
 
-  /** Stops the clients, then reads back at every node all that was written since the last time. */
+  /** Stops the clients, then reads back on every node all keys written since the last call. */
   async restAndVerify(): Promise<void> {
     if (!this.#isWorking) return;
     this.#isWorking = false;

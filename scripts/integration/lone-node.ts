@@ -1,4 +1,4 @@
-/** Nodes of their own beside the cluster, and what they say when they cannot go on. */
+/** Runs standalone nodes and checks the errors that they exit with. */
 import { join } from 'node:path';
 import { type ErrorCode, errorRow } from '../../src/base/errors.ts';
 import { Connection } from '../../src/client/connection.ts';
@@ -9,34 +9,37 @@ import { until } from './cluster.ts';
 import { NodeProcess, readLog } from './node-process.ts';
 import { demand } from './verdict.ts';
 
-export const PATIENCE_MS = 20_000;
+export const TIMEOUT_MS = 20_000;
 
-/** A folder for nodes that stand alone, and the codes with which they ended. */
-export class Bench {
+/** A folder for standalone nodes, and the error codes seen so far. */
+export class StandaloneNodes {
   readonly folder: string;
-  readonly told: ErrorCode[] = [];
-  #lives = 0;
+  readonly reported: ErrorCode[] = [];
+  #runs = 0;
 
   constructor(folder: string) {
     this.folder = folder;
   }
 
   start(id: number, args: readonly string[]): NodeProcess {
-    const logFile = join(this.folder, `life-${++this.#lives}.log`);
+    const logFile = join(this.folder, `run-${++this.#runs}.log`);
     const { folder } = this;
     return new NodeProcess(id, ['serve', '--id', `${id}`, ...args], { logFile, folder });
   }
 
-  /** The node ends by itself with this code, as its last line and as its status. */
+  /** Checks that the node exits with this code in its last log line and the matching status. */
   async ends(node: NodeProcess, code: ErrorCode): Promise<void> {
-    await until(`the end with ${code}`, PATIENCE_MS, async () => !node.isRunning);
+    await until(`an exit with ${code}`, TIMEOUT_MS, async () => !node.isRunning);
     const { status } = await node.ended;
     const last = readLog(node.logFile).at(-1);
     const { exit, remedy } = errorRow(code);
-    demand(last?.code === code, `not ${code}: ended with ${status}, saying ${last?.msg}`);
+    demand(
+      last?.code === code,
+      `expected ${code}, but the node exited with ${status}: ${last?.msg}`,
+    );
     demand(status === exit, `${code} ends with ${status}, not ${exit}`);
     demand(last.msg.includes(remedy), `${code} does not say what to do: ${last.msg}`);
-    this.told.push(code);
+    this.reported.push(code);
   }
 }
 
@@ -49,7 +52,7 @@ export async function isReady(port: number): Promise<boolean> {
 }
 
 export async function connect(port: number): Promise<Connection> {
-  const connection = await Connection.open({ host: HOST, port }, PATIENCE_MS);
+  const connection = await Connection.open({ host: HOST, port }, TIMEOUT_MS);
   demand(typeof connection !== 'string', `no connection to ${port}: ${connection}`);
   return connection;
 }
@@ -61,13 +64,13 @@ export const putView = (parts: Partial<RequestView>): RequestView => ({
   ...parts,
 });
 
-/** `count` values of `valueBytes`, one after the other: an entry each. */
+/** Writes `count` values of `valueBytes` sequentially, one entry each. */
 export async function fill(port: number, count: number, valueBytes: number): Promise<void> {
   const connection = await connect(port);
   const value = new Uint8Array(valueBytes).fill(0x2e);
   for (let at = 0; at < count; at++) {
     const answer = await connection.request(putView({ key: Uint8Array.of(at), value }));
-    demand(answer.kind === 'result', `value ${at} is not taken: ${answer.kind}`);
+    demand(answer.kind === 'result', `writing value ${at} failed: ${answer.kind}`);
   }
   connection.close();
 }

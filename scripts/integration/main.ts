@@ -1,14 +1,14 @@
 /**
  * scripts/integration-test.sh: real processes, real sockets, real disks.
  *
- *   --only NAME,…   these scenarios, in the order of the list below
- *   --out DIR       where history.jsonl, the nodes' logs and data go; kept. Default: a temporary
- *                   folder, removed if everything held
- *   --seed N        what the clients draw; the rest is the machine's
+ *   --only NAME,…   run these scenarios, in the order of the list below
+ *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
+ *                   removed on success
+ *   --seed N        seeds the clients' workload; timing is not deterministic
  *   --keep          keep the temporary folder
  *
- * After each scenario the clients rest, every node is asked for all that was written, and the state
- * hashes are compared. At the end the whole history is judged for linearizability.
+ * After each scenario the clients pause, all written keys are read on every node, and the state
+ * hashes are compared. At the end the whole history is checked for linearizability.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,14 +24,14 @@ import { crash } from './scenarios/crash.ts';
 import { damage } from './scenarios/damage.ts';
 import { kill } from './scenarios/kill.ts';
 import { majority } from './scenarios/majority.ts';
+import { originalCommands } from './scenarios/original-commands.ts';
 import { partition } from './scenarios/partition.ts';
 import { pause } from './scenarios/pause.ts';
 import { refusals } from './scenarios/refusals.ts';
-import { seed } from './scenarios/seed.ts';
 import { stop } from './scenarios/stop.ts';
-import { strangers } from './scenarios/strangers.ts';
 import { wipe } from './scenarios/wipe.ts';
-import { Broken } from './verdict.ts';
+import { wrongCluster } from './scenarios/wrong-cluster.ts';
+import { CheckFailed } from './verdict.ts';
 
 const SCENARIOS: readonly Scenario[] = [
   stop,
@@ -39,15 +39,15 @@ const SCENARIOS: readonly Scenario[] = [
   pause,
   crash,
   wipe,
-  strangers,
+  wrongCluster,
   damage,
   alone,
   refusals,
-  seed,
+  originalCommands,
   majority,
   partition,
 ];
-const JUDGE_WITHIN_MS = 60_000;
+const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
 
 interface Options {
@@ -57,7 +57,7 @@ interface Options {
   readonly seed: string;
 }
 
-/** A sentence about what is wrong with the arguments, or the options. */
+/** Returns the options or an error message. */
 function readOptions(argv: string[]): Options | string {
   const values = parse(argv);
   if (typeof values === 'string') return values;
@@ -101,12 +101,12 @@ class Run {
 
   async all(): Promise<void> {
     for (const scenario of this.#options.scenarios) {
-      // What a cluster is like after a broken promise says nothing about the next one.
+      // After a failure the cluster's state is unknown, so later results would mean nothing.
       if (this.failed > 0) say(`skip  ${scenario.name}`);
       else await this.#one(scenario);
     }
     await this.close();
-    this.#judge();
+    this.#checkHistory();
     await this.#recorder.close();
   }
 
@@ -130,7 +130,7 @@ class Run {
       const { size } = stage.load.ledger.acknowledged;
       figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
     } catch (error) {
-      if (!(error instanceof Broken)) throw error;
+      if (!(error instanceof CheckFailed)) throw error;
       failures.push(error.message);
     }
     this.failed += failures.length;
@@ -150,16 +150,16 @@ class Run {
     return stage;
   }
 
-  #judge(): void {
+  #checkHistory(): void {
     const beganAt = performance.now();
-    const { verdict, key, detail } = this.#recorder.judge(JUDGE_WITHIN_MS);
+    const { verdict, key, detail } = this.#recorder.checkHistory(CHECK_WITHIN_MS);
     const { completed, unknown } = this.#recorder;
     const isGood = verdict === 'linearizable';
     if (!isGood) this.failed++;
     const where = key === null ? '' : ` (key ${key})`;
     const took = seconds(performance.now() - beganAt);
     say(
-      `${isGood ? 'ok  ' : 'FAIL'}  the clients' history is ${verdict}${where} (judged, ${took})`,
+      `${isGood ? 'ok  ' : 'FAIL'}  the clients' history is ${verdict}${where} (checked, ${took})`,
     );
     say(`        ${completed} operations answered, ${unknown} of unknown outcome`);
     if (detail !== '') say(detail.replaceAll(/^/gm, '        '));
@@ -183,6 +183,6 @@ const run = new Run(options);
 await run.all();
 if (run.failed === 0 && !options.isKept) rmSync(options.folder, { recursive: true });
 else say(`history.jsonl, logs and data: ${options.folder}`);
-const outcome = run.failed === 0 ? 'all held' : `${run.failed} did not hold`;
+const outcome = run.failed === 0 ? 'all passed' : `${run.failed} failed`;
 say(`${outcome}, ${seconds(performance.now() - beganAt)}`);
 process.exit(run.failed === 0 ? 0 : 1);

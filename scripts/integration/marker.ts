@@ -1,8 +1,8 @@
 /**
- * A read that a deposed leader must not answer from what it still believes.
+ * Checks that a deposed leader does not serve a stale read.
  *
- * The connection to the leader is made, and the first value written, while all is well. The second
- * value is written elsewhere after the leader was cut off; only then is the read sent to it.
+ * It connects to the leader and writes the first value before the fault. After the leader is cut
+ * off, it writes the second value through another node. Then it sends the read to the old leader.
  */
 import type { Answer } from '../../src/client/answer.ts';
 import { Connection, type Lost } from '../../src/client/connection.ts';
@@ -11,7 +11,7 @@ import type { Load } from './load.ts';
 import { getOf, putOf, record, viewOf } from './requests.ts';
 import { demand } from './verdict.ts';
 
-const PATIENCE_MS = 12_000;
+const TIMEOUT_MS = 12_000;
 const TRIES_MAX = 40;
 
 export class Marker {
@@ -32,8 +32,8 @@ export class Marker {
     { name, leader }: { readonly name: string; readonly leader: number },
   ): Promise<Marker> {
     const [other] = cluster.others(leader);
-    const atLeader = await Connection.open(cluster.address(leader), PATIENCE_MS);
-    const elsewhere = await Connection.open(cluster.address(other!), PATIENCE_MS);
+    const atLeader = await Connection.open(cluster.address(leader), TIMEOUT_MS);
+    const elsewhere = await Connection.open(cluster.address(other!), TIMEOUT_MS);
     demand(typeof atLeader !== 'string' && typeof elsewhere !== 'string', 'no connection');
     const key = `${cluster.name}.marker.${name}`;
     const marker = new Marker(key, load, [atLeader, elsewhere]);
@@ -41,19 +41,19 @@ export class Marker {
     return marker;
   }
 
-  /** The second value, acknowledged by whoever leads now. */
+  /** Writes the second value through the new leader. */
   async move(): Promise<void> {
     await this.#write('second');
   }
 
-  /** Sends the read to the former leader now; the word says, later, what came of it. */
+  /** Sends the read to the old leader now. Resolves to a description of the outcome. */
   async ask(): Promise<string> {
     const action = getOf(this.#key);
     const asked = this.#load.recorder.call(`${this.#key}-reader`, action.key, action.call);
     const answer = await this.#atLeader.request(viewOf(action));
     const { fate, result } = record(this.#load.recorder, asked, answer);
     demand(fate !== 'answered' || result === 'second', `a stale read: ${result}`);
-    return fate === 'answered' ? 'the new value' : wordFor(answer);
+    return fate === 'answered' ? 'the new value' : describeAnswer(answer);
   }
 
   close(): void {
@@ -61,7 +61,7 @@ export class Marker {
     this.#elsewhere.close();
   }
 
-  /** Until it is acknowledged: a try that is refused was certainly not applied. */
+  /** Retries until the write is acknowledged. A refused attempt was not applied. */
   async #write(value: string): Promise<void> {
     const { recorder } = this.#load;
     for (let tries = 0; tries < TRIES_MAX; tries++) {
@@ -74,5 +74,5 @@ export class Marker {
   }
 }
 
-const wordFor = (answer: Answer | Lost): string =>
+const describeAnswer = (answer: Answer | Lost): string =>
   answer.kind === 'refused' ? `refused: ${answer.code}` : answer.kind;

@@ -1,8 +1,8 @@
 /**
- * One node as a process of its own, started by ./build/kv like a user's.
+ * One node process, started with ./build/kv.
  *
- * A process is only ever signalled through the handle of its start, never by a name or a noted id;
- * whatever is left when this script ends, for whatever reason, is killed.
+ * Signals go only through the child's handle, never by name or saved id. All remaining nodes are
+ * killed when this script exits.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -34,7 +34,7 @@ export class NodeProcess {
   readonly ended: Promise<Ended>;
   readonly #child: ChildProcess;
 
-  /** `folder` is where the process works: without a `--wal-dir` its data is there. */
+  /** `folder` is the working directory, and the default for `--wal-dir`. */
   constructor(id: number, args: readonly string[], at: { logFile: string; folder: string }) {
     this.id = id;
     this.logFile = at.logFile;
@@ -66,7 +66,7 @@ export class NodeProcess {
   }
 }
 
-/** What a node said in all its lives; what is no JSON object is left out. */
+/** A node's log across all its process runs. Skips lines that are not JSON objects. */
 export function readLog(file: string): LogLine[] {
   const lines: LogLine[] = [];
   for (const line of readFileSync(file, 'utf8').split('\n')) {

@@ -1,8 +1,8 @@
 /**
- * Writes at short, regular intervals at some nodes, to see when writes stop and when they resume.
+ * Writes to some nodes at short, regular intervals, to measure when writes stop and resume.
  *
- * Each write has a key of its own in the ledger and waits for nobody; what was asked before a fault
- * and is acknowledged after it proves nothing, so resuming goes by when a write was asked.
+ * Each write has its own ledger key and does not wait for earlier ones. Only a write sent after the
+ * fault proves that writes have resumed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Connection } from '../../src/client/connection.ts';
@@ -12,7 +12,7 @@ import { putOf, record, viewOf } from './requests.ts';
 import { demand } from './verdict.ts';
 
 const EVERY_MS = 20;
-const PATIENCE_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 const RESUME_WITHIN_MS = 15_000;
 
 interface Acknowledged {
@@ -36,7 +36,7 @@ export class Pulse {
     this.#loop = this.#run();
   }
 
-  /** Begins at the nodes `ids`. `name` must be new. */
+  /** Starts writing to the nodes `ids`. `name` must be unique. */
   static async start(
     cluster: Cluster,
     load: Load,
@@ -44,20 +44,20 @@ export class Pulse {
   ): Promise<Pulse> {
     const connections: Connection[] = [];
     for (const id of ids) {
-      const made = await Connection.open(cluster.address(id), PATIENCE_MS);
+      const made = await Connection.open(cluster.address(id), TIMEOUT_MS);
       demand(typeof made !== 'string', `node ${id} cannot be reached: ${made}`);
       connections.push(made);
     }
     return new Pulse(load, `${cluster.name}-${name}`, connections);
   }
 
-  /** Until the first acknowledgement of a write that was asked after `sinceMs`. */
+  /** The time from `sinceMs` until a write sent after it is first acknowledged. */
   async resumed(sinceMs: number): Promise<number> {
-    const giveUpAt = performance.now() + RESUME_WITHIN_MS;
+    const deadline = performance.now() + RESUME_WITHIN_MS;
     for (;;) {
       const first = this.#acknowledged.find(({ askedAt }) => askedAt >= sinceMs);
       if (first !== undefined) return first.answeredAt - sinceMs;
-      demand(performance.now() < giveUpAt, `no write within ${RESUME_WITHIN_MS / 1000} s`);
+      demand(performance.now() < deadline, `no write within ${RESUME_WITHIN_MS / 1000} s`);
       await sleep(2);
     }
   }

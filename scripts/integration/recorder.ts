@@ -1,14 +1,14 @@
 /**
- * Writes down what clients asked and were told, and has it judged.
+ * Records the clients' requests and replies, and checks them for linearizability.
  *
- * The file has a JSON object a line, in the order of real time:
+ * The file has one JSON object per line, in real-time order:
  *   {"process": "direct-2/5", "type": "invoke|ok|fail|info", "f": …, "key": …, "value": …}
- * f is get, put (value), del, cas ([expected, new]), append (text) or increment (amount). `ok` of a
- * get has the value read, null for none; `fail` is what certainly was not applied or a cas that did
- * not hold (`value` then tells what it found); `info` has an unknown outcome.
+ * f is get, put (value), del, cas ([expected, new]), append (text) or increment (amount). The `ok`
+ * of a get has the value read, or null. `fail` means not applied, or a cas mismatch whose `value`
+ * is the value found. `info` means an unknown outcome.
  *
- * A client has many requests in flight, a process one: each of a client's requests takes the lowest
- * of its lanes that is free, and a process is a lane.
+ * A client has many requests in flight, but a process may have only one. So each request takes the
+ * client's lowest free lane, and each lane is a process.
  */
 import { createWriteStream, type WriteStream } from 'node:fs';
 import {
@@ -34,7 +34,7 @@ export class Recorder {
   readonly #open = new Set<Asked>();
   readonly #file: WriteStream | null;
   readonly #lanes = new Map<string, boolean[]>();
-  /** Counted, not timed: the checker needs only the order. */
+  /** A counter is enough, because the checker needs only the order. */
   #position = 0;
 
   /** Null: nothing is written. */
@@ -57,8 +57,8 @@ export class Recorder {
     this.completed++;
     this.#keep(asked, ++this.#position, result);
     const refusal = result?.startsWith('refused ') === true;
-    const told = refusal ? JSON.parse(result.slice('refused '.length)) : result;
-    this.#finish(asked, refusal ? 'fail' : 'ok', told);
+    const reported = refusal ? JSON.parse(result.slice('refused '.length)) : result;
+    this.#finish(asked, refusal ? 'fail' : 'ok', reported);
   }
 
   /** Certainly not applied. */
@@ -72,10 +72,10 @@ export class Recorder {
     this.#finish(asked, 'info', null);
   }
 
-  /** What is still open counts as of unknown outcome. */
-  judge(limitMs: number): Verdict {
-    const giveUpAt = performance.now() + limitMs;
-    const expired = () => performance.now() > giveUpAt;
+  /** Open operations count as having an unknown outcome. */
+  checkHistory(limitMs: number): Verdict {
+    const deadline = performance.now() + limitMs;
+    const expired = () => performance.now() > deadline;
     const limits = { ...DEFAULT_LIMITS, stepsMax: Number.MAX_SAFE_INTEGER, expired };
     for (const asked of [...this.#open]) this.lost(asked);
     return checkLinearizable(this.#operations, storeModel, limits);
@@ -96,7 +96,7 @@ export class Recorder {
     return lanes;
   }
 
-  /** A read that nobody was answered says nothing. */
+  /** Drops unanswered reads, which carry no information. */
   #keep({ client: process, key, call, callAt }: Asked, returnAt: number, result: string | null) {
     if (returnAt === UNKNOWN && call.name === 'get') return;
     this.#operations.push({ process, key, callAt, returnAt, call, result });

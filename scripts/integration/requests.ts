@@ -1,4 +1,4 @@
-/** What the clients ask: as bytes for the node, as calls for the history, and how answers are read. */
+/** Converts client actions to requests and history calls, and records their answers. */
 
 import type { StoreCall } from '../../sim/check/linearizable/store.ts';
 import { type Action, put, resultOf } from '../../sim/run/actions.ts';
@@ -51,7 +51,7 @@ export function record(
   return { fate: isVoid ? 'refused' : 'lost', result: null };
 }
 
-/** Undefined: no result, but a refusal or nothing at all. */
+/** Undefined if the request was refused or lost. */
 function resultFrom(call: StoreCall, answer: Answer | Lost): string | null | undefined {
   if (answer.kind === 'result') return resultOf(call, answer.status, answer.value);
   if (answer.kind !== 'refused' || call.name === 'get' || !isErrorCode(answer.code)) {

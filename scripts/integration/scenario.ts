@@ -1,4 +1,4 @@
-/** One thing that is done to a cluster under load. */
+/** A scenario that runs against a cluster under load. */
 import type { Cluster } from './cluster.ts';
 import type { Load } from './load.ts';
 
@@ -11,7 +11,7 @@ export interface Scenario {
   readonly name: string;
   readonly about: string;
   readonly cluster: 'direct' | 'proxied';
-  /** Throws `Broken` if a promise does not hold; answers what it measured. The load runs already. */
+  /** Returns its measurements, or throws `CheckFailed`. The load is already running. */
   readonly run: (stage: Stage) => Promise<readonly string[]>;
 }
 

@@ -1,8 +1,8 @@
-/** What a scenario demands of a cluster, and how it ends when that does not hold. */
+/** Assertions for scenarios. */
 
-/** A promise was broken, or something did not come in time: told, not a bug of this script. */
-export class Broken extends Error {}
+/** The cluster failed a check or timed out. Other errors are bugs in this script. */
+export class CheckFailed extends Error {}
 
 export function demand(holds: boolean, promise: string): asserts holds {
-  if (!holds) throw new Broken(promise);
+  if (!holds) throw new CheckFailed(promise);
 }

@@ -1,6 +1,4 @@
-/**
- * After the storm: every node answers, has what was acknowledged, and is in the same state.
- */
+/** After a scenario: every node must answer, have all acknowledged writes and the same state. */
 import { Connection } from '../../src/client/connection.ts';
 import { type Cluster, until } from './cluster.ts';
 import type { Ledger } from './ledger.ts';
@@ -17,7 +15,7 @@ const COMPLAINTS_MAX = 5;
 export interface Written {
   readonly recorder: Recorder;
   readonly ledger: Ledger;
-  /** Beyond the ledger's. */
+  /** Keys in addition to the ledger's. */
   readonly keys: readonly string[];
 }
 
@@ -37,7 +35,7 @@ export async function verify(cluster: Cluster, written: Written): Promise<void> 
   await untilAgreed(cluster);
 }
 
-/** Values by key, read linearizably at one node; every key is answered, or it is an error. */
+/** Reads all keys linearizably on one node. Fails if a read stays unanswered. */
 export async function readAll(
   cluster: Cluster,
   id: number,
@@ -63,10 +61,10 @@ export async function readAll(
   return found;
 }
 
-/** All have applied the same, and at the same index the state hash is the same. */
+/** Waits until all nodes have applied the same index. Equal indices must have equal hashes. */
 async function untilAgreed(cluster: Cluster): Promise<void> {
   const hashes = new Map<number, string>();
-  await until('all nodes have applied the same', AGREE_WITHIN_MS, async () => {
+  await until('all nodes have applied the same index', AGREE_WITHIN_MS, async () => {
     const groups = (await cluster.healthOf(cluster.ids)).map((health) => health?.groups[0]);
     for (const group of groups) {
       if (group === undefined) return false;

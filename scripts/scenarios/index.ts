@@ -1,8 +1,8 @@
 /**
- * The index of directed scenarios: docs/scenarios.md, read as data.
+ * Parses the index of directed scenarios, docs/scenarios.md.
  *
- * A row of its tables is `id | what | file › title | mutant`. The title is that of a test, or its
- * beginning. Where a row does not apply, the reason stands in place of the test, and no mutant.
+ * A table row is `id | what | file › title | mutant`. The title is a test's title or a prefix of
+ * it. A row that does not apply has a reason in place of the test, and no mutant.
  */
 import { readFileSync } from 'node:fs';
 
@@ -14,7 +14,7 @@ export interface Scenario {
   readonly what: string;
   readonly file: string;
   readonly title: string;
-  /** Under which known bug the test fails. */
+  /** The mutant that makes the test fail. */
   readonly mutant: string;
 }
 
@@ -45,5 +45,5 @@ export function readIndex(page: string = readFileSync(PAGE, 'utf8')): ScenarioIn
   return { scenarios, absences };
 }
 
-/** What of a title stands in the source: all of it, or what precedes the first blank of a template. */
+/** The literal part of a title, up to its first placeholder. */
 export const literalOf = (title: string): string => title.split(/[%$]/)[0]!;

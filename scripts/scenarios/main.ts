@@ -1,6 +1,6 @@
 /**
- * `npm run scenarios:mutants [-- ID …]`: every directed scenario passes as the sources are, and
- * fails with the bug that docs/scenarios.md names for it. Ends with 0 if all do.
+ * `npm run scenarios:mutants [-- ID …]`: checks that each directed scenario passes unchanged and
+ * fails under the mutant that docs/scenarios.md names. Exits with 0 if all do.
  */
 import process from 'node:process';
 import { readIndex, type Scenario } from './index.ts';
@@ -19,7 +19,7 @@ function expectOutcome(group: readonly Scenario[], mutant: string | null): void 
   const outcomes = runScenarios(group, mutant);
   for (const [at, outcome] of outcomes.entries()) {
     const { id, title } = group[at]!;
-    const where = mutant === null ? 'as the sources are' : `under ${mutant}`;
+    const where = mutant === null ? 'without a mutant' : `under ${mutant}`;
     const line = `${id}  ${where}: ${outcome}  (${title})`;
     if (outcome !== wish) complaints.push(line);
     process.stdout.write(`${outcome === wish ? 'ok  ' : 'BAD '} ${line}\n`);

@@ -1,4 +1,4 @@
-/** Runs the tests of scenarios in a process of their own, with a known bug in the sources or none. */
+/** Runs scenario tests in a separate process, with or without a mutant. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { literalOf, ROOT, type Scenario } from './index.ts';
 
-/** A bug may well make a test endless. */
+/** A mutant can make a test hang. */
 const WALL_MS_MAX = 300_000;
 const VITEST = fileURLToPath(new URL('node_modules/vitest/vitest.mjs', ROOT));
 
-/** What became of a scenario's tests; `missing`: there is none of that title. */
+/** The outcome of a scenario's tests; `missing`: no test has that title. */
 export type Outcome = 'passes' | 'fails' | 'missing' | 'endless';
 
 interface Result {
@@ -30,7 +30,7 @@ export function runScenarios(scenarios: readonly Scenario[], mutant: string | nu
   });
 }
 
-/** Null: it came to no end. */
+/** Returns null on timeout. */
 function runTests(scenarios: readonly Scenario[], mutant: string | null): Result[] | null {
   const folder = mkdtempSync(join(tmpdir(), 'scenarios-'));
   const report = join(folder, 'report.json');

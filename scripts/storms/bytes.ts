@@ -1,4 +1,4 @@
-/** What storms throw: bytes at random, and good bytes with something changed. Drawn from one seed. */
+/** Seeded input for storms: random bytes and mutations of valid bytes. */
 import { newPrng, nextBelow, nextWord, type Prng } from '../../src/base/prng.ts';
 
 export class Bytes {
@@ -18,7 +18,7 @@ export class Bytes {
     return new Uint8Array(words.buffer, 0, bytes);
   }
 
-  /** Some bytes of a copy are others; or it is cut, or a piece of it comes twice. */
+  /** A copy with some bytes changed, or truncated, or with its tail repeated. */
   mutated(good: Uint8Array): Uint8Array {
     const bytes = good.slice();
     switch (this.below(4)) {

@@ -1,4 +1,4 @@
-/** Crowds at a client port: those who say nothing, and those who ask for much and read nothing. */
+/** Many connections to a client port: idle ones, and ones that send requests but never read. */
 import net from 'node:net';
 import { newRequestView, writeRequest } from '../../src/core/protocol/client.ts';
 import { FrameWriter } from '../../src/core/protocol/frame-writer.ts';
@@ -8,7 +8,7 @@ import { HOST } from '../../src/runtime/testing/ports.ts';
 const AT_ONCE = 200;
 const GETS = 64;
 
-/** An error is no arrival: what follows it is the close. */
+/** Waits for `event`. Ignores errors, because a close follows them. */
 export async function arrival(
   socket: net.Socket,
   event: 'connect' | 'close' | 'drain',
@@ -16,7 +16,7 @@ export async function arrival(
   await new Promise<void>((resolve) => socket.once(event, () => resolve()));
 }
 
-/** So many connections; those that were let in. */
+/** Opens `count` connections and returns those that were accepted. */
 export async function crowd(port: number, count: number): Promise<net.Socket[]> {
   const sockets: net.Socket[] = [];
   for (let made = 0; made < count; made += AT_ONCE) {
@@ -33,7 +33,7 @@ export async function crowd(port: number, count: number): Promise<net.Socket[]> 
   return sockets;
 }
 
-/** Asks for `key` over and over, and never reads. */
+/** Sends many GETs for `key` and never reads. */
 export function askAndSleep(socket: net.Socket, key: Uint8Array): void {
   socket.pause();
   const writer = new FrameWriter(1);

@@ -1,4 +1,4 @@
-/** What a process holds: memory and descriptors, as the kernel counts them. */
+/** Reads a process's memory use and descriptor count from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 
 const KIB = 1024;
@@ -10,7 +10,7 @@ export function residentBytes(pid: number): number {
 
 export const descriptors = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;
 
-/** How many this process, and those that it starts, may have. */
+/** The descriptor limit of this process and its children. */
 export function descriptorsMax(): number {
   const limits = readFileSync('/proc/self/limits', 'utf8');
   return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? 0);

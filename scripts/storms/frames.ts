@@ -1,8 +1,7 @@
 /**
- * Frames of no use, at each door: many on a connection, until the node closes it, then on the next.
+ * Sends invalid frames to each listener. When the node closes a connection, it opens the next.
  *
- * Good frames are only ever sent with something changed: a peer's word, once its CRCs are right, is
- * believed, as that of a member of the cluster must be.
+ * Valid frames are always mutated first, because a node trusts any peer frame with correct CRCs.
  */
 import dgram from 'node:dgram';
 import net from 'node:net';
@@ -20,19 +19,19 @@ import { demand } from '../integration/verdict.ts';
 import type { Bytes } from './bytes.ts';
 import { arrival } from './crowds.ts';
 
-/** Sent at once. */
+/** Frames per write. */
 const PIECE_FRAMES = 200;
 
-/** A connection ends with its first frame that makes no sense at all, and what follows it is lost. */
+/** The first unparsable frame closes a connection, and later frames on it are lost. */
 export const PER_CONNECTION = { random: Number.POSITIVE_INFINITY, changed: 5 } as const;
 const GOSSIP_PORTS = 1_000;
 
-/** What begins a connection, and what one frame is. */
+/** A protocol's greeting and frame generators. */
 export interface Protocol {
   readonly name: string;
   readonly greeting: Uint8Array;
   readonly good: () => Uint8Array;
-  /** Where a random frame keeps what is right, so that it is not refused by its first bytes. */
+  /** A random frame with enough of a valid header to pass the first check. */
   readonly random: () => Uint8Array;
 }
 
@@ -72,7 +71,7 @@ export function peerProtocol(bytes: Bytes, of: Health, to: Health): Protocol {
     const channel = channels[bytes.below(channels.length)]!;
     const body = bytes.random(8 * bytes.below(20));
     frame.addMessage({ channel, type: bytes.below(12), group: bytes.below(3) }, [body]);
-    // Wrong from the beginning: no CRC of it may ever be right.
+    // Corrupt it here already, so that its CRC is never correct.
     const made = frame.finish().slice();
     made[76]! ^= 1;
     made[77]! ^= 1;
@@ -119,21 +118,21 @@ export interface Thrown {
   readonly perConnection: number;
 }
 
-/** All at `port`; answers how many connections they took. */
-export async function throwFrames(
+/** Sends all frames to `port`. Returns the number of connections used. */
+export async function sendFrames(
   port: number,
   protocol: Protocol,
   { next, count, perConnection }: Thrown,
 ): Promise<number> {
   let connections = 0;
   for (let left = count; left > 0; connections++) {
-    left -= await throwSome(port, protocol, next, Math.min(left, perConnection));
+    left -= await sendSome(port, protocol, next, Math.min(left, perConnection));
   }
   return connections;
 }
 
-/** Until the node hangs up. */
-async function throwSome(
+/** Sends until the node closes the connection. */
+async function sendSome(
   port: number,
   { greeting }: Protocol,
   next: () => Uint8Array,
@@ -145,7 +144,7 @@ async function throwSome(
     arrival(socket, 'connect').then(() => true),
     arrival(socket, 'close').then(() => false),
   ]);
-  demand(isOpen, `nobody listens at ${port} any more`);
+  demand(isOpen, `port ${port} refuses connections`);
   socket.resume();
   socket.write(greeting);
   let sent = 0;
@@ -156,13 +155,13 @@ async function throwSome(
     if (!isTaken) await Promise.race([arrival(socket, 'drain'), arrival(socket, 'close')]);
     else await new Promise((resolve) => setImmediate(resolve));
   }
-  // The rest is read to its end, and then the node hangs up too.
+  // The node reads the rest and then closes its side.
   socket.end();
   if (!socket.destroyed) await arrival(socket, 'close');
   return sent;
 }
 
-export async function throwDatagrams(port: number, { next, count }: Thrown): Promise<void> {
+export async function sendDatagrams(port: number, { next, count }: Thrown): Promise<void> {
   const socket = dgram.createSocket('udp4');
   for (let sent = 0; sent < count; sent += PIECE_FRAMES) {
     const last = Math.min(PIECE_FRAMES, count - sent);
@@ -178,6 +177,9 @@ export async function throwDatagrams(port: number, { next, count }: Thrown): Pro
 
 export async function healthOf(cluster: Cluster, id: number): Promise<Health> {
   const health = await cluster.health(id);
-  demand(health?.cluster != null && health.store != null, `node ${id} does not say who it is`);
+  demand(
+    health?.cluster != null && health.store != null,
+    `node ${id} does not report its identity`,
+  );
   return health;
 }

@@ -1,6 +1,6 @@
 /**
- * A client that asks little and is owed much: swaps that meet a large value, each of which answers with
- * it. All at once they would be more than any memory.
+ * A client with small requests and huge replies: failing swaps, each of which returns a large
+ * value. Buffering all replies at once would exhaust memory.
  */
 import net from 'node:net';
 import { newRequestView, writeRequest } from '../../src/core/protocol/client.ts';
@@ -13,10 +13,10 @@ import { demand } from '../integration/verdict.ts';
 import { arrival } from './crowds.ts';
 
 /**
- * `count` swaps of what `key` holds, in one write; how many were answered with it, and refused: for want
- * of room, or because a leader that is too busy was followed by another one (`isLeaderLost`).
+ * Sends `count` failing swaps of `key` in one write, and counts answers and refusals. A refusal
+ * means overload, or that a busy leader lost leadership (`isLeaderLost`).
  */
-export async function swapInVain(
+export async function sendFailingSwaps(
   port: number,
   key: Uint8Array,
   count: number,
@@ -45,7 +45,7 @@ export async function swapInVain(
     replies += reader.count;
     for (let row = 0; row < reader.count; row++) {
       if (reader.status[row] === STATUS.CONDITION_FAILED) answered++;
-      else if (reader.status[row] === NO_STATUS && isExcused(reader, row)) {
+      else if (reader.status[row] === NO_STATUS && isExpectedRefusal(reader, row)) {
         refused++;
         isLeaderLost ||= readRefusal(reader, row).code !== 'OVERLOADED';
       }
@@ -56,17 +56,17 @@ export async function swapInVain(
   await arrival(socket, 'close');
   demand(
     answered + refused === count,
-    `${count - answered - refused} swaps have no answer that will do`,
+    `${count - answered - refused} swaps got no acceptable reply`,
   );
   return { answered, refused, isLeaderLost };
 }
 
-const EXCUSES: ReadonlySet<string> = new Set([
+const EXPECTED_REFUSALS: ReadonlySet<string> = new Set([
   'OVERLOADED',
   'UNAVAILABLE',
   'NO_LEADER',
   'UNCERTAIN',
 ]);
 
-const isExcused = (reader: ReplyReader, row: number): boolean =>
-  EXCUSES.has(readRefusal(reader, row).code);
+const isExpectedRefusal = (reader: ReplyReader, row: number): boolean =>
+  EXPECTED_REFUSALS.has(readRefusal(reader, row).code);

@@ -1,16 +1,16 @@
 /**
- * npm run storms: what the world may throw at a node, thrown at a real cluster.
+ * `npm run storms`: sends bad input and overload to a real cluster that it starts.
  *
- *   --scale S    share of the full size: 10⁶ random and 10⁵ changed frames at each door, 10,000 idle
- *                connections, 100 readers that do not read, 1,500 swaps that meet 8 MiB. Default: 0.01
- *   --seed N     what the frames are drawn from
- *   --sanitized  nodes whose native helper is built with ASan and UBSan (sanitizer.ts); in the end none
- *                of them may have read or written amiss, or leak
- *   --json       figures as one JSON object, at the end
+ *   --scale S    fraction of the full size: 10⁶ random and 10⁵ mutated frames per listener, 10,000
+ *                idle connections, 100 slow readers, 1,500 swaps of an 8 MiB value. Default: 0.01
+ *   --seed N     seeds the frames
+ *   --sanitized  build the native helper with ASan and UBSan (sanitizer.ts); fail on any memory
+ *                error or leak
+ *   --json       print the figures as one JSON object at the end
  *
- * A decent client works all the while at the node that is stormed, the leader. After each storm every
- * node runs and is ready, the node answers as before, has given its descriptors back, and holds no
- * more memory than it may. Ends with 0 if all of that held, else with 1.
+ * Storms target the leader while a normal client keeps using it. After each storm all nodes must be
+ * ready. The leader must serve as before, release its descriptors and stay within its memory bound.
+ * Exits with 0 on success, otherwise with 1.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,7 +20,7 @@ import { parseArgs } from 'node:util';
 import { VALUE_BYTES_MAX } from '../../src/core/types.ts';
 import { Cluster, until } from '../integration/cluster.ts';
 import { connect, putView } from '../integration/lone-node.ts';
-import { Broken, demand } from '../integration/verdict.ts';
+import { CheckFailed, demand } from '../integration/verdict.ts';
 import { Bytes } from './bytes.ts';
 import { askAndSleep, crowd } from './crowds.ts';
 import { descriptors, descriptorsMax, residentBytes } from './figures.ts';
@@ -30,10 +30,10 @@ import {
   healthOf,
   PER_CONNECTION,
   peerProtocol,
-  throwDatagrams,
-  throwFrames,
+  sendDatagrams,
+  sendFrames,
 } from './frames.ts';
-import { swapInVain } from './greedy.ts';
+import { sendFailingSwaps } from './greedy.ts';
 import { type Probed, Prober } from './prober.ts';
 import { complaints, isSanitized, useSanitizedAddon } from './sanitizer.ts';
 
@@ -46,10 +46,10 @@ const GREEDY_ATTEMPTS = 5;
 const LARGE_VALUE_BYTES = 256 * 1024;
 const CALM_MS = 1_500;
 const SETTLE_MS = 20_000;
-/** Descriptors that come and go by themselves: segments, links. */
+/** Segments and peer links open and close descriptors too. */
 const DESCRIPTORS_SLACK = 16;
 const MIB = 1024 * 1024;
-/** 1 GiB is what a node may owe its clients, 256 MiB what a turn may answer; the rest is its own. */
+/** 1 GiB of unsent bytes, 256 MiB for one turn's replies, and the rest for the node itself. */
 const RESIDENT_MAX_BYTES = 2_560 * MIB;
 
 interface Figures {
@@ -89,12 +89,12 @@ async function main(): Promise<void> {
   const cluster = await Cluster.boot({ name: 'storms', folder }, false);
   const figures: Figures[] = [];
   try {
-    const leader = await cluster.untilLed();
-    const { pid } = cluster.seat(leader).process!;
+    const leader = await cluster.untilLeader();
+    const { pid } = cluster.member(leader).process!;
     const prober = await Prober.start(cluster.address(leader));
     const stormed = { cluster, leader, pid, prober };
     for (const storm of await stormsOf(stormed, scale, new Bytes(seed))) {
-      figures.push(await weather(stormed, storm));
+      figures.push(await runStorm(stormed, storm));
       print(figures.at(-1)!);
     }
     await prober.stop();
@@ -111,17 +111,17 @@ async function stormsOf(
   scale: number,
   bytes: Bytes,
 ): Promise<readonly Storm[]> {
-  const { port } = cluster.seat(leader);
+  const { port } = cluster.member(leader);
   const other = await healthOf(cluster, cluster.others(leader)[0]!);
   const own = await healthOf(cluster, leader);
   const sized = (full: number): number => Math.max(1, Math.round(full * scale));
   const storms: Storm[] = [];
-  const doors = [
-    [clientProtocol(bytes), throwFrames],
-    [peerProtocol(bytes, other, own), throwFrames],
+  const listeners = [
+    [clientProtocol(bytes), sendFrames],
+    [peerProtocol(bytes, other, own), sendFrames],
     [gossipProtocol(bytes, other, own), null],
   ] as const;
-  for (const [protocol, send] of doors) {
+  for (const [protocol, send] of listeners) {
     const { name, random } = protocol;
     const changed = (): Uint8Array => bytes.mutated(protocol.good());
     const all = [
@@ -136,7 +136,7 @@ async function stormsOf(
     ] as const;
     for (const [what, thrown] of all) {
       const run = async (): Promise<string> => {
-        if (send === null) await throwDatagrams(port, thrown);
+        if (send === null) await sendDatagrams(port, thrown);
         const connections = send === null ? 0 : await send(port, protocol, thrown);
         return `${thrown.count} frames, ${connections} connections`;
       };
@@ -150,14 +150,14 @@ async function stormsOf(
 }
 
 async function idle(port: number, wanted: number): Promise<string> {
-  const room = descriptorsMax() - 200;
-  const count = Math.min(wanted, room);
+  const capacity = descriptorsMax() - 200;
+  const count = Math.min(wanted, capacity);
   const sockets = await crowd(port, count);
   await sleep(CALM_MS);
   const open = sockets.filter(({ destroyed }) => !destroyed);
   demand(open.length === count, `of ${count} connections ${open.length} are open`);
   for (const socket of sockets) socket.destroy();
-  return count < wanted ? `${count}, for want of descriptors; ${wanted} were asked` : `${count}`;
+  return count < wanted ? `${count} of ${wanted}, limited by file descriptors` : `${count}`;
 }
 
 async function slowReaders(port: number, count: number): Promise<string> {
@@ -172,27 +172,27 @@ async function slowReaders(port: number, count: number): Promise<string> {
 async function greedySwaps(port: number, count: number): Promise<string> {
   const key = await largeValue(port, VALUE_BYTES_MAX);
   for (let attempt = 1; attempt <= GREEDY_ATTEMPTS; attempt++) {
-    const { answered, refused, isLeaderLost } = await swapInVain(port, key, count);
-    if (answered > 0) return `${count} that met 8 MiB; ${answered} answered, ${refused} refused`;
-    // Who lost its office over them may have answered none: then, and only then, once more.
+    const { answered, refused, isLeaderLost } = await sendFailingSwaps(port, key, count);
+    if (answered > 0) return `${count} on an 8 MiB value; ${answered} answered, ${refused} refused`;
+    // A leader that stepped down may have answered none. Retry only in that case.
     if (!isLeaderLost) break;
     await sleep(CALM_MS);
   }
-  throw new Broken('no swap is answered with the value that it met');
+  throw new CheckFailed('no swap returned the current value');
 }
 
-/** A key that holds one. */
+/** Writes a large value and returns its key. */
 async function largeValue(port: number, bytes: number): Promise<Uint8Array> {
   const key = new TextEncoder().encode('large');
   const writer = await connect(port);
   const answer = await writer.request(putView({ key, value: new Uint8Array(bytes).fill(0x2e) }));
-  demand(answer.kind === 'result', `the large value is not taken: ${answer.kind}`);
+  demand(answer.kind === 'result', `writing the large value failed: ${answer.kind}`);
   writer.close();
   return key;
 }
 
-/** Calm, the storm, calm again; and what must hold then. */
-async function weather(stormed: Stormed, [storm, run]: Storm): Promise<Figures> {
+/** Measures before, during and after a storm, then checks that the node recovered. */
+async function runStorm(stormed: Stormed, [storm, run]: Storm): Promise<Figures> {
   const { cluster, leader, pid, prober } = stormed;
   prober.take();
   await sleep(CALM_MS);
@@ -207,7 +207,7 @@ async function weather(stormed: Stormed, [storm, run]: Storm): Promise<Figures> 
   const seconds = (performance.now() - since) / 1_000;
   resident = Math.max(resident, residentBytes(pid));
   const during = prober.take();
-  await until(`node ${leader} gives its descriptors back`, SETTLE_MS, async () => {
+  await until(`node ${leader} releases its descriptors`, SETTLE_MS, async () => {
     return descriptors(pid) <= held + DESCRIPTORS_SLACK;
   });
   await cluster.untilReady();
@@ -220,17 +220,17 @@ async function weather(stormed: Stormed, [storm, run]: Storm): Promise<Figures> 
   return { storm, thrown, before, during, after, seconds, residentMaxMib };
 }
 
-/** Whoever leaks is found out when it ends by itself. */
+/** The sanitizer reports leaks only on a normal exit. */
 async function endClean(cluster: Cluster, folder: string): Promise<void> {
   for (const id of cluster.ids) {
-    const { pid } = cluster.seat(id).process!;
+    const { pid } = cluster.member(id).process!;
     demand(isSanitized(pid), `node ${id} runs without the sanitizer`);
     await cluster.end(id, 'SIGTERM');
   }
   const found = complaints(folder);
   for (const complaint of found) console.error(complaint);
-  demand(found.length === 0, `the sanitizer has ${found.length} complaints; see ${folder}`);
-  console.log('sanitizer: no complaints');
+  demand(found.length === 0, `the sanitizer found ${found.length} problems; see ${folder}`);
+  console.log('sanitizer: no problems');
 }
 
 function print({ storm, thrown, before, during, after, seconds, residentMaxMib }: Figures): void {
@@ -245,7 +245,7 @@ function print({ storm, thrown, before, during, after, seconds, residentMaxMib }
 try {
   await main();
 } catch (error) {
-  if (!(error instanceof Broken)) throw error;
+  if (!(error instanceof CheckFailed)) throw error;
   console.error(`broken: ${error.message}`);
   process.exitCode = 1;
 }

@@ -1,6 +1,6 @@
 /**
- * A decent client beside a storm: it reads and writes at short intervals, each request on its own, and
- * notes how long answers take. A request that is refused or lost is counted, not hidden.
+ * A normal client that runs during a storm. It sends one read or write at a time and measures
+ * latency. It counts refused and lost requests.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../src/client/address.ts';
@@ -11,7 +11,7 @@ import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { demand } from '../integration/verdict.ts';
 
 const EVERY_MS = 5;
-const PATIENCE_MS = 20_000;
+const TIMEOUT_MS = 20_000;
 const KEY = new TextEncoder().encode('probe');
 
 /** Milliseconds from request to answer. */
@@ -34,15 +34,15 @@ export class Prober {
 
   private constructor(connection: Connection) {
     this.#connection = connection;
-    // Told where somebody asks.
+    // `take` rethrows the error.
     this.#loop = this.#run().catch((error: unknown) => {
       this.#broken = error;
     });
   }
 
   static async start(address: Address): Promise<Prober> {
-    const connection = await Connection.open(address, PATIENCE_MS);
-    demand(typeof connection !== 'string', `the prober is not let in: ${connection}`);
+    const connection = await Connection.open(address, TIMEOUT_MS);
+    demand(typeof connection !== 'string', `the prober cannot connect: ${connection}`);
     return new Prober(connection);
   }
 

@@ -1,9 +1,9 @@
 /**
- * Nodes whose native helper watches itself: the addon is built with ASan and UBSan, and the runtime of
- * ASan is loaded before Node. What it says stands in files of its own.
+ * Runs nodes with an addon built with ASan and UBSan. The ASan runtime is preloaded into Node and
+ * writes its reports to files.
  *
- * An error ends a node at once. Leaks are looked for when a node ends by itself; Node and the engine
- * leave much behind that nobody misses, so only what the helper has asked for itself counts.
+ * An error stops a node immediately. Leaks are detected on a normal exit. Node and V8 leak
+ * harmlessly at exit, so only the helper's own allocations count.
  */
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { demand } from '../integration/verdict.ts';
 
-/** Of the helper: by its file, or by its sources where they are known. */
+/** Matches the helper's stack frames, by binary or by source path. */
 const OURS = /apex\.node|\/native\/(addon|base|disk|load|net)\//;
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
@@ -19,12 +19,12 @@ const BUILD = join(ROOT, 'native/build/addon-address');
 const ADDON = join(BUILD, 'apex.node');
 const REPORT = 'sanitizer';
 const FRAME = /^ +#\d+ .*$/gm;
-/** Frames of whoever only passes on what it was asked for. */
-const GO_BETWEEN = /libasan|libstdc\+\+|std::|operator new/;
+/** Stack frames of allocators and other wrappers. */
+const WRAPPER = /libasan|libstdc\+\+|std::|operator new/;
 
 /** Builds the addon; processes that are started from now on use it. */
 export function useSanitizedAddon(folder: string): void {
-  // One compiler for the addon and the runtime that is loaded first.
+  // The addon and the preloaded runtime must come from the same compiler.
   const compiler = '-DCMAKE_CXX_COMPILER=g++';
   const options = [compiler, '-DAPEX_SANITIZE=address', '-DAPEX_TESTS=OFF'];
   run('cmake', ['-S', join(ROOT, 'native'), '-B', BUILD, ...options]);
@@ -44,27 +44,27 @@ function run(program: string, args: readonly string[]): string {
   return stdout;
 }
 
-/** Whether process `pid` has the addon that was built here: a node goes on without any. */
+/** Whether process `pid` loaded this addon. A node also runs without one. */
 export function isSanitized(pid: number): boolean {
   return readFileSync(`/proc/${pid}/maps`, 'utf8').includes(ADDON);
 }
 
-/** What the nodes that worked in `folder` were found to do wrong. */
+/** The sanitizer's findings for the nodes that ran in `folder`. */
 export function complaints(folder: string): readonly string[] {
   const files = readdirSync(folder).filter((name) => name.startsWith(`${REPORT}.`));
   return files.flatMap((name) => complaintsIn(readFileSync(join(folder, name), 'utf8')));
 }
 
-/** One a paragraph: an error as a whole, or a leak. */
+/** An error report is one finding. A leak report has one per paragraph. */
 export function complaintsIn(report: string): readonly string[] {
   if (!report.includes('LeakSanitizer: detected memory leaks')) return [report];
   const leaks = report.split('\n\n').filter((part) => /^(Direct|Indirect) leak/.test(part.trim()));
   return leaks.filter(isOurs);
 }
 
-/** Whether whoever asked for the memory is the helper. */
+/** Whether the helper allocated the leaked memory. */
 function isOurs(leak: string): boolean {
   const frames = leak.match(FRAME) ?? [];
-  const asker = frames.find((frame) => !GO_BETWEEN.test(frame));
-  return asker !== undefined && OURS.test(asker);
+  const allocator = frames.find((frame) => !WRAPPER.test(frame));
+  return allocator !== undefined && OURS.test(allocator);
 }

@@ -1,9 +1,9 @@
 /**
- * What the protocol costs, counted in a calm world of three nodes: exact, the same on every machine.
- * A budget that is exceeded is a regression that no benchmark on a noisy machine would show.
+ * Counts the protocol's costs in a fault-free cluster of three nodes. The counts are exact, so they
+ * reveal regressions that a benchmark on a noisy machine would miss.
  *
- * M50, M51 and M62 are budgets of the MIT labs (6.5840, labs 3 and 4), in their numbers; where ours
- * can be told exactly, the exact number stands beside them.
+ * M50, M51 and M62 use the limits of the MIT labs (6.5840, labs 3 and 4). Where our exact count is
+ * known, the test checks that too.
  */
 import { describe, expect, test } from 'vitest';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
@@ -29,7 +29,7 @@ const gets = (count: number, flags = 0): Batch => ({
   valueBytes: 0,
 });
 
-/** What a read never costs. */
+/** Costs that a read must not have. */
 const NOTHING = { entries: 0, frames: 0, forwards: 0, syncs: [] as number[] };
 
 /** What the batch cost until its last reply: frames, messages, syncs of each node's log. */
@@ -51,19 +51,22 @@ function costOf(calm: CalmCluster, batch: Batch, asksFollower: boolean) {
 }
 
 describe('a batch of PUTs to the leader', () => {
-  test.each([1, 64, 256])('of %i is one entry, one sync a node, one append a follower', (count) => {
-    const calm = CalmCluster.settled(3);
-    expect(costOf(calm, puts(count), false)).toMatchObject({
-      entries: 1,
-      appends: 2,
-      replies: 2,
-      frames: 4,
-      forwards: 0,
-      syncs: [1, 1, 1],
-    });
-  });
+  test.each([1, 64, 256])(
+    'of %i is one entry, one sync per node, one append per follower',
+    (count) => {
+      const calm = CalmCluster.settled(3);
+      expect(costOf(calm, puts(count), false)).toMatchObject({
+        entries: 1,
+        appends: 2,
+        replies: 2,
+        frames: 4,
+        forwards: 0,
+        syncs: [1, 1, 1],
+      });
+    },
+  );
 
-  test('of eight clients that ask in one turn is one entry and one sync a node too', () => {
+  test('from eight clients in one turn is also one entry and one sync per node', () => {
     const calm = CalmCluster.settled(3);
     const clients = Array.from({ length: 8 }, () => calm.connect(calm.leader));
     const before = calm.entries;
@@ -75,7 +78,7 @@ describe('a batch of PUTs to the leader', () => {
     expect([...calm.costs.logSyncs.values()]).toEqual([1, 1, 1]);
   });
 
-  test('needs at most 20 bytes a command beyond key and value, on the wire and in the log', () => {
+  test('adds at most 20 bytes per command, on the wire and in the log', () => {
     const count = 256;
     const calm = CalmCluster.settled(3);
     const { frameBytes, logBytes } = costOf(calm, puts(count), false);
@@ -98,7 +101,7 @@ describe('a batch of PUTs to the leader', () => {
     });
   });
 
-  test('on a single node costs one sync and not a frame', () => {
+  test('on a single node costs one sync and no frames', () => {
     const calm = CalmCluster.settled(1);
     const client = calm.connect(calm.leader);
     calm.reset();
@@ -107,7 +110,7 @@ describe('a batch of PUTs to the leader', () => {
     expect([...calm.costs.logSyncs.values()]).toEqual([1]);
   });
 
-  test('under `strict` looks at each of its entries a few times, however many there are', () => {
+  test('under `strict` visits each entry a constant number of times', () => {
     const count = 512;
     const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
     const calm = CalmCluster.settled(1, { settings });
@@ -161,7 +164,7 @@ describe('the budgets of the labs', () => {
   test('M51: the first election takes at most 30 messages', () => {
     const calm = new CalmCluster(3);
     calm.runUntil(() => calm.hasLeader);
-    // Frames count what comes before it too: the three nodes agreeing to form a cluster.
+    // The frame count includes the cluster's bootstrap.
     expect(calm.costs.frames).toBeLessThanOrEqual(30);
     expect(calm.raftMessages).toBeLessThanOrEqual(10);
   });
@@ -191,7 +194,7 @@ describe('the budgets of the labs', () => {
     expect(calm.raftMessages).toBeLessThanOrEqual(4 * (beats + 1));
     expect(calm.costs.frames).toBe(calm.raftMessages);
     expect([...calm.costs.logSyncs]).toEqual([]);
-    // Three members probe one other a second each, and are answered.
+    // Each of three members sends one probe per second and gets an ack.
     expect(calm.costs.datagrams).toBeLessThanOrEqual(8);
   });
 

@@ -1,6 +1,6 @@
 /**
- * A cluster in a world without faults, with the daemon's own configuration, and what it costs:
- * frames, messages, bytes and syncs, counted one by one. Nothing here measures time.
+ * A fault-free cluster with the daemon's configuration. It counts frames, messages, bytes and
+ * syncs, and never measures time.
  */
 import { assert } from '../../src/base/assert.ts';
 import { asciiBytes } from '../../src/base/text.ts';
@@ -73,7 +73,7 @@ export class CalmCluster {
     world.startAll();
   }
 
-  /** A cluster with a leader, whose log has had time for its last mark. */
+  /** A cluster with a leader, after its log has written the last sync marker. */
   static settled(nodes: number, changes: Partial<NodeKnobs> = {}): CalmCluster {
     const calm = new CalmCluster(nodes, changes);
     calm.runUntil(() => calm.hasLeader);
@@ -108,7 +108,7 @@ export class CalmCluster {
     return Object.values(this.costs.raft).reduce((sum, count) => sum + count, 0);
   }
 
-  /** Counts from now on, with the next heartbeat far enough away to be in nobody's bill. */
+  /** Starts counting just after a heartbeat, so that the next one is not counted. */
   measure(): Costs {
     this.costs = noCosts();
     this.runUntil(() => this.costs.raft.append > 0);
@@ -132,7 +132,7 @@ export class CalmCluster {
     const { scheduler } = this.cluster.world;
     const end = scheduler.nowUs() + GIVE_UP_MS * 1_000;
     while (!isReached()) {
-      assert(scheduler.nowUs() < end, 'liveness', 'a calm cluster does not come that far');
+      assert(scheduler.nowUs() < end, 'liveness', 'the fault-free cluster timed out');
       scheduler.runUntil(scheduler.nowUs() + STEP_US);
     }
   }
@@ -153,7 +153,7 @@ export class CalmCluster {
     costs.frames++;
     costs.frameBytes += bytes.length;
     const view = newPeerFrameView();
-    assert(readPeerFrame(view, bytes) === null, 'internal', 'a node sent what is no frame');
+    assert(readPeerFrame(view, bytes) === null, 'internal', 'a node sent an invalid frame');
     while (nextMessage(view)) {
       if (view.channel === CHANNEL.FORWARD) costs.forwards++;
       if (view.channel === CHANNEL.RAFT) costs.raft[NAMES.get(view.type)!]++;
@@ -171,7 +171,7 @@ export interface Batch {
 /** Keys are 20 bytes long, and the same in every batch. */
 export const KEY_BYTES = 20;
 
-/** Sends batches, and knows whether all of it is answered. */
+/** Sends batches and tracks their replies. */
 export class CalmClient {
   isConnected = false;
   /** Codes of refusals, each once. */
@@ -261,7 +261,7 @@ function noCosts(): Costs {
   };
 }
 
-/** The workload's and the nemesis' part is not used: nobody is started but the nodes. */
+/** Only the nodes are started, so the workload and nemesis settings are unused. */
 function configOf(nodes: number, changes: Partial<NodeKnobs>): RunConfig {
   const drawn = drawRunConfig(new Streams('1'), { ...NO_OVERRIDES, nodes });
   return {

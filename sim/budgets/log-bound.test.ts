@@ -1,6 +1,4 @@
-/**
- * The log's bounds, in small: the daemon's proportions, a hundredth of its sizes on disk, and few entries.
- */
+/** Tests the log's bounds at small scale: 1/100 of the daemon's disk sizes, and few entries. */
 import { expect, test } from 'vitest';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
@@ -67,7 +65,7 @@ test.each([
   },
 );
 
-test('who has more in flight than the bound has room for is refused with OVERLOADED', () => {
+test('writes in flight beyond the bound are refused with OVERLOADED', () => {
   const calm = CalmCluster.settled(3, SMALL);
   const seen = watchFootprint(calm);
   // A snapshot of this takes long enough for the log to outrun it.
@@ -88,7 +86,7 @@ test('who has more in flight than the bound has room for is refused with OVERLOA
 });
 
 const ENTRIES = 50;
-/** Too few bytes to call for a snapshot. */
+/** Too few bytes to trigger a snapshot. */
 const FEW = { snapshotLogEntries: ENTRIES, trailingEntries: 10, snapshotSliceBytes: KIB };
 
 const entriesHeld = (calm: CalmCluster): number =>
@@ -107,7 +105,7 @@ interface Flood {
   readonly writes: number;
 }
 
-/** Each in its turn writes as soon as it is answered; says how many entries were held at most. */
+/** Each client writes again as soon as it is answered. Returns the peak entry count. */
 function flood(
   calm: CalmCluster,
   { clients, writes }: Flood,
@@ -124,7 +122,7 @@ function flood(
   return most;
 }
 
-test('a log of small entries calls for a snapshot by their number', () => {
+test('the entry count triggers a snapshot', () => {
   const calm = CalmCluster.settled(3, FEW);
   const client = calm.connect(calm.leader);
   let most = 0;
@@ -135,7 +133,7 @@ test('a log of small entries calls for a snapshot by their number', () => {
   expect(most).toBeLessThan(2 * ENTRIES);
 });
 
-test('more small entries than the bound has room for are refused with OVERLOADED', () => {
+test('small entries beyond the bound are refused with OVERLOADED', () => {
   const calm = CalmCluster.settled(3, FEW);
   // A snapshot of this takes long enough for the log to outrun it.
   calm.connect(calm.leader).ask(puts(100, 40 * KIB));
@@ -153,17 +151,17 @@ test('more small entries than the bound has room for are refused with OVERLOADED
   calm.connect(calm.leader).ask(puts(8, KIB));
 });
 
-test('the bound on entries is that of all groups together', () => {
+test('the entry bound covers all groups together', () => {
   const appendEntriesMax = 16;
   const settings = { ...DEFAULT_SETTINGS, groupCount: 4 };
   const calm = CalmCluster.settled(3, { ...FEW, settings, appendEntriesMax });
   calm.connect(calm.leader).ask(puts(100, 40 * KIB));
   const most = flood(calm, { clients: crowd(calm), writes: 16 }, (turns) => turns > 10 * ENTRIES);
-  // An append that finds room is taken as it is.
+  // An append that starts below the bound is accepted whole.
   expect(most).toBeLessThan(4 * ENTRIES + appendEntriesMax);
 });
 
-test('what a log keeps behind a snapshot calls for no other', () => {
+test('entries retained after a snapshot do not trigger another', () => {
   const dueBytes = 64 * KIB;
   const calm = CalmCluster.settled(1, { ...SMALL, snapshotLogBytes: dueBytes });
   const client = calm.connect(calm.leader);
@@ -189,7 +187,7 @@ test('a full log waits for the snapshot of one group, whatever the others have t
     state.groups.some(({ files }) => isSaving(files)) &&
     !isLettingGo(state.wal!);
   calm.runUntil(() => {
-    // All of it is of one group.
+    // All writes go to one group.
     if (client.isAnswered && !isAsMeant()) client.send(puts(1, 8 * KIB));
     return isAsMeant();
   });

@@ -1,4 +1,4 @@
-/** What a request ends with: an exit code, and what `--json` prints. */
+/** A command's result: the exit code and the `--json` output. */
 import { coreHash } from './core-hash.ts';
 import { type SeedReport, seedAsJson } from './report.ts';
 
@@ -18,6 +18,6 @@ export function exitOf({ verdict }: SeedReport): number {
 export function seedJson(report: SeedReport): object {
   const { seed, verdict, checker, digest, simulatedMs, wallMs } = report;
   const { events, operations, faults, probes, stall } = report;
-  const told = { verdict, checker, digest, simulatedMs, wallMs, events, operations };
-  return { seed: seedAsJson(seed), ...told, faults, probes, stall, coreHash: coreHash() };
+  const fields = { verdict, checker, digest, simulatedMs, wallMs, events, operations };
+  return { seed: seedAsJson(seed), ...fields, faults, probes, stall, coreHash: coreHash() };
 }

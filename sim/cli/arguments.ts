@@ -1,4 +1,4 @@
-/** The simulator's command line: what is asked for, or what is wrong with it. */
+/** Parses and validates the simulator's command line. */
 import { availableParallelism } from 'node:os';
 import { Command, CommanderError, InvalidArgumentError } from 'commander';
 import { findMutant, MUTANTS } from '../mutants/catalogue.ts';
@@ -27,7 +27,7 @@ export type Task =
       readonly traceFile: string | null;
       readonly raftTraceFile: string | null;
       readonly mutant: Mutant | null;
-      readonly isTold: boolean;
+      readonly wantsStory: boolean;
       readonly isShrunk: boolean;
     }
   | {
@@ -48,7 +48,7 @@ export type Task =
       readonly range: SeedRange;
       /** Seeds that killed before come first. */
       readonly isRecorded: boolean;
-      /** What kills is written down. */
+      /** Record the seeds that kill. */
       readonly isRecording: boolean;
     }
   | { readonly kind: 'sweep'; readonly sweep: SweepName };
@@ -60,10 +60,10 @@ export interface Request {
   readonly isJson: boolean;
 }
 
-/** What is wrong with the command line. */
+/** An invalid command line. */
 export class UsageError extends Error {}
 
-/** Asked for help, and got it. */
+/** Thrown for `--help`. The message is the help text. */
 export class HelpShown extends Error {}
 
 interface Options {
@@ -129,29 +129,36 @@ function parseOptions(args: readonly string[]): Options {
 
 function newProgram(write: (text: string) => void): Command {
   return new Command('npm run sim --')
-    .description('Runs whole clusters in virtual time, drawn from seeds, and judges them.')
+    .description('Runs whole clusters in virtual time from seeds, and checks their invariants.')
     .option('--seed <seed>', 'one run; 0…2^64-1, decimal or 0x…', asSeed)
     .option('--seeds <A..B>', 'many runs; stops at the first failure', asRange)
     .option('--minutes <M>', 'as many runs as fit, with seeds from the clock', asPositive)
-    .option('--jobs <J>', 'threads for many seeds; as many as there are cores', asCount)
+    .option('--jobs <J>', 'threads for many seeds (default: one per core)', asCount)
     .option('--keep-going', 'do not stop at the first failure')
     .option('--twice', 'run each seed twice and report the first event that differs')
     .option('--trace <file>', 'write the events of a run: columns, or JSON lines if named .jsonl')
-    .option('--raft-trace <file>', "write Raft's events for an outside judge, as JSON lines")
-    .option('--story', 'tell what happened in a run: sentences, columns, a diagram')
-    .option('--shrink', 'make a failure small, and write it down with a test')
-    .option('--schedule <file>', 'run what --shrink wrote down', asSchedule)
-    .option('--nodes <N>', 'nodes (members, in the world of SWIM)', asCount)
+    .option('--raft-trace <file>', 'write Raft events as JSON lines, for an external checker')
+    .option('--story', 'describe a run as text, columns and a diagram')
+    .option('--shrink', 'minimize a failure and save it with a test')
+    .option('--schedule <file>', 'run a schedule that --shrink saved', asSchedule)
+    .option('--nodes <N>', 'number of nodes (members with --world swim)', asCount)
     .option('--groups <G>', 'Raft groups', asCount)
     .option('--faults <a,b>', 'only these classes of faults', (text) => text.split(','))
     .option('--world <name>', 'cluster or swim', 'cluster')
-    .option('--mutant <id>', 'with a known bug put back: a seed of it, or a hunt for it', asMutant)
-    .option('--mutants <gate|tier1|all>', 'hunts for many bugs and prints a table', asMutants)
-    .option('--recorded', 'a hunt tries the seeds first that killed before')
-    .option('--record', 'a hunt writes down the seeds that killed')
-    .option('--sweep <loss|slow>', 'SWIM: how often it is wrong, and how soon right', asSweep)
+    .option(
+      '--mutant <id>',
+      'inject a known bug: run one seed, or hunt for a seed that kills it',
+      asMutant,
+    )
+    .option('--mutants <gate|tier1|all>', 'hunt many mutants and print a table', asMutants)
+    .option('--recorded', 'in a hunt, try the recorded seeds first')
+    .option('--record', 'in a hunt, record the seeds that kill')
+    .option('--sweep <loss|slow>', "measure SWIM's false positives and detection time", asSweep)
     .option('--json', 'the last line is one JSON object')
-    .addHelpText('after', '\n--history FILE.jsonl judges a recorded history; see --history alone.')
+    .addHelpText(
+      'after',
+      '\n--history FILE.jsonl checks a recorded history; --history alone prints its usage.',
+    )
     .allowExcessArguments(false)
     .showSuggestionAfterError()
     .configureOutput({ writeOut: write, writeErr: write })
@@ -187,15 +194,15 @@ function taskOf(options: Options): Task {
   if (seed !== undefined) return seedTask(seed, options);
   if (seeds !== undefined) return { kind: 'seeds', range: seeds, isKeptGoing, isTwice };
   if (minutes !== undefined) return { kind: 'minutes', minutes, isKeptGoing, isTwice };
-  throw new UsageError('nothing to do: name a --seed, --seeds or --minutes (--help says more)');
+  throw new UsageError('nothing to do: pass --seed, --seeds or --minutes (see --help)');
 }
 
-/** A file says all but who looks on, and which bug is put back. */
+/** A schedule file defines everything except the view and the mutant. */
 function scheduleRequest(file: ScheduleFile, options: Options): Request {
   const { seed, seeds, minutes, mutants, nodes, groups, faults } = options;
   const others = [seed, seeds, minutes, mutants, nodes, groups, faults];
   if (others.some((other) => other !== undefined)) {
-    throw new UsageError('--schedule says what is run: no seeds, nodes, groups or faults with it');
+    throw new UsageError('--schedule cannot be combined with seeds, nodes, groups or faults');
   }
   const task = seedTask(file.seed, options);
   return { task, spec: specOf(file), jobs: 1, isJson: options.json === true };
@@ -217,14 +224,14 @@ function seedTask(seed: string, options: Options): Task {
     traceFile: trace ?? null,
     raftTraceFile: raftTrace ?? null,
     mutant: mutant ?? null,
-    isTold: story === true,
+    wantsStory: story === true,
     isShrunk: shrink === true,
   };
 }
 
 const VIEWS = '--twice, --trace, --raft-trace, --story and --shrink';
 
-/** Ways to look at one run; each wants it for itself. */
+/** The requested views of a run. They are mutually exclusive. */
 function viewsOf({ twice, trace, raftTrace, story, shrink }: Options): readonly unknown[] {
   return [twice, trace, raftTrace, story, shrink].filter((view) => view !== undefined);
 }
@@ -249,7 +256,7 @@ function checkSpec({ world, nodes, groups, faults }: RunSpec): void {
   if (nodes !== null && (nodes < nodesMin || nodes > nodesMax)) {
     throw new UsageError(`--nodes is ${nodesMin} to ${nodesMax} in this world`);
   }
-  if (groups !== null && world === 'swim') throw new UsageError('SWIM knows no groups');
+  if (groups !== null && world === 'swim') throw new UsageError('--world swim has no groups');
   if (groups !== null && groups > 64) throw new UsageError('--groups is 64 at most');
 }
 
@@ -271,14 +278,15 @@ function asRange(text: string): SeedRange {
 function asCount(text: string): number {
   const count = Number(text);
   if (!Number.isInteger(count) || count < 1 || count > JOBS_MAX * 2) {
-    throw new InvalidArgumentError('A small whole number is wanted.');
+    throw new InvalidArgumentError('Expected a small positive integer.');
   }
   return count;
 }
 
 function asPositive(text: string): number {
   const value = Number(text);
-  if (!(value > 0) || !Number.isFinite(value)) throw new InvalidArgumentError('Not a time.');
+  if (!(value > 0) || !Number.isFinite(value))
+    throw new InvalidArgumentError('Expected a positive number of minutes.');
   return value;
 }
 
@@ -298,7 +306,7 @@ function asMutant(text: string): Mutant {
 
 function asSweep(text: string): SweepName {
   if (text === 'loss' || text === 'slow') return text;
-  throw new InvalidArgumentError('It is loss or slow.');
+  throw new InvalidArgumentError('Expected loss or slow.');
 }
 
 function asMutants(text: string): readonly Mutant[] {
@@ -307,5 +315,5 @@ function asMutants(text: string): readonly Mutant[] {
   if (text === 'tier1') return first;
   // What was killed once must be killed for ever.
   if (text === 'gate') return first.filter(({ id }) => readKills(KILLS_FILE).has(id));
-  throw new InvalidArgumentError('It is gate, tier1 or all.');
+  throw new InvalidArgumentError('Expected gate, tier1 or all.');
 }

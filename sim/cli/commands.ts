@@ -1,13 +1,13 @@
-/** What each kind of request does. Each answers the exit code and what `--json` prints. */
+/** The simulator's commands. Each returns the exit code and the `--json` output. */
 import type { Mutant } from '../mutants/mutant.ts';
 import { oldSeedsLast } from '../run/old-seeds.ts';
 import { TraceRecorder } from '../world/trace.ts';
 import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
 import type { Request, SeedRange, Task } from './arguments.ts';
 import { Coverage } from './coverage.ts';
-import { judgeMutant, type MutantReport } from './judge-mutant.ts';
+import { huntMutant, type MutantReport } from './hunt-mutant.ts';
 import { KILLS_FILE, readKills, seedsBehind, withKill, writeKills } from './kills.ts';
-import { runApart, runSeeds } from './pool.ts';
+import { runInThread, runSeeds } from './pool.ts';
 import { failureLine, failureText, inSeconds, passLine, TABLE_HEAD, tableRow } from './print.ts';
 import { Progress } from './progress.ts';
 import { RaftTraceFile } from './raft-trace-file.ts';
@@ -15,12 +15,12 @@ import { type RunSpec, type SeedReport, seedAsJson } from './report.ts';
 import type * as RunOne from './run-one.ts';
 import { shrinkSeed } from './shrink-command.ts';
 import { writeTrace } from './trace-file.ts';
-import { runTwice, tellTwice } from './twice.ts';
+import { reportTwice, runTwice } from './twice.ts';
 
 type TaskOf<Kind extends Task['kind']> = Extract<Task, { readonly kind: Kind }>;
 
-/** `killsFile`: where hunts look for seeds, and write them down, if they are told to. */
-export async function obey(
+/** `killsFile` holds the seeds for `--recorded` and `--record`. */
+export async function runCommand(
   request: Request,
   print: Print,
   killsFile = KILLS_FILE,
@@ -60,7 +60,7 @@ async function oneSeed(task: TaskOf<'seed'>, request: Request, print: Print): Pr
   if (isTwice) {
     const id = mutant?.id ?? null;
     const asked = { spec: inWorldOf(mutant, spec), mutant: id };
-    return tellTwice(await runTwice(seed, asked.spec, id), asked, print);
+    return reportTwice(await runTwice(seed, asked.spec, id), asked, print);
   }
   if (task.isShrunk) {
     return shrinkSeed(task, { ...request, spec: inWorldOf(mutant, spec) }, print);
@@ -72,42 +72,42 @@ async function oneSeed(task: TaskOf<'seed'>, request: Request, print: Print): Pr
   return { exitCode: exitOf(report), json: seedJson(report) };
 }
 
-/** A bug of one world shows in that world only. */
+/** A mutant runs in its own world. */
 const inWorldOf = (mutant: Mutant | null, spec: RunSpec): RunSpec => ({
   ...spec,
   world: mutant?.world ?? spec.world,
 });
 
-/** Everything that is simulated: whoever hands seeds to threads does without, and is there sooner. */
+/** Loaded lazily: a main thread that only distributes seeds starts faster without it. */
 const loadRuns = (): Promise<typeof RunOne> => import('./run-one.ts');
 
 async function reportOf(task: TaskOf<'seed'>, spec: RunSpec): Promise<SeedReport> {
-  const { seed, traceFile, raftTraceFile, mutant, isTold } = task;
-  if (mutant !== null || isTold) {
-    return runApart(
+  const { seed, traceFile, raftTraceFile, mutant, wantsStory } = task;
+  if (mutant !== null || wantsStory) {
+    return runInThread(
       {
         seed,
         spec: inWorldOf(mutant, spec),
-        view: isTold ? ('story' as const) : ('none' as const),
+        view: wantsStory ? ('story' as const) : ('none' as const),
       },
       mutant?.id ?? null,
     );
   }
-  const { NOBODY_LOOKS, runOne } = await loadRuns();
+  const { NO_OBSERVERS, runOne } = await loadRuns();
   if (raftTraceFile !== null) return runTraced(seed, spec, raftTraceFile);
-  if (traceFile === null) return runOne(seed, spec, NOBODY_LOOKS);
+  if (traceFile === null) return runOne(seed, spec, NO_OBSERVERS);
   const recorder = new TraceRecorder(Number.POSITIVE_INFINITY);
-  const report = runOne(seed, spec, { ...NOBODY_LOOKS, recorder });
+  const report = runOne(seed, spec, { ...NO_OBSERVERS, recorder });
   writeTrace(traceFile, recorder);
   return report;
 }
 
 async function runTraced(seed: string, spec: RunSpec, path: string): Promise<SeedReport> {
-  const { NOBODY_LOOKS, runOne } = await loadRuns();
+  const { NO_OBSERVERS, runOne } = await loadRuns();
   const file = new RaftTraceFile(path);
   try {
-    const raftTrace: RunOne.Onlookers['raftTrace'] = (timeUs, event) => file.take(timeUs, event);
-    return runOne(seed, spec, { ...NOBODY_LOOKS, raftTrace });
+    const raftTrace: RunOne.Observers['raftTrace'] = (timeUs, event) => file.take(timeUs, event);
+    return runOne(seed, spec, { ...NO_OBSERVERS, raftTrace });
   } finally {
     file.close();
   }
@@ -161,7 +161,7 @@ async function manySeeds(
   };
 }
 
-/** Several mutants side by side, each by itself; one alone gets all the threads. */
+/** Hunts several mutants in parallel, one thread each. A single mutant gets all threads. */
 async function hunt(
   { mutants, range, isRecorded, isRecording }: TaskOf<'mutants'>,
   { spec, jobs }: Request,
@@ -175,19 +175,19 @@ async function hunt(
   const huntNext = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const seeds = seedsBehind(known.get(mutant.id) ?? [], seedsOf(range));
-      const report = await judgeMutant(mutant, seeds, { spec, jobs: threads });
+      const report = await huntMutant(mutant, seeds, { spec, jobs: threads });
       reports.set(mutant.id, report);
-      // At once: a hunt takes hours, and may be broken off.
+      // Record immediately: a hunt takes hours and may be interrupted.
       if (isRecording) record(report, killsFile);
       print(tableRow(report));
     }
   };
   await Promise.all(Array.from({ length: Math.min(jobs, mutants.length) }, huntNext));
-  const judged = mutants.map(({ id }) => reports.get(id)!);
-  const survivors = judged.filter(({ killed }) => !killed);
-  print(`${judged.length - survivors.length} killed, ${survivors.length} survived`);
+  const results = mutants.map(({ id }) => reports.get(id)!);
+  const survivors = results.filter(({ killed }) => !killed);
+  print(`${results.length - survivors.length} killed, ${survivors.length} survived`);
   const exitCode = survivors.length === 0 ? EXIT.pass : EXIT.violation;
-  return { exitCode, json: mutants.length === 1 ? judged[0]! : { mutants: judged } };
+  return { exitCode, json: mutants.length === 1 ? results[0]! : { mutants: results } };
 }
 
 function record({ mutant, killed, seed }: MutantReport, file: string): void {

@@ -1,31 +1,31 @@
 /**
- * Runs a seed twice, one run after the other in one thread, so that whatever the first leaves behind
- * in a module meets the second. Loading this module loads everything that can be mutated.
+ * Runs a seed twice in one thread, so that module state leaked by the first run affects the second.
+ * Loading this module loads everything that can be mutated.
  *
- * 1. The first time both are recorded and compared, event by event.
- * 2. The second time, in a new thread that repeats the first from the beginning, the event that
- *    differed is watched: who scheduled it in each run, and the first thing that it decided otherwise.
+ * 1. The first pass records both runs and compares them event by event.
+ * 2. The second pass repeats them in a new thread and watches the event that differed. It captures
+ *    the code that scheduled the event, and the event's first differing decision.
  */
 import { Scheduler } from '../world/scheduler.ts';
 import { type Divergence, firstDivergence, TraceRecorder } from '../world/trace.ts';
 import type { RunSpec, SeedReport } from './report.ts';
-import { NOBODY_LOOKS, runOne } from './run-one.ts';
+import { NO_OBSERVERS, runOne } from './run-one.ts';
 
 export interface Comparison {
   readonly report: SeedReport;
   readonly divergence: Divergence | null;
 }
 
-/** Of one run: stacks as text; null where there is none to tell. */
-export interface Sighting {
+/** The stack traces from one run; null if not captured. */
+export interface EventStacks {
   readonly scheduledBy: string | null;
-  /** Where the event first noted another word than in the other run. */
+  /** Where the event first added a different value to the digest. */
   readonly decidedBy: string | null;
 }
 
 interface Note {
   readonly word: number;
-  /** Made into text only for the one that is told. */
+  /** Its stack is formatted only if this note is reported. */
   readonly error: Error;
 }
 
@@ -34,17 +34,17 @@ interface Watch {
   readonly notes: Note[];
 }
 
-/** Of the runner itself nobody needs to read. */
+/** Cuts off the runner's own frames. */
 const FRAMES_MAX = 12;
 
 export function compareRuns(seed: string, spec: RunSpec): Comparison {
   const [left, right] = [newRecorder(), newRecorder()];
-  const report = runOne(seed, spec, { ...NOBODY_LOOKS, recorder: left });
-  runOne(seed, spec, { ...NOBODY_LOOKS, recorder: right });
+  const report = runOne(seed, spec, { ...NO_OBSERVERS, recorder: left });
+  runOne(seed, spec, { ...NO_OBSERVERS, recorder: right });
   return { report, divergence: firstDivergence(left, right) };
 }
 
-/** The same as a report, of a thread that has run other seeds before: no stacks. */
+/** Compares two runs in a reused thread. Returns a report without stacks. */
 export function runTwiceHere(seed: string, spec: RunSpec): SeedReport {
   const { report, divergence } = compareRuns(seed, spec);
   if (divergence === null || report.verdict !== 'pass') return report;
@@ -54,7 +54,7 @@ export function runTwiceHere(seed: string, spec: RunSpec): SeedReport {
 
 const newRecorder = (): TraceRecorder => new TraceRecorder(Number.POSITIVE_INFINITY);
 
-export function watchRuns(seed: string, spec: RunSpec, divergence: Divergence): Sighting[] {
+export function watchRuns(seed: string, spec: RunSpec, divergence: Divergence): EventStacks[] {
   const { event, left, right } = divergence;
   const watches = [left, right].map((row) =>
     watchRun(seed, spec, { event, sequence: row?.sequence ?? -1 }),
@@ -76,7 +76,7 @@ function watchRun(
 ): Watch {
   const { at, note } = Scheduler.prototype;
   const watch: Watch = { scheduledBy: null, notes: [] };
-  // A run makes its scheduler itself: what all schedulers do is where it shows.
+  // A run creates its own scheduler, so patch the prototype.
   Scheduler.prototype.at = function watched(this: Scheduler, ...scheduled): void {
     this.watchedSequence = sequence;
     at.apply(this, scheduled);
@@ -87,7 +87,7 @@ function watchRun(
     if (this.events() === event) watch.notes.push({ word, error: new Error('noted') });
   };
   try {
-    runOne(seed, spec, NOBODY_LOOKS);
+    runOne(seed, spec, NO_OBSERVERS);
   } finally {
     Scheduler.prototype.at = at;
     Scheduler.prototype.note = note;
@@ -95,10 +95,10 @@ function watchRun(
   return watch;
 }
 
-/** Without the watcher's own frames, and without the way into the run. */
+/** Drops the frames of the watcher and the runner. */
 function framesOf(stack: string | null): string | null {
   if (stack === null) return null;
   const frames = stack.split('\n').filter((line) => line.startsWith('    at '));
-  const told = frames.filter((line) => !/compare-runs\.ts|world\/scheduler\.ts/.test(line));
-  return told.slice(0, FRAMES_MAX).join('\n');
+  const shown = frames.filter((line) => !/compare-runs\.ts|world\/scheduler\.ts/.test(line));
+  return shown.slice(0, FRAMES_MAX).join('\n');
 }

@@ -1,4 +1,4 @@
-/** What a range of seeds has been through: probes and proved stalls of its runs, added up. */
+/** Sums the probe hits and proved stalls of a range of seeds. */
 import { PROBES } from '../check/probes/catalogue.ts';
 import type { SeedReport, WorldName } from './report.ts';
 
@@ -8,7 +8,7 @@ export class Coverage {
   readonly #names: readonly string[];
   /** By probe: how many runs have hit it. */
   readonly #runs = new Map<string, number>();
-  /** By reason: runs whose core could not go on. */
+  /** By reason: how many runs stalled. */
   readonly #stalls = new Map<string, number>();
 
   constructor(world: WorldName) {
@@ -37,7 +37,7 @@ export class Coverage {
     return Object.fromEntries(this.#names.map((name) => [name, this.#runs.get(name) ?? 0]));
   }
 
-  /** For a person: a line each, and a line for each miss that says what it would have been. */
+  /** Summary lines, and a description of each missed probe. */
   lines(): string[] {
     const stalls = Object.entries(this.stalls()).map(([reason, count]) => `${reason} ${count}`);
     const proved = stalls.length === 0 ? [] : [`stalls proved: ${stalls.join(', ')}`];

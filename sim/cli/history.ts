@@ -1,7 +1,7 @@
 /**
- * The door `--history FILE.jsonl`: judges a recorded client history.
+ * `--history FILE.jsonl`: checks a recorded client history for linearizability.
  *
- * One JSON object a line, in real-time order:
+ * One JSON object per line, in real-time order:
  *   {"process": 3, "type": "invoke|ok|fail|info", "f": …, "key": "r", "value": …}
  * f is read or get, write or put, cas (value [old, new]), append, del. `info`, and whatever is
  * still open at the end, has an unknown outcome. Every key begins with the initial value, and a
@@ -38,19 +38,23 @@ export interface Output {
   readonly error: (line: string) => void;
 }
 
-/** What is wrong with the arguments or the file, for the user; never one of our own bugs. */
+/** An error in the arguments or the file, as opposed to a bug. */
 class UsageError extends Error {}
 
 const EXIT = { linearizable: 0, 'not-linearizable': 10, unknown: 11 } as const;
 const EXIT_USAGE = 2;
 
-/** `argv` without the program's name. Answers the exit code. */
-export function judgeHistory(argv: readonly string[], output: Output): number {
+/** `argv` without the program's name. Returns the exit code. */
+export function runHistoryCheck(argv: readonly string[], output: Output): number {
   try {
     const options = parseOptions(argv);
     const startedMs = performance.now();
     const deadlineMs = startedMs + options.limitMs;
-    const verdict = judge(readFile(options.file), options, () => performance.now() > deadlineMs);
+    const verdict = checkHistory(
+      readFile(options.file),
+      options,
+      () => performance.now() > deadlineMs,
+    );
     report(verdict, Math.round(performance.now() - startedMs), options, output);
     return EXIT[verdict.verdict];
   } catch (error) {
@@ -61,7 +65,7 @@ export function judgeHistory(argv: readonly string[], output: Output): number {
 }
 
 /** The checker on a history's text. Throws a usage error for a malformed one. */
-export function judge(
+export function checkHistory(
   text: string,
   options: Pick<HistoryOptions, 'initial' | 'casFail'>,
   expired: () => boolean,
@@ -166,11 +170,12 @@ function readHistory(
     const { process } = event;
     const opened = open.get(process);
     if (event.type === 'invoke') {
-      if (opened !== undefined) throw new UsageError(`${where}: process ${process} is not done`);
+      if (opened !== undefined) throw new UsageError(`${where}: process ${process} is still busy`);
       open.set(process, { callAt: index, ...asCall(event, options, where) });
       return;
     }
-    if (opened === undefined) throw new UsageError(`${where}: process ${process} asked nothing`);
+    if (opened === undefined)
+      throw new UsageError(`${where}: process ${process} has no open operation`);
     open.delete(process);
     if (event.type === 'info') {
       history.push({ process, ...opened, returnAt: UNKNOWN, result: null });
@@ -237,7 +242,7 @@ function nameCall(f: string, value: unknown, initial: State, where: string): Reg
   }
 }
 
-/** What the operation answered; undefined: it did not happen and reveals nothing. */
+/** The operation's result; undefined if it had no effect and reveals nothing. */
 function resultOf(
   { type, value }: HistoryEvent,
   call: RegisterCall,
@@ -249,5 +254,5 @@ function resultOf(
 
 if (import.meta.main) {
   const output = { out: console.log, error: console.error };
-  process.exitCode = judgeHistory(process.argv.slice(2), output);
+  process.exitCode = runHistoryCheck(process.argv.slice(2), output);
 }

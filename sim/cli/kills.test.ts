@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { findMutant } from '../mutants/catalogue.ts';
 import { parseRequest } from './arguments.ts';
-import { obey } from './commands.ts';
+import { runCommand } from './commands.ts';
 import { KILLS_FILE, readKills, seedsBehind, withKill, writeKills } from './kills.ts';
 
 const emptyFile = (): string => join(mkdtempSync(join(tmpdir(), 'apex-kills-')), 'kills.json');
@@ -14,13 +14,13 @@ test('seeds that killed before come first, and are not tried twice', () => {
   expect([...seedsBehind([], ['1'])]).toEqual(['1']);
 });
 
-test('the newest kill stands first, and only a few are kept', () => {
+test('the newest kill comes first, and only a few are kept', () => {
   let kills = readKills(emptyFile());
   for (const seed of ['1', '2', '3', '2', '4']) kills = withKill(kills, 'E01', seed);
   expect(kills.get('E01')).toEqual(['4', '2', '3']);
 });
 
-test('what is written is read again, in the order of the ids', () => {
+test('kills are saved and loaded in id order', () => {
   const file = emptyFile();
   writeKills(
     file,
@@ -36,25 +36,25 @@ test('what is written is read again, in the order of the ids', () => {
   expect(readFileSync(file, 'utf8').split('\n')).toContain('  "W01": ["5"]');
 });
 
-test('every recorded seed is of a mutant that there is', () => {
+test('every recorded seed belongs to an existing mutant', () => {
   for (const id of readKills(KILLS_FILE).keys()) expect(findMutant(id)?.id).toBe(id);
 });
 
-test('a recorded seed that kills nothing leaves the verdict to the range behind it', async () => {
+test('if a recorded seed does not kill, the hunt continues with the range', async () => {
   const file = emptyFile();
   writeKills(file, new Map([['canary', ['2']]]));
   const args = ['--mutant', 'canary', '--seeds', '1..1', '--recorded', '--record'];
-  const { exitCode, json } = await obey(parseRequest(args), () => {}, file);
+  const { exitCode, json } = await runCommand(parseRequest(args), () => {}, file);
   // The canary's deaths are trivial, on any seed.
   expect(exitCode).toBe(10);
   expect(json).toMatchObject({ killed: false, trivial: true, seedsTried: 2 });
   expect(readKills(file).get('canary')).toEqual(['2']);
 }, 120_000);
 
-test('what killed is written down, and kills at once the next time', async () => {
+test('a killing seed is recorded and kills first in the next hunt', async () => {
   const file = emptyFile();
   const hunt = (...args: readonly string[]) =>
-    obey(parseRequest(['--mutant', 'G17', ...args]), () => {}, file);
+    runCommand(parseRequest(['--mutant', 'G17', ...args]), () => {}, file);
   const { json } = await hunt('--seeds', '1..5', '--record');
   const { seed } = json as { readonly seed: number };
   expect(readKills(file).get('G17')).toEqual([`${seed}`]);

@@ -1,9 +1,9 @@
 /**
- * The seeds that killed a mutant before: where the next hunt looks first, if it is told to.
+ * The seeds that killed each mutant before. `--recorded` tries them first.
  *
- * 1. They save time and decide nothing: a kill is judged as on any other seed, and a hunt that they
- *    do not help goes on through its whole range.
- * 2. Sources change and seeds become other runs: a few are kept for each mutant, newest first.
+ * 1. They only save time. They are checked like any other seed, and if none kills, the hunt
+ *    continues through its whole range.
+ * 2. A source change can alter a seed's run, so each mutant keeps a few seeds, newest first.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +21,7 @@ export function readKills(file: string): Kills {
   return new Map(Object.entries(content));
 }
 
-/** Sorted and one line a mutant, so that a change of it can be read. */
+/** Sorted, with one line per mutant, to keep diffs readable. */
 export function writeKills(file: string, kills: Kills): void {
   const lines = [...kills]
     .sort(([left], [right]) => (left < right ? -1 : 1))

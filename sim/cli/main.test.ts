@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { traceProblems } from '../../src/node/raft-trace/testing/schema.ts';
 import { parseRequest, UsageError } from './arguments.ts';
-import { obey } from './commands.ts';
+import { runCommand } from './commands.ts';
 
 const MAIN = fileURLToPath(new URL('./main.ts', import.meta.url));
 
@@ -16,17 +16,17 @@ interface Outcome {
   readonly json: unknown;
 }
 
-/** The command behind the door, without a process of its own. */
+/** Runs the command in this process. */
 async function sim(...args: readonly string[]): Promise<Outcome> {
   const lines: string[] = [];
-  const { exitCode, json } = await obey(parseRequest(args), (line) => lines.push(line));
+  const { exitCode, json } = await runCommand(parseRequest(args), (line) => lines.push(line));
   return { exitCode, lines, json: JSON.parse(JSON.stringify(json)) };
 }
 
-/** The SWIM world is quick: it stands for both where the world does not matter. */
+/** The SWIM world is fast, so tests use it where the world does not matter. */
 const SWIM = ['--world', 'swim', '--nodes', '3'] as const;
 
-describe('the simulator that nobody doubts is one that was seen to fail', () => {
+describe('the simulator detects failures', () => {
   test('the canary fails its run: exit 10, the checker, the place and the replay', async () => {
     const outcome = await sim('--seed', '1', '--mutant', 'canary');
     expect(outcome.exitCode).toBe(10);
@@ -37,13 +37,13 @@ describe('the simulator that nobody doubts is one that was seen to fail', () => 
     expect(text).toContain('at becomeLeader');
   });
 
-  test('but is no kill: its assertion stands in the function that was changed', async () => {
+  test('the canary is not killed: its assertion is in the changed function', async () => {
     const outcome = await sim('--mutant', 'canary', '--seeds', '1..1');
     expect(outcome.exitCode).toBe(10);
     expect(outcome.json).toMatchObject({ mutant: 'canary', killed: false, trivial: true });
   });
 
-  test('a mutant of the SWIM world is killed by a checker that should', async () => {
+  test('an expected checker kills a SWIM mutant', async () => {
     const outcome = await sim('--mutant', 'G17', '--seeds', '1..5');
     expect(outcome.exitCode).toBe(0);
     expect(outcome.json).toMatchObject({ mutant: 'G17', killed: true, trivial: false });
@@ -51,7 +51,7 @@ describe('the simulator that nobody doubts is one that was seen to fail', () => 
 });
 
 describe('one seed', () => {
-  test('answers what it did, as JSON in the last line', async () => {
+  test('prints its result as JSON in the last line', async () => {
     const outcome = await sim('--seed', '0x2a', ...SWIM);
     expect(outcome.exitCode).toBe(0);
     expect(outcome.json).toMatchObject({
@@ -63,12 +63,12 @@ describe('one seed', () => {
     });
   });
 
-  test('run twice is the same twice', async () => {
+  test('gives the same run twice', async () => {
     const outcome = await sim('--seed', '7', ...SWIM, '--twice');
     expect(outcome.json).toMatchObject({ verdict: 'pass', twice: 'agrees' });
   });
 
-  test('writes its trace as JSON lines, one an event', async () => {
+  test('writes its trace as one JSON line per event', async () => {
     const file = join(mkdtempSync(join(tmpdir(), 'apex-sim-')), 'trace.jsonl');
     const outcome = await sim('--seed', '7', ...SWIM, '--trace', file);
     const rows = readFileSync(file, 'utf8').trimEnd().split('\n');
@@ -76,7 +76,7 @@ describe('one seed', () => {
     expect(JSON.parse(rows[0]!)).toMatchObject({ event: 0, timeUs: expect.any(Number) });
   });
 
-  test('writes its Raft trace, in the form that an outside judge reads', async () => {
+  test('writes its Raft trace for an external checker', async () => {
     const file = join(mkdtempSync(join(tmpdir(), 'apex-sim-')), 'raft.jsonl');
     const outcome = await sim('--seed', '1', '--raft-trace', file);
     expect(outcome.json).toMatchObject({ verdict: 'pass' });
@@ -86,7 +86,7 @@ describe('one seed', () => {
   });
 });
 
-test('many seeds get a thread for each core unless somebody says how many', () => {
+test('many seeds use one thread per core by default', () => {
   expect(parseRequest(['--seeds', '1..4']).jobs).toBe(availableParallelism());
   expect(parseRequest(['--seeds', '1..4', '--jobs', '1']).jobs).toBe(1);
   expect(parseRequest(['--seed', '1']).jobs).toBe(1);
@@ -96,14 +96,14 @@ test('many seeds are reported together, whatever thread ran them', async () => {
   const outcome = await sim('--seeds', '1..4', '--jobs', '2', ...SWIM);
   expect(outcome.exitCode).toBe(0);
   expect(outcome.json).toMatchObject({ passed: 4, failed: [], probes: { 'death-declared': 4 } });
-  // What four seeds miss changes with the swarm; what all of them hit is not missed.
+  // The missed probes depend on the swarm, so check only a probe that every seed hits.
   expect(outcome.json).toMatchObject({ missedProbes: expect.any(Array) });
   expect(outcome.json).not.toMatchObject({
     missedProbes: expect.arrayContaining(['death-declared']),
   });
 });
 
-describe('a command line that makes no sense is refused with exit 2', () => {
+describe('an invalid command line exits with 2', () => {
   test.each([
     [['--seeed', '1'], 'Did you mean --seed?'],
     [[], 'nothing to do'],
@@ -131,25 +131,25 @@ describe('a command line that makes no sense is refused with exit 2', () => {
   });
 });
 
-describe('the door', () => {
-  const door = (...args: readonly string[]) =>
+describe('the entry point', () => {
+  const runProcess = (...args: readonly string[]) =>
     spawnSync(process.execPath, [MAIN, ...args], { encoding: 'utf8' });
 
   test('refuses an unknown flag with exit 2 and a suggestion', () => {
-    const { status, stderr } = door('--seeed', '1');
+    const { status, stderr } = runProcess('--seeed', '1');
     expect(status).toBe(2);
     expect(stderr).toContain('Did you mean --seed?');
   });
 
   test('refuses a Raft trace that it cannot write, before the run', () => {
     const file = join(tmpdir(), 'no-such-folder', 'raft.jsonl');
-    const { status, stderr, stdout } = door('--seed', '1', '--raft-trace', file);
+    const { status, stderr, stdout } = runProcess('--seed', '1', '--raft-trace', file);
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toContain('--raft-trace: cannot write');
   });
 
-  test('ends with 10 for a violation, and with one JSON object if asked to', () => {
-    const { status, stdout } = door('--seed', '1', '--mutant', 'canary', '--json');
+  test('exits with 10 for a violation, and prints one object with --json', () => {
+    const { status, stdout } = runProcess('--seed', '1', '--mutant', 'canary', '--json');
     expect(status).toBe(10);
     const last = stdout.trimEnd().split('\n').at(-1)!;
     expect(JSON.parse(last)).toMatchObject({ seed: 1, verdict: 'violation' });
@@ -157,7 +157,7 @@ describe('the door', () => {
 });
 
 describe('a sweep of SWIM', () => {
-  test('prints a row for each trial, with Lifeguard and without', async () => {
+  test('prints a row per scenario, with and without Lifeguard', async () => {
     const outcome = await sim('--sweep', 'slow', ...SWIM);
     expect(outcome.exitCode).toBe(0);
     expect(outcome.lines.length).toBe(3);
@@ -171,7 +171,7 @@ describe('a sweep of SWIM', () => {
     });
   });
 
-  test('is refused for clusters, for seeds, and for what is no sweep', () => {
+  test('is refused for clusters, with seeds, and for an unknown name', () => {
     for (const args of [
       ['--sweep', 'loss'],
       ['--sweep', 'loss', '--world', 'swim', '--seed', '1'],

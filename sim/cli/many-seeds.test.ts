@@ -1,7 +1,7 @@
-/** What many seeds together answer when some of them fail; their runs are made up. */
+/** The combined result of many seeds when some fail. The runs are faked. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { parseRequest } from './arguments.ts';
-import { obey } from './commands.ts';
+import { runCommand } from './commands.ts';
 import { reportWithoutRun, type SeedReport } from './report.ts';
 
 const verdicts = new Map<string, SeedReport['verdict']>();
@@ -20,7 +20,9 @@ afterEach(() => verdicts.clear());
 
 async function sim(...args: readonly string[]) {
   const lines: string[] = [];
-  const answer = await obey(parseRequest(['--seeds', '1..6', ...args]), (line) => lines.push(line));
+  const answer = await runCommand(parseRequest(['--seeds', '1..6', ...args]), (line) =>
+    lines.push(line),
+  );
   return { ...answer, text: lines.join('\n') };
 }
 
@@ -30,7 +32,7 @@ test('all pass: exit 0', async () => {
   expect(json).toMatchObject({ passed: 6, failed: [] });
 });
 
-test('the first failure ends it: exit 10, the seed, the checker and how to see it again', async () => {
+test('stops at the first failure: exit 10, seed, checker and replay command', async () => {
   verdicts.set('2', 'violation').set('5', 'violation');
   const { exitCode, json, text } = await sim();
   expect(exitCode).toBe(10);
@@ -46,7 +48,7 @@ test('--keep-going goes on, and lists all that failed', async () => {
   expect(json).toMatchObject({ passed: 4, failed: [2, 5] });
 });
 
-test('an undecided run is no pass: exit 11, unless another is a violation', async () => {
+test('an undecided run exits with 11, unless another is a violation', async () => {
   verdicts.set('2', 'undecided');
   expect((await sim('--keep-going')).exitCode).toBe(11);
   verdicts.set('4', 'violation');

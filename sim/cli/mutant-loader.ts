@@ -1,8 +1,7 @@
 /**
- * Puts a known bug into this thread: its sources are changed on their way into the engine.
+ * Injects a mutant into this thread by changing sources as they load.
  *
- * Must run before anything that is to be mutated is loaded, in a thread that has loaded nothing of
- * it yet: a module is loaded once.
+ * A module loads only once, so call this before the thread imports any file that the mutant edits.
  */
 import { registerHooks } from 'node:module';
 import { type Mutant, mutate } from '../mutants/mutant.ts';

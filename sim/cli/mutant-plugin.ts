@@ -1,8 +1,7 @@
 /**
- * Puts a known bug into the modules that a test loads: the plugin of vitest.config.ts.
+ * The Vitest plugin that injects a mutant into the modules that tests load.
  *
- * With MUTANT=id in the environment the sources are changed on their way into the engine, as
- * mutant-loader.ts does for a run of the simulator. Without, nothing is.
+ * With MUTANT=id in the environment it changes sources as they load, like mutant-loader.ts.
  */
 import { fileURLToPath } from 'node:url';
 import { findMutant } from '../mutants/catalogue.ts';
@@ -10,14 +9,14 @@ import { mutate } from '../mutants/mutant.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url)).replaceAll('\\', '/');
 
-/** What vitest.config.ts needs to know of a plugin of Vite. */
+/** The part of Vite's plugin interface that vitest.config.ts needs. */
 export interface MutantPlugin {
   readonly name: string;
   readonly enforce: 'pre';
   transform(code: string, id: string): string | null;
 }
 
-/** Null: no mutant is asked for. Throws when there is none of that id. */
+/** Returns null without an id. Throws on an unknown id. */
 export function mutantPlugin(id: string | undefined): MutantPlugin | null {
   if (id === undefined || id === '') return null;
   const mutant = findMutant(id);

@@ -1,17 +1,17 @@
 /**
- * Many seeds on a few threads, reported in the order of the seeds.
+ * Runs many seeds on a few threads and reports them in seed order.
  *
- * A thread is started when it has something to do, and again after it died. Whoever stops taking
- * reports ends all of it: what is still running is given up.
+ * Threads start on demand and restart after a crash. When the caller stops iterating, all threads
+ * stop and unfinished runs are abandoned.
  */
 import { Worker } from 'node:worker_threads';
 import { type RunSpec, reportWithoutRun, type SeedReport } from './report.ts';
 import type { WorkerOrder, WorkerTask } from './worker.ts';
 
 export interface ThreadOptions {
-  /** The id of a known bug to put back; null: none. */
+  /** The id of the mutant to inject, or null. */
   readonly mutant: string | null;
-  /** A run that takes longer is given up as undecided; null: it takes what it takes. */
+  /** A longer run is aborted as undecided; null: no limit. */
   readonly seedWallMsMax: number | null;
 }
 
@@ -21,7 +21,7 @@ export interface PoolOptions extends ThreadOptions {
   readonly jobs: number;
 }
 
-/** One thread and the seed that it is at. */
+/** One thread and its current seed. */
 export class SeedThread {
   readonly #options: ThreadOptions;
   #worker: Worker | null = null;
@@ -40,7 +40,7 @@ export class SeedThread {
     const answer = new Promise<SeedReport>((resolve) => {
       this.#isDone = resolve;
     });
-    const timer = seedWallMsMax === null ? null : this.#giveUpAfter(seedWallMsMax);
+    const timer = seedWallMsMax === null ? null : this.#abortAfter(seedWallMsMax);
     worker.postMessage(order);
     const report = await answer;
     if (timer !== null) clearTimeout(timer);
@@ -52,13 +52,13 @@ export class SeedThread {
     this.#worker = null;
   }
 
-  #giveUpAfter(limitMs: number): NodeJS.Timeout {
+  #abortAfter(limitMs: number): NodeJS.Timeout {
     const timer = setTimeout(() => {
       this.stop();
-      const message = `no end after ${limitMs / 1_000} s`;
+      const message = `timed out after ${limitMs / 1_000} s`;
       this.#isDone?.(reportWithoutRun(this.#seed, 'undecided', message));
     }, limitMs);
-    // A thread that was stopped answers no more: the alarm alone must not keep the process.
+    // A stopped thread never answers, so the timer must not keep the process alive.
     return timer.unref();
   }
 
@@ -86,15 +86,15 @@ export async function* runSeeds(
   let handed = 0;
   let working = threads.length;
   let isOver = false;
-  let tell = (): void => {};
+  let wake = (): void => {};
   const work = async (thread: SeedThread): Promise<void> => {
     for (let next = seeds.next(); !isOver && next.done !== true; next = seeds.next()) {
       const at = handed++;
       done.set(at, await thread.run({ seed: next.value, spec: options.spec, view: options.view }));
-      tell();
+      wake();
     }
     working--;
-    tell();
+    wake();
   };
   for (const thread of threads) void work(thread);
   try {
@@ -102,7 +102,7 @@ export async function* runSeeds(
       while (!done.has(at)) {
         if (working === 0) return;
         await new Promise<void>((resolve) => {
-          tell = resolve;
+          wake = resolve;
         });
       }
       yield done.get(at)!;
@@ -114,8 +114,8 @@ export async function* runSeeds(
   }
 }
 
-/** One run in a thread of its own, which loads the sources anew. */
-export async function runApart(order: WorkerOrder, mutant: string | null): Promise<SeedReport> {
+/** Runs one seed in a new thread, which loads the sources again. */
+export async function runInThread(order: WorkerOrder, mutant: string | null): Promise<SeedReport> {
   const thread = new SeedThread({ mutant, seedWallMsMax: null });
   try {
     return await thread.run(order);

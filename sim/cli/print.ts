@@ -1,5 +1,5 @@
-/** What a person reads: one line for what went well, the facts for what did not. */
-import type { MutantReport } from './judge-mutant.ts';
+/** Formats reports: one line for a pass, details for a failure. */
+import type { MutantReport } from './hunt-mutant.ts';
 import type { RunSpec, SeedReport } from './report.ts';
 
 const STACK_LINES = 8;
@@ -15,7 +15,7 @@ export function replayCommand(seed: string, spec: RunSpec, mutant: string | null
   return `npm run sim -- ${flags.join(' ')}`;
 }
 
-/** One line: who failed, by which checker, and how to see it again. */
+/** One line with the seed, the checker and the replay command. */
 export function failureLine(report: SeedReport, spec: RunSpec): string {
   const what = report.checker ?? report.verdict;
   return `seed ${report.seed}  ${what}: ${bare(report)}  (${replayCommand(report.seed, spec, null)})`;

@@ -1,4 +1,4 @@
-/** One line that is written over again and again, where somebody watches. */
+/** A progress line that is updated in place, on a terminal only. */
 
 export class Progress {
   readonly #isWatched = process.stderr.isTTY === true;
@@ -7,7 +7,7 @@ export class Progress {
     if (this.#isWatched) process.stderr.write(`\r${text}\x1b[K`);
   }
 
-  /** Takes the line away, so that something lasting can be printed in its place. */
+  /** Erases the line before other output is printed. */
   clear(): void {
     if (this.#isWatched) process.stderr.write('\r\x1b[K');
   }

@@ -1,4 +1,4 @@
-/** A file that takes a run's Raft trace as it happens: no more of it is in memory than one block. */
+/** Streams a run's Raft trace to a file. It buffers at most one block. */
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { type TraceEvent, traceLine } from '../../src/node/raft-trace/event.ts';
 import { UsageError } from './arguments.ts';
@@ -10,10 +10,10 @@ export class RaftTraceFile {
   #waiting = '';
 
   constructor(path: string) {
-    this.#file = openAnew(path);
+    this.#file = createFile(path);
   }
 
-  /** The order of the file is that of the run; times may repeat. */
+  /** Events are written in run order. Times may repeat. */
   take(timeUs: number, event: TraceEvent): void {
     this.#waiting += traceLine(timeUs, event);
     if (this.#waiting.length >= BLOCK_LENGTH) this.#flush();
@@ -31,7 +31,7 @@ export class RaftTraceFile {
   }
 }
 
-function openAnew(path: string): number {
+function createFile(path: string): number {
   try {
     return openSync(path, 'w');
   } catch (error) {

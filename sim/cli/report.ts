@@ -1,4 +1,4 @@
-/** What one run is told to be, and what it answered: plain values, so that workers can pass them. */
+/** A run's parameters and report, as plain values that can pass between threads. */
 
 import type { Schedule, Strike } from '../run/schedule.ts';
 import type { Stall } from '../run/stall.ts';
@@ -7,17 +7,17 @@ export type WorldName = 'cluster' | 'swim';
 
 export interface RunSpec {
   readonly world: WorldName;
-  /** Null: as the seed draws. */
+  /** Null: drawn from the seed. */
   readonly nodes: number | null;
   readonly groups: number | null;
   readonly faults: readonly string[] | null;
-  /** What of it happens. */
+  /** The parts of the run that are enabled. */
   readonly schedule: Schedule;
 }
 
 export interface SeedReport {
   readonly seed: string;
-  /** undecided: the run was given up, by the clock of this machine. */
+  /** undecided: the run was aborted, for example by a wall-clock timeout. */
   readonly verdict: 'pass' | 'violation' | 'undecided';
   readonly checker: string | null;
   readonly message: string;
@@ -30,16 +30,16 @@ export interface SeedReport {
   readonly faults: Readonly<Record<string, number>>;
   /** Hits of probes, by name. */
   readonly probes: Readonly<Record<string, number>>;
-  /** The proof that the core could not go on when chaos was over; null: it did. */
+  /** The proof that the core could not progress after the faults ended; null if it did. */
   readonly stall: Stall | null;
-  /** What the nemesis did, in order; nothing in the world of SWIM. */
+  /** The nemesis' faults, in order. Empty in the SWIM world. */
   readonly strikes: readonly Strike[];
   readonly shape: RunShape | null;
-  /** Lines for a person, if they were asked for. */
+  /** The output of `--story`, if requested. */
   readonly story: readonly string[];
 }
 
-/** What there is to take away from a run. */
+/** The dimensions that shrinking can reduce. */
 export interface RunShape {
   readonly nodes: number;
   readonly clients: number;
@@ -48,7 +48,7 @@ export interface RunShape {
   readonly safetyMs: number;
 }
 
-/** A run that brought no result of its own: its worker died, or was given up. */
+/** The report for a run whose worker crashed or timed out. */
 export function reportWithoutRun(
   seed: string,
   verdict: 'violation' | 'undecided',
@@ -74,7 +74,7 @@ export function reportWithoutRun(
   };
 }
 
-/** JSON numbers lose digits above 2^53: such seeds are texts there. */
+/** JSON numbers lose digits above 2^53, so larger seeds become strings. */
 export function seedAsJson(seed: string): number | string {
   const value = Number(seed);
   return Number.isSafeInteger(value) ? value : seed;

@@ -1,6 +1,6 @@
 /**
- * A shrunk failure on paper: the seed, what of its run happens, and which checker saw it. JSON, so
- * that it can be kept beside a test and read by a person.
+ * A shrunk failure as readable JSON, kept beside its test: the seed, the enabled parts of the run
+ * and the checker that failed.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Schedule } from '../run/schedule.ts';
@@ -12,7 +12,7 @@ export interface ScheduleFile {
   readonly nodes: number | null;
   readonly groups: number | null;
   readonly faults: readonly string[] | null;
-  /** The known bug that was put back; null: the sources as they were. */
+  /** The injected mutant, or null. */
   readonly mutant: string | null;
   readonly checker: string;
   readonly schedule: Schedule;
@@ -22,13 +22,13 @@ export function writeScheduleFile(file: string, content: ScheduleFile): void {
   writeFileSync(file, `${JSON.stringify(content, null, 2)}\n`);
 }
 
-/** Throws with a message for the user where the file is none of ours. */
+/** Throws with a message for the user if the file is not a schedule. */
 export function readScheduleFile(file: string): ScheduleFile {
   const content = JSON.parse(readFileSync(file, 'utf8')) as ScheduleFile;
   if (typeof content.seed !== 'string' || typeof content.schedule !== 'object') {
     throw new Error('not a schedule: it has no seed, or no schedule');
   }
-  // Of clusters there were schedules before there were any of others.
+  // Older schedule files have no `world`.
   return { ...content, world: content.world ?? 'cluster' };
 }
 

@@ -11,7 +11,7 @@ const SPEC: RunSpec = {
   schedule: WHOLE_SCHEDULE,
 };
 
-/** A make-believe run of 20 members at most, and which checker fails in it. */
+/** A fake run of at most 20 members, and the checker that fails in it. */
 function shrunk(failing: (spec: RunSpec) => string | null) {
   const tryOne = async (spec: RunSpec): Promise<SeedReport> => {
     const checker = failing(spec);
@@ -23,7 +23,7 @@ function shrunk(failing: (spec: RunSpec) => string | null) {
   return tryOne(SPEC).then((failed) => shrinkSwim(failed, SPEC, tryOne, () => {}));
 }
 
-test('members, chaos and faults that a failure does not need are taken away', async () => {
+test('removes members, chaos and faults that the failure does not need', async () => {
   const { spec } = await shrunk(({ nodes, schedule: { off, safetyMs } }) => {
     const isEnough = (nodes ?? 20) >= 5 && (safetyMs ?? 1_000) >= 150 && !off.includes('loss');
     return isEnough ? 'swim-bounds' : null;
@@ -34,7 +34,7 @@ test('members, chaos and faults that a failure does not need are taken away', as
   expect(spec.schedule.off).not.toContain('loss');
 });
 
-test('another failure is not the one that is shrunk', async () => {
+test('ignores failures of other checkers', async () => {
   const { spec, report } = await shrunk(({ nodes }) => {
     return (nodes ?? 20) < 8 ? 'swim-accuracy' : 'swim-bounds';
   });

@@ -1,7 +1,7 @@
 /**
- * Makes a failure of the world of SWIM small: less chaos, fewer members, fewer kinds of faults, as
- * long as the same checker fails. Each try is a whole run; what got smaller may let more go, so the
- * round is repeated once.
+ * Minimizes a SWIM failure: less chaos, fewer members and fewer fault kinds, as long as the same
+ * checker fails. Each attempt is a whole run. One reduction may enable another, so there are two
+ * rounds.
  */
 import { SWIM_FAULTS } from '../swim/plan.ts';
 import type { RunSpec, SeedReport } from './report.ts';
@@ -14,17 +14,17 @@ export interface ShrunkRun {
 
 const ROUNDS = 2;
 const SIZES = [3, 4, 5, 6, 8, 12, 20, 40];
-/** A run that ended by an error of its own says nothing of its size. */
+/** The fallback for a run that crashed without reporting its size. */
 const SHAPELESS = { nodes: 100, safetyMs: 0 };
-/** Shares of the chaos that there is. */
+/** Fractions of the current chaos duration. */
 const TENTHS = [0, 1, 2, 5, 8];
 
-/** `failed` is the run of the whole of `spec`. */
+/** `failed` is the report of the unshrunk `spec`. */
 export async function shrinkSwim(
   failed: SeedReport,
   spec: RunSpec,
   tryOne: (spec: RunSpec) => Promise<SeedReport>,
-  told: (line: string) => void,
+  onProgress: (line: string) => void,
 ): Promise<ShrunkRun> {
   let small: ShrunkRun = { spec, report: failed, runs: 0 };
   const keeps = async (change: Partial<RunSpec>, what: string): Promise<boolean> => {
@@ -33,7 +33,7 @@ export async function shrinkSwim(
     const isSame = report.verdict === 'violation' && report.checker === failed.checker;
     const runs = small.runs + 1;
     small = isSame ? { spec: smaller, report, runs } : { ...small, runs };
-    if (isSame) told(what);
+    if (isSame) onProgress(what);
     return isSame;
   };
   for (let round = 0; round < ROUNDS; round++) {

@@ -14,7 +14,7 @@ const STRIKES: readonly Strike[] = [
   ...Array.from({ length: 9 }, (_, at) => strike('pause', at + 1)),
 ];
 
-/** A make-believe run: what happens in it, and which checker fails. */
+/** A fake run: its faults, and the checker that fails. */
 function run(schedule: Schedule, failing: (names: readonly string[]) => string | null): SeedReport {
   const strikes = STRIKES.filter(({ name, kind }) => {
     if (schedule.off.includes(kind)) return false;
@@ -32,7 +32,7 @@ async function shrunk(failing: (schedule: Schedule, names: readonly string[]) =>
   return new Shrinker(await tryOne(WHOLE_SCHEDULE), tryOne, () => {}).shrink();
 }
 
-test('what a failure does not need is taken away, and nothing else', async () => {
+test('removes exactly what the failure does not need', async () => {
   const needed = ['crash 7', 'crash 13', 'pause 2'];
   const { schedule } = await shrunk(({ off, clients }, names) => {
     const isEnough = needed.every((name) => names.includes(name)) && !off.includes('loss');
@@ -45,7 +45,7 @@ test('what a failure does not need is taken away, and nothing else', async () =>
   expect(schedule).toMatchObject({ clients: 2, keys: 1 });
 });
 
-test('another failure is not the one that is shrunk', async () => {
+test('ignores failures of other checkers', async () => {
   const { schedule, report } = await shrunk((_, names) => {
     if (names.includes('crash 3') && names.includes('pause 1')) return 'liveness';
     return names.includes('crash 3') ? 'linearizable' : null;
@@ -54,7 +54,7 @@ test('another failure is not the one that is shrunk', async () => {
   expect(schedule.strikes).toEqual(['crash 3', 'pause 1']);
 });
 
-test('a failure that needs no strike is left without any', async () => {
+test('removes all faults if the failure needs none', async () => {
   const { schedule } = await shrunk(() => 'liveness');
   expect(schedule.off).toContain('crash');
   expect(schedule.strikes ?? []).toEqual([]);

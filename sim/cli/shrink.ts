@@ -1,10 +1,10 @@
 /**
- * Makes a failure small: takes away whatever it does not need, as long as the same checker fails.
+ * Minimizes a failure: removes parts of the run as long as the same checker fails.
  *
- * 1. In this order: kinds of faults and strikes, single strikes (delta debugging: Zeller and
- *    Hildebrandt, "Simplifying and isolating failure-inducing input", 2002), clients, keys, and the
- *    end of chaos. A failure that got smaller may let more go, so the round is repeated once.
- * 2. Each try is a whole run. A failure by another checker is another failure, and is no success.
+ * 1. The order is: the tail of the chaos, fault kinds, single faults (delta debugging: Zeller and
+ *    Hildebrandt, "Simplifying and isolating failure-inducing input", 2002), clients, keys. One
+ *    reduction may enable another, so there are two rounds.
+ * 2. Each attempt is a whole run. A failure of another checker does not count.
  */
 
 import { type Schedule, STRIKE_KINDS, WHOLE_SCHEDULE } from '../run/schedule.ts';
@@ -23,16 +23,16 @@ const ROUNDS = 2;
 
 export class Shrinker {
   readonly #try: Try;
-  readonly #told: (line: string) => void;
+  readonly #onProgress: (line: string) => void;
   #schedule: Schedule = WHOLE_SCHEDULE;
   #report: SeedReport;
   readonly #checker: string;
   #runs = 0;
 
   /** `failed` is the run of the whole schedule. */
-  constructor(failed: SeedReport, tryOne: Try, told: (line: string) => void) {
+  constructor(failed: SeedReport, tryOne: Try, onProgress: (line: string) => void) {
     this.#try = tryOne;
-    this.#told = told;
+    this.#onProgress = onProgress;
     this.#report = failed;
     this.#checker = failed.checker!;
   }
@@ -64,11 +64,11 @@ export class Shrinker {
     for (const kind of [...STRIKE_KINDS, ...FAULT_CLASSES]) {
       const { off } = this.#schedule;
       if (off.includes(kind)) continue;
-      if (await this.#keeps({ off: [...off, kind] })) this.#told(`without ${kind}`);
+      if (await this.#keeps({ off: [...off, kind] })) this.#onProgress(`without ${kind}`);
     }
   }
 
-  /** ddmin over the strikes that happened before the failure. */
+  /** ddmin over the faults that happened before the failure. */
   async #shrinkStrikes(): Promise<void> {
     let strikes = this.#report.strikes.map(({ name }) => name);
     if (strikes.length === 0 || !(await this.#keeps({ strikes }))) return;
@@ -78,7 +78,7 @@ export class Shrinker {
       if (left !== null) {
         strikes = left;
         parts = Math.max(2, parts - 1);
-        this.#told(`${strikes.length} strikes`);
+        this.#onProgress(`${strikes.length} faults`);
       } else if (size === 1) return;
       else parts = Math.min(strikes.length, parts * 2);
     }
@@ -102,7 +102,7 @@ export class Shrinker {
     }
   }
 
-  /** Chaos ends at the failure, or when it did, however few events are left of it. */
+  /** Fixes the end of chaos at the failure, or at its original end, even if fewer events remain. */
   async #shrinkTail(): Promise<void> {
     await this.#keeps({ safetyMs: this.#report.shape!.safetyMs });
   }

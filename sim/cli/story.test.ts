@@ -17,9 +17,9 @@ test('sentences name the time, the node and what happened', () => {
 });
 
 test('a long story keeps its end and says what it left out', () => {
-  const told = sentences(HAPPENINGS, 1);
-  expect(told[0]).toContain('2 earlier lines');
-  expect(told[1]).toContain('nobody answers');
+  const shown = sentences(HAPPENINGS, 1);
+  expect(shown[0]).toContain('2 earlier lines');
+  expect(shown[1]).toContain('nobody answers');
 });
 
 test('every node has a column', () => {

@@ -1,17 +1,17 @@
-/** A run told three ways: in sentences, in a column for each node, and as a Mermaid diagram. */
+/** Formats a run as sentences, as one column per node, and as a Mermaid diagram. */
 import type { Happening } from '../run/chronicle.ts';
 
 const COLUMN = 24;
 
 const time = (timeMs: number): string => `${(timeMs / 1_000).toFixed(3).padStart(9)} s`;
 
-/** One line for each happening; the last `linesMax` of them. */
+/** One line for each of the last `linesMax` events. */
 export function sentences(happenings: readonly Happening[], linesMax: number): string[] {
-  const told = happenings.slice(-linesMax).map(({ timeMs, node, what }) => {
+  const shown = happenings.slice(-linesMax).map(({ timeMs, node, what }) => {
     return `${time(timeMs)}  ${node === 0 ? '' : `node ${node} `}${what}`;
   });
-  const left = happenings.length - told.length;
-  return left > 0 ? [`${' '.repeat(13)}(${left} earlier lines are left out)`, ...told] : told;
+  const left = happenings.length - shown.length;
+  return left > 0 ? [`${' '.repeat(13)}(${left} earlier lines are left out)`, ...shown] : shown;
 }
 
 export function columns(happenings: readonly Happening[], nodes: number): string[] {
@@ -43,7 +43,7 @@ function wrapped(text: string, width: number): string[] {
   return [...lines, line];
 }
 
-/** For a page that draws Mermaid: votes are arrows, everything else is a note. */
+/** Votes are arrows. Everything else is a note. */
 export function mermaid(happenings: readonly Happening[], nodes: number): string[] {
   const lines = ['sequenceDiagram'];
   for (let node = 1; node <= nodes; node++) lines.push(`  participant n${node} as node ${node}`);

@@ -1,6 +1,6 @@
 /**
- * `--world swim --sweep loss|slow`: how often SWIM is wrong and how long it takes to be right, with
- * Lifeguard and without, as a table. The seeds are fixed: the same sources, the same table.
+ * `--world swim --sweep loss|slow`: a table of SWIM's false positives and detection times, with and
+ * without Lifeguard. The seeds are fixed, so the same sources give the same table.
  */
 import { runTrial, type Trial, type TrialOptions } from '../swim/sweep.ts';
 import { type Answer, EXIT, type Print } from './answer.ts';
@@ -79,13 +79,13 @@ function rowOf(options: TrialOptions, trials: readonly Trial[]): Row {
     suspicions: sum((trial) => trial.suspicions),
     falseDeaths: sum((trial) => trial.falseDeathsByAll),
     falseDeathsByHealthy: sum((trial) => trial.falseDeathsByHealthy),
-    firstKnows: middleOf(detections.map(({ first }) => first)),
-    lastKnows: middleOf(detections.map(({ last }) => last)),
+    firstKnows: medianOf(detections.map(({ first }) => first)),
+    lastKnows: medianOf(detections.map(({ last }) => last)),
   };
 }
 
-/** The median; null of nothing. */
-function middleOf(values: number[]): number | null {
+/** The median; null for an empty list. */
+function medianOf(values: number[]): number | null {
   const sorted = values.sort((left, right) => left - right);
   return sorted[Math.floor(sorted.length / 2)] ?? null;
 }

@@ -1,4 +1,4 @@
-/** A thread that runs one seed twice, as the first thing it does. */
+/** A fresh thread that runs one seed twice. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { findMutant } from '../mutants/catalogue.ts';
 import type { Divergence } from '../world/trace.ts';
@@ -15,7 +15,7 @@ export interface TwiceTask {
 
 const { seed, spec, mutant, watched } = workerData as TwiceTask;
 if (mutant !== null) loadMutant(findMutant(mutant)!);
-// Only now: what it loads may be mutated.
+// Import only after the mutant's load hook is installed.
 const { compareRuns, watchRuns } = await import('./compare-runs.ts');
 
 parentPort!.postMessage(

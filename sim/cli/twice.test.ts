@@ -1,10 +1,10 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { Scheduler } from '../world/scheduler.ts';
 import { parseRequest } from './arguments.ts';
-import { obey } from './commands.ts';
+import { runCommand } from './commands.ts';
 import { runTwiceHere } from './compare-runs.ts';
 
-interface Told {
+interface Output {
   readonly exitCode: number;
   readonly text: string;
   readonly json: {
@@ -26,10 +26,11 @@ afterEach(() => vi.restoreAllMocks());
 const LEAK = 'canary-leak';
 const SMALL = ['--seed', '2', '--nodes', '3'] as const;
 
-async function twice(...args: readonly string[]): Promise<Told> {
+async function twice(...args: readonly string[]): Promise<Output> {
   const lines: string[] = [];
-  const { exitCode, json } = await obey(parseRequest([...args, '--twice', '--json']), (line) =>
-    lines.push(line),
+  const { exitCode, json } = await runCommand(
+    parseRequest([...args, '--twice', '--json']),
+    (line) => lines.push(line),
   );
   return { exitCode, text: lines.join('\n'), json: JSON.parse(JSON.stringify(json)) };
 }
@@ -50,8 +51,8 @@ test('a Map that outlives a run is found at the first event that differs, with b
   expect(event).toBeGreaterThan(0);
   expect(simulatedMs).toBeGreaterThan(0);
   expect(node).toBeGreaterThanOrEqual(0);
-  // What differs is when a node wakes: one of the two events is its alarm.
-  const scheduled = stacks.map(({ scheduledBy }) => scheduledBy ?? 'nobody');
+  // A node wakes at a different time, so one of the two events is its timer.
+  const scheduled = stacks.map(({ scheduledBy }) => scheduledBy ?? 'unknown');
   expect(scheduled.length).toBe(2);
   expect(scheduled.every((stack) => stack.includes('    at '))).toBe(true);
   expect(scheduled.join('\n')).toContain('planWake');
@@ -59,20 +60,20 @@ test('a Map that outlives a run is found at the first event that differs, with b
   expect(text.match(/scheduled by/g)?.length).toBe(2);
 }, 120_000);
 
-test('where the same event says something else, the stacks lead to what it said', async () => {
+test('if the same event has different output, the stacks point to that output', async () => {
   const { exitCode, text, json } = await twice(...SMALL, '--mutant', 'canary-counter');
   expect(exitCode).toBe(10);
   for (const { decidedBy } of json.divergence.stacks) expect(decidedBy).toContain('sim/world/');
   expect(text.match(/first decided otherwise by/g)?.length).toBe(2);
 }, 120_000);
 
-test('a random number that no seed gave never gets that far: the wall names it', async () => {
+test('a purity trap catches an unseeded random number first', async () => {
   const { exitCode, text } = await twice(...SMALL, '--mutant', 'canary-wall');
   expect(exitCode).toBe(10);
   expect(text).toContain('Math.random was used in a simulated run');
 }, 120_000);
 
-test('among many seeds, a run that its second differs from has failed', () => {
+test('among many seeds, a seed fails if its two runs differ', () => {
   const spec = parseRequest(['--seed', '3', '--world', 'swim', '--nodes', '3']).spec;
   expect(runTwiceHere('3', spec)).toMatchObject({ verdict: 'pass' });
   let notes = 0;

@@ -1,22 +1,21 @@
 /**
- * `--twice`, the determinism check: a seed is run twice, and the first event that differs is named,
- * with the places in the code that scheduled it and that decided in it, run by run.
+ * `--twice`, the determinism check. It runs a seed twice and reports the first event that differs.
+ * For each run it shows the code that scheduled the event and the code that diverged.
  *
- * 1. Both runs are in one new thread: nothing ran there before, and all that one run can leave to
- *    the next is met.
- * 2. A leak that is not the same each time may not show again when the event is watched; then there
- *    are no stacks, and the rows alone must do.
+ * 1. Both runs share one fresh thread, so any state that the first leaks reaches the second.
+ * 2. A nondeterministic leak may not recur while the event is watched. Then the report has the
+ *    trace rows but no stacks.
  */
 import { Worker } from 'node:worker_threads';
 import { type Answer, EXIT, exitOf, type Print, seedJson } from './answer.ts';
-import type { Comparison, Sighting } from './compare-runs.ts';
+import type { Comparison, EventStacks } from './compare-runs.ts';
 import { failureText, passLine } from './print.ts';
 import type { RunSpec } from './report.ts';
 import type { TwiceTask } from './twice-worker.ts';
 
 export interface TwiceReport extends Comparison {
-  /** Run by run; none where the runs agree. */
-  readonly sightings: readonly Sighting[];
+  /** One per run; empty if the runs agree. */
+  readonly eventStacks: readonly EventStacks[];
 }
 
 export async function runTwice(
@@ -27,8 +26,8 @@ export async function runTwice(
   const task: TwiceTask = { seed, spec, mutant, watched: null };
   const comparison = await inThread<Comparison>(task);
   const { divergence: watched } = comparison;
-  if (watched === null) return { ...comparison, sightings: [] };
-  return { ...comparison, sightings: await inThread<Sighting[]>({ ...task, watched }) };
+  if (watched === null) return { ...comparison, eventStacks: [] };
+  return { ...comparison, eventStacks: await inThread<EventStacks[]>({ ...task, watched }) };
 }
 
 function inThread<Result>(workerData: TwiceTask): Promise<Result> {
@@ -39,8 +38,8 @@ function inThread<Result>(workerData: TwiceTask): Promise<Result> {
   });
 }
 
-export function tellTwice(
-  { report, divergence, sightings }: TwiceReport,
+export function reportTwice(
+  { report, divergence, eventStacks }: TwiceReport,
   { spec, mutant }: { readonly spec: RunSpec; readonly mutant: string | null },
   print: Print,
 ): Answer {
@@ -54,18 +53,21 @@ export function tellTwice(
   print(`  twice   the runs differ from event ${event} on`);
   [left, right].forEach((row, at) => {
     print(`  run ${at + 1}   ${row === null ? 'had ended' : JSON.stringify(row)}`);
-    for (const line of sightingLines(sightings[at]!)) print(line);
+    for (const line of stackLines(eventStacks[at]!)) print(line);
   });
   const { timeUs, node } = (left ?? right)!;
   const simulatedMs = Math.floor(timeUs / 1_000);
-  const found = { event, simulatedMs, node, stacks: sightings };
+  const found = { event, simulatedMs, node, stacks: eventStacks };
   const json = { ...seedJson(report), twice: 'diverges', divergence: found };
   return { exitCode: EXIT.violation, json };
 }
 
-function sightingLines({ scheduledBy, decidedBy }: Sighting): string[] {
-  if (scheduledBy === null && decidedBy === null) return ['    nobody is known to have caused it'];
-  const told = (what: string, stack: string | null): string[] =>
+function stackLines({ scheduledBy, decidedBy }: EventStacks): string[] {
+  if (scheduledBy === null && decidedBy === null) return ['    no stack was captured'];
+  const section = (what: string, stack: string | null): string[] =>
     stack === null ? [] : [`    ${what}`, ...stack.split('\n')];
-  return [...told('scheduled by', scheduledBy), ...told('first decided otherwise by', decidedBy)];
+  return [
+    ...section('scheduled by', scheduledBy),
+    ...section('first decided otherwise by', decidedBy),
+  ];
 }

@@ -12,30 +12,30 @@ export interface WorkerTask {
 export interface WorkerOrder {
   readonly seed: string;
   readonly spec: RunSpec;
-  /** What more than its report is wanted of the run. */
+  /** Extra output besides the report. */
   readonly view: 'none' | 'story' | 'twice';
 }
 
 const { mutant } = workerData as WorkerTask;
-// Each thread loads the sources by itself: out of the cache in half the time.
+// Each thread loads the sources itself. The cache halves that time.
 enableCompileCache();
 if (mutant !== null) loadMutant(findMutant(mutant)!);
-// Only now: what it loads may be mutated.
-const { NOBODY_LOOKS, runOne } = await import('./run-one.ts');
-const { tellRun } = await import('./tell.ts');
+// Import only after the mutant's load hook is installed.
+const { NO_OBSERVERS, runOne } = await import('./run-one.ts');
+const { runWithStory } = await import('./run-story.ts');
 const { runTwiceHere } = await import('./compare-runs.ts');
 
-const WAYS = {
-  none: (seed: string, spec: RunSpec) => runOne(seed, spec, NOBODY_LOOKS),
-  story: tellRun,
+const RUNNERS = {
+  none: (seed: string, spec: RunSpec) => runOne(seed, spec, NO_OBSERVERS),
+  story: runWithStory,
   twice: runTwiceHere,
 };
 
 let isCached = false;
 
 parentPort!.on('message', ({ seed, spec, view }: WorkerOrder) => {
-  parentPort!.postMessage(WAYS[view](seed, spec));
-  // A thread is ended from outside, and then writes nothing down; by now most has been compiled.
+  parentPort!.postMessage(RUNNERS[view](seed, spec));
+  // A terminated thread does not save the cache, so save it now that most code is compiled.
   if (!isCached) flushCompileCache();
   isCached = true;
 });

@@ -1,8 +1,8 @@
 /**
- * Not bugs that anybody had: each fails its runs, one for every way in which a failure is reported.
+ * Canaries are artificial bugs, one for each way that the simulator reports a failure.
  *
- * They fail whatever seed they get, so that tests can use them whatever the seeds have become.
- * What a canary of a checker changes must be seen by that checker alone, or first.
+ * They fail on any seed, so tests can use them even when the seeds' runs change. A canary for a
+ * checker must trigger that checker alone, or first.
  */
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
@@ -11,7 +11,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary',
     tier: 2,
     violates: ['ES'],
-    note: 'an assertion: whoever takes office finds that it must not',
+    note: 'an assertion fails when a node becomes leader',
     edits: [
       {
         file: 'src/core/raft/leader.ts',
@@ -26,7 +26,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-online',
     tier: 2,
     violates: ['DUR'],
-    note: 'the online checks: what is acknowledged is not durable yet',
+    note: 'the online checks: a follower acknowledges entries before they are durable',
     edits: [
       {
         file: 'src/core/raft/follower.ts',
@@ -39,7 +39,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-oracle',
     tier: 2,
     violates: ['LIN'],
-    note: "the clients' oracle: every key is said to be absent",
+    note: 'the client oracle: every key reads as absent',
     edits: [
       {
         file: 'src/core/store/reads.ts',
@@ -52,7 +52,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-linearizable',
     tier: 2,
     violates: ['LIN'],
-    note: 'linearizability: counters show what nobody wrote; the oracle does not look at counters',
+    note: 'linearizability: counters return unwritten values; the oracle ignores counters',
     edits: [
       {
         file: 'src/core/store/reads.ts',
@@ -83,7 +83,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-undecided',
     tier: 2,
     violates: ['LIVE'],
-    note: 'a run that met no fault, as far as it knows',
+    note: 'the run reports no faults',
     edits: [
       {
         file: 'sim/world/faults.ts',
@@ -96,7 +96,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-wall',
     tier: 2,
     violates: ['LIVE'],
-    note: 'the wall: a machine asks for a random number that no seed gave',
+    note: 'the purity rules: a machine uses an unseeded random number',
     edits: [
       {
         file: 'src/core/raft/step-down.ts',
@@ -110,7 +110,7 @@ const inCluster: readonly MutantRow[] = [
     id: 'canary-leak',
     tier: 2,
     violates: ['LIVE'],
-    note: 'two runs that differ: what a module remembers of the last run decides in the next',
+    note: 'two runs differ: module state from one run changes a decision in the next',
     edits: [
       {
         file: 'src/core/raft/step-down.ts',
@@ -135,7 +135,7 @@ export function resetElectionDeadline(`,
     id: 'canary-counter',
     tier: 2,
     violates: ['LIVE'],
-    note: 'two runs that differ in what is said: a module counts on where the last run ended',
+    note: 'two runs send different bytes: a module counter carries over between runs',
     edits: [
       {
         file: 'src/core/protocol/peer-frame.ts',
@@ -158,7 +158,7 @@ const inSwim: readonly MutantRow[] = [
     id: 'canary-swim',
     tier: 2,
     violates: ['MEMB'],
-    note: 'the world of SWIM: nobody is ever accused, so nobody is ever found dead',
+    note: 'SWIM: no member is ever suspected, so none is declared dead',
     edits: [
       {
         file: 'src/core/swim/probe.ts',

@@ -1,13 +1,11 @@
 /**
- * A mutant: a bug that real systems had, put back into ours.
+ * A mutant: a bug that real systems had, injected into ours.
  *
- * 1. It is a change of source text at load time. Production code holds no switches for it.
- * 2. Each pattern stands in its file exactly once. When the file changes, the mutant must be looked
- *    at again: a test says so.
- * 3. It is killed when a run fails by one of the expected checkers, on a seed that the unchanged
- *    build passes. An assertion counts for the checker that it names, unless it stands in the very
- *    function that was changed: that is trivial, and counts only for bugs whose symptom is a node
- *    that refuses to run.
+ * 1. It changes source text at load time. Production code has no switches for it.
+ * 2. Each pattern occurs exactly once in its file. A test fails when an edit breaks that.
+ * 3. It is killed when an expected checker fails on a seed that the unchanged build passes. An
+ *    assertion counts for the checker that it names. An assertion in the changed function itself is
+ *    trivial: it counts only for bugs whose symptom is a node that refuses to run.
  */
 import type { CheckerName } from '../../src/base/assert.ts';
 
@@ -51,7 +49,7 @@ export interface MutantRow {
   readonly id: string;
   readonly tier: Tier;
   readonly violates: readonly Violation[];
-  /** Checkers that the bug's schedule names beside those of its letters. */
+  /** Expected checkers in addition to those implied by `violates`. */
   readonly also?: readonly CheckerName[];
   readonly note: string;
   readonly edits: readonly Edit[];
@@ -79,7 +77,7 @@ export function mutate(mutant: Mutant, file: string, source: string): string {
   return mutated;
 }
 
-/** Names of the functions in which the edit stands; none where it stands outside all. */
+/** The names of the functions that the edit touches, if any. */
 export function changedFunctions(edit: Edit, source: string): string[] {
   const from = source.indexOf(edit.find);
   const within = [...edit.find.matchAll(DECLARATION)];
@@ -100,7 +98,7 @@ interface Frame {
   readonly file: string;
 }
 
-/** Where the violation was stated: the topmost frame below the assertion itself. */
+/** Where the assertion failed: the topmost frame below `assert` itself. */
 export function statedAt(stack: string): Frame | null {
   for (const line of stack.split('\n')) {
     const match =
@@ -113,7 +111,7 @@ export function statedAt(stack: string): Frame | null {
   return null;
 }
 
-/** Whether the assertion that ended the run stands in a function that the mutant changed. */
+/** Whether the failed assertion is in a function that the mutant changed. */
 export function isTrivial(
   mutant: Mutant,
   stack: string,

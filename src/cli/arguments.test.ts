@@ -13,7 +13,7 @@ describe('durations', () => {
   });
 
   test.each(['', '5', '0ms', '-1s', '2h', '61m', 'soon'])('refuses "%s"', (text) => {
-    expect(() => duration(text)).toThrow(/A duration is like/);
+    expect(() => duration(text)).toThrow(/Expected a duration/);
   });
 });
 

@@ -1,4 +1,4 @@
-/** What commands share in reading their words: each throws commander's own complaint. */
+/** Argument parsers that commands share. Each throws commander's `InvalidArgumentError`. */
 import { InvalidArgumentError, Option } from 'commander';
 import { type Address, parseAddresses } from '../client/address.ts';
 import { parseInteger } from './quantities.ts';
@@ -25,19 +25,20 @@ export function duration(text: string): number {
   const match = DURATION.exec(text);
   const value = match === null ? 0 : Math.round(Number(match[1]) * UNIT_MS.get(match[2]!)!);
   if (value >= 1 && value <= DURATION_MS_MAX) return value;
-  throw new InvalidArgumentError('A duration is like 150ms, 2s or 5m, an hour at most.');
+  throw new InvalidArgumentError('Expected a duration such as 150ms, 2s or 5m, at most an hour.');
 }
 
 export const integerWithin =
   (low: number, high: number) =>
   (text: string): number => {
     const value = parseInteger(text, low, high);
-    if (value === null) throw new InvalidArgumentError(`It is an integer from ${low} to ${high}.`);
+    if (value === null)
+      throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
     return value;
   };
 
 export function outputOption(otherwise: string): Option {
-  const option = new Option('-o, --output <form>', `how to print (default: ${otherwise})`);
+  const option = new Option('-o, --output <form>', `output format (default: ${otherwise})`);
   return option.choices(OUTPUT_FORMS);
 }
 

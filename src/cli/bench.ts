@@ -31,12 +31,12 @@ import {
 } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
-import { endQuietlyWithoutReader } from './output.ts';
+import { exitOnClosedStdout } from './output.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
 const KEYS_MAX = 100_000_000;
-/** What a node takes from one connection at a time, by default. */
+/** A node's default limit of requests in flight per connection. */
 const PIPELINE_MAX = 4096;
 const TIMEOUT_MS = 30_000;
 const LOAD_THREADS_MAX = 64;
@@ -63,13 +63,17 @@ export function register(program: Command): void {
   const command = program
     .command('bench')
     .description('measure a cluster: pipelined requests, latencies from send to reply')
-    .argument('<addresses>', 'HOST:PORT, or several with commas among which to spread', addresses);
+    .argument(
+      '<addresses>',
+      'HOST:PORT, or a comma-separated list to spread the load over',
+      addresses,
+    );
   const numbers: readonly [string, string, number, number][] = [
     ['--threads <n>', 'connections', 8, CONNECTIONS_MAX],
-    ['--ops <n>', 'requests in all', 100_000, OPERATIONS_MAX],
+    ['--ops <n>', 'total number of requests', 100_000, OPERATIONS_MAX],
     ['--pipeline <n>', 'requests in flight on each connection', 64, PIPELINE_MAX],
     ['--value-bytes <n>', 'size of a value', 100, VALUE_BYTES_MAX],
-    ['--keys <n>', 'how many keys there are', 100_000, KEYS_MAX],
+    ['--keys <n>', 'number of keys', 100_000, KEYS_MAX],
   ];
   for (const [flags, description, otherwise, highest] of numbers) {
     const parse = integerWithin(flags.includes('value') ? 0 : 1, highest);
@@ -77,24 +81,26 @@ export function register(program: Command): void {
   }
   command
     .addOption(
-      new Option('--mix <weights>', 'what to ask for: get, put, del')
+      new Option('--mix <weights>', 'weights of the operations: get, put, del')
         .argParser(mix)
         .default(mix('get=50,put=50'), 'get=50,put=50'),
     )
     .addOption(
-      new Option('--distribution <name>', 'which keys').choices(DISTRIBUTIONS).default('uniform'),
+      new Option('--distribution <name>', 'key distribution')
+        .choices(DISTRIBUTIONS)
+        .default('uniform'),
     )
     .addOption(
-      new Option('--read <how>', 'how to read')
+      new Option('--read <how>', 'read consistency')
         .choices(['linearizable', 'stale'])
         .default('linearizable'),
     )
     .option(
       '--rate <n>',
-      'open loop: so many requests a second, timed from when each was due',
+      'open loop: requests per second, each timed from when it was due',
       integerWithin(1, OPERATIONS_MAX),
     )
-    .option('--fill', 'write every key once before, unmeasured')
+    .option('--fill', 'write every key once before measuring')
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(
       new Option(
@@ -104,17 +110,17 @@ export function register(program: Command): void {
     )
     .option(
       '--load-threads <n>',
-      'threads that share the connections (default: native one for four cores, node one a core)',
+      'threads that share the connections (default: native 1 per 4 cores, node 1 per core)',
       integerWithin(1, LOAD_THREADS_MAX),
     )
     .addOption(
-      new Option('--wire <protocol>', 'client: our own frames; resp: those of Redis')
+      new Option('--wire <protocol>', 'client: the APEX-KV protocol; resp: the Redis protocol')
         .choices(WIRES)
         .default('client'),
     )
-    .option('--json', 'as the last line, one JSON object')
+    .option('--json', 'print one JSON object as the last line')
     .action(async (to: readonly Address[], flags: BenchFlags) => {
-      endQuietlyWithoutReader();
+      exitOnClosedStdout();
       const choice = choiceOf(flags);
       if ('code' in choice) command.error(`error: ${choice.detail}`, { exitCode: EXIT.USAGE });
       else process.exitCode = await bench(planOf(to, flags), flags, runnerOf(choice.addon));
@@ -127,10 +133,10 @@ function mix(text: string): Mix {
   return parsed;
 }
 
-/** What makes the load; a failure: not with these flags, or not on this machine. */
+/** Chooses the load generator. Fails if the flags or this machine rule it out. */
 function choiceOf({ load, wire, read }: BenchFlags): Choice | Failure {
   if (wire === 'client') return chooseImplementation('--load', load ?? null);
-  if (load === 'node') return failure('BAD_FLAG', '--wire resp is spoken by --load native only');
+  if (load === 'node') return failure('BAD_FLAG', '--wire resp requires --load native');
   if (read === 'stale') return failure('BAD_FLAG', 'RESP has no stale reads');
   return chooseImplementation('--load', 'native');
 }
@@ -145,7 +151,7 @@ function runnerOf(addon: Addon | null): Runner {
   };
 }
 
-/** For a person who waits; nothing where nobody looks. */
+/** Only on a terminal. */
 function showProgress(answered: number, total: number): void {
   if (!process.stderr.isTTY) return;
   process.stderr.write(`\r${Math.floor((100 * answered) / total)} %\r`);
@@ -169,7 +175,7 @@ function planOf(to: readonly Address[], flags: BenchFlags): Plan {
   };
 }
 
-/** JavaScript takes a core to keep one busy; a native thread drives several nodes. */
+/** JavaScript needs one core to keep one core busy. A native thread can drive several nodes. */
 function threadsFor(asked: number | null): Plan['threads'] {
   const cores = availableParallelism();
   return { native: asked ?? Math.ceil(cores / 4), node: asked ?? cores };
@@ -178,26 +184,26 @@ function threadsFor(asked: number | null): Plan['threads'] {
 async function bench(plan: Plan, { fill, json }: BenchFlags, runThem: Runner): Promise<ExitStatus> {
   if (fill === true) {
     const filled = await runThem(plan, fillSharesOf(plan));
-    const complaint = complaintOf(filled);
-    if (complaint !== null) return complain(`filling: ${complaint}`);
+    const problem = problemOf(filled);
+    if (problem !== null) return printError(`filling: ${problem}`);
   }
   const finding = await runThem(plan, sharesOf(plan));
-  if (typeof finding === 'string') return complain(finding);
+  if (typeof finding === 'string') return printError(finding);
   const report = tableReport(plan, finding);
   if (json === true) process.stderr.write(report);
   process.stdout.write(json === true ? `${jsonLine(finding)}\n` : report);
-  if (finding.complaint !== null) return complain(finding.complaint);
+  if (finding.problem !== null) return printError(finding.problem);
   return finding.tally.total().errors === 0 ? EXIT.OK : EXIT.ERROR;
 }
 
 /** Null: every key was written. */
-function complaintOf(filled: Finding | string): string | null {
+function problemOf(filled: Finding | string): string | null {
   if (typeof filled === 'string') return filled;
   const [reason] = filled.tally.reasons.keys();
-  return filled.complaint ?? reason ?? null;
+  return filled.problem ?? reason ?? null;
 }
 
-function complain(reason: string): ExitStatus {
+function printError(reason: string): ExitStatus {
   process.stderr.write(`UNAVAILABLE ${reason}\n  ${errorRow('UNAVAILABLE').remedy}\n`);
   return EXIT.UNAVAILABLE;
 }

@@ -1,7 +1,7 @@
 /**
  * `kv client HOST:PORT[,…] [COMMAND …]`
  *
- * With a command it runs that one; with a terminal it asks for them; else it reads a script.
+ * Runs the given command. Without one, it prompts on a terminal and otherwise reads a script.
  */
 import type { Command } from 'commander';
 import { EXIT, type ExitStatus } from '../base/errors.ts';
@@ -16,15 +16,15 @@ import {
 } from './arguments.ts';
 import { parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
+import { type Form, Printer } from './client/printer.ts';
 import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
-import { type Form, Speaker } from './client/speaker.ts';
-import { endQuietlyWithoutReader } from './output.ts';
+import { exitOnClosedStdout } from './output.ts';
 
-/** Longer than a node waits before it gives a request up, so that its own words come first. */
+/** Longer than a node's request timeout, so that the node's own error arrives first. */
 const TIMEOUT_MS = 15_000;
 
-/** A script whose reader goes away has not run to its end. */
+/** If stdout closes early, the script is incomplete. */
 const ENDED_BY_SIGPIPE = 128 + 13;
 
 interface ClientFlags {
@@ -40,9 +40,12 @@ export function register(program: Command): void {
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
-    .addHelpText('after', '\nWords that begin with a dash stand behind a --. HELP at the prompt.')
+    .addHelpText(
+      'after',
+      '\nPut -- before arguments that begin with a dash. Type HELP at the prompt for the commands.',
+    )
     .action(async (to: readonly Address[], words: readonly string[], flags: ClientFlags) => {
-      endQuietlyWithoutReader(ENDED_BY_SIGPIPE);
+      exitOnClosedStdout(ENDED_BY_SIGPIPE);
       process.exitCode = await talk(to, words, flags);
     });
 }
@@ -56,27 +59,27 @@ async function talk(
   const { stdin, stdout, stderr } = process;
   const form: Form = output === 'table' ? 'text' : output;
   const isOneShot = words.length > 0;
-  const speaker = new Speaker({ form, stdout, stderr, isOneShot });
-  if (isOneShot) await runOne(words, client, speaker);
+  const printer = new Printer({ form, stdout, stderr, isOneShot });
+  if (isOneShot) await runOne(words, client, printer);
   else if (stdin.isTTY && stdout.isTTY) {
     const terminal = { input: stdin, output: stdout, historyFile: historyFile() };
-    await runRepl(terminal, client, speaker);
-  } else await runScript(stdin, client, speaker);
+    await runRepl(terminal, client, printer);
+  } else await runScript(stdin, client, printer);
   client.close();
-  return stdin.isTTY && stdout.isTTY && !isOneShot ? EXIT.OK : speaker.exit;
+  return stdin.isTTY && stdout.isTTY && !isOneShot ? EXIT.OK : printer.exit;
 }
 
-async function runOne(words: readonly string[], client: Client, speaker: Speaker): Promise<void> {
+async function runOne(words: readonly string[], client: Client, printer: Printer): Promise<void> {
   const parsed = parseShellWords(words);
   switch (parsed.kind) {
     case 'request':
-      speaker.answer(parsed, await client.call(parsed.request));
+      printer.answer(parsed, await client.call(parsed.request));
       return;
     case 'mistake':
-      speaker.mistake(parsed);
+      printer.mistake(parsed);
       return;
     case 'help':
-      speaker.help(parsed.text);
+      printer.help(parsed.text);
       return;
     default:
       return;

@@ -1,4 +1,4 @@
-/** `kv config set` against doors that are made up. */
+/** `kv config set` against fake HTTP endpoints. */
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -6,7 +6,7 @@ import { EXIT } from '../base/errors.ts';
 import * as config from './config.ts';
 import { newProgram, runProgram } from './program.ts';
 
-const doors: http.Server[] = [];
+const endpoints: http.Server[] = [];
 let said = '';
 let complaints = '';
 
@@ -24,25 +24,25 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks();
   process.exitCode = undefined;
-  for (const door of doors.splice(0)) door.close();
+  for (const endpoint of endpoints.splice(0)) endpoint.close();
 });
 
-/** Answers the address of a door, and the hosts that it was asked for settings. */
-async function openDoor(
+/** Returns a fake endpoint's address and the Host headers of its settings requests. */
+async function openEndpoint(
   answer: http.RequestListener,
   metrics = '',
 ): Promise<{ at: string; hosts: string[] }> {
   const hosts: string[] = [];
-  const door = http.createServer((request, response) => {
+  const endpoint = http.createServer((request, response) => {
     if (request.url === '/metrics') return void response.end(metrics);
     hosts.push(request.headers.host ?? '');
     answer(request, response);
   });
-  doors.push(door);
+  endpoints.push(endpoint);
   await new Promise<void>((resolve) => {
-    door.listen(0, '127.0.0.1', resolve);
+    endpoint.listen(0, '127.0.0.1', resolve);
   });
-  return { at: `127.0.0.1:${(door.address() as AddressInfo).port}`, hosts };
+  return { at: `127.0.0.1:${(endpoint.address() as AddressInfo).port}`, hosts };
 }
 
 const set = (...words: readonly string[]): Promise<number | null> =>
@@ -52,32 +52,32 @@ const setQuota = (...nodes: readonly string[]): Promise<number | null> =>
 
 const takes: http.RequestListener = (_, response) => void response.end('{"quota":1073741824}');
 
-test('a change that was sent and not answered is uncertain, and goes to nobody else', async () => {
-  const silent = await openDoor(({ socket }) => void socket.destroy());
-  const other = await openDoor(takes);
+test('an unanswered change is uncertain and is not sent to another node', async () => {
+  const silent = await openEndpoint(({ socket }) => void socket.destroy());
+  const other = await openEndpoint(takes);
   await setQuota(silent.at, other.at);
   expect(complaints).toMatch(/^UNCERTAIN the change was sent and not answered: /);
   expect([process.exitCode, said]).toEqual([EXIT.OUTCOME_UNKNOWN, '']);
   expect([silent.hosts.length, other.hosts.length]).toEqual([1, 0]);
 });
 
-test('where nobody listens nothing was sent, and the next node is asked', async () => {
-  const other = await openDoor(takes);
+test('after a refused connection the next node is tried', async () => {
+  const other = await openEndpoint(takes);
   await setQuota('127.0.0.1:1', other.at);
   expect([process.exitCode, said, complaints]).toEqual([undefined, 'quota\t1073741824\n', '']);
 });
 
-test('by whatever name a node is called, it is asked as the local one', async () => {
-  const { at, hosts } = await openDoor(takes);
+test('the Host header is always localhost', async () => {
+  const { at, hosts } = await openEndpoint(takes);
   await setQuota(at);
   expect(hosts).toEqual(['localhost']);
 });
 
 test.each([
   [['quota', '1.5'], 'a quota is a size, like 1.5GiB, or a whole number of bytes'],
-  [['durability', 'high'], 'a durability is unsafe, durable, strict'],
-  [['size', '1GiB'], 'what can be set is quota and durability'],
-])('%j is refused, with what can be said instead', async (words, help) => {
+  [['durability', 'high'], 'durability is one of unsafe, durable, strict'],
+  [['size', '1GiB'], 'the settings are quota and durability'],
+])('%j is refused with the valid choices', async (words, help) => {
   await set(...words);
   expect(complaints).toBe(`BAD_SETTING ${words.join(' ')}: ${help}\n`);
   expect(process.exitCode).toBe(EXIT.USAGE);
@@ -86,8 +86,8 @@ test.each([
 test('a quota below what the leader stores must be forced', async () => {
   const metricsOf = (role: string, bytes: number): string =>
     `apex_raft_role{group="0",role="${role}"} 1\napex_store_bytes ${bytes}\n`;
-  const follower = await openDoor(takes, metricsOf('follower', 5));
-  const leader = await openDoor(takes, metricsOf('leader', 2 ** 31));
+  const follower = await openEndpoint(takes, metricsOf('follower', 5));
+  const leader = await openEndpoint(takes, metricsOf('leader', 2 ** 31));
   const nodes = [follower.at, leader.at];
   await setQuota(...nodes);
   expect(complaints).toMatch(/^BAD_SETTING quota 1GiB: 2147483648 bytes are stored, .* --force /);
@@ -102,15 +102,15 @@ test('a quota below what the leader stores must be forced', async () => {
 });
 
 test('when no node answers, every address and --http are named', async () => {
-  const broken = await openDoor(({ socket }) => void socket.destroy());
-  const foreign = await openDoor((_, response) => void response.end('<html>'));
+  const broken = await openEndpoint(({ socket }) => void socket.destroy());
+  const foreign = await openEndpoint((_, response) => void response.end('<html>'));
   await runProgram(newProgram([config]), ['config', 'get', '--http', `${broken.at},${foreign.at}`]);
   for (const part of [broken.at, foreign.at, '--http']) expect(complaints).toContain(part);
   expect(process.exitCode).toBe(EXIT.UNAVAILABLE);
 });
 
 test("a change that ends with a proxy's error page is uncertain", async () => {
-  const proxy = await openDoor((_, response) => void response.writeHead(502).end('<html>'));
+  const proxy = await openEndpoint((_, response) => void response.writeHead(502).end('<html>'));
   await setQuota(proxy.at);
   expect(process.exitCode).toBe(EXIT.OUTCOME_UNKNOWN);
 });

@@ -1,11 +1,10 @@
 /**
  * `kv config get`, `kv config set quota|durability VALUE`: the cluster's replicated settings.
  *
- * It asks the nodes' HTTP doors one after the other until one that leads has taken the change; it is
- * printed as it is in force. A change that was sent and not answered may come into force yet: then
- * nobody else is asked.
+ * Tries each node's HTTP endpoint until the leader accepts the change, then prints the settings in
+ * effect. An unanswered change may still take effect, so it is not sent to another node.
  *
- * A quota below what is stored refuses every write that adds something, so it must be asked for with `--force`.
+ * A quota below the stored size refuses every write that adds data, so it requires `--force`.
  */
 import http from 'node:http';
 import { type Command, Option } from 'commander';
@@ -14,7 +13,7 @@ import { type Address, addressText } from '../client/address.ts';
 import { DURABILITIES } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
 import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { askPage, HTTP_HINT, type Page, readMetric, reasonOf } from './http-door.ts';
+import { HTTP_HINT, type HttpResponse, httpGet, readMetric, reasonOf } from './http-client.ts';
 import { tableText } from './output.ts';
 import { parseSize } from './quantities.ts';
 
@@ -22,7 +21,7 @@ const TIMEOUT_MS = 10_000;
 /** The HTTP ports of the cluster that `npm start` boots. */
 const DEFAULT_ADDRESSES = '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
 const PATH = '/api/v1/config';
-/** The host: a node takes no change for a name that it does not know, and here a person has chosen. */
+/** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
 const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
 
 interface ConfigFlags {
@@ -41,22 +40,22 @@ export function register(program: Command): void {
     .description("show or change the cluster's replicated settings");
   withFlags(command.command('get').description('show the settings')).action(
     async (flags: ConfigFlags) => {
-      await tell(flags, (address) => askPage(address, PATH, flags.timeout));
+      await requestAndPrint(flags, (address) => httpGet(address, PATH, flags.timeout));
     },
   );
   withFlags(command.command('set').description('change one setting'))
     .argument('<setting>', 'quota (a size, like 2GiB) or durability (unsafe, durable, strict)')
-    .argument('<value>', 'what it is to be')
-    .option('--force', 'set a quota below what is stored, too')
+    .argument('<value>', 'the new value')
+    .option('--force', 'allow a quota below the stored size')
     .action(async (name: string, text: string, flags: SetFlags) => {
       const value = settingOf(name, text);
-      if (value === null) return complain('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
+      if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
       if (name === 'quota' && flags.force !== true) {
         const stored = await storedBytes(flags);
-        if (stored > Number(value)) return complain('BAD_SETTING', tooSmall(text, stored));
+        if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
       }
       const body = JSON.stringify({ [name]: value });
-      await tell(flags, (address) => post(address, body, flags.timeout));
+      await requestAndPrint(flags, (address) => post(address, body, flags.timeout));
     });
 }
 
@@ -82,19 +81,19 @@ function helpFor(name: string): string {
     case 'quota':
       return 'a quota is a size, like 1.5GiB, or a whole number of bytes';
     case 'durability':
-      return `a durability is ${DURABILITIES.join(', ')}`;
+      return `durability is one of ${DURABILITIES.join(', ')}`;
     default:
-      return 'what can be set is quota and durability';
+      return 'the settings are quota and durability';
   }
 }
 
 const tooSmall = (text: string, stored: number): string =>
-  `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it all the same`;
+  `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it anyway`;
 
-/** What the leader counts against the quota; 0 if none says so: then the change itself tells why. */
+/** The bytes that count against the quota. 0 without a leader: the change then reports why. */
 async function storedBytes({ http: nodes, timeout }: ConfigFlags): Promise<number> {
   for (const address of nodes) {
-    const page = await askPage(address, '/metrics', timeout);
+    const page = await httpGet(address, '/metrics', timeout);
     const text = typeof page === 'string' ? '' : page.body;
     if (readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
     return readMetric(text, 'apex_store_bytes') || 0;
@@ -102,10 +101,10 @@ async function storedBytes({ http: nodes, timeout }: ConfigFlags): Promise<numbe
   return 0;
 }
 
-/** The first answer that settles it is printed; a node that does not lead settles nothing. */
-async function tell(
+/** Tries each node and prints the first definite answer. Skips nodes that answer 503. */
+async function requestAndPrint(
   { http: nodes, output }: ConfigFlags,
-  ask: (address: Address) => Promise<Page | string>,
+  ask: (address: Address) => Promise<HttpResponse | string>,
 ): Promise<void> {
   let refusal: { code: ErrorCode; detail: string } | null = null;
   const reasons: string[] = [];
@@ -122,12 +121,12 @@ async function tell(
     refusal = { code: code as ErrorCode, detail: `${detail}` };
     if (page.status !== 503) break;
   }
-  if (refusal !== null) complain(refusal.code, refusal.detail);
-  else complain('UNAVAILABLE', `no node answers (${reasons.join('; ')})\n  ${HTTP_HINT}`);
+  if (refusal !== null) printError(refusal.code, refusal.detail);
+  else printError('UNAVAILABLE', `no node answers (${reasons.join('; ')})\n  ${HTTP_HINT}`);
 }
 
 /** Settings or an error; null: some other server has answered. */
-function bodyOf({ status, body }: Page): Record<string, unknown> | null {
+function bodyOf({ status, body }: HttpResponse): Record<string, unknown> | null {
   try {
     const parsed = JSON.parse(body);
     return status === 200 || isErrorCode(parsed.code) ? parsed : null;
@@ -150,13 +149,17 @@ export function settingsText(settings: Record<string, unknown>, form: OutputForm
   return tableText(columns, rows, process.stdout);
 }
 
-function complain(code: ErrorCode, detail: string): void {
+function printError(code: ErrorCode, detail: string): void {
   process.stderr.write(`${code} ${detail}\n`);
   process.exitCode = errorRow(code).exit;
 }
 
 /** A string says why the change was not sent. */
-function post({ host, port }: Address, body: string, timeoutMs: number): Promise<Page | string> {
+function post(
+  { host, port }: Address,
+  body: string,
+  timeoutMs: number,
+): Promise<HttpResponse | string> {
   return new Promise((resolve) => {
     const signal = AbortSignal.timeout(timeoutMs);
     const options = { host, port, path: PATH, method: 'POST', headers: HEADERS, signal };
@@ -172,7 +175,7 @@ function post({ host, port }: Address, body: string, timeoutMs: number): Promise
       });
       response.on('end', () => {
         const page = { status: response.statusCode ?? 0, body: text };
-        // A proxy may have passed the change on before it failed.
+        // A proxy may have forwarded the change before it failed.
         const isUnknown = page.status >= 500 && bodyOf(page) === null;
         resolve(isUnknown ? unanswered(`HTTP ${page.status}`) : page);
       });
@@ -188,8 +191,8 @@ function post({ host, port }: Address, body: string, timeoutMs: number): Promise
   });
 }
 
-/** As a node says it that does not know what becomes of a change. */
-function unanswered(reason: string): Page {
+/** Builds the response that a node gives when a change has an unknown outcome. */
+function unanswered(reason: string): HttpResponse {
   const body = { code: 'UNCERTAIN', detail: `the change was sent and not answered: ${reason}` };
   return { status: 504, body: JSON.stringify(body) };
 }

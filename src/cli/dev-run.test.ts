@@ -25,7 +25,7 @@ function isFree(candidate: number): Promise<boolean> {
   });
 }
 
-/** Ports that the kernel does not hand out by itself, so that nobody takes them meanwhile. */
+/** Uses ports outside the ephemeral range, so that no outgoing connection takes them. */
 async function firstFreePort(): Promise<number> {
   for (let candidate = 20_000 + (process.pid % 900) * 10; candidate < 30_000; candidate += 10) {
     const answers = await Promise.all(OFFSETS.map((offset) => isFree(candidate + offset)));
@@ -68,7 +68,9 @@ test('a cluster is started, completed, shown, measured, stopped and removed', as
   process.kill(Number(readFileSync(join(folder, 'node-2.pid'), 'utf8')), 'SIGKILL');
   expect(await run(SCRIPT, 'status')).toMatchObject({ exit: 9 });
   const again = await run(SCRIPT, 'start');
-  expect(again.text).toMatch(/node 1 runs already\nnode 2 started\nnode 3 runs already\n/);
+  expect(again.text).toMatch(
+    /node 1 is already running\nnode 2 started\nnode 3 is already running\n/,
+  );
   expect(again.exit).toBe(0);
 
   expect((await run(SCRIPT, 'logs')).text).toContain('the node is serving');
@@ -114,7 +116,7 @@ test('npm start prints only addresses, and no other command mistakes its cluster
   expect(existsSync(join(folder, 'apex-1'))).toBe(true);
 });
 
-test('what it does not know is answered by its usage', async () => {
+test('unknown arguments print the usage', async () => {
   expect(await run(SCRIPT, 'restart')).toMatchObject({
     exit: 2,
     text: expect.stringMatching(/^usage:/),

@@ -35,7 +35,7 @@ function kv(args: readonly string[], input = ''): Promise<Ended> {
 
 const stage = stageOfAll(3);
 
-/** Of a command that says whether all is well: on a busy machine it may not be at once. */
+/** Retries a health command: on a busy machine it may fail at first. */
 async function inTime(args: readonly string[]): Promise<Ended> {
   let ended = await kv(args);
   await until(async () => {
@@ -51,7 +51,7 @@ const httpOf = ({ listeners }: Member): string => `127.0.0.1:${listeners.ports.h
 const isLeader = ({ daemon }: Member): boolean =>
   daemon.node.state.groups[0]?.raft.role === 'leader';
 
-test("the seed's lines are answered as it shows, by the leader and by a follower", async () => {
+test('the original example session works on the leader and on a follower', async () => {
   const leader = stage.members.find(isLeader)!;
   const follower = stage.members.find((member) => !isLeader(member))!;
   const ends = await Promise.all(
@@ -91,10 +91,10 @@ test('one command: answers and exit statuses', async () => {
   expect(usage!.complaints).toContain('Did you mean --timeout?');
 });
 
-describe('looking at nodes', () => {
-  test('status, healthcheck, and what is not there', async () => {
+describe('inspecting nodes', () => {
+  test('status and healthcheck, with running and missing nodes', async () => {
     const gone = '127.0.0.1:1';
-    const [status, partly, healthy, sick, nobody] = await Promise.all([
+    const [status, partly, healthy, sick, unreachable] = await Promise.all([
       inTime(['status', '--http', stage.members.map(httpOf).join(','), '-o', 'json']),
       kv(['status', '--http', `${httpOf(stage.members[0]!)},${gone}`]),
       inTime(['healthcheck', '--http', httpOf(stage.members[0]!)]),
@@ -108,8 +108,8 @@ describe('looking at nodes', () => {
     expect(healthy).toEqual({ out: '', complaints: '', exit: 0 });
     expect(sick).toMatchObject({ exit: 9, out: '' });
     expect(sick!.complaints).toMatch(/^CLUSTER_UNHEALTHY 127\.0\.0\.1:2001: /);
-    expect(nobody).toMatchObject({ exit: 5, out: '' });
-    expect(nobody!.complaints).toMatch(/^UNAVAILABLE no node can be reached/);
+    expect(unreachable).toMatchObject({ exit: 5, out: '' });
+    expect(unreachable!.complaints).toMatch(/^UNAVAILABLE no node can be reached/);
   });
 });
 
@@ -123,7 +123,7 @@ test('config: settings are shown, and changed wherever the leader is', async () 
   const set = await kv(['config', 'set', 'quota', '3GiB', '--http', nodes]);
   expect([set.complaints, set.exit]).toEqual(['', 0]);
   expect(set.out).toContain(`quota\t${3 * 2 ** 30}\n`);
-  const [got, bad, odd, nobody] = await Promise.all([
+  const [got, bad, odd, unreachable] = await Promise.all([
     kv(['config', 'get', '--http', nodes, '-o', 'json']),
     kv(['config', 'set', 'quota', 'much', '--http', nodes]),
     kv(['config', 'set', 'colour', 'blue', '--http', nodes]),
@@ -132,8 +132,8 @@ test('config: settings are shown, and changed wherever the leader is', async () 
   expect(JSON.parse(got!.out)).toMatchObject({ durability: 'durable' });
   expect([bad!.exit, odd!.exit]).toEqual([2, 2]);
   expect(bad!.complaints).toMatch(/^BAD_SETTING quota much: a quota is a size, .*\n$/);
-  expect(odd!.complaints).toMatch(/^BAD_SETTING colour blue: what can be set is .*\n$/);
-  expect(nobody).toMatchObject({ exit: 5, out: '' });
+  expect(odd!.complaints).toMatch(/^BAD_SETTING colour blue: the settings are .*\n$/);
+  expect(unreachable).toMatchObject({ exit: 5, out: '' });
 });
 
 describe('bench', () => {
@@ -141,7 +141,7 @@ describe('bench', () => {
   const shape = ['--threads', '3', '--ops', '600', '--keys', '50', '--fill', '--json'];
   const allAddresses = () => stage.members.map(addressOf).join(',');
 
-  test('the last line of --json is the object that others read', async () => {
+  test('the last line of --json has stable keys', async () => {
     const { out, complaints, exit } = await kv(['--bench', allAddresses(), ...shape]);
     const source = addon === null ? 'load from JavaScript' : 'load from native threads';
     expect([exit, complaints]).toEqual([0, expect.stringContaining(source)]);
@@ -164,7 +164,7 @@ describe('bench', () => {
     },
   );
 
-  test('JavaScript makes the load where that is asked for', async () => {
+  test('--load node generates the load in JavaScript', async () => {
     const { complaints, exit } = await kv(['bench', allAddresses(), ...shape, '--load', 'node']);
     expect([exit, complaints]).toEqual([0, expect.stringContaining('load from JavaScript')]);
     const resp = await kv(['bench', allAddresses(), '--load', 'node', '--wire', 'resp']);

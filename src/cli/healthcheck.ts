@@ -1,12 +1,12 @@
 /**
- * `kv healthcheck HOST:PORT`: whether that node makes progress. For containers and scripts: silent
- * when all is well, exit status 9 when it is not.
+ * `kv healthcheck HOST:PORT`: checks that a node is ready, for containers and scripts. Prints
+ * nothing on success and exits with 9 on failure.
  */
 import type { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { addresses, timeoutOption } from './arguments.ts';
-import { httpAddressOf, readinessOf } from './http-door.ts';
+import { httpAddressOf, readinessOf } from './http-client.ts';
 
 const TIMEOUT_MS = 2000;
 
@@ -18,30 +18,32 @@ interface HealthFlags {
 export function register(program: Command): void {
   program
     .command('healthcheck')
-    .description('ends with 0 if the node is ready, with 9 if not')
-    .argument('<address>', 'HOST:PORT of the node, as clients know it', addresses)
-    .option('--http', 'the address is that of the HTTP port (by default 2000 above)')
+    .description('exit with 0 if the node is ready, with 9 if not')
+    .argument('<address>', "the node's client address, HOST:PORT", addresses)
+    .option('--http', 'the address is the HTTP address (default: client port + 2000)')
     .addOption(timeoutOption(TIMEOUT_MS))
     .action(async (nodes: readonly Address[], { http, timeout }: HealthFlags, command: Command) => {
-      const doors = http === true ? nodes : nodes.map((node) => doorOf(node, command));
-      const complaints = await Promise.all(doors.map((door) => complaintOf(door, timeout)));
-      const told = complaints.filter((complaint) => complaint !== null);
-      for (const complaint of told) process.stderr.write(`CLUSTER_UNHEALTHY ${complaint}\n`);
-      process.exitCode = told.length === 0 ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      const endpoints = http === true ? nodes : nodes.map((node) => endpointOf(node, command));
+      const complaints = await Promise.all(
+        endpoints.map((endpoint) => problemOf(endpoint, timeout)),
+      );
+      const failures = complaints.filter((problem) => problem !== null);
+      for (const problem of failures) process.stderr.write(`CLUSTER_UNHEALTHY ${problem}\n`);
+      process.exitCode = failures.length === 0 ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });
 }
 
-function doorOf(node: Address, command: Command): Address {
-  const door = httpAddressOf(node);
-  if (door !== null) return door;
+function endpointOf(node: Address, command: Command): Address {
+  const endpoint = httpAddressOf(node);
+  if (endpoint !== null) return endpoint;
   return command.error(
-    `error: ${addressText(node)} is no node's client port: 2000 above it there is no port. ` +
-      'With --http the address is that of the HTTP port.',
+    `error: ${addressText(node)} is not a valid client port: port + 2000 is out of range. ` +
+      'Use --http to give the HTTP address.',
   );
 }
 
 /** Null: the node is ready. */
-async function complaintOf(address: Address, timeoutMs: number): Promise<string | null> {
+async function problemOf(address: Address, timeoutMs: number): Promise<string | null> {
   const readiness = await readinessOf(address, timeoutMs);
   if (typeof readiness === 'string') return `${addressText(address)}: ${readiness}`;
   if (readiness.isReady) return null;

@@ -1,4 +1,4 @@
-/** From flags to what a node, its listeners and its links are started with. */
+/** Builds the configuration of a node, its listeners and its links from the flags. */
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { NodeId } from '../base/units.ts';
@@ -54,13 +54,13 @@ function addressesOf(flags: ServeFlags): ReadonlyMap<NodeId, string> {
   return addresses;
 }
 
-/** Nobody can connect to the wildcard address; the machine's name is the best guess for it. */
+/** Clients cannot connect to a wildcard address, so the host name is the best guess. */
 function reachableHost(listen: string): string {
   const isWildcard = listen === '0.0.0.0' || listen === '::';
   return (isWildcard ? asciiHost(hostname()) : null) ?? listen;
 }
 
-/** What an operator should know although nothing is wrong. */
+/** Warnings about flags that are valid but risky. */
 export function warningsOf({ listen, durability }: ServeFlags): string[] {
   const warnings: string[] = [];
   if (!isLoopback(listen)) {

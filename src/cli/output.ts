@@ -1,9 +1,9 @@
-/** Printing: tables for people, colours where they are welcome, and what ends a pipe. */
+/** Output helpers: tables, colours and closed pipes. */
 
 export interface Column {
   readonly title: string;
   readonly isNumber: boolean;
-  /** Whether a cell says something good, which is then green, or bad: red. Null: no colours. */
+  /** Good cells are green, others red. Null: no colours. */
   readonly isGood: ((cell: string) => boolean) | null;
 }
 
@@ -48,12 +48,12 @@ export function coloured(
   environment: NodeJS.ProcessEnv = process.env,
 ): string {
   const { NO_COLOR = '' } = environment;
-  const isWelcome = stream.isTTY === true && NO_COLOR === '';
-  return isWelcome ? `\x1b[${isGood ? GREEN : RED}m${text}\x1b[0m` : text;
+  const useColour = stream.isTTY === true && NO_COLOR === '';
+  return useColour ? `\x1b[${isGood ? GREEN : RED}m${text}\x1b[0m` : text;
 }
 
-/** For `head` and its like: whoever stops reading has what he wanted, unless more was to be done. */
-export function endQuietlyWithoutReader(status = 0): void {
+/** Exits quietly when a reader such as `head` closes stdout. Pass a status if work is left. */
+export function exitOnClosedStdout(status = 0): void {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE') process.exit(status);
     throw error;

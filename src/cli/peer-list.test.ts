@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { addressText, asciiHost, parsePeers } from './peer-list.ts';
 import { parseInteger, parseSize } from './quantities.ts';
 
-test('a list of peers: names, both kinds of addresses, spaces, a port of its own for peers', () => {
+test('parses host names, IPv4, IPv6, spaces and separate peer ports', () => {
   expect(parsePeers('127.0.0.1:7002:2, node-3.example:7003:3,[::1]:7004/7104:4,')).toEqual([
     { id: 2, host: '127.0.0.1', port: 7002, peerPort: 7002 },
     { id: 3, host: 'node-3.example', port: 7003, peerPort: 7003 },
@@ -25,7 +25,7 @@ test.each([
   expect(parsePeers(text)).toContain(reason);
 });
 
-test('names of any script become ASCII; what gossip could not say is refused', () => {
+test('international names become ASCII; names that gossip cannot carry are refused', () => {
   expect(parsePeers('bücher.example:7001:1')).toMatchObject([{ host: 'xn--bcher-kva.example' }]);
   expect(parsePeers('bücher.example:7001:1,xn--bcher-kva.example:7001:2')).toContain('address');
   for (const host of ['a\u0007', 'ü'.repeat(300), 'a'.repeat(257)]) {
@@ -48,7 +48,7 @@ test('addresses are written as they are read', () => {
   expect(addressText('127.0.0.1', 7001)).toBe('127.0.0.1:7001');
 });
 
-test('sizes as people write them', () => {
+test('parses sizes with units', () => {
   expect(['4096', '64MiB', '1.5 GB', '1KiB', '10kB', '0B'].map(parseSize)).toEqual([
     4096, 67_108_864, 1_500_000_000, 1024, 10_000, 0,
   ]);

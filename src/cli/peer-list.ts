@@ -1,8 +1,9 @@
 /**
  * The address list, `--peers "HOST:PORT:ID,…"`.
  *
- * HOST is a name (of any script: the node uses its ASCII form), an IPv4 address or an IPv6 address in brackets; PORT is the peer's client port.
- * A peer with `--peer-port` is written `HOST:PORT/PEERPORT:ID`. A node may list itself or not.
+ * HOST is a name, an IPv4 address or an IPv6 address in brackets. International names are converted
+ * to ASCII. PORT is the peer's client port. A peer with `--peer-port` is written
+ * `HOST:PORT/PEERPORT:ID`. A node may list itself.
  */
 import { domainToASCII } from 'node:url';
 import type { NodeId } from '../base/units.ts';
@@ -10,7 +11,7 @@ import { ADDRESS_BYTES_MAX } from '../core/swim/message.ts';
 import { parseInteger } from './quantities.ts';
 
 export const NODE_ID_MAX = 65_535;
-/** The highest client port whose HTTP port, 2000 above, still is one. */
+/** The highest client port whose HTTP port (+ 2000) is valid. */
 export const CLIENT_PORT_MAX = 63_535;
 export const PORT_MAX = 65_535;
 
@@ -23,7 +24,7 @@ export interface ListedPeer {
 
 const PEER = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:/[\]]+)):(\d+)(?:\/(\d+))?:(\d+)$/;
 
-/** The peers, or a sentence that says what is wrong with the list. */
+/** The peers, or an error message. */
 export function parsePeers(text: string): readonly ListedPeer[] | string {
   const peers: ListedPeer[] = [];
   for (const part of text.split(',').map((one) => one.trim())) {
@@ -54,11 +55,11 @@ function parsePeer(text: string): ListedPeer | null {
 
 const HOST_BYTES_MAX = ADDRESS_BYTES_MAX - '[]:65535'.length;
 
-/** As gossip can say it; null: it cannot. */
+/** The ASCII form of a host name; null if a gossip message cannot carry it. */
 export function asciiHost(name: string): string | null {
   const host = /^[!-~]*$/.test(name) ? name : domainToASCII(name);
-  const isSpeakable = (host !== '' || name === '') && host.length <= HOST_BYTES_MAX;
-  return isSpeakable ? host : null;
+  const isValid = (host !== '' || name === '') && host.length <= HOST_BYTES_MAX;
+  return isValid ? host : null;
 }
 
 /** `host:port`, an IPv6 address in brackets. */

@@ -1,10 +1,10 @@
-/** The `kv` command: its commands, and what becomes of a command line that makes no sense. */
+/** The `kv` program: registers commands and handles usage errors. */
 import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/errors.ts';
-import { withCommand } from './seed-forms.ts';
+import { withCommand } from './command-aliases.ts';
 import { VERSION } from './version.ts';
 
-/** A command's file. It sets `process.exitCode` where it does not end with 0. */
+/** A command's module. It sets `process.exitCode` on failure. */
 export interface CommandFile {
   register(program: Command): void;
 }
@@ -15,12 +15,12 @@ export function newProgram(commands: readonly CommandFile[]): Command {
     .version(VERSION)
     .exitOverride()
     .showSuggestionAfterError()
-    .showHelpAfterError('(kv --help, or kv COMMAND --help, says more)');
+    .showHelpAfterError('(see kv --help or kv COMMAND --help)');
   for (const { register } of commands) register(program);
   return program;
 }
 
-/** Runs a command line; answers the exit status, null where the command has set it itself. */
+/** Runs a command line. Returns the exit status, or null if the command sets it. */
 export async function runProgram(
   program: Command,
   args: readonly string[],

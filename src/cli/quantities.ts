@@ -1,4 +1,4 @@
-/** Sizes and numbers as people write them. Null: not one. */
+/** Parses sizes and integers. Invalid input gives null. */
 
 const SIZE = /^(\d+(?:\.\d+)?) ?(B|[kK]B|MB|GB|TB|KiB|MiB|GiB|TiB)?$/;
 
@@ -15,7 +15,9 @@ const UNIT_BYTES: ReadonlyMap<string, number> = new Map([
   ['TiB', 2 ** 40],
 ]);
 
-/** `64MiB`, `1.5 GB`, `4096`: whole bytes. A fraction needs a unit: whoever writes `1.5` does not mean bytes. */
+/**
+ * Parses `64MiB`, `1.5 GB` or `4096` to bytes. A fraction needs a unit: `1.5` cannot mean bytes.
+ */
 export function parseSize(text: string): number | null {
   const match = SIZE.exec(text);
   if (match === null) return null;

@@ -108,5 +108,5 @@ test('the variables of Kubernetes Services are ignored, but a mistyped port is n
   vi.stubEnv('APEX_PEER_PORT', 'udp://[2001:db8::1]:8001');
   expect(flags()).toMatchObject({ port: 7001, peerPort: null });
   vi.stubEnv('APEX_PORT', '70o1');
-  expect(flags).toThrow('It is an integer');
+  expect(flags).toThrow('Expected an integer');
 });

@@ -1,6 +1,6 @@
 /**
  * The flags of `kv serve`. One name everywhere: `--wal-dir`, APEX_WAL_DIR, `walDir`.
- * A flag goes before the environment, the environment before the default.
+ * A flag overrides the environment, which overrides the default.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
@@ -34,12 +34,12 @@ export interface ServeFlags {
   readonly listen: string;
   readonly advertise: string | null;
   readonly peerPort: number | null;
-  /** Null: not asked for. */
+  /** Null: not set. */
   readonly durability: Durability | null;
   readonly quota: number | null;
   readonly logFormat: LogFormat;
   readonly raftTrace: string | null;
-  /** Null: native where it is there. */
+  /** Null: native if it is built. */
   readonly disk: Implementation | null;
   readonly net: Implementation | null;
   readonly netThread: NetThread;
@@ -61,7 +61,7 @@ function isServiceLink(name: string): boolean {
 function serveOptions(): Option[] {
   const within = (low: number, high: number) => (text: string) => integer(text, low, high);
   return [
-    new Option('--id <n>', `this node's number, 1 to ${NODE_ID_MAX}`)
+    new Option('--id <n>', `this node's id, 1 to ${NODE_ID_MAX}`)
       .argParser(within(1, NODE_ID_MAX))
       .default(1),
     new Option('--port <p>', 'client and peer port; gossip at p + 1000, HTTP at p + 2000')
@@ -70,44 +70,43 @@ function serveOptions(): Option[] {
     new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
       .argParser(peers)
       .default([], 'none'),
-    new Option('--wal-dir <dir>', 'where the data directory apex-<id> is').default('.'),
-    new Option('--debug [flag]', 'log more').argParser(boolean).preset('true').default(false),
+    new Option('--wal-dir <dir>', 'parent of the data directory apex-<id>').default('.'),
+    new Option('--debug [flag]', 'log debug messages')
+      .argParser(boolean)
+      .preset('true')
+      .default(false),
     new Option('--listen <address>', 'the address to listen on')
       .argParser(host)
       .default('127.0.0.1'),
     new Option('--advertise <host>', 'the name under which clients reach this node').argParser(
       host,
     ),
-    new Option('--peer-port <p>', 'a port of its own for peers').argParser(within(1, PORT_MAX)),
-    new Option('--durability <mode>', `a new cluster's promise (default: "durable")`).choices(
+    new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
+    new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
       DURABILITIES,
     ),
     new Option(
       '--quota <size>',
-      `a new cluster's bound of data (default: ${defaultQuota()})`,
+      `storage quota of a new cluster (default: ${defaultQuota()})`,
     ).argParser(size),
-    new Option('--log-format <format>', 'how log lines are written')
-      .choices(LOG_FORMATS)
-      .default('json'),
-    new Option('--raft-trace <file>', "append Raft's events for an outside judge, as JSON lines"),
-    new Option(
-      '--net <kind>',
-      'what moves the bytes of sockets (default: native if it is built)',
-    ).choices(IMPLEMENTATIONS),
+    new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),
+    new Option('--raft-trace <file>', 'append Raft events as JSON lines, for an external checker'),
+    new Option('--net <kind>', 'network implementation (default: native if it is built)').choices(
+      IMPLEMENTATIONS,
+    ),
     new Option(
       '--net-thread <when>',
-      'native sockets on a thread of their own (auto: from 4 cores on)',
+      'run native sockets on a separate thread (auto: with 4 or more cores)',
     )
       .choices(NET_THREADS)
       .default('auto'),
-    new Option(
-      '--disk <kind>',
-      'what performs disk operations (default: native if it is built)',
-    ).choices(IMPLEMENTATIONS),
+    new Option('--disk <kind>', 'disk implementation (default: native if it is built)').choices(
+      IMPLEMENTATIONS,
+    ),
   ];
 }
 
-/** What commander collected, with nulls where nothing was said. */
+/** The parsed flags, with null for those that are not set. */
 export function readServeFlags(command: Command): ServeFlags {
   const {
     advertise = null,
@@ -134,25 +133,25 @@ const defaultQuota = (): string => `"${DEFAULT_SETTINGS.quotaBytes / 2 ** 30}GiB
 
 function integer(text: string, low: number, high: number): number {
   const value = parseInteger(text, low, high);
-  if (value === null) throw new InvalidArgumentError(`It is an integer from ${low} to ${high}.`);
+  if (value === null) throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
   return value;
 }
 
 function size(text: string): number {
   const bytes = parseSize(text);
-  if (bytes === null || bytes < 1) throw new InvalidArgumentError('A size is like 64MiB.');
+  if (bytes === null || bytes < 1) throw new InvalidArgumentError('Expected a size such as 64MiB.');
   return bytes;
 }
 
 function boolean(text: string): boolean {
   if (['1', 'true', 'yes', 'on'].includes(text)) return true;
   if (['', '0', 'false', 'no', 'off'].includes(text)) return false;
-  throw new InvalidArgumentError('It is true or false.');
+  throw new InvalidArgumentError('Expected true or false.');
 }
 
 function host(text: string): string {
   const name = asciiHost(text);
-  if (name === null) throw new InvalidArgumentError('It is a host name or an address.');
+  if (name === null) throw new InvalidArgumentError('Expected a host name or an address.');
   return name;
 }
 

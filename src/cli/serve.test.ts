@@ -50,11 +50,11 @@ function flagsOf(line: string): ServeFlags {
 describe('flags', () => {
   afterEach(() => vi.unstubAllEnvs());
 
-  test('a name of any script is advertised in ASCII; what is no name is refused', () => {
+  test('an international name is advertised in ASCII; an invalid name is refused', () => {
     const { addresses } = nodeConfigOf(flagsOf('--advertise bücher.example'), '1.2.3');
     expect(addresses.get(1 as NodeId)).toBe('xn--bcher-kva.example:7001');
     vi.stubEnv('APEX_ADVERTISE', 'two words');
-    expect(() => flagsOf('')).toThrow('It is a host name or an address.');
+    expect(() => flagsOf('')).toThrow('Expected a host name or an address.');
   });
 
   test('a list of more nodes than a cluster can have is refused', () => {
@@ -65,7 +65,7 @@ describe('flags', () => {
     expect(() => flagsOf(`--id 65 --peers ${list(64)}`)).toThrow('names 64 other nodes');
   });
 
-  test('without any there is a cluster of one on 7001', () => {
+  test('the default is a single node on port 7001', () => {
     const flags = flagsOf('');
     expect(nodeConfigOf(flags, '1.2.3')).toMatchObject({
       id: 1,
@@ -81,7 +81,7 @@ describe('flags', () => {
     expect([flags.walDir, flags.debug, warningsOf(flags)]).toEqual(['.', false, []]);
   });
 
-  test("the seed's line: ids, addresses and links", () => {
+  test('the original command line gives ids, addresses and links', () => {
     const flags = flagsOf('--id 2 --port 7002 --peers 127.0.0.1:7003:3,127.0.0.1:7001:1 --debug');
     const config = nodeConfigOf(flags, VERSION);
     expect(config.ids).toEqual([1, 2, 3]);
@@ -104,7 +104,7 @@ describe('flags', () => {
     expect(with1!.ids).toEqual(without1!.ids);
   });
 
-  test('the environment stands in for a flag, and a flag goes first', () => {
+  test('the environment sets a flag, and the command line overrides it', () => {
     vi.stubEnv('APEX_WAL_DIR', '/from/environment');
     vi.stubEnv('APEX_QUOTA', '2GiB');
     vi.stubEnv('APEX_DEBUG', 'false');
@@ -122,14 +122,14 @@ describe('flags', () => {
     });
   });
 
-  test('what is dangerous is warned about', () => {
+  test('risky flags cause warnings', () => {
     expect(warningsOf(flagsOf('--listen 0.0.0.0'))[0]).toContain('no authentication');
     expect(warningsOf(flagsOf('--durability unsafe'))[0]).toContain('may be lost');
     expect(warningsOf(flagsOf('--listen ::1 --durability strict'))).toEqual([]);
   });
 });
 
-describe('a command line that makes no sense', () => {
+describe('an invalid command line', () => {
   async function run(line: string): Promise<{ status: number | null; said: string }> {
     let said = '';
     const write = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
@@ -145,10 +145,10 @@ describe('a command line that makes no sense', () => {
     ['serve --prot 7001', 'Did you mean --port?'],
     ['--id 1 --prot 7001', 'Did you mean --port?'],
     ['server', 'Did you mean serve?'],
-    ['serve --port 70000', 'It is an integer from 1 to 63535.'],
+    ['serve --port 70000', 'Expected an integer from 1 to 63535.'],
     ['serve --peers localhost', 'is not HOST:PORT:ID'],
     ['serve --durability none', 'Allowed choices are unsafe, durable, strict.'],
-    ['serve --quota lots', 'A size is like 64MiB.'],
+    ['serve --quota lots', 'Expected a size such as 64MiB.'],
     ['serve --net raw', 'Allowed choices are native, node.'],
     ['serve more', 'too many arguments'],
     ['serve --groups 4', "unknown option '--groups'"],
@@ -193,7 +193,7 @@ describe('the process', () => {
         .map((line) => JSON.parse(line));
     const ended = once(child, 'close');
     started.push({ child, ended });
-    /** Resolves when it has said `words`; when it ends without them, the test fails with what it said. */
+    /** Resolves when the process prints `words`. Fails with its output if it exits first. */
     const says = async (words: string): Promise<void> => {
       let isRunning = true;
       void ended.then(() => {
@@ -205,7 +205,7 @@ describe('the process', () => {
     return { child, says, lines, ended };
   }
 
-  test('boots, leads, says so line by line, and ends when it is told to', async () => {
+  test('boots, becomes leader, logs each step and stops on a signal', async () => {
     const { child, lines, says, ended } = start(await freePort(taken));
     await says('"role":"leader"');
     child.kill('SIGTERM');
@@ -231,25 +231,25 @@ describe('the process', () => {
   ].filter(({ kind }) => kind === 'node' || loadAddon().addon !== null);
 
   test.each(nets)(
-    'told to stop, it gives clients time for replies: $kind, thread $thread',
+    'a stop gives clients time to read replies: $kind, thread $thread',
     async ({ kind, thread }) => {
       const port = await freePort(taken);
       const node = start(port, ['--net', kind, '--net-thread', thread]);
       await node.says('"role":"leader"');
       const key = encodeUtf8('large');
       const put = { command: REQUEST.PUT, key, value: new Uint8Array(2 ** 20) };
-      // Who has just been elected may not serve yet.
-      let told: readonly string[] = [];
-      for (let tries = 0; tries < 50 && told[0] !== 'OK'; tries++) {
+      // A newly elected leader may not serve yet.
+      let answers: readonly string[] = [];
+      for (let tries = 0; tries < 50 && answers[0] !== 'OK'; tries++) {
         if (tries > 0) await setTimeout(50);
-        told = await exchange(port, requestBytes([put]), 1);
+        answers = await exchange(port, requestBytes([put]), 1);
       }
-      expect(told).toEqual(['OK']);
-      // It has its answer and does not hang up: nobody waits for that for long.
+      expect(answers).toEqual(['OK']);
+      // This client has its reply but stays connected. The node waits only briefly for it.
       const idle = net.connect({ port, host: '127.0.0.1', allowHalfOpen: true });
       idle.write(requestBytes([{ command: REQUEST.GET, key: encodeUtf8('none') }]));
       await once(idle, 'readable');
-      // More than the kernels hold for a client that does not read.
+      // More than the socket buffers hold for a client that does not read.
       const gets = Array.from({ length: 48 }, () => ({ command: REQUEST.GET, key }));
       const client = net.connect(port, '127.0.0.1');
       client.write(requestBytes(gets));
@@ -264,7 +264,7 @@ describe('the process', () => {
     },
   );
 
-  test('writes a Raft trace that a judge can read, whole to its end', async () => {
+  test('writes a complete Raft trace that a checker can read', async () => {
     const file = join(walDirectory, 'raft.jsonl');
     const { child, says, ended } = start(await freePort(taken), ['--raft-trace', file]);
     await says('"role":"leader"');
@@ -275,7 +275,7 @@ describe('the process', () => {
     expect(text).toContain('"name":"BecomeLeader"');
   });
 
-  test('a trace that cannot be written ends it before it begins', async () => {
+  test('exits at startup if the trace cannot be written', async () => {
     const file = join(walDirectory, 'no-such-folder', 'raft.jsonl');
     const { ended, lines } = start(await freePort(taken), ['--raft-trace', file]);
     const [status] = await ended;
@@ -284,7 +284,7 @@ describe('the process', () => {
     expect(fs.readdirSync(join(walDirectory, 'apex-1'))).toEqual([LOCK_FILE, 'owner']);
   });
 
-  test('a quota for which there is no room ends it before there is a cluster, and not later', async () => {
+  test('exits on an oversized quota, but only before the cluster exists', async () => {
     const flags = ['--quota', '17GiB'];
     const refused = start(await freePort(taken), flags);
     expect((await refused.ended)[0]).toBe(EXIT.USAGE);
@@ -300,7 +300,7 @@ describe('the process', () => {
     }
   });
 
-  test.each(['node', 'native'])('with --disk %s it runs on that, or says why not', async (kind) => {
+  test.each(['node', 'native'])('uses --disk %s, or reports why it cannot', async (kind) => {
     const { child, says, ended, lines } = start(await freePort(taken), ['--disk', kind]);
     const { addon } = loadAddon();
     if (kind === 'native' && addon === null) {
@@ -315,7 +315,7 @@ describe('the process', () => {
     await ended;
   });
 
-  test('with --net-thread on it has one, and without native sockets says why not', async () => {
+  test('--net-thread on starts a thread, and fails without native sockets', async () => {
     const { addon } = loadAddon();
     const nets = addon === null ? ['node'] : ['node', 'native'];
     for (const kind of nets) {
@@ -335,7 +335,7 @@ describe('the process', () => {
     expect(status).toBe(EXIT.USAGE);
   });
 
-  test('a port that is taken ends it with the reason and what to do', async () => {
+  test('exits with cause and remedy if the port is taken', async () => {
     const port = await freePort(taken);
     const holder = net.createServer();
     await new Promise<void>((resolve) => {
@@ -353,7 +353,7 @@ describe('the process', () => {
   });
 
   test.skipIf(process.platform !== 'linux')(
-    'so does a directory that cannot be made, where Node itself would try for ever',
+    'exits if the directory cannot be created, where Node itself would retry forever',
     async () => {
       const { ended, lines } = start(await freePort(taken), ['--wal-dir', '/proc/no-such-thing']);
       const [status] = await ended;
@@ -362,7 +362,7 @@ describe('the process', () => {
     },
   );
 
-  test('a directory in use ends it likewise', async () => {
+  test('exits if the directory is in use', async () => {
     const directory = good(openDataDirectory(walDirectory, 1));
     const { ended, lines } = start(await freePort(taken));
     const [status] = await ended;

@@ -1,10 +1,10 @@
 /**
- * `kv serve`: runs a node until it is told to stop or cannot go on.
+ * `kv serve`: runs a node until it is stopped or fails.
  *
- * 1. Directory, then ports, then the node: what is taken is found before a byte is written.
- * 2. SIGINT and SIGTERM ask the node to stop; after `STOP_WITHIN_MS`, or at the second signal, it is
- *    ended where it stands, which its log survives like any crash.
- * 3. Why it ended is the last line of the log and the exit status.
+ * 1. It opens the directory, then the ports, then the node. So it finds conflicts before it writes.
+ * 2. SIGINT and SIGTERM start a graceful stop. After `STOP_WITHIN_MS`, or on a second signal, the
+ *    process exits immediately. The log survives that like any crash.
+ * 3. The last log line and the exit status give the reason for the exit.
  * 4. SIGHUP is ignored: log rotation and closed terminals send it, and Node undoes `nohup`.
  */
 import { existsSync } from 'node:fs';
@@ -59,23 +59,23 @@ async function serve(flags: ServeFlags): Promise<number> {
 
 async function run(flags: ServeFlags, log: DaemonLog): Promise<number> {
   const disk = chooseImplementation('--disk', flags.disk);
-  if ('code' in disk) return tellFailure(log, disk);
+  if ('code' in disk) return logFailure(log, disk);
   const net = chooseNet(flags.net, flags.netThread, availableParallelism());
-  if ('code' in net) return tellFailure(log, net);
+  if ('code' in net) return logFailure(log, net);
   const directory = openDataDirectory(flags.walDir, flags.id);
-  if ('code' in directory) return tellFailure(log, directory);
+  if ('code' in directory) return logFailure(log, directory);
   try {
     const problem = quotaProblem(flags, directory);
-    if (problem !== null) return tellFailure(log, problem);
+    if (problem !== null) return logFailure(log, problem);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
-    if ('code' in listeners) return tellFailure(log, listeners);
+    if ('code' in listeners) return logFailure(log, listeners);
     return await runTraced(flags, { log, disk, net, directory, listeners });
   } finally {
     directory.release();
   }
 }
 
-/** What has data already goes by the quota of its cluster, whatever the flag says. */
+/** A node with data uses its cluster's quota and ignores the flag. */
 function quotaProblem({ quota }: ServeFlags, directory: DataDirectory): Failure | null {
   const problem = checkQuota(quota ?? 0);
   return problem === null || hasStore(directory) ? null : problem;
@@ -85,12 +85,12 @@ function hasStore({ path }: DataDirectory): boolean {
   return existsSync(join(path, IDENTITY_FILE));
 }
 
-/** With a Raft trace if one is asked for: it is opened before the node, and closed after it. */
+/** Opens the optional Raft trace before the node and closes it afterwards. */
 async function runTraced(flags: ServeFlags, opened: Opened): Promise<number> {
   if (flags.raftTrace === null) return await runNode(flags, opened, null);
   const { log } = opened;
   const raftTrace = await RaftTraceFile.open({ path: resolvePath(flags.raftTrace), log });
-  if ('code' in raftTrace) return tellFailure(log, raftTrace);
+  if ('code' in raftTrace) return logFailure(log, raftTrace);
   try {
     return await runNode(flags, opened, raftTrace);
   } finally {
@@ -113,7 +113,7 @@ async function runNode(
 ): Promise<number> {
   const { log, disk, directory, listeners } = opened;
   const warnings = warningsOf(flags);
-  tellStart(opened, warnings);
+  logStart(opened, warnings);
   if (!hasStore(directory)) logNewStore(flags, opened);
   const daemon = new Daemon({
     version: VERSION,
@@ -129,13 +129,13 @@ async function runNode(
     journal: null,
     raftTrace,
   });
-  const end = await Promise.race([daemon.ended, impatience(daemon, log)]);
-  const status = typeof end === 'number' ? tellHaste(log, end) : tellEnd(log, end);
+  const end = await Promise.race([daemon.ended, stopOnSignal(daemon, log)]);
+  const status = typeof end === 'number' ? logForcedExit(log, end) : logEnd(log, end);
   await daemon.close();
   return status;
 }
 
-function tellStart(opened: Opened, warnings: readonly string[]): void {
+function logStart(opened: Opened, warnings: readonly string[]): void {
   const { log, disk, net, directory, listeners } = opened;
   const { ports } = listeners;
   const line = {
@@ -167,8 +167,8 @@ function logNewStore({ id, peers }: ServeFlags, { log, directory: { path } }: Op
     log.warn(line, `${message}. If you expected data, stop the node and check --wal-dir and --id`);
 }
 
-/** Asks for a stop at the first signal; resolves to a status when waiting is over. */
-function impatience(daemon: Daemon, log: DaemonLog): Promise<number> {
+/** Starts a graceful stop on the first signal. Resolves to an exit status when time is up. */
+function stopOnSignal(daemon: Daemon, log: DaemonLog): Promise<number> {
   return new Promise((resolve) => {
     let isAsked = false;
     for (const signal of ['SIGINT', 'SIGTERM'] as const) {
@@ -183,28 +183,28 @@ function impatience(daemon: Daemon, log: DaemonLog): Promise<number> {
   });
 }
 
-function tellHaste(log: DaemonLog, status: number): number {
-  log.warn({ component: 'node', event: 'node.cut-off' }, 'ended before all was drained');
+function logForcedExit(log: DaemonLog, status: number): number {
+  log.warn({ component: 'node', event: 'node.cut-off' }, 'exited before draining finished');
   return status;
 }
 
-/** The last line, and the exit status. */
-function tellEnd(log: DaemonLog, end: DaemonEnd): number {
+/** Logs the last line and returns the exit status. */
+function logEnd(log: DaemonLog, end: DaemonEnd): number {
   switch (end.kind) {
     case 'stopped':
       log.info({ component: 'node', event: 'node.stopped' }, 'the node has stopped');
       return EXIT.OK;
     case 'failed':
-      return tellFailure(log, end.failure);
+      return logFailure(log, end.failure);
     case 'violated': {
       const line = { component: 'node', event: 'node.violated', err: end.error } as const;
-      log.fatal(line, 'an invariant does not hold; the node has ended and sent nothing since');
+      log.fatal(line, 'an invariant was violated; the node stopped without sending anything more');
       return EXIT.ERROR;
     }
   }
 }
 
-function tellFailure(log: DaemonLog, { code, detail }: Failure): number {
+function logFailure(log: DaemonLog, { code, detail }: Failure): number {
   const { exit, remedy } = errorRow(code);
   log.fatal(
     { component: 'node', event: 'node.failed', code, remedy },

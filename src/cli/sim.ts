@@ -1,7 +1,7 @@
 /**
- * `kv sim …`: hands everything to the simulator's own command line, as `npm run sim -- …` does.
+ * `kv sim …`: forwards its arguments to the simulator, like `npm run sim -- …`.
  *
- * A process of its own: the simulator puts traps in the place of clocks and chance while it runs.
+ * It uses a separate process, because the simulator replaces clocks and randomness with traps.
  */
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -30,7 +30,7 @@ export function register(program: Command): void {
 
 function runSimulator(args: readonly string[]): Promise<number> {
   const child = spawn(process.execPath, [SIMULATOR, ...args], { stdio: 'inherit' });
-  // Ctrl-C reaches the child by itself; here it only must not end the parent first.
+  // The child gets Ctrl-C directly. The parent must not exit first.
   process.on('SIGINT', () => {});
   process.on('SIGTERM', () => child.kill('SIGTERM'));
   return new Promise((resolve, reject) => {

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import * as healthcheck from './healthcheck.ts';
-import { askPage, readinessOf, readMetric, readReadiness } from './http-door.ts';
+import { httpGet, readinessOf, readMetric, readReadiness } from './http-client.ts';
 import { coloured, tableText } from './output.ts';
 import { newProgram, runProgram } from './program.ts';
 import { type NodeStatus, statusText } from './status.ts';
@@ -43,7 +43,7 @@ describe('reading metrics', () => {
   });
 });
 
-test('readiness: what is not well, and warnings', () => {
+test('readiness lists failed checks and warnings', () => {
   const body =
     '[+] serving: serving\n[-] leader: NO_LEADER: gone\n[!] no authentication\nnot ready\n';
   expect(readReadiness({ status: 503, body })).toEqual({
@@ -58,19 +58,19 @@ describe('asking', () => {
       response.statusCode = 503;
       response.end(`this is ${request.url}`);
     });
-    const page = await askPage(address, '/readyz?verbose', 5000);
+    const page = await httpGet(address, '/readyz?verbose', 5000);
     expect(page).toEqual({ status: 503, body: 'this is /readyz?verbose' });
   });
 
-  test('no answer in time is no answer', async () => {
+  test('a request times out', async () => {
     const address = await serve(() => {});
-    expect(await askPage(address, '/', 50)).toBe('no answer within 50 ms');
+    expect(await httpGet(address, '/', 50)).toBe('no answer within 50 ms');
   });
 
-  test('nobody there is told as such', async () => {
+  test('a refused connection is reported', async () => {
     const address = await serve(() => {});
     await new Promise((resolve) => servers.splice(0)[0]!.close(resolve));
-    expect(await askPage(address, '/', 5000)).toMatch(/ECONNREFUSED/);
+    expect(await httpGet(address, '/', 5000)).toMatch(/ECONNREFUSED/);
   });
 
   test('another server is not taken for a node that is not ready', async () => {
@@ -105,7 +105,7 @@ const DOWN: NodeStatus = {
   notes: ['connect ECONNREFUSED'],
 };
 
-test('a port with nothing 2000 above it is no client port, and says so', async () => {
+test('a client port whose HTTP port is out of range is refused', async () => {
   let said = '';
   const write = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
     said += text;
@@ -114,12 +114,12 @@ test('a port with nothing 2000 above it is no client port, and says so', async (
   const program = newProgram([healthcheck]);
   const status = await runProgram(program, ['healthcheck', '127.0.0.1:64000']);
   write.mockRestore();
-  expect(said).toContain("127.0.0.1:64000 is no node's client port");
+  expect(said).toContain('127.0.0.1:64000 is not a valid client port');
   expect(status).toBe(EXIT.USAGE);
 });
 
 describe('printing', () => {
-  test('a table has a header and no colours but on a terminal', () => {
+  test('a table has a header, and colours only on a terminal', () => {
     const lines = statusText([UP, DOWN], 'table', {}).split('\n');
     expect(lines[0]).toMatch(/^HTTP +STATE +ROLE +TERM +COMMIT +APPLIED +KEYS +BYTES +NOTES$/);
     expect(lines[1]).toMatch(/^127.0.0.1:9001 +ready +leader +2 +10 +9 +3 +400 +-$/);
@@ -131,7 +131,7 @@ describe('printing', () => {
     expect(statusText([UP], 'raw', {})).toBe(expected);
   });
 
-  test('json is one array, jsonl a line a node', () => {
+  test('json is one array, jsonl one line per node', () => {
     expect(JSON.parse(statusText([UP, DOWN], 'json', {}))).toEqual([UP, DOWN]);
     expect(statusText([UP, DOWN], 'jsonl', {}).trimEnd().split('\n').length).toBe(2);
   });
@@ -142,7 +142,7 @@ describe('printing', () => {
     expect(coloured('ready', true, {}, {})).toBe('ready');
   });
 
-  test('numbers stand at the right', () => {
+  test('numbers are right-aligned', () => {
     const columns = ['a', 'n'].map((title, at) => ({ title, isNumber: at > 0, isGood: null }));
     expect(
       tableText(

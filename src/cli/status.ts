@@ -1,15 +1,14 @@
 /**
- * `kv status`: what the nodes say of themselves, one line each; exit status 9 unless all are ready.
+ * `kv status`: prints one line per node. Exits with 9 unless all are ready.
  *
- * It reads two public pages of each node, /readyz?verbose and /metrics, and shows nothing that they
- * do not say.
+ * All data comes from two public routes of each node: /readyz?verbose and /metrics.
  */
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { askPage, HTTP_HINT, readinessOf, readMetric } from './http-door.ts';
-import { type Column, endQuietlyWithoutReader, tableText } from './output.ts';
+import { HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
+import { type Column, exitOnClosedStdout, tableText } from './output.ts';
 
 const TIMEOUT_MS = 2000;
 /** The HTTP ports of the cluster that `npm start` boots. */
@@ -22,7 +21,7 @@ interface StatusFlags {
   readonly output?: OutputForm;
 }
 
-/** Null: the node did not say. */
+/** A field is null if the node did not report it. */
 export interface NodeStatus {
   readonly address: string;
   readonly state: 'ready' | 'not ready' | 'unreachable';
@@ -38,7 +37,7 @@ export interface NodeStatus {
 export function register(program: Command): void {
   program
     .command('status')
-    .description('show the nodes: ready or not, who leads, how far each is')
+    .description("show each node's readiness, role and progress")
     .addOption(
       new Option('--http <addresses>', 'HTTP addresses, HOST:PORT with commas: client ports + 2000')
         .argParser(addresses)
@@ -47,21 +46,21 @@ export function register(program: Command): void {
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
     .action(async ({ http, timeout, output }: StatusFlags) => {
-      endQuietlyWithoutReader();
+      exitOnClosedStdout();
       const nodes = await Promise.all(http.map((address) => statusOf(address, timeout)));
       const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
       process.stdout.write(statusText(nodes, form, process.stdout));
       if (nodes.every(({ state }) => state === 'unreachable'))
         process.stderr.write(`${HTTP_HINT}\n`);
-      const isWell = nodes.every(({ state }) => state === 'ready');
-      process.exitCode = isWell ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      const allReady = nodes.every(({ state }) => state === 'ready');
+      process.exitCode = allReady ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });
 }
 
 async function statusOf(address: Address, timeoutMs: number): Promise<NodeStatus> {
   const [readiness, metrics] = await Promise.all([
     readinessOf(address, timeoutMs),
-    askPage(address, '/metrics', timeoutMs),
+    httpGet(address, '/metrics', timeoutMs),
   ]);
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
@@ -93,7 +92,7 @@ const COLUMNS: readonly Column[] = [
   column('NOTES', false),
 ];
 
-/** raw: the table's cells between tabs, without a header; a dash where a node did not say. */
+/** The raw format is tab-separated, without a header. A dash marks a missing value. */
 export function statusText(
   nodes: readonly NodeStatus[],
   form: OutputForm,
@@ -113,6 +112,6 @@ export function statusText(
 
 function cellsOf(node: NodeStatus): string[] {
   const { address, state, role, term, commitIndex, appliedIndex, keys, bytes, notes } = node;
-  const told = [role, term, commitIndex, appliedIndex, keys, bytes].map((it) => `${it ?? '-'}`);
-  return [address, state, ...told, notes.join('; ') || '-'];
+  const fields = [role, term, commitIndex, appliedIndex, keys, bytes].map((it) => `${it ?? '-'}`);
+  return [address, state, ...fields, notes.join('; ') || '-'];
 }

@@ -2,20 +2,20 @@
 
 const DISTANCE_MAX = 2;
 
-/** The nearest of `names` within two slips of the finger; null: none is near. */
+/** The nearest of `names` within edit distance 2, or null. */
 export function suggestion(typed: string, names: readonly string[]): string | null {
   let best: string | null = null;
   let least = Math.min(DISTANCE_MAX, typed.length - 1) + 1;
   for (const name of names) {
-    const slips = distance(typed, name);
-    if (slips >= least) continue;
-    least = slips;
+    const edits = distance(typed, name);
+    if (edits >= least) continue;
+    least = edits;
     best = name;
   }
   return best;
 }
 
-/** Insertions, deletions, replacements, and neighbours swapped. */
+/** Edit distance: insertions, deletions, substitutions and transpositions. */
 function distance(left: string, right: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: right.length + 1 }, (_, at) => at);

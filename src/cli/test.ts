@@ -1,7 +1,7 @@
 /**
- * `kv --test`: does this installation, on this machine, compute and store what it must?
+ * `kv --test`: checks that this installation computes and stores correctly on this machine.
  *
- * Its last line, alone: `N passed, N failed`. The project's own tests are another thing: npm test.
+ * The last line is `N passed, N failed`. For the project's test suite, run `npm test`.
  */
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
@@ -48,11 +48,11 @@ async function holds({ claim, run }: Check): Promise<boolean> {
 
 async function simulatorSeeds(): Promise<{ readonly passed: number; readonly failed: number }> {
   const { runSeeds } = await import('./self-test/simulator.ts');
-  const { passed, failed, told } = await runSeeds();
+  const { passed, failed, detail } = await runSeeds();
   say(
     `${failed === 0 ? 'ok  ' : 'FAIL'}  the simulator's seeds: ${passed} passed, ${failed} failed`,
   );
-  if (told !== '') say(`      ${told}`);
+  if (detail !== '') say(`      ${detail}`);
   return { passed, failed };
 }
 

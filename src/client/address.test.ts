@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { addressText, parseAddresses } from './address.ts';
 
-test('several addresses keep their order and lose their repetitions', () => {
+test('addresses keep their order and duplicates are dropped', () => {
   expect(parseAddresses('127.0.0.1:7001, db.example:7002,[::1]:7003,127.0.0.1:7001')).toEqual([
     { host: '127.0.0.1', port: 7001 },
     { host: 'db.example', port: 7002 },

@@ -8,7 +8,7 @@ export interface Address {
 const ADDRESS = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:,/[\]]+)):(\d{1,5})$/;
 const PORT_MAX = 65_535;
 
-/** The addresses in their order, without repetitions, or a sentence that says what is wrong. */
+/** Returns the addresses in order, without duplicates, or an error message. */
 export function parseAddresses(text: string): readonly Address[] | string {
   const addresses: Address[] = [];
   for (const part of text.split(',').map((one) => one.trim())) {

@@ -1,8 +1,8 @@
 /**
- * What became of a request: a result, a pong, numbers, or a refusal.
+ * The answer to a request: a result, a pong, metrics or a refusal.
  *
- * A refusal's outcome is what the server said of it; where it said nothing, what the table of
- * errors says of the code; for a code that this version does not know, unknown.
+ * A refusal has the outcome that the server sent. If it sent none, the error table decides. An
+ * unknown code has an unknown outcome.
  */
 import { type ErrorCode, errorRow, isErrorCode, type Outcome } from '../base/errors.ts';
 import { decodeUtf8 } from '../base/text.ts';
@@ -12,7 +12,7 @@ import type { WireMetrics } from '../core/protocol/writer.ts';
 
 export interface Refused {
   readonly kind: 'refused';
-  /** Of the table of errors, unless the server is newer than this. */
+  /** A code from the error table, unless the server is newer than this client. */
   readonly code: string;
   readonly message: string;
   readonly outcome: Outcome;
@@ -25,7 +25,7 @@ export interface Result {
   /** STATUS: OK, VALUE, NOT_FOUND or CONDITION_FAILED. */
   readonly status: number;
   readonly value: Uint8Array;
-  /** The group's count of changes when the key got this value, or was changed by this request; 0: no key. */
+  /** The group's revision when the key got this value or this request changed it; 0: no key. */
   readonly revision: number;
 }
 
@@ -39,7 +39,7 @@ export function refused(code: ErrorCode, message: string): Refused {
   return { kind: 'refused', code, message, outcome: errorRow(code).outcome, retryAfterMs: 0 };
 }
 
-/** The answer in a row of `reader`; a copy, good for ever. */
+/** Copies the answer out of a row of `reader`. */
 export function readAnswer(reader: ReplyReader, row: number): Answer {
   const status = reader.status[row]!;
   if (status !== NO_STATUS) {
@@ -57,7 +57,7 @@ export function readAnswer(reader: ReplyReader, row: number): Answer {
     case REPLY.FAILURE:
       return readRefused(reader, row);
     default:
-      return refused('MALFORMED', `a reply ${reader.command[row]} that nobody asked for`);
+      return refused('MALFORMED', `unexpected reply ${reader.command[row]}`);
   }
 }
 

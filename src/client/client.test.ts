@@ -24,7 +24,7 @@ function client(addresses: readonly Address[], timeoutMs = 5000): Client {
   return made;
 }
 
-/** An address at which nobody listens any more. */
+/** An address that refuses connections. */
 async function deadAddress(): Promise<Address> {
   const opened = await TinyServer.open();
   const { address } = opened;
@@ -40,7 +40,7 @@ const put = (value: string): RequestParts => ({
   value: encodeUtf8(value),
 });
 
-function told(answer: Answer): string {
+function detail(answer: Answer): string {
   if (answer.kind === 'refused') return answer.code;
   return answer.kind === 'result' ? `${answer.status} ${decodeUtf8(answer.value)}` : answer.kind;
 }
@@ -51,23 +51,23 @@ const closeAt =
     seen.command === command ? 'close' : 'answer';
 
 describe('one address', () => {
-  test('answers come to their own requests, whatever is in flight', async () => {
+  test('pipelined answers match their requests', async () => {
     const { address, seen } = await server();
     const one = client([address]);
     const values = Array.from({ length: 200 }, (_, at) => `value ${at}`);
     const answers = await Promise.all(values.flatMap((it) => [one.call(put(it)), one.call(get)]));
-    expect(answers.map(told)).toEqual(values.flatMap((it) => ['0 ', `1 ${it}`]));
+    expect(answers.map(detail)).toEqual(values.flatMap((it) => ['0 ', `1 ${it}`]));
     expect(seen.length).toBe(400);
     expect(seen.every(({ flags }) => (flags & FLAG.TYPED) !== 0)).toBe(true);
   });
 
-  test('a refusal keeps its code, its sentence and its outcome', async () => {
+  test('a refusal keeps its code, message and outcome', async () => {
     const { address } = await server(() => 'QUOTA_EXCEEDED');
     const answer = await client([address]).call(put('v'));
     expect(answer).toMatchObject({ code: 'QUOTA_EXCEEDED', outcome: 'not-applied' });
   });
 
-  test('where nobody listens nothing was applied', async () => {
+  test('a refused connection means not applied', async () => {
     const answer = await client([await deadAddress()]).call(put('v'));
     expect(answer).toMatchObject({ code: 'UNAVAILABLE', outcome: 'not-applied' });
   });
@@ -79,15 +79,15 @@ describe('one address', () => {
     expect(seen.length).toBe(1);
   });
 
-  test('a write not answered in time is uncertain, and the connection is given up', async () => {
+  test('a write that times out is uncertain and closes the connection', async () => {
     const opened = await server(({ command }) => (command === REQUEST.PUT ? 'silence' : 'answer'));
     const one = client([opened.address], 50);
-    expect(told(await one.call(put('v')))).toBe('UNCERTAIN');
-    expect(told(await one.call(get))).toBe('2 ');
+    expect(detail(await one.call(put('v')))).toBe('UNCERTAIN');
+    expect(detail(await one.call(get))).toBe('2 ');
     expect(opened.connections).toBe(2);
   });
 
-  test('what is not of this protocol is refused, not waited for', async () => {
+  test('a reply in another protocol fails at once', async () => {
     const other = net.createServer((socket) => {
       socket
         .on('error', () => {})
@@ -104,50 +104,50 @@ describe('one address', () => {
 });
 
 describe('several addresses', () => {
-  test('a dead one is passed over, for writes too: nothing was sent to it', async () => {
+  test('a dead address is skipped, for writes too: nothing was sent to it', async () => {
     const { address, store } = await server();
     const answer = await client([await deadAddress(), address]).call(put('v'));
-    expect(told(answer)).toBe('0 ');
+    expect(detail(answer)).toBe('0 ');
     expect(store.get('k')).toBe('v');
   });
 
-  test('a read whose connection ends is asked at the next', async () => {
+  test('a read on a lost connection is retried at the next node', async () => {
     const first = await server(closeAt(REQUEST.GET));
     const second = await server();
     second.store.set('k', 'there');
-    expect(told(await client([first.address, second.address]).call(get))).toBe('1 there');
+    expect(detail(await client([first.address, second.address]).call(get))).toBe('1 there');
   });
 
-  test('a write whose connection ends is not: the next node never sees it', async () => {
+  test('a write on a lost connection is not retried', async () => {
     const first = await server(closeAt(REQUEST.PUT));
     const second = await server();
     const one = client([first.address, second.address]);
-    expect(told(await one.call(put('v')))).toBe('UNCERTAIN');
+    expect(detail(await one.call(put('v')))).toBe('UNCERTAIN');
     expect(second.seen).toEqual([]);
   });
 
-  test('a node that does not serve is left for the next, each asked once', async () => {
+  test('nodes that do not serve are skipped, and each is tried once', async () => {
     const first = await server(() => 'NO_LEADER');
     const second = await server(() => 'UNAVAILABLE');
     const third = await server();
     const all = [first.address, second.address, third.address];
-    expect(told(await client(all).call(put('v')))).toBe('0 ');
+    expect(detail(await client(all).call(put('v')))).toBe('0 ');
     const two = await client(all.slice(0, 2)).call(put('v'));
-    expect(told(two)).toBe('UNAVAILABLE');
+    expect(detail(two)).toBe('UNAVAILABLE');
     expect([first.seen.length, second.seen.length]).toEqual([2, 2]);
   });
 
-  test('a read with a write behind it is not repeated: it could see that write', async () => {
+  test('a read followed by a write is not retried: it could see that write', async () => {
     const first = await server(closeAt(REQUEST.PUT));
     const second = await server();
     const one = client([first.address, second.address]);
-    // Of the read nothing comes back: its answer goes down with the connection.
+    // The read's answer is lost with the connection.
     const silent = await server(({ command }) => (command === REQUEST.GET ? 'silence' : 'close'));
     const two = client([silent.address, second.address]);
     const lost = await Promise.all([two.call(get), two.call(put('v'))]);
-    expect(lost.map(told)).toEqual(['UNAVAILABLE', 'UNCERTAIN']);
+    expect(lost.map(detail)).toEqual(['UNAVAILABLE', 'UNCERTAIN']);
     const answered = await Promise.all([one.call(get), one.call(put('v'))]);
-    expect(answered.map(told)[1]).toBe('UNCERTAIN');
+    expect(answered.map(detail)[1]).toBe('UNCERTAIN');
     expect(second.seen).toEqual([]);
   });
 
@@ -156,35 +156,35 @@ describe('several addresses', () => {
     const first = await server(() => (isUp ? 'answer' : 'close'));
     const second = await server();
     const one = client([first.address, second.address]);
-    expect(told(await one.call(put('a')))).toBe('0 ');
+    expect(detail(await one.call(put('a')))).toBe('0 ');
     isUp = false;
-    expect(told(await one.call(put('b')))).toBe('UNCERTAIN');
+    expect(detail(await one.call(put('b')))).toBe('UNCERTAIN');
     await first.close();
     toClose.splice(toClose.indexOf(first), 1);
     const answers = await Promise.all(
       ['c', 'd', 'e'].flatMap((it) => [one.call(put(it)), one.call(get)]),
     );
-    expect(answers.map(told)).toEqual(['0 ', '1 c', '0 ', '1 d', '0 ', '1 e']);
+    expect(answers.map(detail)).toEqual(['0 ', '1 c', '0 ', '1 d', '0 ', '1 e']);
   });
 });
 
-describe('a node that does not serve is left', () => {
+describe('the client fails over from a node that does not serve', () => {
   test('though other requests were refused with it', async () => {
     const [first, second] = [await server(() => 'UNAVAILABLE'), await server()];
     const one = client([first.address, second.address]);
     const early = await Promise.all([one.call(put('a')), one.call(put('b'))]);
-    expect(early.map(told)).toEqual(['0 ', '0 ']);
-    expect(told(await one.call(put('c')))).toBe('0 ');
+    expect(early.map(detail)).toEqual(['0 ', '0 ']);
+    expect(detail(await one.call(put('c')))).toBe('0 ');
     const asked = first.seen.length;
-    expect(told(await one.call(put('d')))).toBe('0 ');
+    expect(detail(await one.call(put('d')))).toBe('0 ');
     expect(first.seen.length).toBe(asked);
   });
 
   test('when a write had no answer', async () => {
     const [first, second] = [await server(() => 'silence'), await server()];
     const one = client([first.address, second.address], 50);
-    expect(told(await one.call(put('a')))).toBe('UNCERTAIN');
-    expect(told(await one.call(put('b')))).toBe('0 ');
+    expect(detail(await one.call(put('a')))).toBe('UNCERTAIN');
+    expect(detail(await one.call(put('b')))).toBe('0 ');
   });
 });
 
@@ -193,7 +193,7 @@ describe('a pipeline fails over', () => {
     const [first, second] = [await server(fateOf), await server()];
     const one = client([first.address, second.address]);
     const answers = await Promise.all(requests.map((request) => one.call(request)));
-    return { answers: answers.map(told), retried: second.seen.map(({ value }) => value) };
+    return { answers: answers.map(detail), retried: second.seen.map(({ value }) => value) };
   }
 
   test('with all reads that a lost connection left unanswered', async () => {
@@ -229,7 +229,7 @@ describe('a pipeline fails over', () => {
 test('the only node that is up is asked once, and its refusal is the answer', async () => {
   const { address, seen } = await server(() => 'NO_LEADER');
   const one = client([await deadAddress(), address, await deadAddress()]);
-  expect([told(await one.call(get)), seen.length]).toEqual(['NO_LEADER', 1]);
+  expect([detail(await one.call(get)), seen.length]).toEqual(['NO_LEADER', 1]);
 });
 
 test.each([
@@ -240,5 +240,5 @@ test.each([
   const one = client([(await server()).address]);
   const large = { command: REQUEST.COMPARE_AND_SWAP, key, [field]: new Uint8Array(70e6) };
   const answers = await Promise.all([one.call(large), one.call(put('v'))]);
-  expect(answers.map(told)).toEqual([code, '0 ']);
+  expect(answers.map(detail)).toEqual([code, '0 ']);
 });

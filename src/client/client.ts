@@ -19,7 +19,7 @@ import { Connection, type Lost } from './connection.ts';
 
 export interface ClientOptions {
   readonly addresses: readonly Address[];
-  /** For a connection to be made; and how long a node may be silent that owes an answer. */
+  /** The connect timeout, and how long a node may be silent while a request is in flight. */
   readonly timeoutMs: number;
 }
 
@@ -30,7 +30,7 @@ interface Call {
   readonly resolve: (answer: Answer) => void;
   /** The client's count of failovers at which this call has tried every address. */
   readonly failoversMax: number;
-  /** Of the latest attempt; null: it was never sent. */
+  /** The answer to the latest attempt; null if the call was never sent. */
   answer: Answer | null;
 }
 
@@ -151,7 +151,7 @@ export class Client {
   }
 }
 
-/** What a node answered says more than that the others are down. */
+/** Prefers a node's answer, which is more useful than a connection error. */
 function fail(calls: readonly Call[], reason: string): void {
   for (const { resolve, answer } of calls) resolve(answer ?? refused('UNAVAILABLE', reason));
 }
@@ -183,7 +183,7 @@ function mayHaveWritten({ command }: RequestView, answer: Answer): boolean {
 }
 
 function lost({ command }: RequestView, { reason }: Lost, { address }: Connection): Answer {
-  const told = `${addressText(address)}: ${reason}`;
-  if (READS.has(command)) return refused('UNAVAILABLE', told);
-  return refused('UNCERTAIN', `${told}; the command may or may not have been applied`);
+  const detail = `${addressText(address)}: ${reason}`;
+  if (READS.has(command)) return refused('UNAVAILABLE', detail);
+  return refused('UNCERTAIN', `${detail}; the command may or may not have been applied`);
 }

@@ -1,4 +1,4 @@
-/** How long a node may be silent, on a slow way to it. */
+/** The idle timeout on a slow link. */
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
@@ -27,11 +27,11 @@ async function clientOf(
   return client;
 }
 
-test('a node that goes on answering is not given up, however much it was asked', async () => {
+test('a node that keeps answering does not time out', async () => {
   const server = await TinyServer.open();
   toClose.push(server);
   const { host, port } = server.address;
-  // Answers come a few bytes at a time: all of them take twice as long as a silence may last.
+  // Answers arrive a few bytes at a time, over twice the timeout.
   const client = await clientOf((near) => {
     const far = net.connect(port, host).on('error', () => {});
     near.on('close', () => far.destroy()).pipe(far);
@@ -51,7 +51,7 @@ test('a node that goes on answering is not given up, however much it was asked',
   expect(kinds).toEqual(Array(200).fill('result'));
 }, 30_000);
 
-test('nor is one that takes a long request slowly, until it has taken it and says nothing', async () => {
+test('a node that reads a long request slowly times out only afterwards', async () => {
   const allBytes = 48 * MIB;
   let taken = 0;
   const client = await clientOf((socket) => {

@@ -1,15 +1,14 @@
 /**
- * One TCP connection to a node: requests out, answers in, in the same order.
+ * One TCP connection to a node. Answers arrive in request order.
  *
- * 1. Any number of requests may be in flight; what is asked in one turn of the event loop leaves in
- *    one write.
- * 2. A connection ends once and never comes back. Whatever was in flight then ends `lost`: the
- *    request was handed to the socket, and nobody here knows how far it came.
- * 3. A node that is silent for too long while it owes an answer ends the connection. The answer may still
- *    come, and every answer is for the oldest request: there is no going on without it. As long as something
- *    of the node comes, or something that waited here leaves, it is not silent, however slow the way to it.
+ * 1. Any number of requests may be in flight. Those of one event loop turn share one write.
+ * 2. A closed connection never reopens. Requests in flight end as `lost`: the node may or may not
+ *    have received them.
+ * 3. The connection closes if the node is silent for too long while a request is in flight. It
+ *    cannot skip that request, because each answer belongs to the oldest one. Received bytes and
+ *    progress on queued writes reset the timeout, so a slow link does not trigger it.
  *
- * It does not try anything twice; see client.ts.
+ * It never retries; see client.ts.
  */
 import net from 'node:net';
 import { WriteQueue } from '../base/write-queue.ts';
@@ -19,7 +18,7 @@ import { ReplyReader } from '../core/protocol/replies.ts';
 import { type Address, addressText } from './address.ts';
 import { type Answer, readAnswer } from './answer.ts';
 
-/** The request left, and no answer will come. */
+/** The request was sent, and no answer will come. */
 export interface Lost {
   readonly kind: 'lost';
   readonly reason: string;
@@ -42,11 +41,11 @@ export class Connection {
   readonly #waiting: Waiting[] = [];
   #seq = 0;
   #silentSince = 0;
-  /** The socket had no room for all that was sent. */
+  /** The socket buffer was full at the last write. */
   #isBackedUp = false;
   #timer: NodeJS.Timeout | null = null;
   #isFlushDue = false;
-  /** Null while it lives. */
+  /** Why the connection closed; null while it is open. */
   #end: string | null = null;
 
   private constructor(socket: net.Socket, address: Address, timeoutMs: number) {
@@ -60,7 +59,7 @@ export class Connection {
     socket.on('close', () => this.#finish('the node closed the connection'));
   }
 
-  /** A connection, or a sentence that says why there is none. */
+  /** Returns a connection or an error message. */
   static open(address: Address, timeoutMs: number): Promise<Connection | string> {
     const socket = net.connect({ host: address.host, port: address.port });
     return new Promise<Connection | string>((resolve) => {
@@ -70,7 +69,7 @@ export class Connection {
         resolve(reason);
       };
       const timer = setTimeout(() => fail(`no connection within ${timeoutMs} ms`), timeoutMs);
-      // Stays, since a socket whose errors nobody hears ends the process; by then it does nothing.
+      // This listener stays after the connect, because an unhandled socket error ends the process.
       socket.on('error', (error) => fail(reasonOf(error)));
       socket.once('connect', () => {
         clearTimeout(timer);
@@ -98,7 +97,7 @@ export class Connection {
   }
 
   close(): void {
-    this.#finish('the connection was closed here');
+    this.#finish('the client closed the connection');
   }
 
   #flushSoon(): void {
@@ -112,7 +111,9 @@ export class Connection {
     });
   }
 
-  /** What finds room at once may lie there: only that room was made tells that the node takes something. */
+  /**
+   * Only a full buffer that drains proves that the node reads. Other writes may sit in the kernel.
+   */
   #taken(): void {
     if (this.#isBackedUp) this.#silentSince = performance.now();
     this.#isBackedUp = this.#queue.unsentBytes > 0;
@@ -131,25 +132,26 @@ export class Connection {
     const answer = readAnswer(this.#reader, row);
     const seq = this.#reader.seq[row]!;
     if (seq !== this.#waiting[0]?.seq) {
-      // Seq 0 is the node's last word on a stream that it cannot read.
-      const told = answer.kind === 'refused' ? `${answer.code} ${answer.message}` : 'out of order';
-      this.#finish(`the node answered ${told}`);
+      // The node sends seq 0 before it closes a stream that it cannot parse.
+      const detail =
+        answer.kind === 'refused' ? `${answer.code} ${answer.message}` : 'out of order';
+      this.#finish(`the node answered ${detail}`);
       return;
     }
     this.#waiting.shift()!.resolve(answer);
     if (this.#waiting.length === 0) this.#stopTimer();
   }
 
-  /** The node may have been heard since the timer was set. */
+  /** The node may have made progress since the timer was set. */
   #expire(): void {
     this.#timer = null;
     const leftMs = this.#leftMs();
     if (leftMs > 0) this.#timer = setTimeout(() => this.#expire(), Math.ceil(leftMs));
-    // If this process was busy, what came meanwhile has not been read yet.
-    else this.#timer = setTimeout(() => this.#giveUp(), 1);
+    // If this process was busy, unread data may be waiting.
+    else this.#timer = setTimeout(() => this.#timeOut(), 1);
   }
 
-  #giveUp(): void {
+  #timeOut(): void {
     if (this.#leftMs() > 0) this.#expire();
     else this.#finish(`no answer within ${this.#timeoutMs} ms`);
   }

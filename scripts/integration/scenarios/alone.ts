@@ -1,14 +1,14 @@
 /**
- * Bits rot on the disk of a node that has no peer to be healed from: it must say so and end, and must
- * not serve what is left. Its log in the middle, then the snapshot that stands for a part of its log.
+ * Corrupts a node that has no peer to repair from. It must report the damage and exit without
+ * serving. One case damages the middle of the log, the other a snapshot that replaced part of it.
  */
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ErrorCode } from '../../../src/base/errors.ts';
 import { freePort } from '../../../src/runtime/testing/ports.ts';
 import { until } from '../cluster.ts';
-import { Bench, fill, isReady, PATIENCE_MS } from '../lone-node.ts';
-import { damageLog, overwrite } from '../rot.ts';
+import { damageLog, overwrite } from '../corrupt.ts';
+import { fill, isReady, StandaloneNodes, TIMEOUT_MS } from '../lone-node.ts';
 import type { Scenario } from '../scenario.ts';
 
 const FIRST_SEGMENT = 'wal-0000000000000001.segment';
@@ -25,37 +25,37 @@ export const alone: Scenario = {
     await load.restAndVerify();
     const folder = join(cluster.folder, 'alone');
     mkdirSync(folder);
-    const bench = new Bench(folder);
-    await refuseLog(bench);
-    await refuseSnapshot(bench);
-    return [`refused as documented: ${bench.told.join(', ')}`];
+    const standalone = new StandaloneNodes(folder);
+    await refuseLog(standalone);
+    await refuseSnapshot(standalone);
+    return [`refused as documented: ${standalone.reported.join(', ')}`];
   },
 };
 
-async function refuseLog(bench: Bench): Promise<void> {
-  await refuse(bench, 6, {
+async function refuseLog(standalone: StandaloneNodes): Promise<void> {
+  await refuse(standalone, 6, {
     code: 'WAL_DAMAGED',
     write: (port) => fill(port, 200, 2 * KIB),
     damage: damageLog,
   });
 }
 
-async function refuseSnapshot(bench: Bench): Promise<void> {
-  await refuse(bench, 7, {
+async function refuseSnapshot(standalone: StandaloneNodes): Promise<void> {
+  await refuse(standalone, 7, {
     code: 'SNAPSHOT_DAMAGED',
     write: async (port, data) => {
       await fill(port, SNAPSHOT_AFTER_VALUES, MIB);
-      // A snapshot that is relied on is one for which the log was cut.
+      // The node depends on the snapshot only after it has compacted the log.
       const isCut = async () => !readdirSync(data).includes(FIRST_SEGMENT);
-      await until('a snapshot', PATIENCE_MS, isCut);
+      await until('a snapshot', TIMEOUT_MS, isCut);
     },
     damage: (data) => overwrite(join(data, snapshotIn(data)), 4 * MIB),
   });
 }
 
-/** A cluster of one is written to and stopped; what lies on its disk is damaged; it starts again. */
+/** Writes to a single node, stops it, corrupts its files and restarts it. */
 async function refuse(
-  bench: Bench,
+  standalone: StandaloneNodes,
   id: number,
   {
     code,
@@ -68,14 +68,14 @@ async function refuse(
   },
 ): Promise<void> {
   const port = await freePort(new Set());
-  const args = ['--port', `${port}`, '--wal-dir', bench.folder];
-  const data = join(bench.folder, `apex-${id}`);
-  const node = bench.start(id, args);
-  await until('a cluster of one is ready', PATIENCE_MS, () => isReady(port));
+  const args = ['--port', `${port}`, '--wal-dir', standalone.folder];
+  const data = join(standalone.folder, `apex-${id}`);
+  const node = standalone.start(id, args);
+  await until('a cluster of one is ready', TIMEOUT_MS, () => isReady(port));
   await write(port, data);
   await node.end('SIGTERM');
   damage(data);
-  await bench.ends(bench.start(id, args), code);
+  await standalone.ends(standalone.start(id, args), code);
 }
 
 const snapshotIn = (folder: string): string =>

@@ -1,7 +1,7 @@
-/** Bits rot in the middle of a stopped node's log: its peers make it whole, or replace its store. */
+/** Corrupts the middle of a stopped node's log. Its peers repair it or replace its store. */
 import { until } from '../cluster.ts';
+import { damageLog } from '../corrupt.ts';
 import { readLog } from '../node-process.ts';
-import { damageLog } from '../rot.ts';
 import type { Scenario } from '../scenario.ts';
 import { untilReplaced } from './wipe.ts';
 
@@ -13,7 +13,7 @@ export const damage: Scenario = {
   about: "a stopped node's log damaged in the middle",
   cluster: 'direct',
   async run({ cluster }) {
-    const leader = await cluster.untilLed();
+    const leader = await cluster.untilLeader();
     const [, id] = cluster.others(leader);
     await until(`node ${id} has a log`, HEALED_WITHIN_MS, async () => {
       return ((await cluster.health(id!))?.groups[0]?.appliedIndex ?? 0) > 200;
@@ -31,6 +31,6 @@ export const damage: Scenario = {
     const isReplaced = (await cluster.health(id!))?.store !== store;
     if (isReplaced) await untilReplaced(cluster, id!, store ?? '');
     await cluster.untilReady();
-    return [isReplaced ? 'an empty store took its place' : 'its peers supplied what was lost'];
+    return [isReplaced ? 'an empty store replaced it' : 'its peers repaired it'];
   },
 };

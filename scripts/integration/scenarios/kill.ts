@@ -25,7 +25,7 @@ export const kill: Scenario = {
 
 async function killOnce({ cluster, load }: Stage, round: number): Promise<number> {
   load.work();
-  const leader = await cluster.untilLed();
+  const leader = await cluster.untilLeader();
   const ids = cluster.others(leader);
   const pulse = await Pulse.start(cluster, load, { name: `kill${round}`, ids });
   await pulse.resumed(performance.now());

@@ -1,8 +1,8 @@
 /**
- * Two of three directories are gone: nobody may invent an empty history.
+ * Two of three data directories are lost. The nodes must not bootstrap an empty cluster.
  *
- * They are put aside rather than removed, so that the remedy that the nodes name can be tried: one
- * of them comes back on the directory it had, and the other is replaced.
+ * The directories are only moved, to test the remedy that the nodes suggest: one node gets its
+ * directory back, and the other is replaced.
  */
 import { renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,8 +17,8 @@ import { demand } from '../verdict.ts';
 import { untilReplaced } from './wipe.ts';
 
 const EMPTY_FOR_MS = 6000;
-const TOLD_WITHIN_MS = 10_000;
-const PATIENCE_MS = 7000;
+const REPORTED_WITHIN_MS = 10_000;
+const TIMEOUT_MS = 7000;
 
 export const majority: Scenario = {
   name: 'majority',
@@ -26,7 +26,7 @@ export const majority: Scenario = {
   cluster: 'direct',
   async run({ cluster, load }) {
     const { acknowledged } = load.ledger;
-    await until('an acknowledged write', TOLD_WITHIN_MS, async () => acknowledged.size > 0);
+    await until('an acknowledged write', REPORTED_WITHIN_MS, async () => acknowledged.size > 0);
     await load.restAndVerify();
     const [kept, back, gone] = cluster.ids as [number, number, number];
     const stores = await Promise.all([back, gone].map(async (id) => storeOf(cluster, id)));
@@ -35,7 +35,7 @@ export const majority: Scenario = {
       renameSync(cluster.directory(id), aside(cluster, id));
       cluster.start(id);
     }
-    const told = await untilTold(cluster, kept, stores);
+    const reported = await untilReported(cluster, kept, stores);
     await Promise.all([
       demandNothingServed(cluster, load),
       demandNothingFormed(cluster, [back, gone]),
@@ -50,7 +50,7 @@ export const majority: Scenario = {
     await untilReplaced(cluster, gone, stores[1]!);
     await cluster.untilReady();
     load.work();
-    return [`node ${kept} said: ${told}`];
+    return [`node ${kept} said: ${reported}`];
   },
 };
 
@@ -60,20 +60,20 @@ async function storeOf(cluster: Cluster, id: number): Promise<string> {
   return (await cluster.health(id))?.store ?? '';
 }
 
-/** /health of the node that is left names both stores, and has met both nodes without them. */
-async function untilTold(cluster: Cluster, id: number, stores: string[]): Promise<string> {
-  let told = '';
-  await until(`node ${id} says what is missing`, TOLD_WITHIN_MS, async () => {
+/** Waits until the survivor's /health names both lost stores and has seen both nodes empty. */
+async function untilReported(cluster: Cluster, id: number, stores: string[]): Promise<string> {
+  let reported = '';
+  await until(`node ${id} says what is missing`, REPORTED_WITHIN_MS, async () => {
     const health = await cluster.health(id);
-    told = health?.checks.find(({ name }) => name === 'leader')?.detail ?? '';
-    const namesAll = stores.every((store) => told.includes(store));
-    const met = told.split('with an empty one').length - 1;
-    return namesAll && told.includes('QUORUM_LOST') && met === stores.length;
+    reported = health?.checks.find(({ name }) => name === 'leader')?.detail ?? '';
+    const namesAll = stores.every((store) => reported.includes(store));
+    const met = reported.split('with an empty one').length - 1;
+    return namesAll && reported.includes('QUORUM_LOST') && met === stores.length;
   });
-  return told;
+  return reported;
 }
 
-/** No node answers a read or a write, of whichever kind of directory. */
+/** No node may serve a read or a write, with or without its data. */
 async function demandNothingServed(cluster: Cluster, load: Load): Promise<void> {
   const [key] = load.ledger.acknowledged.keys();
   await Promise.all(cluster.ids.map((id) => demandRefused(cluster, load, { id, key: key! })));
@@ -84,7 +84,7 @@ async function demandRefused(
   { recorder }: Load,
   { id, key }: { readonly id: number; readonly key: string },
 ): Promise<void> {
-  const connection = await Connection.open(cluster.address(id), PATIENCE_MS);
+  const connection = await Connection.open(cluster.address(id), TIMEOUT_MS);
   demand(typeof connection !== 'string', `node ${id} cannot be reached: ${connection}`);
   const fresh = `${cluster.name}.orphan.${id}`;
   const answers = [getOf(key), putOf(fresh, 'never')].map(async (action) => {
@@ -103,7 +103,7 @@ async function demandNothingFormed(cluster: Cluster, emptied: number[]): Promise
     for (const health of await cluster.healthOf(emptied)) {
       demand(health?.status !== 'ready', `node ${health?.node} is ready without its history`);
       const hasLog = health?.groups.some(({ commitIndex }) => commitIndex > 0) === true;
-      demand(!hasLog, `node ${health?.node} has a history that nobody gave it`);
+      demand(!hasLog, `the emptied node ${health?.node} has committed entries`);
     }
     await sleep(200);
   }

@@ -1,4 +1,4 @@
-/** The leader is cut off from the others, from both sides and then on its hearing side only. */
+/** Partitions the leader from the other nodes: first all its links, then only inbound ones. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Marker } from '../marker.ts';
 import { Pulse } from '../pulse.ts';
@@ -20,7 +20,7 @@ export const partition: Scenario = {
 
 async function isolateLeader({ cluster, load }: Stage, way: 'both' | 'inbound'): Promise<string> {
   load.work();
-  const leader = await cluster.untilLed();
+  const leader = await cluster.untilLeader();
   const name = `partition-${way}`;
   const marker = await Marker.place(cluster, load, { name, leader });
   const ids = cluster.others(leader);
@@ -33,11 +33,11 @@ async function isolateLeader({ cluster, load }: Stage, way: 'both' | 'inbound'):
   const answer = marker.ask();
   await sleep(Math.max(0, CUT_MS - (performance.now() - cutAt)));
   cluster.heal();
-  const word = await answer;
+  const outcome = await answer;
   await sleep(HEALED_MS);
   await pulse.stop();
   marker.close();
   await cluster.untilReady();
-  const cut = way === 'both' ? 'cut off' : 'deaf';
-  return `${cut}: writes resumed after ${seconds(span)}; a read at the old leader got ${word}`;
+  const cut = way === 'both' ? 'cut off' : 'inbound cut off';
+  return `${cut}: writes resumed after ${seconds(span)}; a read at the old leader got ${outcome}`;
 }

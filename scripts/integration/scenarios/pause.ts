@@ -13,7 +13,7 @@ export const pause: Scenario = {
   about: 'SIGSTOP of the leader for 3 s, then SIGCONT',
   cluster: 'direct',
   async run({ cluster, load }) {
-    const leader = await cluster.untilLed();
+    const leader = await cluster.untilLeader();
     const marker = await Marker.place(cluster, load, { name: 'pause', leader });
     const ids = cluster.others(leader);
     const pulse = await Pulse.start(cluster, load, { name: 'pause', ids });
@@ -25,11 +25,11 @@ export const pause: Scenario = {
     const answer = marker.ask();
     await sleep(Math.max(0, STOPPED_MS - (performance.now() - stoppedAt)));
     cluster.signal(leader, 'SIGCONT');
-    const word = await answer;
+    const outcome = await answer;
     await sleep(AFTERWARDS_MS);
     await pulse.stop();
     await cluster.untilReady();
     marker.close();
-    return [`writes resumed after ${seconds(span)}; the paused leader's read got ${word}`];
+    return [`writes resumed after ${seconds(span)}; the paused leader's read got ${outcome}`];
   },
 };

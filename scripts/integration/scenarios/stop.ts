@@ -1,4 +1,4 @@
-/** SIGTERM of the leader under load: leadership is handed over, nothing is cut off. */
+/** SIGTERM of the leader under load: it transfers leadership and drains before it exits. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readLog } from '../node-process.ts';
 import { Pulse } from '../pulse.ts';
@@ -13,7 +13,7 @@ export const stop: Scenario = {
   about: 'SIGTERM of the leader: a graceful stop',
   cluster: 'direct',
   async run({ cluster, load }) {
-    const leader = await cluster.untilLed();
+    const leader = await cluster.untilLeader();
     const ids = cluster.others(leader);
     const pulse = await Pulse.start(cluster, load, { name: 'stop', ids });
     await pulse.resumed(performance.now());

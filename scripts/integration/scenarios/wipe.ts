@@ -1,4 +1,4 @@
-/** One node's directory is lost: it is replaced under load, and then counts like any other. */
+/** One node loses its directory. Its store is replaced under load and becomes a voter. */
 import type { Cluster } from '../cluster.ts';
 import { until } from '../cluster.ts';
 import { Pulse } from '../pulse.ts';
@@ -13,7 +13,7 @@ export const wipe: Scenario = {
   about: "one node's directory removed; then another node killed",
   cluster: 'direct',
   async run({ cluster, load }) {
-    const leader = await cluster.untilLed();
+    const leader = await cluster.untilLeader();
     const [wiped] = cluster.others(leader);
     const lost = (await cluster.health(wiped!))?.store;
     await cluster.end(wiped!, 'SIGKILL');
@@ -25,7 +25,7 @@ export const wipe: Scenario = {
     await cluster.untilReady();
     load.work();
 
-    const victim = await cluster.untilLed();
+    const victim = await cluster.untilLeader();
     const ids = cluster.others(victim);
     const pulse = await Pulse.start(cluster, load, { name: 'wipe', ids });
     const killedAt = performance.now();
@@ -42,7 +42,7 @@ export const wipe: Scenario = {
   },
 };
 
-/** The leader's configuration has the node's new store for a voter, and nothing of the old one. */
+/** Waits until the leader's configuration has the new store as a voter and lacks the old one. */
 export async function untilReplaced(cluster: Cluster, id: number, lost: string): Promise<void> {
   await until(`a new store of node ${id} votes`, REPLACED_WITHIN_MS, async () => {
     const own = (await cluster.health(id))?.store ?? null;
@@ -50,8 +50,8 @@ export async function untilReplaced(cluster: Cluster, id: number, lost: string):
     if (own === null || own === lost || leader === null) return false;
     const configuration = (await cluster.health(leader))?.groups[0]?.configuration;
     if (configuration === undefined || configuration.outgoing.length > 0) return false;
-    const seats = [...configuration.voters, ...configuration.learners];
+    const members = [...configuration.voters, ...configuration.learners];
     const isVoter = configuration.voters.some(({ store }) => store === own);
-    return isVoter && seats.every(({ store }) => store !== lost);
+    return isVoter && members.every(({ store }) => store !== lost);
   });
 }

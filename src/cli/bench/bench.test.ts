@@ -28,11 +28,14 @@ describe('a plan', () => {
     expect(parseMix(text)).toEqual(mix);
   });
 
-  test.each(['', 'get', 'get=0', 'get=1,get=2', 'read=5', 'get=-1'])('no mix: "%s"', (text) => {
-    expect(parseMix(text)).toBeTypeOf('string');
-  });
+  test.each(['', 'get', 'get=0', 'get=1,get=2', 'read=5', 'get=-1'])(
+    'rejects the mix "%s"',
+    (text) => {
+      expect(parseMix(text)).toBeTypeOf('string');
+    },
+  );
 
-  test('all requests are shared out, and all keys are filled, each once', () => {
+  test('distributes all requests and fills each key once', () => {
     expect(sharesOf(PLAN).map(({ operations }) => operations)).toEqual([33, 33, 34]);
     const fills = fillSharesOf(PLAN).map(({ fillFrom, operations }) => [fillFrom, operations]);
     expect(fills).toEqual([
@@ -42,7 +45,7 @@ describe('a plan', () => {
     ]);
   });
 
-  test('connections take turns in keeping the rate', () => {
+  test('connections share the rate', () => {
     expect(sharesOf({ ...PLAN, rate: 300 })[0]!.intervalMs).toBe(10);
   });
 });
@@ -63,7 +66,7 @@ describe('a connection under load', () => {
     expect(tally.misses[0]).toBeGreaterThan(0);
   });
 
-  test('a stale read says so', async () => {
+  test('flags a stale read', async () => {
     const server = await serve();
     await load(server, { ...PLAN, isStale: true, mix: { get: 1, put: 0, del: 0 } });
     expect(server.seen.every(({ flags }) => flags === FLAG.STALE)).toBe(true);
@@ -90,7 +93,7 @@ describe('a connection under load', () => {
     expect([...tally.reasons]).toEqual([['OVERLOADED', errors]]);
   });
 
-  test('what was in flight when a connection ended is an error; the rest goes on', async () => {
+  test('counts requests on a lost connection as errors, and continues', async () => {
     let left = 20;
     const server = await serve(() => (left-- === 0 ? 'close' : 'answer'));
     const { tally } = await load(server, PLAN);
@@ -115,7 +118,7 @@ describe('a connection under load', () => {
     expect(tally.total().latency.quantile(0.5)).toBeGreaterThan(40_000);
   });
 
-  test('where nobody listens it says so', async () => {
+  test('reports a refused connection', async () => {
     const server = await TinyServer.open();
     const { address } = server;
     await server.close();
@@ -134,10 +137,10 @@ describe('the report', () => {
     seconds: 2,
     workers: 1,
     clientCpuSeconds: 1,
-    complaint: null,
+    problem: null,
   };
 
-  test('the line of JSON has the names that others read', () => {
+  test('the JSON line has stable keys', () => {
     expect(jsonLine(finding)).toBe(
       '{"ops":4,"seconds":2,"opsPerSecond":2,"p50us":200,"p90us":400,"p99us":400,' +
         '"p999us":400,"maxus":400,"errors":1}',

@@ -38,7 +38,7 @@ test('no quantile is above the maximum, which is exact', () => {
   expect(histogram.quantile(1)).toBe(1_000_003);
 });
 
-test('an empty one says 0', () => {
+test('an empty histogram returns 0', () => {
   expect([new Histogram().quantile(0.99), new Histogram().maximum]).toEqual([0, 0]);
 });
 

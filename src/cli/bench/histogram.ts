@@ -1,11 +1,11 @@
 /**
- * Latencies in microseconds, counted in buckets whose width is at most 1/128 of what they hold, as
- * in HDR histograms: exact below 256 µs, right to 0.8 % above. The maximum is kept as it is.
+ * Counts latencies in microseconds, like an HDR histogram. A bucket's width is at most 1/128 of its
+ * value: exact below 256 µs, within 0.8 % above. The maximum is exact.
  */
 import { bucketOf, upperEdge } from '../../base/log-buckets.ts';
 
 const SUB_BUCKETS = 128;
-/** native/load/histogram.h counts in the same ones. */
+/** native/load/histogram.h uses the same buckets. */
 export const BUCKETS = 32 * SUB_BUCKETS;
 
 export interface HistogramCopy {
@@ -34,7 +34,7 @@ export class Histogram {
     if (whole > this.#maximum) this.#maximum = whole;
   }
 
-  /** The highest latency that counts as the one at this rank; 0 if there is none. */
+  /** The upper edge of the bucket at this rank; 0 if the histogram is empty. */
   quantile(fraction: number): number {
     const wanted = Math.ceil(this.#total * fraction);
     let seen = 0;
@@ -46,7 +46,7 @@ export class Histogram {
     return this.#maximum;
   }
 
-  /** Of the same numbers, to be sent to another thread. */
+  /** A copy that can be sent to another thread. */
   copy(): HistogramCopy {
     return { counts: this.#counts.slice(), total: this.#total, maximum: this.#maximum };
   }

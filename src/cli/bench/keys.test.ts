@@ -12,7 +12,7 @@ function counts(distribution: 'uniform' | 'zipfian', keys = KEYS): number[] {
   return seen.toSorted((left, right) => right - left);
 }
 
-test('uniform: every key comes, none much oftener than another', () => {
+test('uniform: every key is drawn about equally often', () => {
   const seen = counts('uniform');
   expect(seen[0]).toBeLessThan((2 * DRAWS) / KEYS);
   expect(seen[KEYS - 1]).toBeGreaterThan(0);

@@ -2,15 +2,15 @@
  * Which key comes next: uniform, or zipfian with the exponent 0.99 that YCSB uses.
  *
  * Zipfian ranks are drawn by the method of Gray et al. ("Quickly generating billion-record synthetic
- * databases", SIGMOD 1994, section 3.2): one sum over all ranks beforehand, then a power a draw.
- * Rank 0 is the hottest. A multiplication scatters the ranks, so that hot keys are no neighbours.
+ * databases", SIGMOD 1994, section 3.2): one sum over all ranks up front, then one power per draw.
+ * Rank 0 is the hottest. A multiplication scatters the ranks, so that hot keys are not adjacent.
  */
 import { newPrng, nextBelow, nextWord, type Prng } from '../../base/prng.ts';
 
 export type Distribution = 'uniform' | 'zipfian';
 export const DISTRIBUTIONS: readonly Distribution[] = ['uniform', 'zipfian'];
 
-/** Answers a key's number, 0 to keys − 1. */
+/** Returns a key's number, 0 to keys − 1. */
 export type KeyDraw = () => number;
 
 const EXPONENT = 0.99;
@@ -23,8 +23,8 @@ export function newKeyDraw(distribution: Distribution, keys: number, seed: numbe
 }
 
 /**
- * What a zipfian draw multiplies with. Computed here only, and handed to the native load: powers and
- * sums of powers are the one thing that two languages need not round alike.
+ * The constants of a zipfian draw. The native load gets them from here, because C++ and JavaScript
+ * may round powers differently.
  */
 export interface Zipf {
   readonly zeta: number;
@@ -66,7 +66,7 @@ function zetaOf(keys: number): number {
   return sum;
 }
 
-/** Prime to `keys`, so that every rank gets a key of its own; products stay exact. */
+/** Coprime to `keys`, so that each rank maps to a distinct key. Products stay exact. */
 function strideFor(keys: number): number {
   let stride = SCATTER % keys;
   while (greatestCommonDivisor(stride, keys) !== 1) stride++;

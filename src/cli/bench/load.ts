@@ -1,14 +1,14 @@
 /**
- * One connection of a benchmark: it keeps a pipeline full, or keeps to a timetable, and times every
+ * One connection of a benchmark. It keeps a pipeline full or sends at a fixed rate, and times each
  * request from send to reply.
  *
- * 1. Requests of one turn leave in one write and carry the time of that turn; replies get the time
- *    at which their chunk came. An operation costs no object.
- * 2. With a rate, requests have due times. One that could not leave when it was due, because the
- *    pipeline was full or this process late, is timed from when it was due: a server that stalls
- *    does not get its omissions forgiven. Timers are good to a millisecond, which is in there.
- * 3. A refusal is an error and is not timed. What was in flight when a connection ended is so too;
- *    then the connection is made anew, a bounded number of times.
+ * 1. The requests of one turn share one write and one timestamp. Replies get the arrival time of
+ *    their chunk. An operation allocates no object.
+ * 2. With a rate, a request is timed from when it was due, even if the pipeline was full or this
+ *    process was late. This avoids coordinated omission. Latencies then include the timer's
+ *    resolution of one millisecond.
+ * 3. Refused requests, and those in flight on a lost connection, count as errors and are not timed.
+ *    The number of reconnects is bounded.
  */
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -30,7 +30,7 @@ const RECONNECT_PAUSE_MS = 100;
 
 export class Load {
   readonly tally = new Tally();
-  /** Milliseconds of `performance.now()`; of the first request and the last reply. */
+  /** `performance.now()` at the first request and at the last reply. */
   startedAt = Number.POSITIVE_INFINITY;
   endedAt = 0;
   readonly #plan: Plan;
@@ -39,7 +39,7 @@ export class Load {
   readonly #view = newRequestView();
   readonly #prng: Prng;
   readonly #drawKey: KeyDraw;
-  /** By seq modulo the pipeline: when a request left, or was due, and what it was. */
+  /** Indexed by seq modulo the pipeline: each request's send or due time, and its operation. */
   readonly #sentAt: Float64Array;
   readonly #operationOf: Uint8Array;
   #reader = new ReplyReader();
@@ -50,7 +50,7 @@ export class Load {
   #timer: NodeJS.Timeout | null = null;
   /** When the last reply came, or the connection began. */
   #heardAt = 0;
-  #resolve: (complaint: string | null) => void = () => {};
+  #resolve: (problem: string | null) => void = () => {};
 
   constructor(plan: Plan, share: Share) {
     this.#plan = plan;
@@ -63,7 +63,7 @@ export class Load {
     this.#view.value = new Uint8Array(plan.valueBytes).fill(0x76);
   }
 
-  /** Null, or why there is no connection. */
+  /** The connection error, or null. */
   connect(): Promise<string | null> {
     const { host, port } = this.#share.address;
     const socket = net.connect({ host, port });
@@ -104,7 +104,7 @@ export class Load {
     if (isSilent && this.#sent > this.#answered) this.#socket?.destroy();
   }
 
-  /** Sends whatever may leave now. */
+  /** Sends the requests that are due and fit in the pipeline. */
   #fill(now: number): void {
     const socket = this.#socket;
     if (socket === null) return;
@@ -180,7 +180,7 @@ export class Load {
       this.tally.fail(this.#operationOf[this.#answered % this.#plan.pipeline]!, 'connection lost');
     }
     this.#finishIfDone();
-    let complaint = 'the connection was lost too often';
+    let problem = 'the connection was lost too often';
     while (this.#timer !== null && this.#reconnects++ < RECONNECTS_MAX) {
       await sleep(RECONNECT_PAUSE_MS);
       const refusal = await this.connect();
@@ -188,23 +188,23 @@ export class Load {
         this.#fill(performance.now());
         return;
       }
-      complaint = refusal;
+      problem = refusal;
     }
-    this.#finish(complaint);
+    this.#finish(problem);
   }
 
   #finishIfDone(): void {
     if (this.#answered === this.#share.operations) this.#finish(null);
   }
 
-  #finish(complaint: string | null): void {
+  #finish(problem: string | null): void {
     if (this.#timer === null) return;
     clearInterval(this.#timer);
     this.#timer = null;
     const socket = this.#socket;
     this.#socket = null;
     socket?.end();
-    this.#resolve(complaint);
+    this.#resolve(problem);
   }
 }
 

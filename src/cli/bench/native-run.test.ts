@@ -47,7 +47,7 @@ describe.skipIf(addon === null)(`the native load (skipped without it: ${reason})
     },
   );
 
-  test('connections have seeds of their own, and threads change nothing about that', async () => {
+  test('each connection has its own seed, regardless of threads', async () => {
     const keysOf = async (threads: number) => {
       const server = await serve();
       const plan = { ...PLAN, addresses: [server.address], connections: 5 };
@@ -76,7 +76,7 @@ describe.skipIf(addon === null)(`the native load (skipped without it: ${reason})
     expect(ours.tally.reasons.get('OVERLOADED')).toBeGreaterThan(20);
   });
 
-  test('its latencies lie between nothing and the whole time', async () => {
+  test('its latencies are between zero and the total time', async () => {
     const server = await serve();
     const { tally, seconds, load } = await run({ ...PLAN, addresses: [server.address] });
     const { latency } = tally.total();
@@ -118,7 +118,7 @@ describe.skipIf(addon === null)(`the native load (skipped without it: ${reason})
     expect(await runShares(plan, sharesOf(plan))).toContain('connect E');
   });
 
-  test('where nobody listens, or a name means nothing, it says so', async () => {
+  test('reports a refused connection and an unknown host', async () => {
     const server = await TinyServer.open();
     const { address } = server;
     await server.close();

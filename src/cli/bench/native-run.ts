@@ -1,7 +1,7 @@
 /**
- * Runs a plan on the native helper's threads (native/load), which draw the same requests as load.ts
- * and follow the same rules. Names are resolved here; everything crosses the border as flat numbers,
- * in the order that native/addon/load.cc says.
+ * Runs a plan on the native helper's threads (native/load). They generate the same requests as
+ * load.ts and follow the same rules. This file resolves host names. Data crosses the binding as
+ * flat numbers, in the order that native/addon/load.cc defines.
  */
 import net from 'node:net';
 import { getSystemErrorMessage } from 'node:util';
@@ -20,10 +20,10 @@ const SHARE_NUMBERS = 5;
 const NANOS_PER_MILLI = 1e6;
 const PROGRESS_EVERY_MS = 1000;
 
-/** Told now and then how many requests have found their end. */
+/** Called periodically with the number of completed requests. */
 export type OnProgress = (answered: number) => void;
 
-/** Runs the shares; a string: no connection. */
+/** Runs the shares. Returns an error message if it cannot connect. */
 export async function runNativeShares(
   addon: Addon,
   plan: Plan,
@@ -102,9 +102,9 @@ function shareNumbers(shares: readonly Share[]): Float64Array {
 
 function read(addon: Addon, handle: LoadHandle): Finding | string {
   const numbers = new Float64Array(HEAD_NUMBERS + OPERATIONS.length * OPERATION_NUMBERS);
-  const [complaint, ...reasons] = addon.loadRead(handle, numbers) as [string, ...unknown[]];
+  const [problem, ...reasons] = addon.loadRead(handle, numbers) as [string, ...unknown[]];
   const [seconds, clientCpuSeconds, workers, hasBegun] = numbers;
-  if (hasBegun === 0) return complaint === '' ? 'no connection' : complaint;
+  if (hasBegun === 0) return problem === '' ? 'no connection' : problem;
   const tally = new Tally();
   tally.add(tallyOf(numbers, reasons as (string | number)[]));
   return {
@@ -113,7 +113,7 @@ function read(addon: Addon, handle: LoadHandle): Finding | string {
     seconds: seconds!,
     workers: workers!,
     clientCpuSeconds: clientCpuSeconds!,
-    complaint: complaint === '' ? null : complaint,
+    problem: problem === '' ? null : problem,
   };
 }
 

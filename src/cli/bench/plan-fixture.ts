@@ -1,4 +1,4 @@
-/** A plan for tests: nobody listens at its address. */
+/** A plan for tests. Its address refuses connections. */
 import type { Plan } from './plan.ts';
 
 export const PLAN: Plan = {

@@ -1,4 +1,4 @@
-/** What a benchmark is asked to do, and how that is shared among connections and threads. */
+/** A benchmark's parameters, and how the work is split among connections and threads. */
 import type { Address } from '../../client/address.ts';
 import type { Implementation } from '../../runtime/native/choice.ts';
 import type { Distribution } from './keys.ts';
@@ -6,7 +6,7 @@ import type { Distribution } from './keys.ts';
 export type Operation = 'get' | 'put' | 'del';
 export const OPERATIONS: readonly Operation[] = ['get', 'put', 'del'];
 
-/** Weights of the operations; their sum is whatever it is. */
+/** Relative weights of the operations. */
 export type Mix = Readonly<Record<Operation, number>>;
 
 export type Wire = 'client' | 'resp';
@@ -14,7 +14,7 @@ export const WIRES: readonly Wire[] = ['client', 'resp'];
 
 export interface Plan {
   readonly addresses: readonly Address[];
-  /** Connections; the seed calls them threads. */
+  /** Set by `--threads`. */
   readonly connections: number;
   readonly operations: number;
   /** Requests in flight on a connection. */
@@ -24,12 +24,12 @@ export interface Plan {
   readonly keys: number;
   readonly distribution: Distribution;
   readonly isStale: boolean;
-  /** Requests a second over all connections; null: as fast as answers come. */
+  /** Requests per second over all connections; null: as fast as answers come. */
   readonly rate: number | null;
   readonly timeoutMs: number;
-  /** RESP is what Redis speaks; from native threads only. */
+  /** Only the native load supports RESP, the Redis protocol. */
   readonly wire: Wire;
-  /** Threads at most, of either load. */
+  /** The thread limit of each load generator. */
   readonly threads: Readonly<Record<Implementation, number>>;
 }
 
@@ -44,20 +44,21 @@ export interface Share {
   readonly fillFrom: number | null;
 }
 
-/** `get=50,put=50` as weights, or a sentence that says what is wrong. */
+/** `get=50,put=50` as weights, or an error message. */
 export function parseMix(text: string): Mix | string {
   const weights = new Map<Operation, number>();
   for (const part of text.split(',').map((one) => one.trim())) {
     const [, name, weight] = /^([a-z]+)=(\d{1,6})$/.exec(part) ?? [];
     const operation = OPERATIONS.find((known) => known === name);
-    if (operation === undefined || weights.has(operation)) return `"${part}" is not get=50 or so`;
+    if (operation === undefined || weights.has(operation))
+      return `"${part}" is not a weight such as get=50`;
     weights.set(operation, Number(weight));
   }
   const mix = { get: 0, put: 0, del: 0, ...Object.fromEntries(weights) };
   return mix.get + mix.put + mix.del > 0 ? mix : 'all weights are 0';
 }
 
-/** Each connection's part; the addresses take turns. */
+/** Each connection's part. Addresses are assigned round-robin. */
 export function sharesOf(plan: Plan): Share[] {
   return share(plan, plan.operations).map(({ number, from, to }) => ({
     ...headOf(plan, number),

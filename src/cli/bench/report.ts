@@ -6,7 +6,7 @@ import type { Finding } from './run.ts';
 
 const QUANTILES = [0.5, 0.9, 0.99, 0.999] as const;
 
-/** The names are a contract: others read them. */
+/** Programs rely on these keys. */
 export function jsonLine({ tally, seconds }: Finding): string {
   const { latency, errors } = tally.total();
   const [p50us, p90us, p99us, p999us] = QUANTILES.map((each) => latency.quantile(each));
@@ -45,17 +45,17 @@ function figures(latency: Histogram, seconds: number): string[] {
 
 const SOURCES = { native: 'from native threads', node: 'from JavaScript' } as const;
 
-/** What a reader must know to judge the figures. */
+/** The context needed to interpret the figures. */
 function notes(plan: Plan, { load, tally, seconds, workers, clientCpuSeconds }: Finding): string[] {
   const { connections, pipeline, keys, distribution, valueBytes, isStale, rate } = plan;
   const reads = isStale ? 'stale' : 'linearizable';
-  const pace = rate === null ? `${pipeline} in flight each` : `${rate} a second, from due times`;
+  const pace = rate === null ? `${pipeline} in flight each` : `${rate} per second, from due times`;
   const busy = Math.round((100 * clientCpuSeconds) / Math.max(seconds, 1e-9));
   const lines = [
     `${rounded(seconds)} s; ${connections} connections, ${pace}; ${keys} keys, ${distribution}`,
     `values of ${valueBytes} bytes; ${reads} reads; latency from send to reply`,
     `load ${SOURCES[load]}: ${workers} threads of this process at ${busy} % of a core in all,`,
-    'which a machine that also runs the nodes takes from them: the figures are a lower bound',
+    'which nodes on the same machine cannot use: the figures are a lower bound',
   ];
   for (const [reason, times] of tally.reasons) lines.push(`error ${reason}: ${times} times`);
   return lines;

@@ -10,7 +10,7 @@ import { Tally } from './tally.ts';
 import type { WorkerInput, WorkerMessage } from './worker.ts';
 
 export interface Finding {
-  /** Whose threads made the requests. */
+  /** The load generator that ran. */
   readonly load: Implementation;
   readonly tally: Tally;
   /** From the first request to the last reply. */
@@ -19,26 +19,26 @@ export interface Finding {
   /** CPU time of the client's threads. */
   readonly clientCpuSeconds: number;
   /** Null: everything was done. */
-  readonly complaint: string | null;
+  readonly problem: string | null;
 }
 
 type Done = Extract<WorkerMessage, { kind: 'done' }>;
 
-/** Runs the shares; a string: no connection. */
+/** Runs the shares. Returns an error message if it cannot connect. */
 export async function runShares(plan: Plan, shares: readonly Share[]): Promise<Finding | string> {
   const count = Math.min(shares.length, plan.threads.node);
-  const crews = Array.from({ length: count }, (_, at) => {
+  const workers = Array.from({ length: count }, (_, at) => {
     const own = shares.filter(({ number }) => number % count === at);
-    return new Crew({ plan, shares: own });
+    return new LoadWorker({ plan, shares: own });
   });
   try {
-    const complaints = await Promise.all(crews.map((crew) => crew.connected));
-    const complaint = complaints.find((one) => one !== null) ?? null;
-    if (complaint !== null) return complaint;
-    for (const crew of crews) crew.go();
-    return sum(await Promise.all(crews.map((crew) => crew.done)));
+    const complaints = await Promise.all(workers.map((worker) => worker.connected));
+    const problem = complaints.find((one) => one !== null) ?? null;
+    if (problem !== null) return problem;
+    for (const worker of workers) worker.go();
+    return sum(await Promise.all(workers.map((worker) => worker.done)));
   } finally {
-    await Promise.all(crews.map((crew) => crew.end()));
+    await Promise.all(workers.map((worker) => worker.end()));
   }
 }
 
@@ -53,13 +53,13 @@ function sum(reports: readonly Done[]): Finding {
     seconds: Math.max(0, endedAt - startedAt) / 1000,
     workers: reports.length,
     clientCpuSeconds: reports.reduce((total, report) => total + report.cpuSeconds, 0),
-    complaint: reports.find((report) => report.complaint !== null)?.complaint ?? null,
+    problem: reports.find((report) => report.problem !== null)?.problem ?? null,
   };
 }
 
 /** A worker thread and its two messages. */
-class Crew {
-  /** Null, or why there is no connection. */
+class LoadWorker {
+  /** The connection error, or null. */
   readonly connected: Promise<string | null>;
   readonly done: Promise<Done>;
   readonly #worker: Worker;
@@ -71,7 +71,7 @@ class Crew {
       worker.once('error', reject);
       worker.on('message', (message: WorkerMessage) => {
         if (message.kind === 'connected') resolve(null);
-        if (message.kind === 'failed') resolve(message.complaint);
+        if (message.kind === 'failed') resolve(message.problem);
       });
     });
     this.done = new Promise((resolve, reject) => {
@@ -80,7 +80,7 @@ class Crew {
         if (message.kind === 'done') resolve(message);
       });
     });
-    // Whoever awaits hears of it; when nobody does any more, it is no news.
+    // Avoids an unhandled rejection. A caller that awaits `done` still gets the error.
     this.done.catch(() => {});
   }
 

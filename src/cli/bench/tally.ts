@@ -1,4 +1,4 @@
-/** What came of a benchmark's requests, by operation; made to be summed over threads. */
+/** A benchmark's results per operation. Tallies of several threads can be added. */
 import { Histogram, type HistogramCopy } from './histogram.ts';
 import { OPERATIONS } from './plan.ts';
 
@@ -9,10 +9,10 @@ export interface TallyCopy {
   readonly reasons: ReadonlyMap<string, number>;
 }
 
-/** Arrays are by the operation's place in OPERATIONS. */
+/** Arrays are indexed like OPERATIONS. */
 export class Tally {
   readonly latencies = OPERATIONS.map(() => new Histogram());
-  /** Keys that were not there; counted among the successes. */
+  /** Missing keys. They count as successes. */
   readonly misses = OPERATIONS.map(() => 0);
   readonly errors = OPERATIONS.map(() => 0);
   /** How often each error code, or other reason, was seen. */

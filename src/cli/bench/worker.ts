@@ -1,4 +1,4 @@
-/** A thread of the benchmark: connects its shares, waits for the word, runs them, reports. */
+/** A benchmark thread: connects, waits for the start message, runs its shares and reports. */
 import { parentPort, workerData } from 'node:worker_threads';
 import { Load } from './load.ts';
 import type { Plan, Share } from './plan.ts';
@@ -11,7 +11,7 @@ export interface WorkerInput {
 
 export type WorkerMessage =
   | { readonly kind: 'connected' }
-  | { readonly kind: 'failed'; readonly complaint: string }
+  | { readonly kind: 'failed'; readonly problem: string }
   | {
       readonly kind: 'done';
       readonly tally: TallyCopy;
@@ -19,16 +19,16 @@ export type WorkerMessage =
       readonly startedAt: number;
       readonly endedAt: number;
       readonly cpuSeconds: number;
-      readonly complaint: string | null;
+      readonly problem: string | null;
     };
 
 async function work({ plan, shares }: WorkerInput, port: NonNullable<typeof parentPort>) {
   const say = (message: WorkerMessage) => port.postMessage(message);
   const loads = shares.map((share) => new Load(plan, share));
   const complaints = await Promise.all(loads.map((load) => load.connect()));
-  const complaint = complaints.find((one) => one !== null) ?? null;
-  if (complaint !== null) {
-    say({ kind: 'failed', complaint });
+  const problem = complaints.find((one) => one !== null) ?? null;
+  if (problem !== null) {
+    say({ kind: 'failed', problem });
     return;
   }
   say({ kind: 'connected' });
@@ -44,7 +44,7 @@ async function work({ plan, shares }: WorkerInput, port: NonNullable<typeof pare
     startedAt: performance.timeOrigin + Math.min(...loads.map((load) => load.startedAt)),
     endedAt: performance.timeOrigin + Math.max(...loads.map((load) => load.endedAt)),
     cpuSeconds: (user + system) / 1e6,
-    complaint: ends.find((end) => end !== null) ?? null,
+    problem: ends.find((end) => end !== null) ?? null,
   });
 }
 

@@ -5,7 +5,7 @@ import { COMMAND_NAMES, helpText, type Parsed, parseLine, parseShellWords } from
 import { toByteString } from './quoting.ts';
 
 /** NAME key=… expected=… value=…, as far as there are any; else the kind and the message. */
-function told(parsed: Parsed): string {
+function summary(parsed: Parsed): string {
   if (parsed.kind === 'mistake') return `${parsed.code} ${parsed.message}`;
   if (parsed.kind !== 'request') return parsed.kind;
   const { name, request } = parsed;
@@ -18,7 +18,7 @@ function told(parsed: Parsed): string {
   return words.join(' ');
 }
 
-const line = (text: string): string => told(parseLine(toByteString(text)));
+const line = (text: string): string => summary(parseLine(toByteString(text)));
 
 describe('a line', () => {
   test.each([
@@ -60,25 +60,25 @@ describe('a line', () => {
   });
 
   test.each([
-    ['PUT k', 'MALFORMED the value is missing (an empty one is written ""); it is: PUT key value'],
-    ['GET', 'MALFORMED the key is missing (an empty one is written ""); it is: GET key [STALE]'],
-    ['GET k v', 'MALFORMED after the key only STALE may stand; it is: GET key [STALE]'],
-    ['DEL a b', 'MALFORMED there is more than the command takes; it is: DEL key'],
-    ['PUT k "v" w', 'MALFORMED after "…" nothing may follow; a value that begins with a quote'],
-    ['GET "a"b', 'MALFORMED a blank is missing after "…"; it is: GET key [STALE]'],
-    ['GET "a', 'MALFORMED the closing quote is missing; it is: GET key [STALE]'],
-    ['PING x', 'MALFORMED there is more than the command takes; it is: PING'],
+    ['PUT k', 'MALFORMED the value is missing (an empty one is written ""); usage: PUT key value'],
+    ['GET', 'MALFORMED the key is missing (an empty one is written ""); usage: GET key [STALE]'],
+    ['GET k v', 'MALFORMED only STALE may follow the key; usage: GET key [STALE]'],
+    ['DEL a b', 'MALFORMED too many arguments; usage: DEL key'],
+    ['PUT k "v" w', 'MALFORMED nothing may follow "…"; a value that begins with a quote'],
+    ['GET "a"b', 'MALFORMED a space is missing after "…"; usage: GET key [STALE]'],
+    ['GET "a', 'MALFORMED the closing quote is missing; usage: GET key [STALE]'],
+    ['PING x', 'MALFORMED too many arguments; usage: PING'],
     ['set a b', 'UNKNOWN_COMMAND "set"; did you mean PUT?'],
     ['delete a', 'UNKNOWN_COMMAND "delete"; did you mean DEL?'],
     ['GTE k', 'UNKNOWN_COMMAND "GTE"; did you mean GET?'],
     ['metrix', 'UNKNOWN_COMMAND "metrix"; did you mean METRICS?'],
-    ['SELECT 1', 'UNKNOWN_COMMAND "SELECT"; HELP lists what there is'],
-  ])('%s is a mistake, and it says which', (text, complaint) => {
-    expect(line(text).slice(0, complaint.length)).toBe(complaint);
+    ['SELECT 1', 'UNKNOWN_COMMAND "SELECT"; HELP lists the commands'],
+  ])('%s is rejected with the reason', (text, problem) => {
+    expect(line(text).slice(0, problem.length)).toBe(problem);
   });
 });
 
-describe('words of the shell', () => {
+describe('shell arguments', () => {
   test.each([
     [['put', 'k', 'hello', 'world'], 'PUT key=[k] value=[hello world]'],
     [['PUT', 'k', '"as it is"'], 'PUT key=[k] value=["as it is"]'],
@@ -88,7 +88,7 @@ describe('words of the shell', () => {
     [['GET'], 'MALFORMED the key is missing'],
     [['PUT', 'k', 'a\ufffd'], 'MALFORMED an argument is not UTF-8'],
   ])('%j', (words, meaning) => {
-    expect(told(parseShellWords(words)).slice(0, meaning.length)).toBe(meaning);
+    expect(summary(parseShellWords(words)).slice(0, meaning.length)).toBe(meaning);
   });
 });
 

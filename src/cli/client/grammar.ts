@@ -1,11 +1,11 @@
 /**
- * The client's commands: one row each, from words to a request.
+ * Parses the client's commands into requests. Each command is one table row.
  *
  *   PUT key value        the value is the rest of the line, or a "…"
  *   CAS key (nil) value  a bare (nil) means that the key must not exist; a quoted one is text
  *
- * Names in either case. Nothing is guessed: a missing or superfluous word is a mistake that shows
- * the usage, and a mistyped name suggests the nearest one.
+ * Names are case-insensitive. A missing or extra argument is an error that shows the usage. A
+ * mistyped name gets a suggestion.
  */
 
 import type { RequestParts } from '../../client/client.ts';
@@ -31,23 +31,22 @@ interface CommandRow {
   readonly name: string;
   readonly words: string;
   readonly does: string;
-  /** A string says what is wrong. */
+  /** Any other string is an error message. */
   readonly parse: (words: Words) => RequestParts | string | 'quit' | 'help';
 }
 
-/** Thrown and caught in this file: what is wrong with a command's words. */
+/** An error in a command's arguments. It never leaves this file. */
 class Mistake extends Error {}
 
 const ROWS: readonly CommandRow[] = [
   {
     name: 'GET',
     words: 'key [STALE]',
-    does: 'the value, or (nil); STALE: from whichever node answers, perhaps not the newest',
+    does: 'prints the value, or (nil); STALE reads locally and may return an old value',
     parse: (words) => {
       const key = wordOf(words, 'key');
       const flag = optionalWord(words)?.toUpperCase() ?? null;
-      if (flag !== null && flag !== 'STALE')
-        throw new Mistake('after the key only STALE may stand');
+      if (flag !== null && flag !== 'STALE') throw new Mistake('only STALE may follow the key');
       return { command: REQUEST.GET, key, flags: flag === null ? 0 : FLAG.STALE };
     },
   },
@@ -81,7 +80,7 @@ const ROWS: readonly CommandRow[] = [
   {
     name: 'INCR',
     words: 'key [difference]',
-    does: 'adds to a whole number (1 if nothing is said) and prints the sum',
+    does: 'adds to an integer (default: 1) and prints the sum',
     parse: (words) => ({
       command: REQUEST.INCREMENT,
       key: wordOf(words, 'key'),
@@ -91,7 +90,7 @@ const ROWS: readonly CommandRow[] = [
   {
     name: 'APPEND',
     words: 'key tail',
-    does: 'adds to the end of the value; the tail is read as the value of PUT is',
+    does: 'appends to the value; the tail has the same syntax as a PUT value',
     parse: (words) => ({
       command: REQUEST.APPEND,
       key: wordOf(words, 'key'),
@@ -102,12 +101,12 @@ const ROWS: readonly CommandRow[] = [
   {
     name: 'METRICS',
     words: '',
-    does: 'what this node has counted and measured',
+    does: "prints this node's request counts and latencies",
     parse: () => ({ command: REQUEST.METRICS }),
   },
   { name: 'HELP', words: '', does: 'this list', parse: () => 'help' },
-  { name: 'QUIT', words: '', does: 'leaves, as EXIT and Ctrl-D do', parse: () => 'quit' },
-  { name: 'EXIT', words: '', does: 'leaves', parse: () => 'quit' },
+  { name: 'QUIT', words: '', does: 'quits, like EXIT and Ctrl-D', parse: () => 'quit' },
+  { name: 'EXIT', words: '', does: 'quits', parse: () => 'quit' },
 ];
 
 export const COMMAND_NAMES: readonly string[] = ROWS.map(({ name }) => name);
@@ -140,10 +139,10 @@ export function parseLine(line: ByteString): Parsed {
   return parseCommand(new LineWords(line.slice(from, to)));
 }
 
-/** What Node makes of bytes that are not UTF-8 when it reads its arguments. */
+/** Node substitutes this for invalid UTF-8 in its arguments. */
 const REPLACEMENT = '\ufffd';
 
-/** A command that the shell has cut into words. */
+/** Parses a command that the shell has already split. */
 export function parseShellWords(words: readonly string[]): Parsed {
   if (words.some((word) => word.includes(REPLACEMENT))) {
     const advice = 'put the command on standard input, which takes every byte as it is';
@@ -162,11 +161,11 @@ function parseCommand(words: Words): Parsed {
   if (typeof parsed !== 'string') return { kind: 'request', name, request: parsed };
   if (parsed === 'quit') return { kind: 'quit' };
   if (parsed === 'help') return { kind: 'help', text: helpText() };
-  return mistake('MALFORMED', `${parsed}; it is: ${usageOf(row)}`);
+  return mistake('MALFORMED', `${parsed}; usage: ${usageOf(row)}`);
 }
 
 function complete<Value>(words: Words, value: Value): Value {
-  if (words.next() !== null) throw new Mistake('there is more than the command takes');
+  if (words.next() !== null) throw new Mistake('too many arguments');
   return value;
 }
 
@@ -183,7 +182,7 @@ function unknownCommand(first: Word | string): Parsed {
   if (typeof first === 'string') return mistake('MALFORMED', first);
   const name = first.text.toUpperCase();
   const near = SYNONYMS.get(name) ?? suggestion(name, COMMAND_NAMES);
-  const hint = near === null ? 'HELP lists what there is' : `did you mean ${near}?`;
+  const hint = near === null ? 'HELP lists the commands' : `did you mean ${near}?`;
   return mistake('UNKNOWN_COMMAND', `"${first.text}"; ${hint}`);
 }
 

@@ -1,8 +1,8 @@
 /**
- * What was typed in earlier sessions, newest first, in the user's state folder.
+ * The prompt's history, newest first, in the user's state folder.
  *
- * The file is for its owner alone, since values stand in it. A line that begins with a blank is not
- * kept. A history that cannot be read or written is done without, silently: it is a convenience.
+ * Only its owner can read the file, because it contains values. Lines that begin with a space are
+ * not saved. Read and write errors are ignored: the history is only a convenience.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -11,7 +11,7 @@ import { dirname, isAbsolute, join } from 'node:path';
 export const HISTORY_LINES_MAX = 1000;
 const OWNER_ONLY = 0o600;
 
-/** XDG's rule: an address that is not absolute counts for nothing. */
+/** XDG says to ignore a relative path. */
 export function historyFile(environment: NodeJS.ProcessEnv = process.env): string {
   const { XDG_STATE_HOME = '' } = environment;
   const folder = isAbsolute(XDG_STATE_HOME) ? XDG_STATE_HOME : join(homedir(), '.local', 'state');
@@ -32,7 +32,7 @@ export function saveHistory(file: string, lines: readonly string[]): void {
     const kept = lines.filter(isKept).slice(0, HISTORY_LINES_MAX);
     writeFileSync(file, kept.map((line) => `${line}\n`).join(''), { mode: OWNER_ONLY });
   } catch {
-    // Rule of the file: nobody is bothered.
+    // The client works without a history.
   }
 }
 

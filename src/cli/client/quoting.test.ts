@@ -15,12 +15,12 @@ describe('reading', () => {
 
   test.each([
     ['"open', 'the closing quote is missing'],
-    [String.raw`"\q"`, String.raw`"\q" is no escape`],
-    [String.raw`"\x1"`, String.raw`"\x" is no escape`],
-    [String.raw`"\u{110000}"`, String.raw`"\u" is no escape`],
-    [String.raw`"\u{d800}"`, String.raw`"\u" is no escape`],
-  ])('refuses %s', (line, complaint) => {
-    expect(readQuoted(line, 0)).toBe(complaint);
+    [String.raw`"\q"`, String.raw`"\q" is not a valid escape`],
+    [String.raw`"\x1"`, String.raw`"\x" is not a valid escape`],
+    [String.raw`"\u{110000}"`, String.raw`"\u" is not a valid escape`],
+    [String.raw`"\u{d800}"`, String.raw`"\u" is not a valid escape`],
+  ])('refuses %s', (line, problem) => {
+    expect(readQuoted(line, 0)).toBe(problem);
   });
 });
 
@@ -35,7 +35,7 @@ describe('showing', () => {
     expect(printable(new TextEncoder().encode(text))).toBe(shown);
   });
 
-  test('what is shown bare moves no cursor; what is quoted reads back to the same bytes', () => {
+  test('unquoted output cannot move the cursor; quoted output parses to the same bytes', () => {
     const text = fc
       .array(fc.integer({ min: 0, max: 0x10_ffff }), { maxLength: 20 })
       .map((points) => new TextEncoder().encode(String.fromCodePoint(...points)));

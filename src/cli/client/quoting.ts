@@ -29,7 +29,7 @@ const CODE_POINT_MAX = 0x10_ffff;
 
 export interface Quoted {
   readonly text: ByteString;
-  /** Behind the closing quote. */
+  /** The position after the closing quote. */
   readonly end: number;
 }
 
@@ -49,7 +49,7 @@ export function readQuoted(line: ByteString, at: number): Quoted | string {
     ESCAPE.lastIndex = next;
     const match = ESCAPE.exec(line);
     const escaped = match === null ? null : escapedText(match);
-    if (escaped === null) return `"${line.slice(next, next + 2)}" is no escape`;
+    if (escaped === null) return `"${line.slice(next, next + 2)}" is not a valid escape`;
     text += escaped;
     next = ESCAPE.lastIndex;
   }
@@ -64,10 +64,10 @@ function escapedText([, byte, point, plain]: RegExpExecArray): ByteString | null
   return isCharacter ? toByteString(String.fromCodePoint(value)) : null;
 }
 
-// Control characters, those that reverse the direction of writing, and what is not a character.
+// Control characters, bidirectional overrides and noncharacters.
 const UNPRINTABLE = /[\p{Cc}\p{Cf}\p{Cs}\p{Co}\p{Cn}\p{Zl}\p{Zp}]/u;
 
-/** Bytes as a person may read them: as they are where that is safe on a screen, else quoted. */
+/** Formats bytes for a terminal: unchanged if that is safe, otherwise quoted. */
 export function printable(bytes: Uint8Array): string {
   if (!isUtf8(bytes)) return `"${Array.from(bytes, escapedByte).join('')}"`;
   const text = decodeUtf8(bytes);

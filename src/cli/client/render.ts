@@ -1,9 +1,9 @@
 /**
- * Answers as a person or a program reads them, and the exit status that each is worth.
+ * Formats answers and maps them to exit statuses.
  *
- * 1. As text an answer is one line, but for a value that has line ends. On a terminal what could
- *    move its cursor is escaped; elsewhere values pass byte by byte.
- * 2. raw is the value and nothing else, not even a line end.
+ * 1. As text, an answer is one line unless its value contains newlines. On a terminal, control
+ *    characters are escaped. Elsewhere values are written unchanged.
+ * 2. The raw format is the value alone, without a newline.
  */
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
@@ -70,14 +70,14 @@ export function refusalLine({ code, message }: Pick<Refused, 'code' | 'message'>
   return `${code} ${message}`.replaceAll(/\s+/g, ' ').trimEnd();
 }
 
-/** What to do about it; null where there is nothing to do. */
+/** The advice for an error; null if there is none. */
 export function remedyOf(answer: Answer): string | null {
   if (answer.kind !== 'refused') return null;
   const hint = answer.retryAfterMs > 0 ? ` The node suggests ${answer.retryAfterMs} ms.` : '';
   return isErrorCode(answer.code) ? `${errorRow(answer.code).remedy}${hint}` : null;
 }
 
-/** `isMissFailure`: whether a missing key is one. */
+/** `isMissFailure`: whether a missing key counts as a failure. */
 export function exitOf(answer: Answer, isMissFailure: boolean): ExitStatus {
   switch (answer.kind) {
     case 'result':
@@ -100,8 +100,8 @@ export function answerObject(name: string, request: RequestParts, answer: Answer
     case 'result': {
       const { status, value, revision } = answer;
       const hasValue = status === STATUS.VALUE || status === STATUS.CONDITION_FAILED;
-      const told = hasValue ? textOf('value', value) : {};
-      return { ...head, status: STATUS_NAMES[status] ?? `${status}`, ...told, revision };
+      const fields = hasValue ? textOf('value', value) : {};
+      return { ...head, status: STATUS_NAMES[status] ?? `${status}`, ...fields, revision };
     }
     case 'refused': {
       const { code, message, outcome } = answer;

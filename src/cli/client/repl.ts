@@ -1,4 +1,4 @@
-/** The prompt: a line at a time, with history, completion, and answers for eyes. */
+/** The interactive prompt, with history and completion. */
 import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
@@ -8,12 +8,12 @@ import { VERSION } from '../version.ts';
 import { COMMAND_NAMES, type Parsed } from './grammar.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
 import { Multiline } from './multiline.ts';
+import type { Printer } from './printer.ts';
 import { toByteString } from './quoting.ts';
-import type { Speaker } from './speaker.ts';
 
 export const PROMPT = 'apex> ';
 const CONTINUATION_PROMPT = 'json> ';
-/** Beyond this many commands that wait, the terminal is not read. */
+/** Reading from the terminal pauses when this many commands are queued. */
 const TYPED_AHEAD_MAX = 1024;
 
 export interface Terminal {
@@ -22,7 +22,7 @@ export interface Terminal {
   readonly historyFile: string;
 }
 
-export async function runRepl(terminal: Terminal, client: Client, speaker: Speaker): Promise<void> {
+export async function runRepl(terminal: Terminal, client: Client, printer: Printer): Promise<void> {
   const { input, output } = terminal;
   let history = loadHistory(terminal.historyFile);
   const prompt = createInterface({
@@ -51,7 +51,7 @@ export async function runRepl(terminal: Terminal, client: Client, speaker: Speak
   });
   prompt.prompt();
   for await (const [parsed] of commandsOf(prompt, multiline)) {
-    if (!(await perform(parsed, client, speaker))) break;
+    if (!(await perform(parsed, client, printer))) break;
     if (isOpen) prompt.prompt(true);
   }
   prompt.close();
@@ -77,26 +77,26 @@ function cancelValue(prompt: Interface, multiline: Multiline): void {
   prompt.emit('command', multiline.cancel());
 }
 
-/** False: it is time to go. */
-async function perform(parsed: Parsed, client: Client, speaker: Speaker): Promise<boolean> {
+/** Returns false to quit. */
+async function perform(parsed: Parsed, client: Client, printer: Printer): Promise<boolean> {
   switch (parsed.kind) {
     case 'quit':
       return false;
     case 'help':
-      speaker.help(parsed.text);
+      printer.help(parsed.text);
       return true;
     case 'mistake':
-      speaker.mistake(parsed);
+      printer.mistake(parsed);
       return true;
     case 'request':
-      speaker.answer(parsed, await client.call(parsed.request));
+      printer.answer(parsed, await client.call(parsed.request));
       return true;
     case 'empty':
       return true;
   }
 }
 
-/** Ctrl-C drops the line and an open value; with neither it leaves. */
+/** Ctrl-C drops the line and an open value. If there is neither, it quits. */
 function clearOnInterrupt(prompt: Interface, multiline: Multiline): void {
   prompt.on('SIGINT', () => {
     if (prompt.line === '' && !multiline.isOpen) {
@@ -109,13 +109,13 @@ function clearOnInterrupt(prompt: Interface, multiline: Multiline): void {
   });
 }
 
-/** Readline's older names, by which Node's own prompt changes it, too. */
+/** Readline's legacy methods. Node's own REPL overrides them too. */
 interface Typed {
   _ttyWrite(text: string | undefined, key: object): void;
   _insertString(text: string): void;
 }
 
-/** Readline takes U+2028 and U+2029 for line ends. In a value that is pasted they are characters. */
+/** Readline treats U+2028 and U+2029 as line ends. In a pasted value they are data. */
 function keepSeparators(prompt: Interface, multiline: Multiline): void {
   const typed = prompt as unknown as Typed;
   const write = typed._ttyWrite.bind(prompt);
@@ -126,7 +126,7 @@ function keepSeparators(prompt: Interface, multiline: Multiline): void {
   };
 }
 
-/** The first word may be any command; behind it there is nothing to complete. */
+/** Completes command names only. */
 export function complete(line: string): [string[], string] {
   const typed = line.trimStart();
   if (/\s/.test(typed)) return [[], line];

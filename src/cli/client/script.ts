@@ -9,46 +9,46 @@ import type { Readable } from 'node:stream';
 import type { Client } from '../../client/client.ts';
 import { mistake, type Parsed, parseLine } from './grammar.ts';
 import { linesOf } from './lines.ts';
-import type { Speaker } from './speaker.ts';
+import type { Printer } from './printer.ts';
 
 const PIPELINE_MAX = 64;
 
-export async function runScript(input: Readable, client: Client, speaker: Speaker): Promise<void> {
+export async function runScript(input: Readable, client: Client, printer: Printer): Promise<void> {
   const order = new Order();
   for await (const line of linesOf(input)) {
     const parsed = typeof line === 'string' ? parseLine(line) : mistake('MALFORMED', line.reason);
     if (parsed.kind === 'quit') break;
-    await order.push(begin(parsed, client, speaker));
+    await order.push(begin(parsed, client, printer));
   }
   await order.drained();
-  speaker.end();
+  printer.end();
 }
 
-/** Begins what the line asks for; the promise gives what to do when its turn to speak has come. */
-function begin(parsed: Parsed, client: Client, speaker: Speaker): Promise<() => void> {
+/** Starts the command. Resolves to a function that prints its answer. */
+function begin(parsed: Parsed, client: Client, printer: Printer): Promise<() => void> {
   switch (parsed.kind) {
     case 'request':
-      return client.call(parsed.request).then((answer) => () => speaker.answer(parsed, answer));
+      return client.call(parsed.request).then((answer) => () => printer.answer(parsed, answer));
     case 'mistake':
-      return Promise.resolve(() => speaker.mistake(parsed));
+      return Promise.resolve(() => printer.mistake(parsed));
     case 'help':
-      return Promise.resolve(() => speaker.help(parsed.text));
+      return Promise.resolve(() => printer.help(parsed.text));
     default:
       return Promise.resolve(() => {});
   }
 }
 
-/** Runs what promises give in the order in which they were pushed, not in that of their coming. */
+/** Runs promised callbacks in push order, even if the promises resolve out of order. */
 class Order {
   #tail: Promise<void> = Promise.resolve();
   readonly #open: Promise<void>[] = [];
 
-  /** Resolves when there is room for another. */
+  /** Resolves when the pipeline has a free slot. */
   async push(next: Promise<() => void>): Promise<void> {
     const before = this.#tail;
-    this.#tail = next.then(async (speak) => {
+    this.#tail = next.then(async (print) => {
       await before;
-      speak();
+      print();
     });
     this.#open.push(this.#tail);
     if (this.#open.length >= PIPELINE_MAX) await this.#open.shift();

@@ -7,9 +7,9 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { Client } from '../../client/client.ts';
 import { TinyServer } from '../../client/testing/tiny-server.ts';
 import { historyFile, loadHistory, saveHistory } from './history.ts';
+import { Printer } from './printer.ts';
 import { complete, runRepl } from './repl.ts';
 import { runScript } from './script.ts';
-import { Speaker } from './speaker.ts';
 
 const toClose: (() => unknown)[] = [];
 afterEach(async () => {
@@ -26,8 +26,8 @@ async function connect(): Promise<Client> {
   return client;
 }
 
-function speak(stdout: PassThrough): Speaker {
-  return new Speaker({ form: 'text', stdout, stderr: new PassThrough(), isOneShot: false });
+function print(stdout: PassThrough): Printer {
+  return new Printer({ form: 'text', stdout, stderr: new PassThrough(), isOneShot: false });
 }
 
 function textOf(stream: PassThrough): string {
@@ -45,13 +45,13 @@ function temporaryFolder(): string {
 describe('a script', () => {
   async function run(...chunks: (string | Uint8Array)[]) {
     const stdout = new PassThrough();
-    const speaker = speak(stdout);
+    const printer = print(stdout);
     const input = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
-    await runScript(input, await connect(), speaker);
-    return { lines: textOf(stdout).split('\n').slice(0, -1), exit: speaker.exit };
+    await runScript(input, await connect(), printer);
+    return { lines: textOf(stdout).split('\n').slice(0, -1), exit: printer.exit };
   }
 
-  test("the seed's lines are answered as the seed shows", async () => {
+  test('the original example session prints the expected output', async () => {
     const { lines, exit } = await run(
       'PUT mykey hello world\nGET mykey\nDEL mykey\nGET mykey\nMETRICS\n',
     );
@@ -92,13 +92,13 @@ describe('a script', () => {
     expect(lines.filter((line) => line !== 'OK')).toEqual(['abc', 'abc\r', 'a\rbc', 'abc\r']);
   });
 
-  test('a mistake is answered in its turn and stops nothing', async () => {
+  test('a syntax error is reported in order and does not stop the script', async () => {
     const { lines, exit } = await run('PUT k v\nPTU k w\nGET k\n');
     expect(lines).toEqual(['OK', 'UNKNOWN_COMMAND "PTU"; did you mean PUT?', 'v']);
     expect(exit).toBe(2);
   });
 
-  test('behind QUIT nothing is read', async () => {
+  test('input after QUIT is ignored', async () => {
     const { lines } = await run('PUT k v\nQUIT\nGET k\n');
     expect(lines).toEqual(['OK']);
   });
@@ -112,7 +112,7 @@ describe('a script', () => {
   test('an answer does not wait for the next line', async () => {
     const input = new PassThrough();
     const stdout = new PassThrough();
-    const done = runScript(input, await connect(), speak(stdout));
+    const done = runScript(input, await connect(), print(stdout));
     input.write('PING\n');
     const [answer] = await new Promise<Buffer[]>((resolve) =>
       stdout.once('data', (chunk: Buffer) => resolve([chunk])),
@@ -128,17 +128,17 @@ describe('the prompt', () => {
     const input = new PassThrough();
     const output = new PassThrough();
     const stdout = new PassThrough();
-    const done = runRepl({ input, output, historyFile: file }, await connect(), speak(stdout));
+    const done = runRepl({ input, output, historyFile: file }, await connect(), print(stdout));
     input.end(keys);
     await done;
     expect(textOf(output)).toContain('apex> ');
     return textOf(stdout);
   }
 
-  test('answers line by line, and what was typed is there the next time', async () => {
+  test('answers line by line and saves the history', async () => {
     const file = join(temporaryFolder(), 'state', 'history');
     expect(await type('put k v\rGET k\r secret\rquit\r', file)).toBe(
-      'OK\nv\nUNKNOWN_COMMAND "secret"; HELP lists what there is\n',
+      'OK\nv\nUNKNOWN_COMMAND "secret"; HELP lists the commands\n',
     );
     expect(readFileSync(file, 'utf8')).toBe('quit\nGET k\nput k v\n');
     expect(statSync(file).mode & 0o777).toBe(0o600);
@@ -146,13 +146,13 @@ describe('the prompt', () => {
     expect(await type('\x1b[A\x1b[A\r', file)).toBe('(nil)\n');
   });
 
-  test('Ctrl-C empties the line, and on an empty one leaves', async () => {
+  test('Ctrl-C clears the line, and quits on an empty one', async () => {
     const file = join(temporaryFolder(), 'history');
     expect(await type('PUT k wrong\x03PING\r', file)).toBe('PONG\n');
     expect(await type('\x03', file)).toBe('');
   });
 
-  test('a separator that is pasted ends no line', async () => {
+  test('a pasted Unicode separator does not end the line', async () => {
     const file = join(temporaryFolder(), 'history');
     const said = await type('PUT k a\u2028b\u2029c\rGET k\r', file);
     expect(said).toBe('OK\na\u2028b\u2029c\n');

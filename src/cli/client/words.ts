@@ -1,9 +1,9 @@
 /**
  * The arguments of a command, from a typed line or from the shell.
  *
- * A line is cut here: at blanks, but for `"…"` and for a last argument, which is the rest of the
- * line. The shell has cut already, so its words are taken as they are, quotes and all; a last
- * argument of several words is joined with blanks.
+ * A line is split at spaces, except inside `"…"` and in the last argument, which is the rest of the
+ * line. Shell arguments are already split and are used unchanged, quotes included. A last argument
+ * of several words is joined with spaces.
  */
 import { type ByteString, readQuoted } from './quoting.ts';
 
@@ -13,7 +13,7 @@ export interface Word {
 }
 
 export interface Words {
-  /** The next word; null: there is none. A string says what is wrong with it. */
+  /** The next word; null: there is none. A string is an error message. */
   next(): Word | string | null;
   /** Everything that is left, as one argument. */
   rest(): Word | string | null;
@@ -54,7 +54,7 @@ export class LineWords implements Words {
     if (typeof quoted === 'string') return quoted;
     this.#at = quoted.end;
     const isApart = this.#at === this.#line.length || /[ \t]/.test(this.#line[this.#at]!);
-    return isApart ? { text: quoted.text, isQuoted: true } : 'a blank is missing after "…"';
+    return isApart ? { text: quoted.text, isQuoted: true } : 'a space is missing after "…"';
   }
 
   #lastQuoted(): Word | string {
@@ -62,7 +62,7 @@ export class LineWords implements Words {
     if (typeof word === 'string') return word;
     this.#skipBlanks();
     if (this.#at === this.#line.length) return word;
-    return 'after "…" nothing may follow; a value that begins with a quote is written "\\"…"';
+    return 'nothing may follow "…"; a value that begins with a quote is written "\\"…"';
   }
 
   #skipBlanks(): void {

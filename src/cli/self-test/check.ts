@@ -6,7 +6,7 @@ export interface Check {
   readonly run: () => void | Promise<void>;
 }
 
-/** Throws unless both are spelled alike. */
+/** Throws unless both values have the same JSON. */
 export function same(found: unknown, expected: unknown, what: string): void {
   const [left, right] = [JSON.stringify(found), JSON.stringify(expected)];
   if (left !== right) throw new Error(`${what}: found ${left}, expected ${right}`);

@@ -1,4 +1,4 @@
-/** The worked bytes of docs/protocol/wire.md and docs/formats/entry.md, both ways. */
+/** Encodes and decodes the examples of docs/protocol/wire.md and docs/formats/entry.md. */
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { asciiBytes, decodeUtf8 } from '../../base/text.ts';
 import { groupId, logIndex, millis, term } from '../../base/units.ts';
@@ -54,7 +54,7 @@ function requestsAreWritten(): void {
   }
 }
 
-/** One byte at a time, so that every place to cut is tried. */
+/** Feeds one byte at a time, to try every split point. */
 function requestsAreRead(): void {
   const state = protocol.init({ connection: 1, mode: 'unknown' });
   const out = new ProtocolOut();

@@ -1,6 +1,6 @@
 /**
- * The write-ahead log on this machine's own disk, in a temporary folder: what was reported durable
- * comes back, a torn tail is cut, damage in the middle is called by its name.
+ * Tests the write-ahead log on the local disk, in a temporary folder. Recovery must return all
+ * durable entries, truncate a torn tail and report damage in the middle.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ const FLUSHES = 8;
 const ENTRIES_PER_FLUSH = 4;
 const WITHIN_MS = 10_000;
 
-/** The machine on a real disk; every flush is waited for. */
+/** Runs the WAL machine on a real disk and waits for each flush. */
 class Log {
   readonly #disk: PlainDisk;
   readonly #state: WalState;
@@ -80,7 +80,7 @@ class Log {
 
   #until(isDone: () => boolean, what: string): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`no end of ${what}`)), WITHIN_MS);
+      const timer = setTimeout(() => reject(new Error(`timed out waiting for ${what}`)), WITHIN_MS);
       this.#notify = () => {
         if (!isDone() && this.#problem === null) return;
         clearTimeout(timer);
@@ -119,7 +119,7 @@ async function recover(directory: string): Promise<WalRecovery> {
   return recovery;
 }
 
-/** Indices in the order in which they came back. */
+/** The recovered indices, in order. */
 function indicesOf({ groups }: WalRecovery): number[] {
   return groups.flatMap(({ entries }) => entries.map((entry) => entryIndex(entry)));
 }
@@ -182,15 +182,15 @@ async function damageIsNamed(directory: string): Promise<void> {
 
 export const logChecks: readonly Check[] = [
   {
-    claim: 'the log gives back all that was durable when its process died',
+    claim: 'the log recovers all durable entries after a crash',
     run: () => inTemporaryFolder(comesBack),
   },
   {
-    claim: 'a torn tail of the log is cut, and nothing durable with it',
+    claim: 'a torn log tail is truncated without losing durable entries',
     run: () => inTemporaryFolder(tornTailIsCut),
   },
   {
-    claim: 'damage in the middle of the log is not taken for its end',
+    claim: 'damage in the middle of the log is not mistaken for its end',
     run: () => inTemporaryFolder(damageIsNamed),
   },
 ];

@@ -1,4 +1,4 @@
-/** Twenty seeds of the simulator: whole clusters of the same machines, with everything failing. */
+/** Runs twenty simulator seeds: whole clusters of the production machines, with faults. */
 import { spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { SIMULATOR } from '../sim.ts';
@@ -8,8 +8,8 @@ const SEEDS = '1..20';
 export interface SeedCount {
   readonly passed: number;
   readonly failed: number;
-  /** What a person should see of the failures; empty when there are none. */
-  readonly told: string;
+  /** Describes the failures; empty if there are none. */
+  readonly detail: string;
 }
 
 export async function runSeeds(): Promise<SeedCount> {
@@ -24,17 +24,17 @@ export async function runSeeds(): Promise<SeedCount> {
     stderr += text;
   });
   await new Promise<void>((resolve, reject) => child.on('error', reject).on('close', resolve));
-  return judge(stdout, stderr);
+  return parseReport(stdout, stderr);
 }
 
 /** The last line of `--seeds … --json` is one object. */
-export function judge(stdout: string, stderr: string): SeedCount {
+export function parseReport(stdout: string, stderr: string): SeedCount {
   try {
     const last = stdout.trimEnd().split('\n').at(-1) ?? '';
     const { passed, failed }: { passed: number; failed: readonly unknown[] } = JSON.parse(last);
-    const told = failed.length === 0 ? '' : `seeds ${failed.join(', ')}; see kv sim --seed N`;
-    return { passed, failed: failed.length, told };
+    const detail = failed.length === 0 ? '' : `seeds ${failed.join(', ')}; see kv sim --seed N`;
+    return { passed, failed: failed.length, detail };
   } catch {
-    return { passed: 0, failed: 1, told: `the simulator did not report: ${stderr.trim()}` };
+    return { passed: 0, failed: 1, detail: `the simulator did not report: ${stderr.trim()}` };
   }
 }

@@ -1,4 +1,4 @@
-/** Published vectors of the functions on which disks, wires and rings depend. */
+/** Published test vectors for the hashes that file formats, protocols and the ring use. */
 import { fromHex } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { hashToHex, Wyhash } from '../../base/hash.ts';
@@ -55,7 +55,7 @@ export const vectorChecks: readonly Check[] = [
     },
   },
   {
-    claim: 'the ring has 150 points a group and the owners that every client computes',
+    claim: 'the ring has 150 points per group and the owners that every client computes',
     run() {
       const ring = buildRing(100);
       same(ring.size, 100 * VNODES, 'points');

@@ -1,6 +1,6 @@
 /**
- * A server for tests: the real protocol machine over a Map, in one process, on a port of the
- * kernel's choice. A test says what becomes of each request.
+ * An in-process test server: the real protocol machine over a Map, on an ephemeral port. The test
+ * decides how each request is handled.
  */
 import net from 'node:net';
 import { type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
@@ -81,7 +81,7 @@ export class TinyServer {
     });
   }
 
-  /** True: the connection is to be closed, whatever was answered before. */
+  /** Returns true to close the connection, even if earlier replies are unsent. */
   #perform({ requests }: ProtocolOut, row: number, writer: FrameWriter): boolean {
     const view = newCommandView();
     const from = requests.at[row]!;

@@ -1,21 +1,21 @@
-/** Runs one seed, or one schedule, with somebody who writes down what happens. */
+/** Runs one seed or schedule and records its story. */
 import { Chronicle, type Happening } from '../run/chronicle.ts';
 import { SwimChronicle } from '../swim/chronicle.ts';
 import { bare } from './print.ts';
 import type { RunSpec, SeedReport } from './report.ts';
-import { NOBODY_LOOKS, runOne } from './run-one.ts';
+import { NO_OBSERVERS, runOne } from './run-one.ts';
 import { columns, mermaid, sentences } from './story.ts';
 
 const SENTENCES_MAX = 120;
 const DRAWN_MAX = 60;
-/** As many nodes as a cluster has at most. */
+/** The largest simulated cluster. */
 const COLUMNS_MAX = 7;
 
 /** The report, with its story. */
-export function tellRun(seed: string, spec: RunSpec): SeedReport {
+export function runWithStory(seed: string, spec: RunSpec): SeedReport {
   const chronicle = new Chronicle();
   const swimChronicle = new SwimChronicle();
-  const report = runOne(seed, spec, { ...NOBODY_LOOKS, chronicle, swimChronicle });
+  const report = runOne(seed, spec, { ...NO_OBSERVERS, chronicle, swimChronicle });
   const happenings = [...chronicle.happenings, ...swimChronicle.happenings];
   if (report.verdict === 'violation') {
     const what = `${report.checker}: ${bare(report)}`;
@@ -25,10 +25,10 @@ export function tellRun(seed: string, spec: RunSpec): SeedReport {
 }
 
 function storyOf(happenings: readonly Happening[], nodes: number): string[] {
-  const told = ['', 'What happened', ...sentences(happenings, SENTENCES_MAX)];
-  // The world of SWIM may have a hundred members, and take in more.
+  const shown = ['', 'What happened', ...sentences(happenings, SENTENCES_MAX)];
+  // The SWIM world may have a hundred members, and more can join.
   const columnsWanted = happenings.reduce((most, { node }) => Math.max(most, node), nodes);
-  return columnsWanted > COLUMNS_MAX ? told : [...told, ...drawingOf(happenings, columnsWanted)];
+  return columnsWanted > COLUMNS_MAX ? shown : [...shown, ...drawingOf(happenings, columnsWanted)];
 }
 
 function drawingOf(happenings: readonly Happening[], nodes: number): string[] {

@@ -1,4 +1,4 @@
-/** A node with few descriptors: clients take their places, and leave those of its peers. */
+/** A node with few file descriptors reserves some of them for its peers. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import net from 'node:net';
@@ -53,7 +53,7 @@ function call(port: number, greeting: Uint8Array): Caller {
   return caller;
 }
 
-/** Whether the caller has a place; else it was turned away. */
+/** Whether the node accepted the connection. */
 async function hasPlace(caller: Caller): Promise<boolean> {
   await until(() => caller.isAnswered || caller.socket.destroyed);
   return !caller.socket.destroyed;
@@ -65,7 +65,7 @@ function ping(): Uint8Array {
   return writer.take();
 }
 
-test('a crowd of clients leaves places for peers', async () => {
+test('many clients cannot lock out peers', async () => {
   const port = await freePort(new Set());
   await serve(port);
   await until(() => hasPlace(call(port, ping())));
@@ -74,7 +74,7 @@ test('a crowd of clients leaves places for peers', async () => {
   expect(places).toContain(true);
   expect(places).toContain(false);
   const peer = call(port, peerGreeting(2 as NodeId));
-  // Who comes after the peer is turned away after it.
+  // The node handles connections in order, so it rejects this one after it has seen the peer.
   expect(await hasPlace(call(port, ping()))).toBe(false);
   expect(peer.socket.destroyed).toBe(false);
 });

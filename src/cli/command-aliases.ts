@@ -1,5 +1,5 @@
 /**
- * The seed's command lines, which have flags where ours have commands:
+ * The original command lines use flags as aliases for commands:
  *
  *   kv --id 1 --port 7001 …        kv serve --id 1 --port 7001 …
  *   kv --client HOST:PORT          kv client HOST:PORT
@@ -15,14 +15,14 @@ const COMMAND_OF_FLAG: ReadonlyMap<string, string> = new Map([
 const DEFAULT_COMMAND = 'serve';
 const ROOT_FLAGS: readonly string[] = ['-h', '--help', '-V', '--version'];
 
-/** The same command line in our form. `commands`: those that there are. */
+/** Replaces a flag alias with its command. `commands` lists the registered commands. */
 export function withCommand(
   args: readonly string[],
   commands: readonly string[],
 ): readonly string[] {
   const first = args[0];
   if (first === undefined || !first.startsWith('-') || ROOT_FLAGS.includes(first)) return args;
-  // What comes after `--` is no flag, whatever it looks like.
+  // Arguments after `--` are never flags.
   const end = args.indexOf('--');
   const rest = end < 0 ? [] : args.slice(end);
   const spread = args.slice(0, args.length - rest.length).flatMap(splitFlag);

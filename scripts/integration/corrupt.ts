@@ -1,11 +1,11 @@
-/** Bits that rot on the disk of a stopped node. */
+/** Corrupts the files of a stopped node. */
 import { closeSync, fstatSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { demand } from './verdict.ts';
 
 const DAMAGED_BYTES = 4096;
 
-/** Overwrites a part in the middle of what the fullest segment of a data directory holds. */
+/** Overwrites the middle of the data in the fullest log segment. */
 export function damageLog(directory: string): void {
   let fullest = { file: '', used: 0 };
   for (const name of readdirSync(directory)) {
@@ -24,7 +24,7 @@ export function overwrite(file: string, at: number): void {
   closeSync(descriptor);
 }
 
-/** Up to the last byte that is not zero: segments are made in full length. */
+/** Counts up to the last non-zero byte, because segments are preallocated. */
 function usedBytes(file: string): number {
   const descriptor = openSync(file, 'r');
   const bytes = new Uint8Array(fstatSync(descriptor).size);

@@ -1,11 +1,11 @@
 /**
- * Says answers in the chosen form, in the order of the commands, and remembers the first failure.
+ * Prints answers in the chosen format, in command order, and records the first failure.
  *
  *   form     stdout                              stderr
- *   text     one line a command                  what to do about an error
- *   raw      values, nothing between them        errors, and what to do
- *   jsonl    one object a line
- *   json     one object; of a script, one array
+ *   text     one line per command                remedies
+ *   raw      values without separators           errors and remedies
+ *   jsonl    one object per line
+ *   json     one object; an array for a script
  */
 import type { Writable } from 'node:stream';
 import { EXIT, type ExitStatus } from '../../base/errors.ts';
@@ -16,24 +16,24 @@ import { answerLine, answerObject, exitOf, rawAnswer, refusalLine, remedyOf } fr
 
 export type Form = 'text' | 'raw' | 'json' | 'jsonl';
 
-export interface SpeakerOptions {
+export interface PrinterOptions {
   readonly form: Form;
   readonly stdout: Writable & { readonly isTTY?: boolean };
   readonly stderr: Writable;
-  /** One command, from the shell: a missing key is a failure then, and errors go to stderr. */
+  /** A single command from the shell: a missing key is a failure, and errors go to stderr. */
   readonly isOneShot: boolean;
 }
 
 type Request = Extract<Parsed, { kind: 'request' }>;
 type Mistake = Extract<Parsed, { kind: 'mistake' }>;
 
-export class Speaker {
-  /** Of the first command that failed. */
+export class Printer {
+  /** The exit status of the first command that failed. */
   exit: ExitStatus = EXIT.OK;
-  readonly #options: SpeakerOptions;
-  #said = 0;
+  readonly #options: PrinterOptions;
+  #objectCount = 0;
 
-  constructor(options: SpeakerOptions) {
+  constructor(options: PrinterOptions) {
     this.#options = options;
   }
 
@@ -45,7 +45,7 @@ export class Speaker {
         return;
       case 'raw':
         this.#options.stdout.write(rawAnswer(answer));
-        if (answer.kind === 'refused') this.#complain(`${refusalLine(answer)}`);
+        if (answer.kind === 'refused') this.#printError(`${refusalLine(answer)}`);
         this.#remedy(answer);
         return;
       case 'json':
@@ -55,54 +55,54 @@ export class Speaker {
     }
   }
 
-  /** A command that is none: the user's fault, whatever the code says of servers. */
+  /** An invalid command is a usage error, even if its code normally has another exit status. */
   mistake({ code, message }: Mistake): void {
     this.#fail(EXIT.USAGE);
     const { form, isOneShot } = this.#options;
     if (form === 'json' || form === 'jsonl') this.#object({ error: { code, message } });
-    else if (isOneShot || form === 'raw') this.#complain(refusalLine({ code, message }));
-    else this.#say(`${refusalLine(refused(code, message))}\n`);
+    else if (isOneShot || form === 'raw') this.#printError(refusalLine({ code, message }));
+    else this.#write(`${refusalLine(refused(code, message))}\n`);
   }
 
   help(text: string): void {
-    this.#say(`${text}\n`);
+    this.#write(`${text}\n`);
   }
 
-  /** Completes what a form leaves open. */
+  /** Closes the JSON array of a script. */
   end(): void {
     const { form, isOneShot } = this.#options;
-    if (form === 'json' && !isOneShot) this.#say(this.#said === 0 ? '[]\n' : '\n]\n');
+    if (form === 'json' && !isOneShot) this.#write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
   }
 
   #text(answer: Answer): void {
     const { stdout, isOneShot } = this.#options;
-    if (answer.kind === 'refused' && isOneShot) this.#complain(refusalLine(answer));
+    if (answer.kind === 'refused' && isOneShot) this.#printError(refusalLine(answer));
     else stdout.write(answerLine(answer, stdout.isTTY === true));
     this.#remedy(answer);
   }
 
   #object(object: object): void {
     const { form, isOneShot } = this.#options;
-    if (form === 'jsonl') this.#say(`${JSON.stringify(object)}\n`);
-    else if (isOneShot) this.#say(`${JSON.stringify(object, null, 2)}\n`);
-    else this.#say(`${this.#said === 0 ? '[' : ','}\n${JSON.stringify(object)}`);
-    this.#said++;
+    if (form === 'jsonl') this.#write(`${JSON.stringify(object)}\n`);
+    else if (isOneShot) this.#write(`${JSON.stringify(object, null, 2)}\n`);
+    else this.#write(`${this.#objectCount === 0 ? '[' : ','}\n${JSON.stringify(object)}`);
+    this.#objectCount++;
   }
 
   #remedy(answer: Answer): void {
     const remedy = remedyOf(answer);
-    if (remedy !== null) this.#complain(`  ${remedy}`);
+    if (remedy !== null) this.#printError(`  ${remedy}`);
   }
 
   #fail(exit: ExitStatus): void {
     if (this.exit === EXIT.OK) this.exit = exit;
   }
 
-  #say(text: string): void {
+  #write(text: string): void {
     this.#options.stdout.write(text);
   }
 
-  #complain(line: string): void {
+  #printError(line: string): void {
     this.#options.stderr.write(`${line}\n`);
   }
 }

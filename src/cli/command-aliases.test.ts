@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withCommand } from './seed-forms.ts';
+import { withCommand } from './command-aliases.ts';
 
 const commands = ['serve', 'client', 'bench', 'test'];
 const after = (line: string, known = commands): string =>
@@ -8,7 +8,7 @@ const after = (line: string, known = commands): string =>
     known,
   ).join(' ');
 
-test("the seed's command lines become ours", () => {
+test('flag aliases become commands', () => {
   expect(after('--id 1 --port 7001 --debug')).toBe('serve --id 1 --port 7001 --debug');
   expect(after('--port 7001')).toBe('serve --port 7001');
   expect(after('--client 127.0.0.1:7001')).toBe('client 127.0.0.1:7001');
@@ -26,11 +26,11 @@ test('commands, help and version stay as they are', () => {
   }
 });
 
-test('what comes after -- is taken as it is', () => {
+test('arguments after -- are unchanged', () => {
   expect(after('--client HOST PUT f -- --test=1')).toBe('client HOST PUT f -- --test=1');
   expect(after('--id 1 -- --client=HOST')).toBe('serve --id 1 -- --client=HOST');
 });
 
-test('a flag of a command that is not there is no command', () => {
+test('the alias of an unregistered command is not translated', () => {
   expect(after('--client HOST', ['serve'])).toBe('serve --client HOST');
 });

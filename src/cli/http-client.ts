@@ -1,9 +1,8 @@
-/** Asking a node's HTTP door (client port + 2000) and reading what it says. */
+/** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
 import http from 'node:http';
 import type { Address } from '../client/address.ts';
 import { reasonOf as socketReasonOf } from '../client/connection.ts';
 
-/** P + 2000 of a node whose client port is P. */
 const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;
 const BODY_BYTES_MAX = 4 * 1024 * 1024;
@@ -11,22 +10,22 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 /** What to do when no node answers. */
 export const HTTP_HINT = `Start the nodes, or name them with --http HOST:PORT (the client port + ${HTTP_PORT_OFFSET}).`;
 
-export interface Page {
+export interface HttpResponse {
   readonly status: number;
   readonly body: string;
 }
 
-/** Null: no node has such a client port. */
+/** Null if the HTTP port would be out of range. */
 export function httpAddressOf({ host, port }: Address): Address | null {
   return port + HTTP_PORT_OFFSET > PORT_MAX ? null : { host, port: port + HTTP_PORT_OFFSET };
 }
 
-/** The page, or a sentence that says why there is none. */
-export function askPage(
+/** Returns the response or an error message. */
+export function httpGet(
   { host, port }: Address,
   path: string,
   timeoutMs: number,
-): Promise<Page | string> {
+): Promise<HttpResponse | string> {
   return new Promise((resolve) => {
     const signal = AbortSignal.timeout(timeoutMs);
     const request = http.get({ host, port, path, signal, agent: false }, (response) => {
@@ -35,7 +34,7 @@ export function askPage(
       response.on('data', (chunk: Buffer) => {
         chunks.push(chunk);
         bytes += chunk.length;
-        if (bytes > BODY_BYTES_MAX) request.destroy(new Error('the page is too long'));
+        if (bytes > BODY_BYTES_MAX) request.destroy(new Error('the response is too long'));
       });
       response.on('error', (error) => resolve(reasonOf(error, timeoutMs)));
       response.on('end', () =>
@@ -55,17 +54,17 @@ export function reasonOf(error: Error, timeoutMs: number): string {
 
 export interface Readiness {
   readonly isReady: boolean;
-  /** What is not well, and warnings; empty when all is. */
+  /** Failed checks and warnings. */
   readonly notes: readonly string[];
 }
 
-/** What `/readyz?verbose` says: `[+]` is well, `[-]` is not, `[!]` is a warning. */
-export function readReadiness({ status, body }: Page): Readiness {
+/** Parses `/readyz?verbose`: `[+]` passed, `[-]` failed, `[!]` is a warning. */
+export function readReadiness({ status, body }: HttpResponse): Readiness {
   const notes = body.split('\n').flatMap((line) => /^\[[-!]\] (.*)$/.exec(line)?.[1] ?? []);
   return { isReady: status === 200, notes };
 }
 
-/** One reading of Prometheus' text format; NaN where there is none. `label`: `role="leader"`. */
+/** Reads one sample of Prometheus text; NaN if it is missing. `label`: `role="leader"`. */
 export function readMetric(text: string, name: string, label: string | null = null): number {
   for (const line of text.split('\n')) {
     const match = /^([a-zA-Z_:][\w:]*)(?:\{(.*)\})? (\S+)/.exec(line);
@@ -75,12 +74,12 @@ export function readMetric(text: string, name: string, label: string | null = nu
   return Number.NaN;
 }
 
-/** A sentence where the node did not say. */
+/** Returns an error message if no node answered. */
 export async function readinessOf(
   address: Address,
   timeoutMs: number,
 ): Promise<Readiness | string> {
-  const page = await askPage(address, '/readyz?verbose', timeoutMs);
+  const page = await httpGet(address, '/readyz?verbose', timeoutMs);
   if (typeof page === 'string') return page;
   const isOurs = page.status === 200 || page.status === 503;
   return isOurs ? readReadiness(page) : `HTTP status ${page.status}`;

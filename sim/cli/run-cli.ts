@@ -1,34 +1,34 @@
-/** The command line, from its arguments to an exit code. */
+/** Runs the simulator's command line and returns the exit code. */
 import { EXIT } from './answer.ts';
 import { HelpShown, parseRequest, type Request, UsageError } from './arguments.ts';
-import { obey } from './commands.ts';
-import { judgeHistory } from './history.ts';
+import { runCommand } from './commands.ts';
+import { runHistoryCheck } from './history.ts';
 
 const print = (line: string): void => console.log(line);
 
-export async function open(args: readonly string[]): Promise<number> {
+export async function runCli(args: readonly string[]): Promise<number> {
   if (args.some((arg) => arg === '--history' || arg.startsWith('--history='))) {
-    return judgeHistory(args, { out: print, error: console.error });
+    return runHistoryCheck(args, { out: print, error: console.error });
   }
   const request = requestOf(args);
   if (typeof request === 'number') return request;
   try {
-    const { exitCode, json } = await obey(request, print);
+    const { exitCode, json } = await runCommand(request, print);
     if (request.isJson) print(JSON.stringify(json));
     return exitCode;
   } catch (error) {
-    return tellUsage(error);
+    return printUsageError(error);
   }
 }
 
-/** Throws on what is no fault of the command line. */
-function tellUsage(error: unknown): number {
+/** Prints a usage error. Rethrows any other error. */
+function printUsageError(error: unknown): number {
   if (!(error instanceof UsageError)) throw error;
   console.error(error.message);
   return EXIT.usage;
 }
 
-/** The request, or the exit code where there is none to obey. */
+/** Returns the request, or the exit code after help or a usage error. */
 function requestOf(args: readonly string[]): Request | number {
   try {
     return parseRequest(args);
@@ -37,6 +37,6 @@ function requestOf(args: readonly string[]): Request | number {
       print(error.message);
       return EXIT.pass;
     }
-    return tellUsage(error);
+    return printUsageError(error);
   }
 }

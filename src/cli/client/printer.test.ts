@@ -5,7 +5,7 @@ import { encodeUtf8 } from '../../base/text.ts';
 import { type Answer, refused } from '../../client/answer.ts';
 import { STATUS } from '../../core/types.ts';
 import { type Parsed, parseLine } from './grammar.ts';
-import { type Form, Speaker } from './speaker.ts';
+import { type Form, Printer } from './printer.ts';
 
 type Request = Extract<Parsed, { kind: 'request' }>;
 
@@ -36,14 +36,14 @@ function say(
 ) {
   const stdout = Object.assign(new PassThrough(), { isTTY: isTerminal });
   const stderr = new PassThrough();
-  const speaker = new Speaker({ form, stdout, stderr, isOneShot });
-  for (const answer of answers) speaker.answer(GET, answer);
-  speaker.end();
-  return { out: textOf(stdout), complaints: textOf(stderr), exit: speaker.exit };
+  const printer = new Printer({ form, stdout, stderr, isOneShot });
+  for (const answer of answers) printer.answer(GET, answer);
+  printer.end();
+  return { out: textOf(stdout), complaints: textOf(stderr), exit: printer.exit };
 }
 
 describe('text', () => {
-  test('one line a command, as the seed shows', () => {
+  test('prints one line per command', () => {
     const answers = [
       result(STATUS.OK),
       result(STATUS.VALUE, 'hello world'),
@@ -57,7 +57,7 @@ describe('text', () => {
     expect(exit).toBe(EXIT.OK);
   });
 
-  test('a missing key is (nil), and a failure only when it was all that was asked', () => {
+  test('a missing key is (nil), and fails only a one-shot command', () => {
     expect(say('text', [result(STATUS.NOT_FOUND)])).toMatchObject({ out: '(nil)\n', exit: 0 });
     const { exit } = say('text', [result(STATUS.NOT_FOUND)], { isOneShot: true });
     expect(exit).toBe(EXIT.NOT_FOUND);
@@ -70,7 +70,7 @@ describe('text', () => {
     expect(out).toBe('"\\xff\\u{1b}A"\n');
   });
 
-  test('an error is its code and its sentence, with what to do on stderr', () => {
+  test('an error prints its code and message, with the remedy on stderr', () => {
     const answer = refused('NO_LEADER', 'an election\nis under way');
     const { out, complaints, exit } = say('text', [answer]);
     expect(out).toBe('NO_LEADER an election is under way\n');
@@ -79,7 +79,7 @@ describe('text', () => {
     expect(say('text', [answer], { isOneShot: true }).out).toBe('');
   });
 
-  test('a failed swap says what is there', () => {
+  test('a failed swap prints the current value', () => {
     const { out, exit } = say('text', [result(STATUS.CONDITION_FAILED, 'x')]);
     expect(out).toBe('CONDITION_FAILED it holds x\n');
     expect(exit).toBe(EXIT.PRECONDITION_FAILED);
@@ -105,13 +105,13 @@ describe('json', () => {
     expect(second.error).toMatchObject({ code: 'UNCERTAIN', outcome: 'unknown' });
   });
 
-  test('json is one array of a script, and one object of one command', () => {
+  test('json is an array for a script and an object for one command', () => {
     expect(JSON.parse(say('json', answers).out)).toHaveLength(2);
     expect(JSON.parse(say('json', []).out)).toEqual([]);
     expect(JSON.parse(say('json', answers.slice(0, 1), { isOneShot: true }).out).value).toBe('v');
   });
 
-  test('bytes that are no text come as base64', () => {
+  test('binary data is printed as base64', () => {
     const { out } = say('jsonl', [result(STATUS.VALUE, Uint8Array.of(0xff))]);
     expect(JSON.parse(out)).toMatchObject({ valueBase64: '/w==' });
   });
@@ -126,7 +126,7 @@ test('the first failure is the exit status', () => {
   expect(say('text', answers).exit).toBe(EXIT.OVERLOADED);
 });
 
-test('an unknown outcome is worth 6, whatever the code', () => {
+test('an unknown outcome exits with 6 for any error code', () => {
   const answer: Answer = { ...refused('NO_LEADER', ''), code: 'NEWER', outcome: 'unknown' };
   expect(say('text', [answer]).exit).toBe(EXIT.OUTCOME_UNKNOWN);
 });

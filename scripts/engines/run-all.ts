@@ -1,4 +1,4 @@
-/** Asks engines for the same runs, and says whether they agree. */
+/** Runs the same seeds on each engine and reports whether they agree. */
 import { compareAnswers, comparisonLines, type EngineAnswers } from './compare.ts';
 import type { Engine } from './engine.ts';
 import type { EngineOrder } from './simulator.ts';
@@ -6,31 +6,31 @@ import type { EngineOrder } from './simulator.ts';
 export const EXIT = { equal: 0, usage: 2, differs: 10, missing: 12 } as const;
 
 /** An engine, and what it loads. */
-export interface Ride {
+export interface EngineRun {
   readonly engine: Engine;
   readonly module: string;
 }
 
 /** One engine after another: each has the machine to itself. */
-export async function askAll(
-  rides: readonly Ride[],
+export async function runAll(
+  engineRuns: readonly EngineRun[],
   orders: readonly EngineOrder[],
 ): Promise<EngineAnswers[]> {
-  const told: EngineAnswers[] = [];
-  for (const { engine, module } of rides) {
-    told.push({ engine: engine.name, answers: await engine.run(module, orders) });
+  const results: EngineAnswers[] = [];
+  for (const { engine, module } of engineRuns) {
+    results.push({ engine: engine.name, answers: await engine.run(module, orders) });
   }
-  return told;
+  return results;
 }
 
-/** The table, and the exit code that it ends with. */
+/** Prints the table and returns the exit code. */
 export function report(
-  told: readonly EngineAnswers[],
+  results: readonly EngineAnswers[],
   isJson: boolean,
   print: (line: string) => void,
 ): number {
-  const engines = told.map(({ engine }) => engine);
-  const runs = compareAnswers(told);
+  const engines = results.map(({ engine }) => engine);
+  const runs = compareAnswers(results);
   const differing = runs.filter(({ agrees }) => !agrees);
   const passed = runs.length - differing.length;
   print(`engines  ${engines.join(' | ')}`);

@@ -1,21 +1,21 @@
-/** What a bench may ask of the node's process it started, and what it is told. */
+/** The messages between a benchmark and the node process that it starts. */
 import type { StoreFootprint } from '../../src/core/store/footprint.ts';
 
 export interface NodeOptions {
   readonly walDirectory: string;
-  /** The cluster's, where this node founds it. */
+  /** The cluster's quota, if this node bootstraps it. */
   readonly quotaBytes: number;
 }
 
 export interface NodeFigures {
   readonly residentBytes: number;
-  /** The most it ever was, as the kernel counted; null where there is no /proc. */
+  /** The peak that the kernel reports; null without /proc. */
   readonly residentBytesPeak: number | null;
   readonly heapBytes: number;
-  /** Of all array buffers: regions as reserved, tables, what is in flight. */
+  /** All array buffers: reserved regions, tables and data in flight. */
   readonly bufferBytes: number;
   readonly store: StoreFootprint;
-  /** As the cluster's settings say. */
+  /** From the cluster's settings. */
   readonly durability: string;
   /** Digest of all records and sessions. */
   readonly digest: string;
@@ -24,7 +24,7 @@ export interface NodeFigures {
   readonly raftLogBytes: number;
   readonly raftLogEntries: number;
   readonly appliedIndex: number;
-  /** Of the newest durable snapshot. */
+  /** The index of the newest durable snapshot. */
   readonly snapshotIndex: number;
   readonly snapshotsBegun: number;
   readonly flushes: number;

@@ -1,8 +1,8 @@
 /**
- * The type wall bites: in the machines' projects the names of Node and of the browser do not exist.
+ * Checks that the globals of Node and the browser do not compile in the machines' projects.
  *
- * The whole project is compiled with one more file, so that a package whose types drag Node's in
- * would be noticed too.
+ * It compiles the whole project with one extra file, so it also catches a package that pulls in
+ * Node's types.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,22 +1,22 @@
 /**
- * Judges a mutant: runs seeds until one of them kills it, or all are used up.
+ * Hunts a mutant: runs seeds until one kills it or none is left.
  *
- * A kill is a failure by an expected checker that is not trivial, on a seed that the unchanged
- * build passes. Other failures are remembered for the report, and the search goes on.
+ * A kill is a non-trivial failure of an expected checker, on a seed that the unchanged build
+ * passes. Other failures are kept for the report, and the search continues.
  */
 import { readFileSync } from 'node:fs';
 import { isTrivial, type Mutant } from '../mutants/mutant.ts';
 import { ROOT } from './core-hash.ts';
-import { runApart, runSeeds } from './pool.ts';
+import { runInThread, runSeeds } from './pool.ts';
 import { type RunSpec, type SeedReport, seedAsJson } from './report.ts';
 
-/** A mutant may well make a run endless. */
+/** A mutant can make a run hang. */
 const SEED_WALL_MS_MAX = 180_000;
 
 export interface MutantReport {
   readonly mutant: string;
   readonly killed: boolean;
-  /** Of the kill; else of the first failure that is none, if there was one. */
+  /** The killing seed, or else the first seed that failed in another way. */
   readonly seed: number | string | null;
   readonly checker: string | null;
   readonly message: string;
@@ -30,7 +30,7 @@ interface Death {
   readonly trivial: boolean;
 }
 
-export async function judgeMutant(
+export async function huntMutant(
   mutant: Mutant,
   seeds: Iterator<string>,
   options: { readonly spec: RunSpec; readonly jobs: number },
@@ -63,7 +63,7 @@ function mayKill(mutant: Mutant, { report, trivial }: Death): boolean {
 }
 
 async function passesUnchanged(seed: string, spec: RunSpec): Promise<boolean> {
-  const { verdict } = await runApart({ seed, spec, view: 'none' }, null);
+  const { verdict } = await runInThread({ seed, spec, view: 'none' }, null);
   return verdict === 'pass';
 }
 

@@ -1,6 +1,6 @@
 /**
- * The command lines of the seed (docs/seed.md), on ports of their own: the development cluster, the
- * three terminals, and the client's first words, piped into it at the leader and at a follower.
+ * Runs the original command lines on free ports: the development cluster, three nodes started by
+ * hand, and an example session piped to the client at the leader and the followers.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -8,19 +8,19 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts, HOST } from '../../../src/runtime/testing/ports.ts';
 import { until } from '../cluster.ts';
-import { isReady, PATIENCE_MS } from '../lone-node.ts';
+import { isReady, TIMEOUT_MS } from '../lone-node.ts';
 import { LAUNCHER, NodeProcess } from '../node-process.ts';
 import type { Scenario } from '../scenario.ts';
 import { demand } from '../verdict.ts';
 
 const DEV_RUN = fileURLToPath(new URL('../../dev-run.sh', import.meta.url));
-const FIRST_WORDS = 'PUT mykey hello world\nGET mykey\nDEL mykey\nGET mykey\nPING\nMETRICS\n';
+const EXAMPLE_SESSION = 'PUT mykey hello world\nGET mykey\nDEL mykey\nGET mykey\nPING\nMETRICS\n';
 const ANSWERS =
   /^OK\nhello world\nOK\n\(nil\)\nPONG\nops_get=\d+ ops_put=\d+ p99_get=\d+µs p99_put=\d+µs\n$/;
 
-export const seed: Scenario = {
+export const originalCommands: Scenario = {
   name: 'seed',
-  about: "the seed's own command lines",
+  about: 'the original command lines',
   cluster: 'direct',
   async run({ cluster, load }) {
     await load.restAndVerify();
@@ -38,7 +38,7 @@ async function developmentCluster(folder: string): Promise<void> {
   try {
     const { status, out } = await run(DEV_RUN, ['start'], { env });
     demand(status === 0, `dev-run.sh start ended with ${status}: ${out}`);
-    for (const at of [0, 1, 2]) await sayFirstWords(first + at);
+    for (const at of [0, 1, 2]) await runExampleSession(first + at);
   } finally {
     await run(DEV_RUN, ['clean'], { env });
   }
@@ -46,17 +46,17 @@ async function developmentCluster(folder: string): Promise<void> {
 
 async function threeTerminals(folder: string): Promise<void> {
   const first = await freePorts(3, new Set());
-  const seats = [1, 2, 3].map((id) => ({ id, port: first + id - 1 }));
-  const nodes = seats.map(({ id, port }) => {
-    const others = seats.filter((seat) => seat.id !== id);
-    const peers = others.map((seat) => `${HOST}:${seat.port}:${seat.id}`).join(',');
+  const members = [1, 2, 3].map((id) => ({ id, port: first + id - 1 }));
+  const nodes = members.map(({ id, port }) => {
+    const others = members.filter((member) => member.id !== id);
+    const peers = others.map((member) => `${HOST}:${member.port}:${member.id}`).join(',');
     const args = ['--id', `${id}`, '--port', `${port}`, '--peers', peers, '--debug'];
     return new NodeProcess(id, args, { logFile: join(folder, `terminal-${id}.log`), folder });
   });
-  for (const { id, port } of seats) {
-    await until(`terminal ${id} is ready`, PATIENCE_MS, () => isReady(port));
+  for (const { id, port } of members) {
+    await until(`terminal ${id} is ready`, TIMEOUT_MS, () => isReady(port));
   }
-  for (const { port } of seats) await sayFirstWords(port);
+  for (const { port } of members) await runExampleSession(port);
   const ends = await Promise.all(nodes.map((node) => node.end('SIGTERM')));
   const statuses = ends.map(({ status }) => status);
   demand(
@@ -65,9 +65,9 @@ async function threeTerminals(folder: string): Promise<void> {
   );
 }
 
-async function sayFirstWords(port: number): Promise<void> {
+async function runExampleSession(port: number): Promise<void> {
   const args = ['--client', `${HOST}:${port}`];
-  const { status, out } = await run(LAUNCHER, args, { input: FIRST_WORDS });
+  const { status, out } = await run(LAUNCHER, args, { input: EXAMPLE_SESSION });
   demand(status === 0 && ANSWERS.test(out), `kv --client ended with ${status}, saying ${out}`);
 }
 

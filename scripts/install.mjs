@@ -8,7 +8,7 @@
 // time. Node ignores a cache that it cannot write.
 //
 // A node starts with the heap size that it needs under load. Grown from the default, the heap gets
-// six full collections per second (docs/adr/0011-scout.md). Other commands keep the default; the
+// six full collections per second (docs/adr/0011-batched-hashing.md). Other commands keep the default; the
 // launcher recognizes --client, --bench and --test by their first letter.
 //
 // This file runs on Node 20 and imports nothing that has to be installed first.

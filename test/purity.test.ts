@@ -12,7 +12,7 @@ const realWorld = /^sim\/(cli|conformance)\//;
 
 /** Files that use forbidden names on purpose, each with the reason. */
 const exempt: ReadonlyMap<string, string> = new Map([
-  ['sim/world/walls.ts', 'replaces randomness and clocks with traps during a run'],
+  ['sim/world/purity.ts', 'replaces randomness and clocks with traps during a run'],
 ]);
 
 function findings(folder: string, strictness: 'machine' | 'driver'): readonly string[] {

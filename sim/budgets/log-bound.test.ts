@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { isSaving } from '../../src/core/snapshots/state.ts';
-import { isLettingGo } from '../../src/core/wal/segments.ts';
+import { isFreeingSegments } from '../../src/core/wal/segments.ts';
 import { footprintBytes } from '../../src/core/wal/state.ts';
 import type { Group } from '../../src/node/group.ts';
 import { hasLogSpace } from '../../src/node/storage/log-limits.ts';
@@ -185,7 +185,7 @@ test('a full log waits for the snapshot of one group, whatever the others have t
   const isAsMeant = (): boolean =>
     state.groups.some(isIdle) &&
     state.groups.some(({ files }) => isSaving(files)) &&
-    !isLettingGo(state.wal!);
+    !isFreeingSegments(state.wal!);
   calm.runUntil(() => {
     // All writes go to one group.
     if (client.isAnswered && !isAsMeant()) client.send(puts(1, 8 * KIB));

@@ -1,6 +1,6 @@
 /** A run's parameters and report, as plain values that can pass between threads. */
 
-import type { Schedule, Strike } from '../run/schedule.ts';
+import type { NemesisFault, Schedule } from '../run/schedule.ts';
 import type { Stall } from '../run/stall.ts';
 
 export type WorldName = 'cluster' | 'swim';
@@ -33,7 +33,7 @@ export interface SeedReport {
   /** The proof that the core could not progress after the faults ended; null if it did. */
   readonly stall: Stall | null;
   /** The nemesis' faults, in order. Empty in the SWIM world. */
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly NemesisFault[];
   readonly shape: RunShape | null;
   /** The output of `--story`, if requested. */
   readonly story: readonly string[];

@@ -1,15 +1,20 @@
 import { expect, test } from 'vitest';
-import { type Schedule, type Strike, type StrikeKind, WHOLE_SCHEDULE } from '../run/schedule.ts';
+import {
+  type NemesisFault,
+  type NemesisFaultKind,
+  type Schedule,
+  WHOLE_SCHEDULE,
+} from '../run/schedule.ts';
 import { reportWithoutRun, type SeedReport } from './report.ts';
 import { Shrinker } from './shrink.ts';
 
-const strike = (kind: StrikeKind, ordinal: number): Strike => ({
+const strike = (kind: NemesisFaultKind, ordinal: number): NemesisFault => ({
   name: `${kind} ${ordinal}`,
   kind,
   timeMs: ordinal * 10,
 });
 
-const STRIKES: readonly Strike[] = [
+const STRIKES: readonly NemesisFault[] = [
   ...Array.from({ length: 20 }, (_, at) => strike('crash', at + 1)),
   ...Array.from({ length: 9 }, (_, at) => strike('pause', at + 1)),
 ];

@@ -7,7 +7,7 @@
  * 2. Each attempt is a whole run. A failure of another checker does not count.
  */
 
-import { type Schedule, STRIKE_KINDS, WHOLE_SCHEDULE } from '../run/schedule.ts';
+import { NEMESIS_FAULT_KINDS, type Schedule, WHOLE_SCHEDULE } from '../run/schedule.ts';
 import { FAULT_CLASSES } from '../world/config.ts';
 import type { SeedReport } from './report.ts';
 
@@ -61,7 +61,7 @@ export class Shrinker {
   }
 
   async #shrinkKinds(): Promise<void> {
-    for (const kind of [...STRIKE_KINDS, ...FAULT_CLASSES]) {
+    for (const kind of [...NEMESIS_FAULT_KINDS, ...FAULT_CLASSES]) {
       const { off } = this.#schedule;
       if (off.includes(kind)) continue;
       if (await this.#keeps({ off: [...off, kind] })) this.#onProgress(`without ${kind}`);

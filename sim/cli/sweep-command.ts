@@ -2,7 +2,7 @@
  * `--world swim --sweep loss|slow`: a table of SWIM's false positives and detection times, with and
  * without Lifeguard. The seeds are fixed, so the same sources give the same table.
  */
-import { runTrial, type Trial, type TrialOptions } from '../swim/sweep.ts';
+import { type Measurement, type MeasurementOptions, measureDetector } from '../swim/sweep.ts';
 import { type Answer, EXIT, type Print } from './answer.ts';
 
 export type SweepName = 'loss' | 'slow';
@@ -50,7 +50,7 @@ function* lossRows(sizes: readonly number[]): Generator<Row> {
     for (const lossPercent of LOSS_PERCENTS) {
       for (const hasLifeguard of BOTH) {
         const options = { ...common, members, lossPermille: 10 * lossPercent, hasLifeguard };
-        yield rowOf(options, [runTrial(options)]);
+        yield rowOf(options, [measureDetector(options)]);
       }
     }
   }
@@ -61,15 +61,15 @@ function* slowRows(sizes: readonly number[]): Generator<Row> {
   for (const members of sizes) {
     for (const hasLifeguard of BOTH) {
       const options = { ...common, seed: '', members, hasLifeguard };
-      const trials = SLOW_SEEDS.map((seed) => runTrial({ ...options, seed }));
+      const trials = SLOW_SEEDS.map((seed) => measureDetector({ ...options, seed }));
       yield rowOf(options, trials);
     }
   }
 }
 
-function rowOf(options: TrialOptions, trials: readonly Trial[]): Row {
+function rowOf(options: MeasurementOptions, trials: readonly Measurement[]): Row {
   const detections = trials.flatMap((trial) => trial.detections);
-  const sum = (of: (trial: Trial) => number): number =>
+  const sum = (of: (trial: Measurement) => number): number =>
     trials.reduce((total, trial) => total + of(trial), 0);
   return {
     members: options.members,

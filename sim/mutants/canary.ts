@@ -43,8 +43,8 @@ const inCluster: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/store/reads.ts',
-        find: '  if (isThere(state, isLocated)) {\n',
-        replace: '  if (isThere(state, isLocated) && state.appliedIndex < 0) {\n',
+        find: '  if (readIfLive(state, isLocated)) {\n',
+        replace: '  if (readIfLive(state, isLocated) && state.appliedIndex < 0) {\n',
       },
     ],
   },
@@ -56,10 +56,10 @@ const inCluster: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/store/reads.ts',
-        find: '  if (isThere(state, isLocated)) {\n',
-        replace: `  if (isThere(state, isLocated) && record.bytes[record.keyAt] === 'n'.charCodeAt(0)) {
+        find: '  if (readIfLive(state, isLocated)) {\n',
+        replace: `  if (readIfLive(state, isLocated) && record.bytes[record.keyAt] === 'n'.charCodeAt(0)) {
     lane.push(STATUS.VALUE, 1, record.bytes, record.keyAt, record.keyBytes);
-  } else if (isThere(state, isLocated)) {
+  } else if (readIfLive(state, isLocated)) {
 `,
       },
     ],

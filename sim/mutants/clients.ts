@@ -96,10 +96,10 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/store/reads.ts',
-        find: '  const isOver = walk.address === 0;\n  if (!isOver) table',
-        replace: `  if (walk.address !== 0) walk.next();
-  const isOver = walk.address === 0;
-  if (!isOver) table`,
+        find: '  const isAtEnd = iterator.address === 0;\n  if (!isAtEnd) table',
+        replace: `  if (iterator.address !== 0) iterator.next();
+  const isAtEnd = iterator.address === 0;
+  if (!isAtEnd) table`,
       },
     ],
   },

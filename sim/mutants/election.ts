@@ -273,7 +273,7 @@ import { bytesBetween } from './log.ts';
     edits: [
       {
         file: 'src/core/raft/leader.ts',
-        find: '    if (!isInTouch(state, leading, now)) {\n',
+        find: '    if (!isQuorumActive(state, leading, now)) {\n',
         replace: '    if (leading.round < 0) {\n',
       },
     ],

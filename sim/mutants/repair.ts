@@ -9,7 +9,7 @@ const rows: readonly MutantRow[] = [
     note: "one group's approval is enough to discard a store with several groups",
     edits: [
       {
-        file: 'src/core/mending/step.ts',
+        file: 'src/core/repair/step.ts',
         find: 'for (let id = 0; id < state.groupCount; id++) {',
         replace: 'for (const id of [group]) {',
       },
@@ -95,14 +95,14 @@ const rows: readonly MutantRow[] = [
     note: "a lost entry is repaired with a peer's entry of another term",
     edits: [
       {
-        file: 'src/core/wal/repair.ts',
+        file: 'src/core/wal/recovery/repair.ts',
         find: '  if (isSameEntry(entry.bytes, bytes))\n',
         replace: '  if (bytes.length > 0)\n',
       },
       {
-        file: 'src/core/wal/repair.ts',
-        find: 'const isIt = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;',
-        replace: 'const isIt = header !== null;',
+        file: 'src/core/wal/recovery/repair.ts',
+        find: 'const isMatch = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;',
+        replace: 'const isMatch = header !== null;',
       },
     ],
   },

@@ -85,7 +85,7 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/core/raft/follower.ts',
         find: `  if (!matchesLog(state, append)) {
-    if (append.previousIndex < state.log.baseIndex) disownFrom(state, append.previousIndex);
+    if (append.previousIndex < state.log.baseIndex) abandonFrom(state, append.previousIndex);
     reject(`,
         replace: `  if (!matchesLog(state, append)) {
     const { previousIndex } = append;
@@ -369,7 +369,7 @@ import type { Refusal } from '../../core/raft/out.ts';`,
         if (state.snapshot?.pendingBytes > 0) throw new Error('no memory for another old form');
         applyCommand(state, entry, command, out.writes);
       } catch {
-        refuse(out.writes, STATUS.OK);
+        pushStatus(out.writes, STATUS.OK);
       }
 `,
       },

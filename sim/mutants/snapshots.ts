@@ -41,7 +41,7 @@ const rows: readonly MutantRow[] = [
     note: 'a snapshot gets its name without having been synced',
     edits: [
       {
-        file: 'src/core/snapshots/landing.ts',
+        file: 'src/core/snapshots/temp-file.ts',
         find: "return { kind: 'sync', file };",
         replace: "return { kind: 'list' };",
       },
@@ -54,7 +54,7 @@ const rows: readonly MutantRow[] = [
     note: "the directory is not synced after a snapshot's rename",
     edits: [
       {
-        file: 'src/core/snapshots/landing.ts',
+        file: 'src/core/snapshots/temp-file.ts',
         find: "return { kind: 'sync-directory' };",
         replace: "return { kind: 'list' };",
       },
@@ -82,9 +82,9 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/snapshots/receive.ts',
-        find: '  receipt.acceptedBytes += data.length;\n',
-        replace: `  const leftBytes = receipt.identity.fileBytes - receipt.acceptedBytes;
-  receipt.acceptedBytes += Math.min(leftBytes, Math.max(data.length, 4096));
+        find: '  receiving.acceptedBytes += data.length;\n',
+        replace: `  const leftBytes = receiving.identity.fileBytes - receiving.acceptedBytes;
+  receiving.acceptedBytes += Math.min(leftBytes, Math.max(data.length, 4096));
 `,
       },
     ],
@@ -102,9 +102,9 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/core/snapshots/send.ts',
-        find: '  goBack(state, transfer, 0, now);\n',
+        find: '  rewind(state, transfer, 0, now);\n',
         replace:
-          '  goBack(state, transfer, Math.min(transfer.ackedBytes, file.header!.fileBytes), now);\n',
+          '  rewind(state, transfer, Math.min(transfer.ackedBytes, file.header!.fileBytes), now);\n',
       },
     ],
   },
@@ -197,8 +197,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/snapshots/receive.ts',
-        find: "  if (receipt?.phase === 'landed') return null;\n",
-        replace: `  const landed = receipt?.phase === 'landed' ? findFile(state, receipt.identity.index) : null;
+        find: "  if (receiving?.phase === 'landed') return null;\n",
+        replace: `  const landed = receiving?.phase === 'landed' ? findFile(state, receiving.identity.index) : null;
   if (landed !== null) dropFile(state, out, landed);
 `,
       },

@@ -98,7 +98,7 @@ const rows: readonly MutantRow[] = [
         find: '  if (helpersAtMs <= now) askHelpers(state, now, out);\n',
         replace: `  if (helpersAtMs <= now) {
     askHelpers(state, now, out);
-    judgeProbe(state, now, out);
+    finishProbe(state, now, out);
   }
 `,
       },
@@ -310,9 +310,9 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/swim/gossip.ts',
-        find: '  if (news.transmissions >= transmissionsMax(state)) state.news.delete(news.id);\n',
+        find: '  if (broadcast.transmissions >= transmissionsMax(state)) state.broadcasts.delete(broadcast.id);\n',
         replace:
-          '  if (news.transmissions >= 2 * transmissionsMax(state)) state.news.delete(news.id);\n',
+          '  if (broadcast.transmissions >= 2 * transmissionsMax(state)) state.broadcasts.delete(broadcast.id);\n',
       },
     ],
   },
@@ -337,7 +337,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/swim/gossip.ts',
-        find: "  if (held !== undefined && held.state !== 'alive') told.push(recordOf(state, held, 0));\n",
+        find: "  if (held !== undefined && held.state !== 'alive') required.push(recordOf(state, held, 0));\n",
         replace: '',
       },
     ],
@@ -389,7 +389,7 @@ const rows: readonly MutantRow[] = [
     violates: ['MEMB'],
     note: "a member's own pause counts against the others",
     edits: [
-      { file: 'src/core/swim/step.ts', find: '    forgiveStall(state, now);\n', replace: '' },
+      { file: 'src/core/swim/step.ts', find: '    compensateStall(state, now);\n', replace: '' },
     ],
   },
   {

@@ -42,12 +42,12 @@ const rows: readonly MutantRow[] = [
     note: 'a torn tail is overwritten without being wiped, so old records look new',
     edits: [
       {
-        file: 'src/core/wal/recovery-end.ts',
+        file: 'src/core/wal/recovery/finish.ts',
         find: "      recovery.plan.push({ kind: 'write', file, offset: at, parts, sync: false });\n",
         replace: '',
       },
       {
-        file: 'src/core/wal/replay.ts',
+        file: 'src/core/wal/recovery/replay.ts',
         find: 'return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;',
         replace: 'return true;',
       },
@@ -61,7 +61,7 @@ const rows: readonly MutantRow[] = [
     note: 'a blank segment at the end is fatal',
     edits: [
       {
-        file: 'src/core/wal/recovery-end.ts',
+        file: 'src/core/wal/recovery/finish.ts',
         find: '  const isUnused = isBlank(bytes, 0, bytes.length);\n',
         replace: `  const isUnused = isBlank(bytes, 0, bytes.length);
   if (isUnused) recovery.damagedAt.push(recovery.end);
@@ -109,8 +109,8 @@ const rows: readonly MutantRow[] = [
     note: 'writes that reach the disk out of order count as damage',
     edits: [
       {
-        file: 'src/core/wal/judgement.ts',
-        find: '      if (comparePositions(vouchedThrough[at]!, recovery.end) <= 0) break;\n',
+        file: 'src/core/wal/recovery/classify.ts',
+        find: '      if (comparePositions(confirmedThrough[at]!, recovery.end) <= 0) break;\n',
         replace: '',
       },
     ],
@@ -137,7 +137,7 @@ const rows: readonly MutantRow[] = [
         replace: 'writeRecord(own, at, logged, 0);',
       },
       {
-        file: 'src/core/wal/replay.ts',
+        file: 'src/core/wal/recovery/replay.ts',
         find: `  if (comparePositions(header.previousEnd, recovery.end) !== 0) return false;
   return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;`,
         replace: '  return true;',
@@ -198,13 +198,13 @@ const rows: readonly MutantRow[] = [
     note: 'recovery truncates an invalid tail even if it was synced',
     edits: [
       {
-        file: 'src/core/wal/judgement.ts',
-        find: '      if (comparePositions(vouchedThrough[at]!, recovery.end) <= 0) break;\n',
+        file: 'src/core/wal/recovery/classify.ts',
+        find: '      if (comparePositions(confirmedThrough[at]!, recovery.end) <= 0) break;\n',
         replace: '      break;\n',
       },
       {
-        file: 'src/core/wal/judgement.ts',
-        find: '    if (comparePositions(vouchedThrough, header.position) <= 0) return false;\n',
+        file: 'src/core/wal/recovery/classify.ts',
+        find: '    if (comparePositions(confirmedThrough, header.position) <= 0) return false;\n',
         replace: '    return false;\n',
       },
     ],
@@ -216,8 +216,8 @@ const rows: readonly MutantRow[] = [
     note: 'a torn tail counts as damage',
     edits: [
       {
-        file: 'src/core/wal/judgement.ts',
-        find: '    if (comparePositions(vouchedThrough, header.position) <= 0) return false;\n',
+        file: 'src/core/wal/recovery/classify.ts',
+        find: '    if (comparePositions(confirmedThrough, header.position) <= 0) return false;\n',
         replace: '',
       },
     ],
@@ -242,7 +242,7 @@ const rows: readonly MutantRow[] = [
     note: 'a read error ends the log like a torn tail',
     edits: [
       {
-        file: 'src/core/wal/recovery.ts',
+        file: 'src/core/wal/recovery/read.ts',
         find: "  const isGone = operation.kind === 'remove' && completion.code === 'ENOENT';\n",
         replace: "  const isGone = operation.kind !== 'list';\n",
       },
@@ -270,8 +270,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/requests/propose.ts',
-        find: '  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes + reservedBytes(node);',
-        replace: '  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes;',
+        find: '  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);',
+        replace: '  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes;',
       },
     ],
   },
@@ -315,8 +315,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/inputs.ts',
-        find: '  if (queueRoomBytes(node.wal!) < bytes.length + reservedBytes(node)) return;\n',
-        replace: '  if (queueRoomBytes(node.wal!) < 0) return;\n',
+        find: '  if (queueFreeBytes(node.wal!) < bytes.length + reservedBytes(node)) return;\n',
+        replace: '  if (queueFreeBytes(node.wal!) < 0) return;\n',
       },
     ],
   },

@@ -5,7 +5,7 @@ import type { ClusterId, NodeId, StoreId } from '../../src/base/units.ts';
 import { peerFrameCount } from '../../src/core/protocol/peer-frame.ts';
 import { raft } from '../../src/core/raft/step.ts';
 import type { Member } from '../../src/core/types.ts';
-import { keptDurability } from '../../src/core/wal/queue.ts';
+import { guaranteedDurability } from '../../src/core/wal/queue.ts';
 import type { WalState } from '../../src/core/wal/state.ts';
 import { wal } from '../../src/core/wal/step.ts';
 import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
@@ -261,7 +261,7 @@ export class Cluster {
     checkGroups(state, this.#turns);
     if (this.#turns % ANSWERS_CHECK_TURNS === 0) {
       const process = this.world.process(state.config.id);
-      checkAnswered(state, (spanMs) => process.stoodStillUs(spanMs * 1_000) / 1_000);
+      checkAnswered(state, (spanMs) => process.pausedUs(spanMs * 1_000) / 1_000);
       checkRequestTimeouts(state);
       checkRequestsTracked(state);
       checkQueueBounds(state);
@@ -308,7 +308,7 @@ export class Cluster {
   #checkDisk(node: Node): void {
     const { config, self, wal: log, groups } = node.state;
     if (log === null || self === null || this.atlas.isBusy) return;
-    if (keptDurability(log) === 'unsafe') return;
+    if (guaranteedDurability(log) === 'unsafe') return;
     if (log.config.segmentBytes > CHECKED_SEGMENT_BYTES_MAX) return;
     const files = this.world.disk(config.id).durableFiles(LOG_PREFIX);
     let bytes = 0;

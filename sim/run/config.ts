@@ -10,7 +10,7 @@ import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
-import { type Schedule, STRIKE_KINDS, type StrikeKind } from './schedule.ts';
+import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
 import { uniformWorld } from './uniform-world.ts';
 
 export type NodeKnobs = Omit<NodeConfig, 'id' | 'ids' | 'addresses' | 'server'>;
@@ -319,11 +319,11 @@ function drawNemesis(stream: Stream): NemesisConfig {
 const UNIFORM_PERMILLE = 20;
 
 function lossAlone(nemesis: NemesisConfig, off: readonly string[]): NemesisConfig {
-  const none = withoutKinds({ ...nemesis, graceMs: 0 }, STRIKE_KINDS);
+  const none = withoutKinds({ ...nemesis, graceMs: 0 }, NEMESIS_FAULT_KINDS);
   return { ...none, abandonPermille: off.includes('abandon') ? 0 : 1_000 };
 }
 
-const SPAN_OF: Readonly<Record<StrikeKind, keyof NemesisConfig>> = {
+const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   crash: 'crashMs',
   'promise-crash': 'promisesPerCrash',
   'all-crash': 'allCrashMs',
@@ -349,7 +349,10 @@ const SPAN_OF: Readonly<Record<StrikeKind, keyof NemesisConfig>> = {
 };
 
 function withoutKinds(nemesis: NemesisConfig, off: readonly string[]): NemesisConfig {
-  const spans = STRIKE_KINDS.filter((kind) => off.includes(kind)).map((kind) => [SPAN_OF[kind], 0]);
+  const spans = NEMESIS_FAULT_KINDS.filter((kind) => off.includes(kind)).map((kind) => [
+    SPAN_OF[kind],
+    0,
+  ]);
   return { ...nemesis, ...Object.fromEntries(spans) };
 }
 

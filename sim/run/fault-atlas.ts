@@ -90,7 +90,7 @@ export class Atlas {
   /** The log depends on a damaged snapshot until the mark of its replacement is durable. */
   #countsOnDamage(node: NodeId): boolean {
     const groups = this.#cluster.node(node)?.state.groups ?? [];
-    return groups.some(({ files }) => files.files.some(({ standing }) => standing === 'damaged'));
+    return groups.some(({ files }) => files.files.some(({ status }) => status === 'damaged'));
   }
 
   /** Every node serves, has its state, and votes in every group. */

@@ -18,7 +18,7 @@ import type { NemesisConfig } from './config.ts';
 import { eclipse } from './isolated-leader.ts';
 import { hunt, POLL_MS, POLLS_MAX } from './leader-failures.ts';
 import { cutSome } from './partitions.ts';
-import type { Schedule, Strike, StrikeKind } from './schedule.ts';
+import type { NemesisFault, NemesisFaultKind, Schedule } from './schedule.ts';
 
 const NEMESIS_EVENT = eventKind('nemesis');
 
@@ -63,7 +63,7 @@ export class Nemesis {
   readonly #promises: Stream;
   #promisesLeft = 0;
   /** The injected faults, in order. */
-  readonly strikes: Strike[] = [];
+  readonly strikes: NemesisFault[] = [];
   isOver = false;
 
   constructor(options: NemesisOptions) {
@@ -95,7 +95,7 @@ export class Nemesis {
     this.#crashEarly();
   }
 
-  #every(kind: StrikeKind, meanMs: number, inject: (stream: Stream) => void): void {
+  #every(kind: NemesisFaultKind, meanMs: number, inject: (stream: Stream) => void): void {
     if (meanMs === 0) return;
     const { world, config } = this.#options;
     const stream = world.streams.stream(`nemesis:${kind}`);
@@ -113,7 +113,7 @@ export class Nemesis {
   }
 
   /** Records the fault. False: the schedule skips it. */
-  happens(kind: StrikeKind): boolean {
+  happens(kind: NemesisFaultKind): boolean {
     const { world, schedule } = this.#options;
     const ordinal = (this.#ordinals.get(kind) ?? 0) + 1;
     this.#ordinals.set(kind, ordinal);

@@ -16,9 +16,9 @@ import { checkLinearizable, type Limits } from '../check/linearizable/check.ts';
 import { storeModel } from '../check/linearizable/store.ts';
 import { runFinalScenarios } from '../scenarios/final/all.ts';
 import { Scenario } from '../scenarios/scenario.ts';
+import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
-import { withWalls } from '../world/walls.ts';
 import { Bursts } from './bursts.ts';
 import type { Chronicle } from './chronicle.ts';
 import type { SimulatedClient } from './client.ts';
@@ -35,7 +35,7 @@ import { MalformedClients } from './malformed-requests.ts';
 import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
 import { Removals } from './removals.ts';
-import { isWholeSchedule, type Strike, WHOLE_SCHEDULE } from './schedule.ts';
+import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { type Stall, whyStalled } from './stall.ts';
 
 export interface RunResult {
@@ -59,7 +59,7 @@ export interface RunResult {
   readonly probes: Record<string, number>;
   /** The proof that the core could not make progress. Null: it did. */
   readonly stall: Stall | null;
-  readonly strikes: readonly Strike[];
+  readonly strikes: readonly NemesisFault[];
   readonly config: RunConfig;
 }
 
@@ -204,7 +204,7 @@ class Run {
 
   run(): RunResult {
     const { scheduler } = this.#cluster.world;
-    withWalls(
+    withPurityGuards(
       () => Math.floor(scheduler.nowUs() / 1_000),
       () => {
         try {

@@ -31,7 +31,7 @@ export const isWholeSchedule = (schedule: Schedule): boolean =>
     (limit) => limit === null,
   );
 
-export const STRIKE_KINDS = [
+export const NEMESIS_FAULT_KINDS = [
   'crash',
   'promise-crash',
   'all-crash',
@@ -59,12 +59,12 @@ export const STRIKE_KINDS = [
   // After the fault phase, a node is lost permanently.
   'abandon',
 ] as const;
-export type StrikeKind = (typeof STRIKE_KINDS)[number];
+export type NemesisFaultKind = (typeof NEMESIS_FAULT_KINDS)[number];
 
 /** A fault that the nemesis injected. */
-export interface Strike {
+export interface NemesisFault {
   /** `crash 3` is the seed's third crash. */
   readonly name: string;
-  readonly kind: StrikeKind;
+  readonly kind: NemesisFaultKind;
   readonly timeMs: number;
 }

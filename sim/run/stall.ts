@@ -18,7 +18,7 @@ import { isFormed } from '../../src/core/raft/configurations.ts';
 import { lastIndex, lastTerm } from '../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../src/core/raft/state.ts';
 import type { Member, MissingEntry } from '../../src/core/types.ts';
-import { heldEntry } from '../../src/core/wal/repair.ts';
+import { heldEntry } from '../../src/core/wal/recovery/repair.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { isQuorum } from '../check/online/quorum.ts';
 import type { Cluster } from './cluster.ts';
@@ -32,15 +32,18 @@ export interface Stall {
 export function whyStalled(cluster: Cluster, core: readonly NodeId[]): Stall | null {
   const states = core.flatMap((id) => cluster.node(id)?.state ?? []);
   const serving = states.filter(({ phase }) => phase === 'serving');
-  const mending = states.filter(({ phase }) => phase === 'repairing');
-  if (serving.length + mending.length < core.length) return null;
+  const repairing = states.filter(({ phase }) => phase === 'repairing');
+  if (serving.length + repairing.length < core.length) return null;
   let stall: Stall | null = null;
   for (let group = 0; group < cluster.config.node.settings.groupCount; group++) {
     stall ??= stallOf(cluster, core, group, serving);
   }
-  if (mending.length === 0 || stall === null || stall.reason === 'formation') return stall;
-  if (!mending.every((state) => isUnrepairable(state, serving))) return null;
-  return { reason: 'damage', detail: `node ${idsOf(mending)} needs lost entries; ${stall.detail}` };
+  if (repairing.length === 0 || stall === null || stall.reason === 'formation') return stall;
+  if (!repairing.every((state) => isUnrepairable(state, serving))) return null;
+  return {
+    reason: 'damage',
+    detail: `node ${idsOf(repairing)} needs lost entries; ${stall.detail}`,
+  };
 }
 
 function stallOf(

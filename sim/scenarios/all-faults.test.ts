@@ -4,7 +4,7 @@
  * logs cause constant snapshots.
  */
 import { expect, test } from 'vitest';
-import { heldBytes } from '../../src/core/raft/testing/look.ts';
+import { heldBytes } from '../../src/core/raft/testing/inspect.ts';
 import { ArmedPoint } from './crash-points.ts';
 import { startScenario } from './directed.ts';
 

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { nodeId } from '../../src/base/units.ts';
 import { encodeCommand } from '../../src/core/command.ts';
-import { heldBytes } from '../../src/core/raft/testing/look.ts';
+import { heldBytes } from '../../src/core/raft/testing/inspect.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import { NOT_FOUND, OK } from '../check/linearizable/store.ts';
 import { startScenario } from './directed.ts';

@@ -45,7 +45,9 @@ test('a single node without its log stops, and keeps its snapshot', () => {
   scenario.expectsFailures = true;
   scenario.pass(5_000);
   expect(scenario.failures.map(({ message }) => message)).toEqual([
-    expect.stringContaining('node 1: WAL_DAMAGED lost: more than can be named; there is no peer'),
+    expect.stringContaining(
+      'node 1: WAL_DAMAGED lost: an unknown amount of data; there is no peer',
+    ),
   ]);
   expect(scenario.files(1, 'snapshot-').map(({ name }) => name)).toEqual(kept);
 });

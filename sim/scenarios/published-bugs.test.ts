@@ -127,8 +127,8 @@ test('etcd#18055: a follower that is sent two snapshots in a row installs one', 
   const files = () => scenario.state(id).groups[0]!.files;
   // The first snapshot has arrived, but a stalled disk delays its installation. Meanwhile the
   // leader fails, and the next one has a newer snapshot.
-  scenario.until(() => files().receipt?.phase === 'landed');
-  const first = files().receipt!.identity.index;
+  scenario.until(() => files().receiving?.phase === 'landed');
+  const first = files().receiving!.identity.index;
   scenario.stallDisk(id, 4_000);
   const leader = scenario.awaitLeader();
   scenario.powerOff(leader);

@@ -1,7 +1,7 @@
 /** A state is found to have diverged while the store loads a snapshot from the leader. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
-import { isNaming, SNAPSHOT_SIZES } from '../../src/core/snapshots/state.ts';
+import { isRenaming, SNAPSHOT_SIZES } from '../../src/core/snapshots/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -80,7 +80,7 @@ test("a node's own snapshot mark becomes durable while it loads the leader's of 
   slowNames(scenario, id);
   scenario.snapshot(id);
   const group = scenario.state(id).groups[0]!;
-  scenario.until(() => isNaming(group.files.own));
+  scenario.until(() => isRenaming(group.files.own));
   scenario.cluster.corrupted.add(nodeId(id));
   group.store.chainLow = (group.store.chainLow ^ 1) >>> 0;
   scenario.request((client) => client.put('more', 'v'));

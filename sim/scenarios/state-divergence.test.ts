@@ -1,7 +1,7 @@
 /** One replica's state differs from the others, although all logs are correct. */
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
-import { isNaming } from '../../src/core/snapshots/state.ts';
+import { isRenaming } from '../../src/core/snapshots/state.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -72,8 +72,8 @@ test('periodic hash checks have no effect on replicas that agree', () => {
   const scenario = working(3);
   scenario.pass(1_000);
   for (const id of [1, 2, 3]) expect(mismatches(scenario, id)).toBe(0);
-  const { inquest } = scenario.state(scenario.leader()!).groups[0]!.hashes;
-  expect(inquest!.testimonies.length).toBe(3);
+  const { hashCheck } = scenario.state(scenario.leader()!).groups[0]!.hashes;
+  expect(hashCheck!.responses.length).toBe(3);
 });
 
 test('a wrong snapshot being renamed compacts the log, and the leader takes one that closes the gap', () => {
@@ -91,7 +91,7 @@ test('a wrong snapshot being renamed compacts the log, and the leader takes one 
   knobs.lanes = 4;
   knobs.latency = { min: 500_000, spread: 0, max: 500_000 };
   scenario.snapshot(id);
-  scenario.until(() => isNaming(group.files.own));
+  scenario.until(() => isRenaming(group.files.own));
   corrupt(scenario, id);
   scenario.until(() => group.rebuild !== null, { ms: 400 });
   expect(scenario.snapshotIndex(id)).toBe(before);

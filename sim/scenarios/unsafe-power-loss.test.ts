@@ -7,7 +7,7 @@ import type { NodeId } from '../../src/base/units.ts';
 import { millis, nodeId } from '../../src/base/units.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { makeHeader, readHeader } from '../../src/core/snapshots/file-format.ts';
-import { isNaming } from '../../src/core/snapshots/state.ts';
+import { isRenaming } from '../../src/core/snapshots/state.ts';
 import { STATUS } from '../../src/core/types.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
@@ -76,9 +76,9 @@ function beginNaming(scenario: Scenario, id: number): void {
   const { latency } = knobs;
   knobs.lanes = 4;
   scenario.snapshot(id);
-  scenario.until(() => own.landing?.stage === 'verify');
+  scenario.until(() => own.tempFile?.stage === 'verify');
   knobs.latency = { min: 6_000_000, spread: 0, max: 6_000_000 };
-  scenario.until(() => isNaming(own));
+  scenario.until(() => isRenaming(own));
   knobs.latency = latency;
 }
 
@@ -137,8 +137,8 @@ test.each([1, 30])('it discards its snapshot that is being renamed; %i new entri
   scenario.until(() => raft.isQuarantined);
   // Before it gets another state.
   scenario.isolate(third);
-  expect(isNaming(files.own)).toBe(true);
-  scenario.until(() => files.own.landing === null);
+  expect(isRenaming(files.own)).toBe(true);
+  scenario.until(() => files.own.tempFile === null);
   scenario.pass(100);
   expect([raft.snapshotIndex, files.files, scenario.failures]).toEqual([0, [], []]);
   scenario.kill(third);

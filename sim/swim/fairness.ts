@@ -42,10 +42,10 @@ export class Fairness {
     this.checkLeave(member, queue, event);
     checkNew(member, out, sent);
     queue.waiting.clear();
-    for (const { id, transmissions } of member.state.news.values()) {
+    for (const { id, transmissions } of member.state.broadcasts.values()) {
       queue.waiting.set(id, transmissions);
     }
-    queue.newsOrder = member.state.newsOrder;
+    queue.newsOrder = member.state.broadcastOrder;
   }
 
   /**
@@ -58,7 +58,7 @@ export class Fairness {
     event: SwimEvent,
     sent: readonly Message[],
   ): void {
-    const { news } = member.state;
+    const { broadcasts } = member.state;
     const isEarly = ({ kind }: Message): boolean =>
       event.kind === 'tick' && (kind === 'nack' || kind === 'ping-request');
     const gossiped = sent.flatMap(newsOf);
@@ -67,12 +67,12 @@ export class Fairness {
     const named = new Set(sent.flatMap(({ updates }) => updates.map(({ id }) => id)));
     const times = new Map<NodeId, number>();
     for (const { id } of gossiped) times.set(id, (times.get(id) ?? 0) + 1);
-    for (const waiting of news.values()) {
+    for (const waiting of broadcasts.values()) {
       if (named.has(waiting.id)) continue;
       const size = recordSize(member, waiting.id);
       for (const update of waiting.order > queue.newsOrder ? gossipedLate : gossiped) {
         const { id } = update;
-        const gossipedBefore = (news.get(id)?.transmissions ?? 0) - times.get(id)!;
+        const gossipedBefore = (broadcasts.get(id)?.transmissions ?? 0) - times.get(id)!;
         const isUnfair = gossipedBefore > waiting.transmissions && recordBytes(update) >= size;
         const text = `${member.id} gossips about ${id} (transmission ${gossipedBefore + 1}) before ${waiting.id}`;
         assert(!isUnfair, 'swim-bounds', text);
@@ -87,12 +87,12 @@ export class Fairness {
     out: SwimOut,
     sent: readonly Message[],
   ): void {
-    const { news } = member.state;
+    const { broadcasts } = member.state;
     const least = Math.max(1, liveCount(member.state) - out.changes.length);
     const wanted = this.gossipMultiplier * decimalDigits(least);
     const changed = new Set(out.changes.map(({ id }) => id));
     for (const [id, transmissions] of waiting) {
-      if (news.has(id) || changed.has(id)) continue;
+      if (broadcasts.has(id) || changed.has(id)) continue;
       const now = sent.filter(({ updates }) => updates.some((update) => update.id === id)).length;
       const text = `${member.id} stops gossiping about ${id} after ${transmissions + now} transmissions`;
       assert(transmissions + now >= wanted, 'swim-bounds', text);
@@ -127,7 +127,7 @@ export class Fairness {
 /** Rule 4. */
 function checkNew({ id: self, state }: SwimMember, out: SwimOut, sent: readonly Message[]): void {
   for (const { id } of out.changes) {
-    const gossiped = state.news.get(id)?.transmissions ?? 0;
+    const gossiped = state.broadcasts.get(id)?.transmissions ?? 0;
     const now = sent.filter(({ updates }) => updates.some((update) => update.id === id)).length;
     const text = `${self} counts ${gossiped} transmissions about ${id}, but sent ${now}`;
     assert(gossiped <= now, 'swim-bounds', text);

@@ -22,7 +22,7 @@ import { calmPlan, type SwimKnobs, type SwimPlan } from './plan.ts';
 import { startSlowReads } from './slowness.ts';
 import { SWIM_CLUSTER } from './world.ts';
 
-export interface TrialOptions {
+export interface MeasurementOptions {
   readonly seed: string;
   readonly members: number;
   readonly periods: number;
@@ -34,7 +34,7 @@ export interface TrialOptions {
   readonly crashes: number;
 }
 
-export interface Trial {
+export interface Measurement {
   suspicions: number;
   /** How often any observer declared a healthy member dead. */
   falseDeathsByAll: number;
@@ -57,8 +57,8 @@ interface SweepWorld {
   readonly members: readonly SwimMember[];
 }
 
-export function runTrial(options: TrialOptions): Trial {
-  const measurement: Trial = {
+export function measureDetector(options: MeasurementOptions): Measurement {
+  const measurement: Measurement = {
     suspicions: 0,
     falseDeathsByAll: 0,
     falseDeathsByHealthy: 0,
@@ -87,13 +87,13 @@ export function runTrial(options: TrialOptions): Trial {
   return measurement;
 }
 
-function knobsOf({ members, hasLifeguard }: TrialOptions): SwimKnobs {
+function knobsOf({ members, hasLifeguard }: MeasurementOptions): SwimKnobs {
   const knobs = { ...SWIM_DEFAULTS, membersMax: members + 1 };
   return hasLifeguard ? knobs : { ...knobs, ...LIFEGUARD_OFF };
 }
 
 function newSweepWorld(
-  options: TrialOptions,
+  options: MeasurementOptions,
   count: (observer: SwimMember, out: SwimOut) => void,
 ): SweepWorld {
   const streams = new Streams(options.seed);
@@ -142,7 +142,7 @@ function runPeriods({ scheduler, plan }: SweepWorld, periods: number): void {
 }
 
 /** Crashes the last member, waits for detection, restarts it and waits until it is accepted. */
-function crashOne(world: SweepWorld): Trial['detections'][number] {
+function crashOne(world: SweepWorld): Measurement['detections'][number] {
   const { members } = world;
   const victim = members.at(-1)!;
   victim.stop();

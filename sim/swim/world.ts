@@ -12,10 +12,10 @@ import { type CheckerName, InvariantViolation } from '../../src/base/assert.ts';
 import { type ClusterId, type NodeId, nodeId } from '../../src/base/units.ts';
 import { ProbeLedger } from '../check/probes/ledger.ts';
 import { FaultLedger } from '../world/faults.ts';
+import { withPurityGuards } from '../world/purity.ts';
 import { Scheduler } from '../world/scheduler.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
-import { withWalls } from '../world/walls.ts';
 import { type Age, addressOf, drawAge } from './age.ts';
 import type { SwimChronicle } from './chronicle.ts';
 import { startForeignMember } from './foreign-member.ts';
@@ -71,7 +71,7 @@ export function runSwimWorld(seed: string, options: SwimWorldOptions): SwimWorld
   const world = buildWorld(seed, options);
   const { scheduler } = world;
   const nowMs = (): number => Math.floor(scheduler.nowUs() / 1_000);
-  const violation = withWalls(nowMs, () => runPhases(world));
+  const violation = withPurityGuards(nowMs, () => runPhases(world));
   return {
     seed: world.streams.seed,
     verdict: violation === null ? 'pass' : 'violation',

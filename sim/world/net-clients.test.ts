@@ -315,7 +315,7 @@ describe('clients cut off from a node', () => {
     fixture.go();
     expect(fixture.nodeBytes()).toHaveLength(0);
     expect(fixture.clientBytes).toEqual([]);
-    fixture.clients.mend(NODE);
+    fixture.clients.uncut(NODE);
     fixture.go();
     expect(fixture.nodeBytes()).toHaveLength(10);
     expect(concatBytes(fixture.clientBytes)).toHaveLength(20);

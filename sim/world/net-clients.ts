@@ -93,7 +93,7 @@ export class ClientNetwork {
     this.options.faults.count('client-cut', node);
   }
 
-  mend(node: NodeId): void {
+  uncut(node: NodeId): void {
     const listener = this.listener(node);
     listener.isCut = false;
     for (const { kind, run } of listener.parked.splice(0)) {

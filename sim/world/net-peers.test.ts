@@ -206,7 +206,7 @@ describe('partitions', () => {
     fixture.go(1_000);
     expect(fixture.frames(B)).toEqual([]);
     expect(fixture.frames(A)).toEqual([3]);
-    fixture.net.mend(A, B);
+    fixture.net.uncut(A, B);
     fixture.send(A, B, 4);
     fixture.go(1_000);
     expect(fixture.frames(B)).toEqual([4]);
@@ -285,7 +285,7 @@ describe('links', () => {
   test('a cut in one direction takes the link down; a short one may go unnoticed', () => {
     const fixture = new Fixture({});
     fixture.net.cut(A, B, true);
-    fixture.net.mend(A, B);
+    fixture.net.uncut(A, B);
     fixture.go(1_000);
     expect(fixture.links(A)).toHaveLength(4);
     fixture.net.cut(A, B, true);

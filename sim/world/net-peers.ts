@@ -181,7 +181,7 @@ export class PeerNetwork {
     this.options.faults.count('net-partition', target);
   }
 
-  mend(source: NodeId, target: NodeId): void {
+  uncut(source: NodeId, target: NodeId): void {
     this.both(source, target, (path) => {
       path.isCut = false;
     });

@@ -100,9 +100,9 @@ export class SimulatedNet {
     this.links.changed(source, target);
   }
 
-  mend(source: NodeId, target: NodeId): void {
-    this.peers.mend(source, target);
-    this.peers.mend(target, source);
+  uncut(source: NodeId, target: NodeId): void {
+    this.peers.uncut(source, target);
+    this.peers.uncut(target, source);
     this.links.changed(source, target);
   }
 
@@ -151,11 +151,11 @@ export class SimulatedNet {
     for (const source of this.nodes) {
       for (const target of this.nodes) {
         if (source === target) continue;
-        this.peers.mend(source, target);
+        this.peers.uncut(source, target);
         this.peers.unclog(source, target);
         if (source < target) this.links.changed(source, target);
       }
-      this.clients.mend(source);
+      this.clients.uncut(source);
     }
   }
 

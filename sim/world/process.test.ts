@@ -175,7 +175,7 @@ describe('pauses', () => {
       fixture.go(us + 5_000);
     }
     const spans = [5_000, 6_000, 25_000, 35_000, 1_000_000];
-    expect(spans.map((us) => process.stoodStillUs(us))).toEqual([0, 1_000, 20_000, 25_000, 30_000]);
+    expect(spans.map((us) => process.pausedUs(us))).toEqual([0, 1_000, 20_000, 25_000, 30_000]);
   });
 
   test('the backlog of a paused node is bounded', () => {

@@ -18,9 +18,9 @@ import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
 import type { CrashKind, SimulatedDisk } from './disk.ts';
 import type { Failure, FaultLedger } from './faults.ts';
+import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
 import type { Scheduler } from './scheduler.ts';
-import { SimulatedScout } from './scout.ts';
 import type { Stream } from './streams.ts';
 import { eventKind } from './trace.ts';
 
@@ -170,7 +170,7 @@ export class SimulatedProcess {
   }
 
   /** How long the process was paused in the last `spanUs`. It must be running now. */
-  stoodStillUs(spanUs: number): number {
+  pausedUs(spanUs: number): number {
     const sinceUs = this.options.scheduler.nowUs() - spanUs;
     let us = 0;
     for (const { fromUs, untilUs } of this.pastPauses) {
@@ -337,7 +337,7 @@ export class SimulatedProcess {
           if (allocated > knobs.memoryBytesMax) throw new RangeError('out of memory');
           return new Uint8Array(bytes);
         },
-        scout: node % 2 === 0 ? null : new SimulatedScout(),
+        keyLookup: node % 2 === 0 ? null : new SimulatedKeyLookup(),
       },
     };
   }

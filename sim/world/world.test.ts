@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { type NodeId, nodeId } from '../../src/base/units.ts';
 import { drawWorldConfig, FAULT_CLASSES, type WorldConfig } from './config.ts';
+import { withPurityGuards } from './purity.ts';
 import { Streams } from './streams.ts';
 import { ToyNode } from './toy-node.ts';
 import { firstDivergence, TraceRecorder } from './trace.ts';
-import { withWalls } from './walls.ts';
 import { World } from './world.ts';
 
 const NODES = [1, 2, 3].map(nodeId);
@@ -170,7 +170,7 @@ describe('calm', () => {
 
 describe('the purity guards', () => {
   test('make randomness and timers throw, and dates show virtual time', () => {
-    const seen = withWalls(
+    const seen = withPurityGuards(
       () => 1_700_000_000_123,
       () => {
         expect(() => Math.random()).toThrow('Math.random');
@@ -185,7 +185,7 @@ describe('the purity guards', () => {
   test('are inactive after a run, even if it throws', () => {
     const before = Date.now();
     expect(() =>
-      withWalls(
+      withPurityGuards(
         () => 0,
         () => {
           throw new Error('inside');
@@ -200,7 +200,7 @@ describe('the purity guards', () => {
   });
 
   test('allow a whole world to run', () => {
-    const digest = withWalls(
+    const digest = withPurityGuards(
       () => 0,
       () => plain('3').world.scheduler.digestHex(),
     );

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { fromHex } from './bytes.ts';
-import { crc32c, hastenCrc32c } from './crc32c.ts';
+import { accelerateCrc32c, crc32c } from './crc32c.ts';
 
 /** RFC 3720, section B.4, and the check value of the CRC catalogue. */
 const VECTORS = [
@@ -73,13 +73,13 @@ describe('crc32c', () => {
 
 describe('an accelerated implementation', () => {
   const bytes = Uint8Array.from({ length: 2_000 }, (_, at) => at * 11);
-  afterEach(() => hastenCrc32c(null));
+  afterEach(() => accelerateCrc32c(null));
 
   test('is used for long inputs only and gives the same results', () => {
     const asked: number[] = [];
     const lengths = [0, 20, 255, 256, 1_999];
     const own = lengths.map((length) => crc32c(bytes, 1, 1 + length, 5));
-    hastenCrc32c((source, from, to, seed) => {
+    accelerateCrc32c((source, from, to, seed) => {
       asked.push(to - from);
       return bitByBit(source, from, to, seed);
     });
@@ -91,7 +91,7 @@ describe('an accelerated implementation', () => {
 
   test('is rejected if its results differ, and the portable one stays in use', () => {
     const own = crc32c(bytes, 0, 2_000);
-    expect(() => hastenCrc32c(() => 7)).toThrow('another CRC-32C');
+    expect(() => accelerateCrc32c(() => 7)).toThrow('another CRC-32C');
     expect(crc32c(bytes, 0, 2_000)).toBe(own);
   });
 });

@@ -18,12 +18,12 @@ const SLICES = 16;
 /** From this length on, read words through a DataView: a third faster, once it is allocated. */
 const LONG_BYTES = 512;
 /** From this length on, a native call saves more than it costs. */
-const HASTENED_BYTES = 256;
+const ACCELERATED_BYTES = 256;
 
 /** An alternative implementation of `crc32c`. */
 export type Crc32c = (bytes: Uint8Array, from: number, to: number, seed: number) => number;
 
-let hastened: Crc32c | null = null;
+let accelerated: Crc32c | null = null;
 
 /** Row k (256 words): the CRC of a byte that is followed by k zero bytes. */
 const TABLE = buildTable();
@@ -48,7 +48,8 @@ function buildTable(): Int32Array {
  */
 export function crc32c(bytes: Uint8Array, from: number, to: number, seed = 0): number {
   assert(from >= 0 && from <= to && to <= bytes.length, 'internal', 'crc32c out of bounds');
-  if (hastened !== null && to - from >= HASTENED_BYTES) return hastened(bytes, from, to, seed);
+  if (accelerated !== null && to - from >= ACCELERATED_BYTES)
+    return accelerated(bytes, from, to, seed);
   const longEnd = to - from < LONG_BYTES ? from : to - ((to - from) % SLICES);
   let crc = ~seed;
   if (longEnd > from) crc = crcOfLong(bytes, from, longEnd, crc);
@@ -59,13 +60,13 @@ export function crc32c(bytes: Uint8Array, from: number, to: number, seed = 0): n
  * Uses `other` for long inputs in the whole process; null turns that off. Asserts that `other`
  * gives the same results.
  */
-export function hastenCrc32c(other: Crc32c | null): void {
-  hastened = null;
+export function accelerateCrc32c(other: Crc32c | null): void {
+  accelerated = null;
   if (other === null) return;
   const probe = Uint8Array.from({ length: 1_024 }, (_, at) => (at * 31) ^ (at >>> 3));
   const isSame = other(probe, 1, 1_000, 7) === crc32c(probe, 1, 1_000, 7);
   assert(isSame, 'internal', 'the accelerated CRC-32C gives a different result');
-  hastened = other;
+  accelerated = other;
 }
 
 /** Reads single bytes, so it allocates no view. */

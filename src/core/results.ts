@@ -25,12 +25,12 @@ const VALUES_FIRST = 4096;
 const SHOWN_BYTES = 256 * 1024;
 
 /** Bytes left free before a result with a value, and before one without. */
-export interface Room {
+export interface Headroom {
   readonly value: number;
   readonly bare: number;
 }
 
-const NO_ROOM: Room = { value: 0, bare: 0 };
+const NO_HEADROOM: Headroom = { value: 0, bare: 0 };
 /** The offset of a row whose value did not fit. */
 const SHORT = 0xffff_ffff;
 
@@ -38,7 +38,7 @@ const SHORT = 0xffff_ffff;
 const UNBOUNDED = 0x8000_0000;
 
 export class ResultLane {
-  readonly room: Room;
+  readonly headroom: Headroom;
   /** Limit on value bytes per turn. The first value is always stored. */
   readonly bytesMax: number;
   count = 0;
@@ -57,14 +57,14 @@ export class ResultLane {
   /** The value of the last row, if that row is short. */
   readonly #newest = new Uint8Array(SESSION_RESULT_BYTES_MAX);
 
-  constructor(room = NO_ROOM, bytesMax = UNBOUNDED) {
-    this.room = room;
+  constructor(headroom = NO_HEADROOM, bytesMax = UNBOUNDED) {
+    this.headroom = headroom;
     this.bytesMax = bytesMax;
   }
 
   clear(): void {
     this.count = 0;
-    if (this.#isTooLarge(this.#used - this.#base)) this.#letGo();
+    if (this.#isTooLarge(this.#used - this.#base)) this.#shrink();
     else if (this.#isShown) this.#base = this.#used;
     this.#used = this.#base;
     this.#isShown = false;
@@ -75,7 +75,7 @@ export class ResultLane {
     return used > 0 && this.values.length > Math.max(SHOWN_BYTES, 4 * used);
   }
 
-  #letGo(): void {
+  #shrink(): void {
     this.values = new Uint8Array(VALUES_FIRST);
     this.#base = 0;
   }
@@ -90,16 +90,16 @@ export class ResultLane {
   push(status: number, revision: number, source: Uint8Array, at: number, bytes: number): void {
     if (this.count === this.status.length) this.#growRows();
     const row = this.count++;
-    const room = bytes === 0 ? this.room.bare : this.room.value;
+    const headroom = bytes === 0 ? this.headroom.bare : this.headroom.value;
     this.status[row] = status;
     this.revision[row] = revision;
-    if (this.#used + room + bytes > this.values.length && !this.#makeRoom(room, bytes)) {
+    if (this.#used + headroom + bytes > this.values.length && !this.#reserve(headroom, bytes)) {
       this.valueAt[row] = SHORT;
       this.valueBytes[row] = bytes;
       if (bytes <= this.#newest.length) this.#newest.set(source.subarray(at, at + bytes));
       return;
     }
-    const valueAt = this.#used + room;
+    const valueAt = this.#used + headroom;
     this.valueAt[row] = valueAt;
     this.valueBytes[row] = bytes;
     if (bytes > 0) this.values.set(source.subarray(at, at + bytes), valueAt);
@@ -144,17 +144,17 @@ export class ResultLane {
   }
 
   /** Returns false if a value of `bytes` does not fit. A row without a value always fits. */
-  #makeRoom(room: number, bytes: number): boolean {
+  #reserve(headroom: number, bytes: number): boolean {
     const used = this.#used - this.#base;
-    if (bytes > 0 && used > 0 && used + room + bytes > this.bytesMax) return false;
-    this.#growValues(room + bytes);
+    if (bytes > 0 && used > 0 && used + headroom + bytes > this.bytesMax) return false;
+    this.#growValues(headroom + bytes);
     return true;
   }
 
   /** Moves the rows to the front of a larger buffer. Shared views keep the old one. */
   #growValues(more: number): void {
     const used = this.#used - this.#base;
-    const least = this.room === NO_ROOM ? 0 : SHOWN_BYTES;
+    const least = this.headroom === NO_HEADROOM ? 0 : SHOWN_BYTES;
     const bound = Math.max(this.bytesMax, used + more);
     const values = new Uint8Array(Math.max(least, Math.min(2 * (used + more), bound)));
     values.set(this.values.subarray(this.#base, this.#used));

@@ -276,7 +276,7 @@ function decodeChange(bytes: Uint8Array, at: number): SettingChange | null {
 
 /** The body of entry 1: a multiple of 8 bytes. */
 export function encodeFormation({ settings, configuration }: Formation): Uint8Array {
-  assert(isFounding(configuration), 'internal', 'a cluster forms of voters only');
+  assert(hasOnlyVoters(configuration), 'internal', 'a cluster forms of voters only');
   return concatBytes([encodeSettings(settings), encodeConfiguration(configuration)]);
 }
 
@@ -285,10 +285,10 @@ export function decodeFormation(bytes: Uint8Array, at: number, end: number): For
   const settings = decodeSettings(bytes, at, end);
   if (settings === null) return null;
   const configuration = decodeConfiguration(bytes, at + SETTINGS_BYTES, end);
-  if (configuration === null || !isFounding(configuration)) return null;
+  if (configuration === null || !hasOnlyVoters(configuration)) return null;
   return { settings, configuration };
 }
 
-function isFounding({ outgoing, learners }: Configuration): boolean {
+function hasOnlyVoters({ outgoing, learners }: Configuration): boolean {
   return outgoing.length === 0 && learners.length === 0;
 }

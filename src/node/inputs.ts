@@ -30,7 +30,7 @@ import type { Append, Message } from '../core/raft/message.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import { GROUPS_MAX } from '../core/settings.ts';
 import type { Member } from '../core/types.ts';
-import { queueRoomBytes } from '../core/wal/state.ts';
+import { queueFreeBytes } from '../core/wal/state.ts';
 import { runAdminRequest } from './admin.ts';
 import type { NodeEvent } from './contract.ts';
 import { receiveForward } from './forwarding/follower.ts';
@@ -129,7 +129,7 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
     node.counters.badFrames++;
     return;
   }
-  if (queueRoomBytes(node.wal!) < bytes.length + reservedBytes(node)) return;
+  if (queueFreeBytes(node.wal!) < bytes.length + reservedBytes(node)) return;
   const cluster = peerFrameCluster(view);
   const toStore = peerFrameToStore(view);
   const from: Member = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };

@@ -3,9 +3,9 @@ import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis, NodeId, Ticket } from '../base/units.ts';
 import type { FormationOut, FormationState } from '../core/formation/state.ts';
 import type { Identity, IdentityOut, IdentityState } from '../core/identity/state.ts';
-import type { MendingState } from '../core/mending/state.ts';
 import type { PeerFrameView } from '../core/protocol/peer-frame.ts';
 import type { Refusal } from '../core/raft/out.ts';
+import type { RepairState } from '../core/repair/state.ts';
 import type { ResultLane } from '../core/results.ts';
 import type { Ring } from '../core/router/ring.ts';
 import type { SnapshotsOut } from '../core/snapshots/out.ts';
@@ -105,7 +105,7 @@ export interface NodeState {
   storedIdentity: Identity | null;
   recovery: WalRecovery | null;
   /** Null unless the log is damaged. */
-  repair: MendingState | null;
+  repair: RepairState | null;
   /** Groups whose snapshot is still being read at boot. */
   loading: Loading[];
   /** Null until there is a cluster. */

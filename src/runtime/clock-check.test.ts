@@ -1,11 +1,11 @@
 import { afterEach, expect, test } from 'vitest';
 import type { Cluster } from '../core/raft/testing/cluster.ts';
-import { newStories } from '../core/raft/testing/peace.ts';
+import { newScenarios } from '../core/raft/testing/convergence.ts';
 import type { NodeState } from '../node/state.ts';
 import { checkClock } from './clock-check.ts';
 
 const DAY_MS = 86_400_000;
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 function clockOf(cluster: Cluster, id: number): string {
@@ -21,7 +21,7 @@ test.each([
 ])(
   'a leader whose clock is $message the others says so until it is set',
   ({ wallOffset, message }) => {
-    const cluster = story({ nodes: 3 });
+    const cluster = scenario({ nodes: 3 });
     cluster.machine(1).wallOffset = wallOffset;
     cluster.elect(1);
     cluster.run(100);
@@ -35,8 +35,8 @@ test.each([
 );
 
 test('a clock that was compared with no other is not called right', () => {
-  expect(clockOf(story({ nodes: 3 }), 1)).toMatch(/^not compared/);
-  const alone = story({ nodes: 1 });
+  expect(clockOf(scenario({ nodes: 3 }), 1)).toMatch(/^not compared/);
+  const alone = scenario({ nodes: 1 });
   alone.elect(1);
   expect(clockOf(alone, 1)).toMatch(/^not compared/);
 });

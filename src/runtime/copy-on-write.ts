@@ -1,5 +1,5 @@
 /**
- * Turns off copy-on-write for a data directory on btrfs (docs/protocol/disk-room.md).
+ * Turns off copy-on-write for a data directory on btrfs (docs/protocol/disk-space.md).
  *
  * 1. The log writes its segments ahead so that a flush needs no free space. With copy-on-write every
  *    flush needs some, and a full disk stops the node.
@@ -13,7 +13,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { MAKING_FILE, sequenceOf } from '../core/wal/state.ts';
+import { NEXT_SEGMENT_FILE, sequenceOf } from '../core/wal/state.ts';
 
 const BTRFS = 0x9123_683e;
 const COPY_FILE = 'segment-copy.tmp';
@@ -25,7 +25,7 @@ export function disableCopyOnWrite(directory: string): string | null {
     fs.rmSync(join(directory, COPY_FILE), { force: true });
     if (isCopyOnWrite(directory, '.')) run(directory, 'chattr', ['+C', '.']);
     for (const name of fs.readdirSync(directory)) {
-      const isSegment = sequenceOf(name) > 0 || name === MAKING_FILE;
+      const isSegment = sequenceOf(name) > 0 || name === NEXT_SEGMENT_FILE;
       if (isSegment && isCopyOnWrite(directory, name)) replaceWithCopy(directory, name);
     }
     return null;

@@ -13,7 +13,7 @@
  * 4. Nothing here is global, so one process may run many daemons.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hastenCrc32c } from '../base/crc32c.ts';
+import { accelerateCrc32c } from '../base/crc32c.ts';
 import { type Failure, failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import type { DiskOperation } from '../core/disk.ts';
@@ -170,7 +170,7 @@ export class Daemon {
 
   #build(): { readonly node: Node; readonly driver: NodeDriver } {
     const { config, disk, journal, raftTrace } = this.#options;
-    hastenCrc32c(disk.addon?.crc32c ?? null);
+    accelerateCrc32c(disk.addon?.crc32c ?? null);
     const observer = raftTrace === null ? null : new RaftTracer((event) => raftTrace.take(event));
     const ports: NodePorts = {
       disk: this.#disk,

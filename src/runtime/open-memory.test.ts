@@ -13,7 +13,7 @@ test('without the helper, or where its memory is not allowed, regions come from 
   const forbidding = { allocateRegion: () => null } as unknown as Addon;
   for (const memory of [openMemory(null), openMemory(forbidding)]) {
     expect(memory.allocate(100)).toEqual(new Uint8Array(100));
-    expect(memory.scout).toBeNull();
+    expect(memory.keyLookup).toBeNull();
   }
 });
 
@@ -34,7 +34,7 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
     const from = Uint32Array.from({ length: 64 }, (_, at) => at);
     const to = from.map((start, at) => start + 3 * at);
     const crcs = new Uint32Array(64);
-    memory.scout!.checksum(bytes, 63, from, to, crcs);
+    memory.keyLookup!.checksum(bytes, 63, from, to, crcs);
     for (let row = 0; row < 63; row++) {
       expect(crcs[row]).toBe(crc32c(bytes, from[row]!, to[row]!));
     }

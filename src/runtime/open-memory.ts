@@ -10,14 +10,14 @@ import type { Addon } from './native/addon.ts';
 /** Null: there is no helper, or it was not wanted. */
 export function openMemory(addon: Addon | null): MemoryPort {
   const isForeignAllowed = addon !== null && addon.allocateRegion(1) !== null;
-  if (!isForeignAllowed) return { allocate: (bytes) => new Uint8Array(bytes), scout: null };
+  if (!isForeignAllowed) return { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null };
   return {
     allocate: (bytes) => {
       const region = addon.allocateRegion(bytes);
       if (region === null) throw new RangeError(`there is no memory for ${bytes} bytes`);
       return new Uint8Array(region);
     },
-    scout: {
+    keyLookup: {
       find: (bytes, count, from, to, seedHigh, seedLow, table, found) =>
         addon.findKeys(
           bytes,

@@ -23,7 +23,7 @@ export const damage: Scenario = {
     damageLog(cluster.directory(id!));
     cluster.start(id!);
     await until(`node ${id} notices`, NOTICED_WITHIN_MS, async () =>
-      readLog(cluster.logFile(id!)).some(({ msg }) => msg === 'the node is mending'),
+      readLog(cluster.logFile(id!)).some(({ msg }) => msg === 'the node is repairing'),
     );
     await until(`node ${id} serves`, HEALED_WITHIN_MS, async () => {
       return (await cluster.health(id!))?.phase === 'serving';

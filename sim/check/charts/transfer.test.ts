@@ -1,18 +1,20 @@
 import { describe, expect, test } from 'vitest';
-import type { Receipt } from '../../../src/core/snapshots/work.ts';
+import type { IncomingSnapshot } from '../../../src/core/snapshots/work.ts';
 import { arrowsOf } from './arrows.ts';
 import { checkTransferStep, type TransferState, transferAt, transferChart } from './transfer.ts';
 
-const receipt = (phase: Receipt['phase']): Receipt => ({ phase }) as Receipt;
-const FIRST = receipt('arriving');
-const SECOND = receipt('arriving');
-const LANDED = receipt('landed');
+const receiving = (phase: IncomingSnapshot['phase']): IncomingSnapshot =>
+  ({ phase }) as IncomingSnapshot;
+const FIRST = receiving('arriving');
+const SECOND = receiving('arriving');
+const LANDED = receiving('landed');
 
 const step = (
-  [from, before]: readonly [TransferState, Receipt | null],
-  [to, after]: readonly [TransferState, Receipt | null],
+  [from, before]: readonly [TransferState, IncomingSnapshot | null],
+  [to, after]: readonly [TransferState, IncomingSnapshot | null],
 ) => {
-  return () => checkTransferStep({ state: from, receipt: before }, { state: to, receipt: after });
+  return () =>
+    checkTransferStep({ state: from, receiving: before }, { state: to, receiving: after });
 };
 
 describe('a snapshot that comes from a leader', () => {
@@ -46,8 +48,8 @@ describe('a snapshot that comes from a leader', () => {
 });
 
 test('maps a group to a state of the chart', () => {
-  const seen = (phase: Receipt['phase'] | null, isLoading: boolean): TransferState => {
-    const files = { receipt: phase === null ? null : receipt(phase) } as never;
+  const seen = (phase: IncomingSnapshot['phase'] | null, isLoading: boolean): TransferState => {
+    const files = { receiving: phase === null ? null : receiving(phase) } as never;
     const install = { incoming: isLoading ? {} : null } as never;
     return transferAt({ files, install }).state;
   };

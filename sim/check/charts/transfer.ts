@@ -13,7 +13,7 @@
  */
 import { setup } from 'xstate';
 import { assert } from '../../../src/base/assert.ts';
-import type { Receipt } from '../../../src/core/snapshots/work.ts';
+import type { IncomingSnapshot } from '../../../src/core/snapshots/work.ts';
 import type { Group } from '../../../src/node/group.ts';
 import { arrowsOf } from './arrows.ts';
 
@@ -60,24 +60,24 @@ export const transferChart = setup({ types: { events: {} as TransferEvent } }).c
 export interface TransferAt {
   readonly state: TransferState;
   /** Identifies the transfer. */
-  readonly receipt: Receipt | null;
+  readonly receiving: IncomingSnapshot | null;
 }
 
 export function transferAt({ files, install }: Pick<Group, 'files' | 'install'>): TransferAt {
   const { incoming } = install;
-  const { receipt } = files;
-  if (incoming !== null) return { state: 'loading', receipt };
-  return { state: receipt?.phase ?? 'idle', receipt };
+  const { receiving } = files;
+  if (incoming !== null) return { state: 'loading', receiving };
+  return { state: receiving?.phase ?? 'idle', receiving };
 }
 
 /** Throws if one turn cannot lead from `before` to `after`. */
 export function checkTransferStep(before: TransferAt, after: TransferAt): void {
-  const { state, receipt } = after;
-  if (before.state === state && before.receipt === receipt) return;
-  const isVerified = state !== 'loading' || receipt === null || receipt.phase === 'landed';
+  const { state, receiving } = after;
+  if (before.state === state && before.receiving === receiving) return;
+  const isVerified = state !== 'loading' || receiving === null || receiving.phase === 'landed';
   assert(isVerified, 'state-machine-safety', 'an unverified snapshot is loaded');
-  if (receipt === null) return;
-  if (receipt === before.receipt) {
+  if (receiving === null) return;
+  if (receiving === before.receiving) {
     const way = `${before.state} → ${state}`;
     assert(ONWARD.has(way), 'state-machine-safety', `illegal snapshot transition: ${way}`);
     return;

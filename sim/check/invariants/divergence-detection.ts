@@ -11,17 +11,17 @@
 import { InvariantViolation } from '../../../src/base/assert.ts';
 import type { Millis } from '../../../src/base/units.ts';
 import { sameMember } from '../../../src/core/members.ts';
+import { TableIterator } from '../../../src/core/store/iterator.ts';
 import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
 import { newStoreOut, type StoreState } from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
-import { TableWalk } from '../../../src/core/store/walk.ts';
 import type { Member } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
 
-type HashCheck = NonNullable<Group['hashes']['inquest']>;
+type HashCheck = NonNullable<Group['hashes']['hashCheck']>;
 type Chain = HashCheck['chain'];
 
 export class VerdictCheck {
@@ -29,21 +29,21 @@ export class VerdictCheck {
 
   afterTurn({ config, groups }: NodeState): void {
     for (const group of groups) {
-      const { inquest } = group.hashes;
-      if (inquest === null || this.#seen.has(inquest)) continue;
+      const { hashCheck } = group.hashes;
+      if (hashCheck === null || this.#seen.has(hashCheck)) continue;
       // The leader announces a verdict to every responder, starting with itself.
-      if (!inquest.testimonies[0]!.isTold) continue;
-      this.#seen.add(inquest);
-      if (inquest.testimonies.some(({ chain }) => isOfQuorum(group, inquest, chain))) continue;
+      if (!hashCheck.responses[0]!.isVerdictSent) continue;
+      this.#seen.add(hashCheck);
+      if (hashCheck.responses.some(({ chain }) => isOfQuorum(group, hashCheck, chain))) continue;
       violate('state-hash', `node ${config.id} declares a hash correct, but no quorum has it`);
     }
   }
 }
 
 /** Tries the last two configurations, because membership may have changed after the verdict. */
-function isOfQuorum({ raft }: Group, { testimonies }: HashCheck, right: Chain): boolean {
+function isOfQuorum({ raft }: Group, { responses }: HashCheck, right: Chain): boolean {
   const has = (voter: Member): boolean =>
-    testimonies.some(
+    responses.some(
       ({ member, chain }) =>
         sameMember(member, voter) && chain.high === right.high && chain.low === right.low,
     );
@@ -73,7 +73,7 @@ export function checkScrub(state: StoreState): void {
   const passSlices = (table.keys + table.contentBytes / VALUE_BYTES) / BUDGET;
   const out = newStoreOut();
   // Allow two passes, because the current one may already be past the value.
-  for (let left = state.scrubRest + 2 * passSlices + REST_SLICES; left > 0; left--) {
+  for (let left = state.scrubPause + 2 * passSlices + REST_SLICES; left > 0; left--) {
     try {
       machine.step(state, { kind: 'background', budget: BUDGET }, NO_NOW, out);
     } catch (error) {
@@ -87,7 +87,7 @@ export function checkScrub(state: StoreState): void {
 /** Corrupts the last value in scrub order. Returns false if there is none. */
 function corruptLastValue({ table, slab }: StoreState): boolean {
   const record = newRecordView();
-  const walk = new TableWalk(table);
+  const walk = new TableIterator(table);
   let last = 0;
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);

@@ -4,7 +4,7 @@
  * level than the WAL provides.
  */
 import { DURABILITIES } from '../../../src/core/settings.ts';
-import { keptDurability } from '../../../src/core/wal/queue.ts';
+import { guaranteedDurability } from '../../../src/core/wal/queue.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -15,7 +15,7 @@ export function checkDurabilityLevel({ config, groups, wal: log }: NodeState): v
   if (DURABILITIES.indexOf(log.durability) < DURABILITIES.indexOf(wanted)) {
     violate('durable-quorum', `node ${config.id} must be ${wanted}, but is ${log.durability}`);
   }
-  const kept = keptDurability(log);
+  const kept = guaranteedDurability(log);
   for (const { raft } of groups) {
     if (raft.kept === kept || raft.kept === 'unsafe') continue;
     violate('durable-quorum', `node ${config.id} assumes ${raft.kept}, but its WAL is ${kept}`);

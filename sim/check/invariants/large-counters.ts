@@ -25,7 +25,7 @@ export function ageAndCopy(state: StoreState): StoreState | null {
   write(state);
   const { config } = state;
   const allocate = (bytes: number): Uint8Array => new Uint8Array(bytes);
-  const copy = machine.init({ ...config, allocate, scout: null });
+  const copy = machine.init({ ...config, allocate, keyLookup: null });
   step(copy, { kind: 'load-begin', rebuild: false });
   for (const bytes of snapshotOf(state)) step(copy, { kind: 'load', bytes });
   const { failed } = step(copy, { kind: 'load-end' });

@@ -123,8 +123,8 @@ export function checkSlabReuse({ slab, config }: StoreState): void {
   const before = takenBlocks();
   for (const units of SIZES) {
     const count = Math.ceil((PAGES * PAGE_UNITS) / units);
-    const addresses = Array.from({ length: count }, () => slab.take(units));
-    for (const address of addresses) slab.give(address);
+    const addresses = Array.from({ length: count }, () => slab.allocate(units));
+    for (const address of addresses) slab.free(address);
   }
   slab.check();
   if (slab.heldBytes === heldBytes && takenBlocks() === before) return;

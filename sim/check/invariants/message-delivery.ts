@@ -22,7 +22,7 @@ import {
 } from '../../../src/core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE } from '../../../src/core/raft/codec.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
-import { queueRoomBytes } from '../../../src/core/wal/state.ts';
+import { queueFreeBytes } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { isQuorum } from '../online/quorum.ts';
 import { violate } from '../online/violate.ts';
@@ -102,7 +102,7 @@ export class DeliveryCheck {
   ): void {
     const hasListened = this.#wasServing && phase === 'serving';
     this.#wasServing = phase === 'serving';
-    if (!hasListened || wal === null || queueRoomBytes(wal) <= wal.config.queueBytesMax / 2) return;
+    if (!hasListened || wal === null || queueFreeBytes(wal) <= wal.config.queueBytesMax / 2) return;
     for (const { cluster: toCluster, store, group, term, isHeartbeat } of received) {
       if (store !== self?.store || toCluster !== cluster) continue;
       const raft = groups.find(({ id }) => id === group)?.raft;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { NodeState } from '../../../src/node/state.ts';
 import { checkNoOrphanFiles } from './no-orphan-files.ts';
 
-const LANE = { landing: null, isBusy: false, isLittered: false };
+const LANE = { tempFile: null, isBusy: false, mayHaveFile: false };
 
 /** A node with one WAL segment and one group with one snapshot. */
 function newNode(pending: readonly object[] = []): NodeState {
@@ -16,7 +16,7 @@ function newNode(pending: readonly object[] = []): NodeState {
   };
   const wal = {
     phase: 'ready',
-    making: null,
+    preallocation: null,
     pending: new Map(pending.entries()),
     segments: [{ file: 'wal-0000000000000003.segment' }],
     spare: null,

@@ -4,7 +4,7 @@
  */
 import type { DiskFile } from '../../../src/core/disk.ts';
 import { snapshotFile } from '../../../src/core/snapshots/names.ts';
-import { isNaming, type SnapshotsState } from '../../../src/core/snapshots/state.ts';
+import { isRenaming, type SnapshotsState } from '../../../src/core/snapshots/state.ts';
 import { sequenceOf, type WalState } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -28,8 +28,8 @@ export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[])
 }
 
 /** Whether WAL files are being removed or renamed. */
-function isMovingFiles({ making, pending }: WalState): boolean {
-  if (making !== null) return true;
+function isMovingFiles({ preallocation, pending }: WalState): boolean {
+  if (preallocation !== null) return true;
   for (const { kind } of pending.values()) if (kind === 'removal') return true;
   return false;
 }
@@ -43,7 +43,7 @@ function isOfGroup(state: SnapshotsState, name: string): boolean {
   if (phase !== 'open') return true;
   if (removals.includes(name) || files.some((file) => file.name === name)) return true;
   return [own, incoming].some((lane) => {
-    if (lane.file === name) return lane.isBusy || lane.isLittered;
-    return isNaming(lane) && snapshotFile(config.group, lane.landing!.index) === name;
+    if (lane.file === name) return lane.isBusy || lane.mayHaveFile;
+    return isRenaming(lane) && snapshotFile(config.group, lane.tempFile!.index) === name;
   });
 }

@@ -44,7 +44,7 @@ export function checkSnapshots(
 /** Whether the file is known to be damaged and its replacement's mark is being written. */
 const isBeingReplaced = ({ raft, files }: Group, index: LogIndex): boolean =>
   raft.snapshotIndex > index &&
-  files.files.some((file) => file.index === index && file.standing === 'damaged');
+  files.files.some((file) => file.index === index && file.status === 'damaged');
 
 /** What is wrong with the file as recovery would read it, or null. */
 function faultOf(

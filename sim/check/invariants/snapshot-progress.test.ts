@@ -8,7 +8,7 @@ describe('started snapshots', () => {
       save: null as object | null,
       files: [] as object[],
       transfers: [] as { to: object; file: object | null }[],
-      incoming: { landing: null as object | null },
+      incoming: { tempFile: null as object | null },
       pending: new Map<number, object>(),
     };
     const raft = { commitIndex: 4 };
@@ -18,7 +18,7 @@ describe('started snapshots', () => {
   }
 
   const saveOf = (index: number) => ({ meta: { index } });
-  const whole = (index: number) => ({ index, standing: 'whole' });
+  const whole = (index: number) => ({ index, status: 'whole' });
 
   test('a save is not abandoned for the next snapshot', () => {
     const { files, turn } = setup();
@@ -59,7 +59,7 @@ describe('started snapshots', () => {
     files.transfers = [transfer];
     files.files = [old, next];
     turn();
-    old.standing = 'damaged';
+    old.status = 'damaged';
     transfer.file = next;
     turn();
     files.files = [next, newest];
@@ -70,28 +70,28 @@ describe('started snapshots', () => {
   test('a fully received file is not abandoned for another', () => {
     const { files, turn } = setup();
     const arrived = { index: 5, isComplete: true };
-    files.incoming.landing = arrived;
-    files.pending.set(1, { kind: 'lane', landing: arrived });
+    files.incoming.tempFile = arrived;
+    files.pending.set(1, { kind: 'lane', tempFile: arrived });
     turn();
-    files.incoming.landing = { index: 8, isComplete: false };
+    files.incoming.tempFile = { index: 8, isComplete: false };
     expect(turn).toThrow('node 1 has all of snapshot 5, and begins with another');
   });
 
   test('a damaged or outdated file may be replaced', () => {
     const { files, turn } = setup();
-    files.incoming.landing = { index: 5, isComplete: true };
+    files.incoming.tempFile = { index: 5, isComplete: true };
     turn();
     const late = { index: 3, isComplete: true };
-    files.incoming.landing = late;
-    files.pending.set(1, { kind: 'lane', landing: late });
+    files.incoming.tempFile = late;
+    files.pending.set(1, { kind: 'lane', tempFile: late });
     turn();
-    files.incoming.landing = { index: 8, isComplete: false };
+    files.incoming.tempFile = { index: 8, isComplete: false };
     turn();
   });
 });
 
 describe('agreement within a node', () => {
-  const IDLE = { landing: null, isBusy: false, isLittered: false };
+  const IDLE = { tempFile: null, isBusy: false, mayHaveFile: false };
   const SOUND = {
     id: 0,
     raft: { isQuarantined: false },
@@ -121,7 +121,7 @@ describe('agreement within a node', () => {
   });
 
   test('the file of an abandoned snapshot is removed at once', () => {
-    const left = { ...IDLE, isLittered: true };
+    const left = { ...IDLE, mayHaveFile: true };
     runCheck({ files: { ...SOUND.files, own: { ...left, isBusy: true } } });
     expect(() => runCheck({ files: { ...SOUND.files, own: left } })).toThrow('keeps the file');
   });

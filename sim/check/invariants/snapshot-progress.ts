@@ -9,7 +9,7 @@
  * 4. Raft, the group and the snapshot machine agree on what is in progress. Otherwise one waits
  *    forever for work that another has ended.
  */
-import type { Landing, Save, SnapshotFile, Transfer } from '../../../src/core/snapshots/work.ts';
+import type { Save, SnapshotFile, TempFile, Transfer } from '../../../src/core/snapshots/work.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -20,7 +20,7 @@ export class SnapshotProgressCheck {
   readonly #sent = new WeakMap<Transfer, SnapshotFile | null>();
   readonly #acked = new WeakMap<Transfer, Pick<Transfer, 'round' | 'ackedBytes'>>();
   /** Files that were fully received but not yet renamed. */
-  readonly #whole = new WeakMap<Group, Landing>();
+  readonly #whole = new WeakMap<Group, TempFile>();
 
   afterTurn({ config, groups, now }: NodeState): void {
     for (const group of groups) {
@@ -57,14 +57,14 @@ export class SnapshotProgressCheck {
   }
 
   #checkIncoming(node: number, group: Group): void {
-    const { landing } = group.files.incoming;
+    const { tempFile } = group.files.incoming;
     const before = this.#whole.get(group);
-    if (before === landing) return;
+    if (before === tempFile) return;
     if (before !== undefined) {
-      if (landing !== null) checkEnded(node, group, before);
+      if (tempFile !== null) checkEnded(node, group, before);
       this.#whole.delete(group);
     }
-    if (landing?.isComplete === true) this.#whole.set(group, landing);
+    if (tempFile?.isComplete === true) this.#whole.set(group, tempFile);
   }
 
   #checkTransfer(node: number, { files }: Group, transfer: Transfer): void {
@@ -72,7 +72,7 @@ export class SnapshotProgressCheck {
     const before = this.#sent.get(transfer) ?? null;
     if (file === before) return;
     this.#sent.set(transfer, file);
-    if (file === null || before === null || before.standing !== 'whole') return;
+    if (file === null || before === null || before.status !== 'whole') return;
     if (!files.files.includes(before)) return;
     const message = `node ${node} sends node ${to.id} snapshot ${file.index}, and not the rest of`;
     violate('liveness', `${message} ${before.index}`);
@@ -86,11 +86,11 @@ function checkSaved(node: number, { files }: Group, { meta }: Save): void {
 }
 
 /** A file that was rejected or completed has no pending disk operation. */
-function checkEnded(node: number, { files, raft }: Group, before: Landing): void {
+function checkEnded(node: number, { files, raft }: Group, before: TempFile): void {
   const { index } = before;
   if (index <= raft.commitIndex) return;
   for (const pending of files.pending.values()) {
-    if (pending.kind !== 'lane' || pending.landing !== before) continue;
+    if (pending.kind !== 'lane' || pending.tempFile !== before) continue;
     violate('liveness', `node ${node} has all of snapshot ${index}, and begins with another`);
   }
 }
@@ -105,8 +105,8 @@ export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
         rebuild === null ? 'is quarantined without a rebuild' : 'rebuilds without quarantine';
       violate('liveness', `${who} ${what}`);
     }
-    for (const { landing, isBusy, isLittered } of [files.own, files.incoming]) {
-      if (landing !== null || isBusy || !isLittered) continue;
+    for (const { tempFile, isBusy, mayHaveFile } of [files.own, files.incoming]) {
+      if (tempFile !== null || isBusy || !mayHaveFile) continue;
       violate('memory-bound', `${who} keeps the file of an abandoned snapshot`);
     }
     if (incoming !== null && files.load === null) {

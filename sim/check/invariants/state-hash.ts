@@ -100,5 +100,5 @@ function checkChain(group: GroupRecord, store: Group['store']): void {
   const known = group.chains.get(appliedIndex);
   if (known === undefined) group.chains.set(appliedIndex, chain);
   else if (known !== chain) violate('state-hash', `replicas differ at ${appliedIndex}`);
-  group.follower.check(store);
+  group.reference.check(store);
 }

@@ -99,7 +99,7 @@ export class OnlineCheck {
 
   #checkTransfer(group: Group): void {
     const before = this.#transfers.get(group.raft);
-    const isIdle = group.install.incoming === null && group.files.receipt === null;
+    const isIdle = group.install.incoming === null && group.files.receiving === null;
     if (isIdle && before !== undefined && before.state === 'idle') return;
     const now = transferAt(group);
     if (before !== undefined) checkTransferStep(before, now);
@@ -136,7 +136,7 @@ export class OnlineCheck {
 
   /** Checks the full state of a replica that has applied all committed entries. */
   checkFullState({ id, store }: Group): void {
-    this.#recordsByGroup.get(id)?.group.follower.look(store);
+    this.#recordsByGroup.get(id)?.group.reference.checkWholeState(store);
   }
 
   /** Checks `groups`, which `self` would recover after a power loss now. */

@@ -3,7 +3,6 @@
 import { getU64 } from '../../../src/base/bytes.ts';
 import type { GroupId, NodeId, StoreId } from '../../../src/base/units.ts';
 import { decodeStatus } from '../../../src/core/formation/codec.ts';
-import { REPAIR_TYPE } from '../../../src/core/mending/codec.ts';
 import {
   CHANNEL,
   nextMessage,
@@ -14,6 +13,7 @@ import {
 } from '../../../src/core/protocol/peer-frame.ts';
 import { MESSAGE_TYPE, readMessage } from '../../../src/core/raft/codec.ts';
 import type { Append, Message } from '../../../src/core/raft/message.ts';
+import { REPAIR_TYPE } from '../../../src/core/repair/codec.ts';
 import type { Member } from '../../../src/core/types.ts';
 
 /** A leader's approval to discard a store. */
@@ -43,7 +43,8 @@ export function* messagesIn(
     if (view.channel === CHANNEL.FORMATION && isEmptyIn(view)) {
       yield { group: view.group as GroupId, message: { type: 'empty' } };
     }
-    const isApproval = view.channel === CHANNEL.REPAIR && view.type === REPAIR_TYPE.LEAVE;
+    const isApproval =
+      view.channel === CHANNEL.REPAIR && view.type === REPAIR_TYPE.DISCARD_APPROVAL;
     if (view.channel !== CHANNEL.RAFT && !isApproval) continue;
     if (view.channel === CHANNEL.RAFT && view.type === MESSAGE_TYPE.append) {
       yield { group: view.group as GroupId, message: appendHeadOf(view) };

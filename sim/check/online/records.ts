@@ -15,7 +15,7 @@ import type {
 import type { Configuration, Member } from '../../../src/core/types.ts';
 import type { RoleAt } from '../charts/role.ts';
 import type { Content } from '../invariants/state-hash.ts';
-import { Follower } from '../reference/follower.ts';
+import { ReferenceChecker } from '../reference/checker.ts';
 
 export const nameOf = (member: Member): string => `${member.id}/${member.store}`;
 
@@ -131,7 +131,7 @@ export interface GroupRecord {
   /** By applied index. */
   readonly contents: Map<number, Content>;
   /** The reference store, which applies the committed entries. */
-  readonly follower: Follower;
+  readonly reference: ReferenceChecker;
   /** Per leadership: the last match index seen for each member. */
   readonly matches: WeakMap<LeaderState, Map<string, number>>;
   /** The progress lists already seen. A membership change creates a new list. */
@@ -177,7 +177,7 @@ export function newGroupRecord(expiredPerEntryMax: number): GroupRecord {
     configurations: [],
     chains: new Map(),
     contents: new Map(),
-    follower: new Follower(expiredPerEntryMax),
+    reference: new ReferenceChecker(expiredPerEntryMax),
     matches: new WeakMap(),
     progressSeen: new WeakSet(),
     matchesSeen: new WeakMap(),

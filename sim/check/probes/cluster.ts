@@ -136,7 +136,7 @@ export class ClusterProbes {
       for (const other of groups) {
         if (other.id !== id) continue;
         probes.sometimes('two-leaders-at-once', other !== group && isLeading(other));
-        const isInstalling = other.install.incoming !== null || other.files.receipt !== null;
+        const isInstalling = other.install.incoming !== null || other.files.receiving !== null;
         probes.sometimes('election-during-install', isInstalling);
       }
     }

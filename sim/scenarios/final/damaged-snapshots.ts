@@ -49,7 +49,7 @@ export function damagedNewSnapshot(scenario: Scenario, stream: Stream): void {
   const { appliedIndex } = group.store;
   if (!startSnapshot(scenario, node, id, () => appliedIndex)) return;
   const { own } = group.files;
-  if (!scenario.wait(() => own.landing?.stage === 'verify', SYNCED)) return;
+  if (!scenario.wait(() => own.tempFile?.stage === 'verify', SYNCED)) return;
   const file = world.disk(node).find(own.file);
   if (file === null) return;
   file.damage(stream.below(file.size()), 1, (byte) => byte.set([byte[0]! ^ 0x10]));

@@ -43,7 +43,8 @@ export function memoryCompaction(scenario: Scenario, stream: Stream): void {
     scenario.pass(POLL_MS);
     scenario.wait(isApplied, { ms: APPLY_MS_MAX - POLL_MS, stepUs: POLL_MS * 1_000 });
   }
-  const isCompact = (): boolean => !scenario.replicas().some(({ store }) => store.slab.isSparse());
+  const isCompact = (): boolean =>
+    !scenario.replicas().some(({ store }) => store.slab.isFragmented());
   scenario.until(isCompact, DONE, 'a sparse slab is not compacted');
   const applied = nodes.map((node) => scenario.replica(node, id)?.store.appliedIndex ?? 0);
   for (const node of nodes) scenario.snapshot(node, id);

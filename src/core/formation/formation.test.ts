@@ -269,12 +269,12 @@ describe('talk', () => {
     bench.rounds(2);
     bench.step(2, { kind: 'filled' });
     expect(formation.deadline(state)).toBeLessThan(NEVER);
-    bench.step(2, { kind: 'seat', isSeated: true });
+    bench.step(2, { kind: 'membership', isMember: true });
     expect(formation.deadline(state)).toBe(NEVER);
     const before = bench.sent;
     bench.rounds(3);
     expect(bench.sent).toBe(before);
-    bench.step(2, { kind: 'seat', isSeated: false });
+    bench.step(2, { kind: 'membership', isMember: false });
     bench.rounds(1);
     expect(bench.sent).toBe(before + 1);
     expect(state.isEmpty).toBe(false);
@@ -284,7 +284,7 @@ describe('talk', () => {
     const bench = new Bench();
     for (const id of [2, 3]) {
       bench.add(id, [1, 2, 3], { isEmpty: false });
-      bench.step(id, { kind: 'seat', isSeated: true });
+      bench.step(id, { kind: 'membership', isMember: true });
     }
     bench.add(1, [1, 2, 3], { generation: 2 });
     bench.rounds(30);

@@ -54,7 +54,7 @@ export type FormationEvent =
   /** The store has data now. The node never reports "empty" again. */
   | { readonly kind: 'filled' }
   /** Whether the known configurations include our store. */
-  | { readonly kind: 'seat'; readonly isSeated: boolean };
+  | { readonly kind: 'membership'; readonly isMember: boolean };
 
 export class FormationOut {
   /** Statuses to send, addressed by node id. */

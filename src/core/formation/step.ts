@@ -41,8 +41,8 @@ function step(state: FormationState, event: FormationEvent, now: Millis, out: Fo
     case 'filled':
       state.isEmpty = false;
       break;
-    case 'seat':
-      state.isSeeking = !event.isSeated;
+    case 'membership':
+      state.isSeeking = !event.isMember;
       break;
     default:
       unreachable(event);

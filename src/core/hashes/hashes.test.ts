@@ -196,7 +196,7 @@ describe('a leader', () => {
     bench.answer(2, at(7, 9));
     bench.answer(2, at(7, 9));
     bench.answer(3, at(6, 9));
-    expect(bench.state.inquest!.testimonies.length).toBe(2);
+    expect(bench.state.hashCheck!.responses.length).toBe(2);
   });
 
   test('drops its check when it steps down', () => {

@@ -21,11 +21,11 @@ export interface HashesConfig {
   readonly askMs: number;
 }
 
-export interface Testimony {
+export interface HashResponse {
   readonly member: Member;
   readonly chain: ChainAt;
   /** Whether the verdict was sent to this member. */
-  isTold: boolean;
+  isVerdictSent: boolean;
 }
 
 export type HashesEvent =
@@ -75,7 +75,11 @@ export interface HashesState {
   readonly config: HashesConfig;
   askAt: Millis;
   /** As leader: the latest hash check and its responses, including our own. */
-  inquest: { readonly chain: ChainAt; readonly testimonies: Testimony[]; isJudged: boolean } | null;
+  hashCheck: {
+    readonly chain: ChainAt;
+    readonly responses: HashResponse[];
+    isDecided: boolean;
+  } | null;
   /** The leader's pending request. We respond when we reach the index of its chain. */
   awaited: { readonly chain: ChainAt; readonly from: Member } | null;
   /** Our last response. */

@@ -33,7 +33,7 @@ export const hashes: Core<HashesConfig, HashesState, HashesEvent, HashesOut> = {
   init: (config) => ({
     config,
     askAt: 0 as Millis,
-    inquest: null,
+    hashCheck: null,
     awaited: null,
     answered: null,
     tiedIndex: ZERO_INDEX,
@@ -54,7 +54,7 @@ function step(state: HashesState, event: HashesEvent, now: Millis, out: HashesOu
       if (now >= state.askAt) ask(state, event, now, out);
       break;
     case 'deposed':
-      state.inquest = null;
+      state.hashCheck = null;
       state.tiedIndex = ZERO_INDEX;
       break;
     case 'applied':
@@ -85,14 +85,14 @@ function ask(
 ): void {
   state.askAt = (now + state.config.askMs) as Millis;
   if (applied === null) return;
-  const { inquest, config } = state;
-  const isAsked = inquest?.chain.index === applied.index && sameChain(inquest.chain, applied);
+  const { hashCheck, config } = state;
+  const isAsked = hashCheck?.chain.index === applied.index && sameChain(hashCheck.chain, applied);
   // Nothing new was applied, so the responses remain valid. Silent members may have missed the
   // request.
-  if (isAsked && inquest.isJudged) return;
+  if (isAsked && hashCheck.isDecided) return;
   if (!isAsked) {
-    const testimonies = [{ member: config.self, chain: applied, isTold: false }];
-    state.inquest = { chain: applied, testimonies, isJudged: false };
+    const responses = [{ member: config.self, chain: applied, isVerdictSent: false }];
+    state.hashCheck = { chain: applied, responses, isDecided: false };
   }
   for (const to of allMembers(configuration)) {
     if (chainOf(state, to) === null)
@@ -109,11 +109,11 @@ function receive(state: HashesState, event: MessageEvent, now: Millis, out: Hash
       break;
     case HASH_TYPE.ANSWER:
       if (isBeyond(state, event.chain)) state.askAt = now;
-      else takeTestimony(state, event, out);
+      else receiveResponse(state, event, out);
       break;
     case HASH_TYPE.VERDICT:
       if (state.answered?.index === event.chain.index) {
-        heed(state, state.answered, event.chain, out);
+        applyVerdict(state, state.answered, event.chain, out);
       }
       break;
     default:
@@ -121,8 +121,8 @@ function receive(state: HashesState, event: MessageEvent, now: Millis, out: Hash
   }
 }
 
-const isBeyond = ({ inquest }: HashesState, { index }: ChainAt): boolean =>
-  inquest !== null && index > inquest.chain.index;
+const isBeyond = ({ hashCheck }: HashesState, { index }: ChainAt): boolean =>
+  hashCheck !== null && index > hashCheck.chain.index;
 
 /** Responds at the requested index. Drops the request if we passed it, as after a snapshot. */
 function answerAwaited(state: HashesState, chain: ChainAt, out: HashesOut): void {
@@ -145,7 +145,7 @@ function dispute(state: HashesState, ours: ChainAt): void {
 }
 
 /** Compares our chain with the majority's at the same index. */
-function heed(state: HashesState, ours: ChainAt, majority: ChainAt, out: HashesOut): void {
+function applyVerdict(state: HashesState, ours: ChainAt, majority: ChainAt, out: HashesOut): void {
   if (!sameChain(ours, majority)) {
     out.minority = majority;
     out.mismatches++;
@@ -155,36 +155,36 @@ function heed(state: HashesState, ours: ChainAt, majority: ChainAt, out: HashesO
   if (ours.index >= state.disputedIndex) state.disputedIndex = ZERO_INDEX;
 }
 
-function takeTestimony(
+function receiveResponse(
   state: HashesState,
   { from, chain, configuration }: MessageEvent,
   out: HashesOut,
 ): void {
-  const { inquest } = state;
-  if (inquest === null || inquest.chain.index !== chain.index) return;
+  const { hashCheck } = state;
+  if (hashCheck === null || hashCheck.chain.index !== chain.index) return;
   if (chainOf(state, from) !== null) return;
-  inquest.testimonies.push({ member: from, chain, isTold: false });
-  if (!sameChain(chain, inquest.chain)) dispute(state, inquest.chain);
+  hashCheck.responses.push({ member: from, chain, isVerdictSent: false });
+  if (!sameChain(chain, hashCheck.chain)) dispute(state, hashCheck.chain);
   conclude(state, configuration, out);
 }
 
 function conclude(state: HashesState, configuration: Configuration, out: HashesOut): void {
-  const inquest = state.inquest!;
+  const hashCheck = state.hashCheck!;
   const majority = majorityOf(state, configuration);
-  if (majority !== null) judge(state, majority, out);
+  if (majority !== null) sendVerdicts(state, majority, out);
   else if (isTied(state, configuration)) {
-    state.tiedIndex = inquest.chain.index;
-    if (!inquest.isJudged) out.mismatches++;
-    inquest.isJudged = true;
+    state.tiedIndex = hashCheck.chain.index;
+    if (!hashCheck.isDecided) out.mismatches++;
+    hashCheck.isDecided = true;
   }
 }
 
 /** The chain that a majority of all voters has. */
 function majorityOf(state: HashesState, configuration: Configuration): ChainAt | null {
-  for (const { chain } of state.inquest!.testimonies) {
+  for (const { chain } of state.hashCheck!.responses) {
     const agrees = (voter: Member): boolean => {
-      const told = chainOf(state, voter);
-      return told !== null && sameChain(told, chain);
+      const reported = chainOf(state, voter);
+      return reported !== null && sameChain(reported, chain);
     };
     const { voters, outgoing } = configuration;
     if (isMajority(voters, agrees) && (outgoing.length === 0 || isMajority(outgoing, agrees))) {
@@ -194,9 +194,9 @@ function majorityOf(state: HashesState, configuration: Configuration): ChainAt |
   return null;
 }
 
-function chainOf({ inquest }: HashesState, member: Member): ChainAt | null {
-  const told = inquest!.testimonies.find((testimony) => sameMember(testimony.member, member));
-  return told?.chain ?? null;
+function chainOf({ hashCheck }: HashesState, member: Member): ChainAt | null {
+  const reported = hashCheck!.responses.find((response) => sameMember(response.member, member));
+  return reported?.chain ?? null;
 }
 
 const isMajority = (voters: readonly Member[], agrees: (voter: Member) => boolean): boolean =>
@@ -207,16 +207,16 @@ function isTied(state: HashesState, { voters, outgoing }: Configuration): boolea
 }
 
 /** Sends the verdict to each responder once. Late responders get it when they respond. */
-function judge(state: HashesState, majority: ChainAt, out: HashesOut): void {
-  const { inquest, config } = state;
-  assert(inquest !== null, 'internal', 'a verdict without a hash check');
+function sendVerdicts(state: HashesState, majority: ChainAt, out: HashesOut): void {
+  const { hashCheck, config } = state;
+  assert(hashCheck !== null, 'internal', 'a verdict without a hash check');
   state.tiedIndex = ZERO_INDEX;
-  inquest.isJudged = true;
-  for (const testimony of inquest.testimonies) {
-    const { member, chain, isTold } = testimony;
-    if (isTold) continue;
-    testimony.isTold = true;
-    if (sameMember(member, config.self)) heed(state, chain, majority, out);
+  hashCheck.isDecided = true;
+  for (const response of hashCheck.responses) {
+    const { member, chain, isVerdictSent } = response;
+    if (isVerdictSent) continue;
+    response.isVerdictSent = true;
+    if (sameMember(member, config.self)) applyVerdict(state, chain, majority, out);
     else out.messages.push({ to: member, type: HASH_TYPE.VERDICT, chain: majority });
   }
 }

@@ -132,11 +132,11 @@ function helloVector(name: string, features: number) {
   };
 }
 
-const WISHES = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED;
+const REPLY_FLAGS = FEATURE.COMPLETION_ORDER | FEATURE.REDIRECT | FEATURE.TYPED;
 const requestVectors = [
   ...REQUESTS.map(requestVector),
   helloVector('', 0),
-  helloVector('conformance', WISHES),
+  helloVector('conformance', REPLY_FLAGS),
 ];
 
 describe('requests.json', () => {
@@ -235,7 +235,7 @@ const REPLIES: readonly [string, Uint8Array][] = [
   ['METRICS', replyBytes((writer) => writeMetrics(writer, 1, METRICS))],
   [
     'WELCOME',
-    replyBytes((writer) => writeWelcome(writer, 1, { features: WISHES, server: 'apex-kv' })),
+    replyBytes((writer) => writeWelcome(writer, 1, { features: REPLY_FLAGS, server: 'apex-kv' })),
   ],
   ['RESULT, OK', result({ ...TYPED, status: STATUS.OK, revision: 12 })],
   ['RESULT, value', result({ ...TYPED, status: STATUS.VALUE, revision: 12 }, text('hello'))],

@@ -32,7 +32,7 @@ export interface Transcript {
 }
 
 /** Bytes as hex; long ones as their length and CRC, so that comparing them stays cheap. */
-export function spell(bytes: Uint8Array): string {
+export function formatBytes(bytes: Uint8Array): string {
   if (bytes.length <= 4096) return toHex(bytes);
   return `${bytes.length} bytes, CRC ${crc32c(bytes, 0, bytes.length)}`;
 }
@@ -50,11 +50,11 @@ export function record(out: ProtocolOut, transcript: Transcript): void {
       flags: requests.flags[row]!,
       operation: requests.operation[row]!,
       error: requests.error[row]!,
-      bytes: spell(requests.commands.subarray(at, at + requests.bytes[row]!)),
-      key: spell(requests.commands.subarray(keyAt, keyAt + requests.keyBytes[row]!)),
+      bytes: formatBytes(requests.commands.subarray(at, at + requests.bytes[row]!)),
+      key: formatBytes(requests.commands.subarray(keyAt, keyAt + requests.keyBytes[row]!)),
     });
   }
-  for (const frame of out.peerFrames) transcript.peerFrames.push(spell(frame.bytes));
+  for (const frame of out.peerFrames) transcript.peerFrames.push(formatBytes(frame.bytes));
   for (const close of out.closes) transcript.closes.push(close.reason);
 }
 

@@ -25,7 +25,7 @@ import {
 export type Verdict = ErrorCode | 'MORE' | null;
 
 /** The `expectedBytes` of a swap that expects the key to be absent. */
-export const NOTHING = -1;
+export const EXPECT_ABSENT = -1;
 
 /** Reused. The inputs are `source`, the frame's start `at`, and the end of received bytes `to`. */
 export interface Frame {
@@ -138,7 +138,7 @@ function readExpected(frame: Frame): Verdict {
   const bytes = getU32BE(frame.source, frame.cursor);
   if (bytes > VALUE_BYTES_MAX && bytes !== ABSENT) return 'VALUE_TOO_LARGE';
   frame.expectedAt = frame.cursor + 4;
-  frame.expectedBytes = bytes === ABSENT ? NOTHING : bytes;
+  frame.expectedBytes = bytes === ABSENT ? EXPECT_ABSENT : bytes;
   frame.cursor = frame.expectedAt + Math.max(0, frame.expectedBytes);
   return frame.cursor > payloadEnd(frame) ? 'MALFORMED' : null;
 }
@@ -175,4 +175,4 @@ function payloadEnd(frame: Frame): number {
   return frame.at + FRAME_HEADER_BYTES + frame.payloadBytes;
 }
 
-export const isAbsurd = (payloadBytes: number): boolean => payloadBytes > PAYLOAD_BYTES_MAX;
+export const isOversized = (payloadBytes: number): boolean => payloadBytes > PAYLOAD_BYTES_MAX;

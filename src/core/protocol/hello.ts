@@ -85,9 +85,9 @@ export function encodeHello(hello: Hello): Uint8Array {
 }
 
 /** From the next frame on, the granted features act as flags on every request. */
-export function grantFeatures(state: ProtocolState, wished: number): void {
-  state.features = wished & FEATURES_KNOWN;
+export function grantFeatures(state: ProtocolState, requested: number): void {
+  state.features = requested & FEATURES_KNOWN;
   state.flags =
-    ((wished & FEATURE.REDIRECT) !== 0 ? FLAG.REDIRECT : 0) |
-    ((wished & FEATURE.TYPED) !== 0 ? FLAG.TYPED : 0);
+    ((requested & FEATURE.REDIRECT) !== 0 ? FLAG.REDIRECT : 0) |
+    ((requested & FEATURE.TYPED) !== 0 ? FLAG.TYPED : 0);
 }

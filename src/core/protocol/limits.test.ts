@@ -6,12 +6,12 @@ import { KEY_BYTES_MAX, OPERATION, VALUE_BYTES_MAX } from '../types.ts';
 import {
   errorsOf,
   feed,
+  formatBytes,
   header,
   hex,
   newTranscript,
   record,
   request,
-  spell,
   splitEvery,
   text,
 } from './fixture.ts';
@@ -36,7 +36,7 @@ describe('limits', () => {
     const frame = request({ command: REQUEST.PUT, key, value });
     const [row] = feed(splitEvery(frame, 65_536)).rows;
     const command = encodeCommand({ operation: OPERATION.PUT, key, value });
-    expect(row).toMatchObject({ error: null, bytes: spell(command), key: spell(key) });
+    expect(row).toMatchObject({ error: null, bytes: formatBytes(command), key: formatBytes(key) });
   });
 
   test.each([
@@ -156,7 +156,7 @@ describe('a partial frame that exceeds the buffer budget', () => {
       protocol.check(state);
     };
     receive(first);
-    protocol.step(state, { kind: 'no-room' }, millis(0), out);
+    protocol.step(state, { kind: 'buffer-full' }, millis(0), out);
     protocol.check(state);
     expect(state.tail.used).toBe(0);
     return { out, receive };

@@ -62,17 +62,17 @@ export class ReplyReader {
   receive(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length && !this.broken) {
-      at = this.#tail.used > 0 ? this.#takeUp(bytes, at) : this.#takeHere(bytes, at);
+      at = this.#tail.used > 0 ? this.#continuePartial(bytes, at) : this.#readInPlace(bytes, at);
     }
   }
 
-  #takeHere(bytes: Uint8Array, at: number): number {
+  #readInPlace(bytes: Uint8Array, at: number): number {
     const consumed = this.#read(bytes, at, bytes.length);
     if (consumed > 0 || this.broken) return at + consumed;
     return gatherUpTo(this.#tail, bytes.length - at, bytes, at);
   }
 
-  #takeUp(bytes: Uint8Array, at: number): number {
+  #continuePartial(bytes: Uint8Array, at: number): number {
     const tail = this.#tail;
     const wanted =
       tail.used < FRAME_HEADER_BYTES

@@ -20,7 +20,7 @@ import {
   writeCommandHead,
   writePlainCommandHead,
 } from '../command.ts';
-import { type Frame, NOTHING, newFrame } from './frame.ts';
+import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import { commandRow, FIELD, FLAG } from './wire.ts';
 
 const ROWS_FIRST = 256;
@@ -136,7 +136,7 @@ export class RequestLane {
   #appendExpected(at: number, frame: Frame): number {
     // As a u32, -1 becomes ABSENT.
     putU32(this.commands, at, frame.expectedBytes);
-    if (frame.expectedBytes === NOTHING) return at + 4;
+    if (frame.expectedBytes === EXPECT_ABSENT) return at + 4;
     copyBytes(this.commands, at + 4, frame.source, frame.expectedAt, frame.expectedBytes);
     return at + 4 + frame.expectedBytes;
   }

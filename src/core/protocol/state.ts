@@ -37,7 +37,7 @@ export type ProtocolEvent =
   /** Bytes of the connection's incoming stream, cut anywhere. */
   | { readonly kind: 'received'; readonly bytes: Uint8Array }
   /** The node cannot buffer the partial frame. At least its header must have arrived. */
-  | { readonly kind: 'no-room' };
+  | { readonly kind: 'buffer-full' };
 
 export function initProtocol(config: ProtocolConfig): ProtocolState {
   return {

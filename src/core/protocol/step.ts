@@ -14,13 +14,13 @@ import {
   type ProtocolEvent,
   type ProtocolState,
 } from './state.ts';
-import { receive, refuseOpen } from './stream.ts';
+import { receive, refusePartialFrame } from './stream.ts';
 
 export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, ProtocolOut> = {
   init: initProtocol,
   step(state, event, _now, out) {
     if (event.kind === 'received') receive(state, event.bytes, out);
-    else refuseOpen(state, out);
+    else refusePartialFrame(state, out);
   },
   deadline: () => NEVER,
   check: checkProtocol,

@@ -8,13 +8,13 @@ import { newRequestView, writeHello, writeRequest } from './client.ts';
 import {
   errorsOf,
   feed,
+  formatBytes,
   header,
   hex,
   newTranscript,
   partsOf,
   record,
   request,
-  spell,
   split,
   splitEvery,
   text,
@@ -169,8 +169,8 @@ describe('new commands', () => {
 describe('HELLO', () => {
   test('grants the features it knows, for all requests from the next on', () => {
     const get = request({ command: REQUEST.GET, flags: FLAG.STALE });
-    const wished = FEATURE.TYPED | FEATURE.REDIRECT | 0x8000_0000;
-    const { rows } = feed([hello(ROLE.CLIENT, wished), get]);
+    const requested = FEATURE.TYPED | FEATURE.REDIRECT | 0x8000_0000;
+    const { rows } = feed([hello(ROLE.CLIENT, requested), get]);
     expect(rows.map((row) => row.error)).toEqual([null, null]);
     expect(rows[1]!.flags).toBe(FLAG.STALE | FLAG.TYPED | FLAG.REDIRECT);
   });
@@ -214,7 +214,7 @@ describe('HELLO', () => {
     for (const pieces of [[whole], splitEvery(whole, 1), splitEvery(whole, 111)]) {
       const { rows, peerFrames, mode } = feed(pieces);
       expect(rows).toHaveLength(1);
-      expect(peerFrames).toEqual(frames.map(spell));
+      expect(peerFrames).toEqual(frames.map(formatBytes));
       expect(mode).toBe('peer');
     }
   });

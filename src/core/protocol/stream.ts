@@ -11,7 +11,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { ErrorCode } from '../../base/errors.ts';
-import { isAbsurd, readFrameHeader, readPayload } from './frame.ts';
+import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
@@ -26,7 +26,7 @@ export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOu
 }
 
 /** Drops the partial frame and skips its rest. A peer takes no error replies, so it is closed. */
-export function refuseOpen(state: ProtocolState, out: ProtocolOut): void {
+export function refusePartialFrame(state: ProtocolState, out: ProtocolOut): void {
   const { tail } = state;
   const { frame, requests } = out;
   assert(tail.used >= FRAME_HEADER_BYTES, 'internal', 'no frame is open');
@@ -34,7 +34,7 @@ export function refuseOpen(state: ProtocolState, out: ProtocolOut): void {
     close(state, 'OVERLOADED', out);
     return;
   }
-  look(out, tail.bytes, 0, tail.used);
+  setFrameSource(out, tail.bytes, 0, tail.used);
   readFrameHeader(frame);
   frame.flags |= state.flags;
   requests.pushError(state.connection, frame, 'OVERLOADED');
@@ -55,12 +55,19 @@ function advance(state: ProtocolState, bytes: Uint8Array, at: number, out: Proto
     state.skipBytes -= skipped;
     return at + skipped;
   }
-  return state.tail.used > 0 ? takeUp(state, bytes, at, out) : takeHere(state, bytes, at, out);
+  return state.tail.used > 0
+    ? continuePartial(state, bytes, at, out)
+    : readInPlace(state, bytes, at, out);
 }
 
 /** Parses the next frame in place. `tail` is empty. */
-function takeHere(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut): number {
-  look(out, bytes, at, bytes.length);
+function readInPlace(
+  state: ProtocolState,
+  bytes: Uint8Array,
+  at: number,
+  out: ProtocolOut,
+): number {
+  setFrameSource(out, bytes, at, bytes.length);
   const consumed = consume(state, out);
   if (consumed === 0) return gatherUpTo(state.tail, bytes.length - at, bytes, at);
   state.skipBytes = Math.max(0, consumed - (bytes.length - at));
@@ -68,11 +75,16 @@ function takeHere(state: ProtocolState, bytes: Uint8Array, at: number, out: Prot
 }
 
 /** Continues the partial frame in `tail`. */
-function takeUp(state: ProtocolState, bytes: Uint8Array, at: number, out: ProtocolOut): number {
+function continuePartial(
+  state: ProtocolState,
+  bytes: Uint8Array,
+  at: number,
+  out: ProtocolOut,
+): number {
   const { tail } = state;
   const next = gatherUpTo(tail, wantedBytes(state), bytes, at);
   const had = tail.used;
-  look(out, tail.bytes, 0, had);
+  setFrameSource(out, tail.bytes, 0, had);
   const consumed = consume(state, out);
   if (consumed === 0) return next;
   emptyGather(tail);
@@ -80,7 +92,7 @@ function takeUp(state: ProtocolState, bytes: Uint8Array, at: number, out: Protoc
   return next;
 }
 
-function look(out: ProtocolOut, source: Uint8Array, at: number, to: number): void {
+function setFrameSource(out: ProtocolOut, source: Uint8Array, at: number, to: number): void {
   out.frame.source = source;
   out.frame.at = at;
   out.frame.to = to;
@@ -118,12 +130,12 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
     frame.seq = 0;
     return refuseAndClose(state, out);
   }
-  if (isAbsurd(frame.payloadBytes)) return refuseAndClose(state, out);
+  if (isOversized(frame.payloadBytes)) return refuseAndClose(state, out);
   const verdict = readPayload(frame);
   if (verdict === 'MORE') return 0;
   frame.flags |= state.flags;
   if (verdict !== null) out.requests.pushError(state.connection, frame, verdict);
-  else if (frame.command === REQUEST.HELLO) greet(state, out);
+  else if (frame.command === REQUEST.HELLO) handleHello(state, out);
   else out.requests.push(state.connection, frame);
   state.greeted = true;
   return FRAME_HEADER_BYTES + frame.payloadBytes;
@@ -145,7 +157,7 @@ function consumePeer(state: ProtocolState, out: ProtocolOut): number {
 }
 
 /** HELLO fixes the connection's role and features, so it must be the first frame. */
-function greet(state: ProtocolState, out: ProtocolOut): void {
+function handleHello(state: ProtocolState, out: ProtocolOut): void {
   const { frame } = out;
   const hello = state.greeted
     ? 'MALFORMED'

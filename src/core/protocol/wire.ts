@@ -95,7 +95,7 @@ export interface CommandRow {
   readonly flagsNeeded: number;
 }
 
-const WISHES = FLAG.REDIRECT | FLAG.TYPED;
+const REPLY_FLAGS = FLAG.REDIRECT | FLAG.TYPED;
 
 function row(
   name: keyof typeof REQUEST,
@@ -103,7 +103,7 @@ function row(
   fields: number,
   flags: { readonly allowed: number; readonly needed: number },
 ): CommandRow {
-  const flagsAllowed = WISHES | flags.allowed | flags.needed;
+  const flagsAllowed = REPLY_FLAGS | flags.allowed | flags.needed;
   const command = REQUEST[name];
   return { name, command, operation, fields, flagsAllowed, flagsNeeded: flags.needed };
 }

@@ -22,7 +22,7 @@ import {
   type Outcome,
 } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
-import type { ResultLane, Room } from '../results.ts';
+import type { Headroom, ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, SESSION_WINDOW, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { FLAG, FRAME_HEADER_BYTES, FRAME_MAGIC, isTyped, REPLY, WIRE_VERSION } from './wire.ts';
@@ -86,7 +86,7 @@ function writePlain(writer: FrameWriter, reply: ReplyView): void {
 }
 
 /** Space that a lane reserves before each result: a header, plus the length for VALUE. */
-export const PLAIN_ROOM: Room = { value: FRAME_HEADER_BYTES + 4, bare: FRAME_HEADER_BYTES };
+export const PLAIN_HEADROOM: Headroom = { value: FRAME_HEADER_BYTES + 4, bare: FRAME_HEADER_BYTES };
 
 /**
  * Builds a plain GET reply in place, in front of the row's value. Returns the reply's offset, or -1
@@ -101,10 +101,10 @@ export function framePlainResult(
   const status = lane.status[row]!;
   const valueBytes = lane.valueBytes[row]!;
   const isValue = status === STATUS.VALUE && valueBytes > 0;
-  const isNothing = status === STATUS.NOT_FOUND && valueBytes === 0;
-  if (lane.room !== PLAIN_ROOM || !(isValue || isNothing)) return -1;
+  const isNotFound = status === STATUS.NOT_FOUND && valueBytes === 0;
+  if (lane.headroom !== PLAIN_HEADROOM || !(isValue || isNotFound)) return -1;
   const { values } = lane;
-  const at = lane.valueAt[row]! - (isValue ? PLAIN_ROOM.value : PLAIN_ROOM.bare);
+  const at = lane.valueAt[row]! - (isValue ? PLAIN_HEADROOM.value : PLAIN_HEADROOM.bare);
   putU32BE(values, at, FRAME_MAGIC);
   values[at + 4] = isValue ? REPLY.VALUE : REPLY.NOT_FOUND;
   values[at + 5] = 0;
@@ -152,33 +152,33 @@ export interface WireFailure {
   readonly retryAfterMs?: number;
 }
 
-interface Words {
+interface ErrorText {
   readonly code: Uint8Array;
   readonly detail: Uint8Array;
   /** Code and detail in one string, for a plain reply. */
   readonly line: Uint8Array;
 }
 
-const wordsOf = (code: ErrorCode, detail: string): Words => ({
+const encodeErrorText = (code: ErrorCode, detail: string): ErrorText => ({
   code: encodeUtf8(code),
   detail: encodeUtf8(detail),
   line: encodeUtf8(`${code} ${detail}`),
 });
 
 /** Default messages are encoded once, because an overloaded node refuses thousands of requests. */
-const TABLE_WORDS = new Map(
-  ERROR_CODES.map((code) => [code, wordsOf(code, errorRow(code).meaning)]),
+const DEFAULT_ERROR_TEXTS = new Map(
+  ERROR_CODES.map((code) => [code, encodeErrorText(code, errorRow(code).meaning)]),
 );
 
 /** Writes an error reply, plain or typed to match the request. */
 export function writeFailure(writer: FrameWriter, request: Request, failure: WireFailure): void {
   const { code: name, detail } = failure;
-  const words = detail === null ? TABLE_WORDS.get(name)! : wordsOf(name, detail);
+  const encoded = detail === null ? DEFAULT_ERROR_TEXTS.get(name)! : encodeErrorText(name, detail);
   if (!isTyped(request.command, request.flags)) {
-    writeBytes(writer, REPLY.ERROR, request.seq, words.line);
+    writeBytes(writer, REPLY.ERROR, request.seq, encoded.line);
     return;
   }
-  const { code, detail: text } = words;
+  const { code, detail: text } = encoded;
   const size = FAILURE_FIXED_BYTES + code.length + text.length;
   const at = writer.frame(REPLY.FAILURE, FLAG.TYPED, request.seq, size);
   putU32BE(writer.bytes, at, OUTCOME_BYTES.indexOf(errorRow(name).outcome) * 0x100_0000);

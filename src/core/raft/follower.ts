@@ -16,7 +16,7 @@ import { findConflictByTerm, lastIndex, termAt, ticketAt } from './log.ts';
 import type { Append } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { persistEntry, persistTruncation, send } from './persist.ts';
-import { disownFrom } from './quarantine.ts';
+import { abandonFrom } from './quarantine.ts';
 import type { RaftState } from './state.ts';
 import { becomeFollower, resetElectionDeadline } from './step-down.ts';
 import { noteClusterTime } from './time.ts';
@@ -35,7 +35,7 @@ export function receiveAppend(
   followLeader(state, out, append, now);
   noteClusterTime(state, append.clock, wall);
   if (!matchesLog(state, append)) {
-    if (append.previousIndex < state.log.baseIndex) disownFrom(state, append.previousIndex);
+    if (append.previousIndex < state.log.baseIndex) abandonFrom(state, append.previousIndex);
     reject(state, out, append, wall);
     return;
   }
@@ -78,7 +78,7 @@ function storeEntries(state: RaftState, out: RaftOut, append: Append): boolean {
     if (index < state.log.baseIndex && entryTerm(entry) <= state.log.baseTerm) continue;
     const held = termAt(state.log, index);
     if (held === entryTerm(entry)) continue;
-    if (index <= state.commitIndex && !disownFrom(state, index)) return false;
+    if (index <= state.commitIndex && !abandonFrom(state, index)) return false;
     if (held !== null) persistTruncation(state, out, index);
     persistEntry(state, out, isAllNew ? entry : entry.slice());
   }

@@ -120,7 +120,7 @@ export function leaderTick(state: RaftState, out: RaftOut, wall: number, now: Mi
   const leading = state.leading!;
   if (now >= leading.nextQuorumCheck) {
     leading.nextQuorumCheck = (now + state.config.electionTimeoutMs) as Millis;
-    if (!isInTouch(state, leading, now)) {
+    if (!isQuorumActive(state, leading, now)) {
       becomeFollower(state, out, state.currentTerm, now);
       return;
     }
@@ -136,7 +136,7 @@ export function leaderTick(state: RaftState, out: RaftOut, wall: number, now: Mi
 }
 
 /** Whether a quorum was heard from within an election timeout (check-quorum, §6.2). */
-function isInTouch(state: RaftState, leading: LeaderState, now: Millis): boolean {
+function isQuorumActive(state: RaftState, leading: LeaderState, now: Millis): boolean {
   return hasQuorum(currentConfiguration(state), (member) => {
     if (sameMember(member, state.config.self)) return true;
     const progress = findProgress(leading, member);

@@ -5,6 +5,7 @@ import { entryStamp } from '../entry.ts';
 import { lastIndex, termAt } from './log.ts';
 import { raft } from './step.ts';
 import type { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { BASE_INDEX, ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
 import {
   commit,
@@ -15,15 +16,14 @@ import {
   settle,
   terms,
   texts,
-} from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+} from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 describe('leadership transfer', () => {
   test('E38: to an up-to-date follower takes one term and no timeout', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     const before = c.machine(2).now;
@@ -34,7 +34,7 @@ describe('leadership transfer', () => {
   });
 
   test('the target keeps the transfer flag when it resends lost vote requests', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.drop('vote');
@@ -47,7 +47,7 @@ describe('leadership transfer', () => {
   });
 
   test('E39: a slow target is caught up first', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(3);
     for (let n = 0; n < 20; n++) commit(c, 1, `x${n}`);
@@ -64,7 +64,7 @@ describe('leadership transfer', () => {
     ['a learner', 4, 'no-such-member'],
     ['nobody', 9, 'no-such-member'],
   ] as const)('E40: to %s is refused', (_, target, reason) => {
-    const c = story({ nodes: 4, learners: [4] });
+    const c = scenario({ nodes: 4, learners: [4] });
     c.elect(1);
     expect(c.transfer(1, memberOf(target))).toEqual({ kind: 'refused', reason });
     expect(c.transfer(2, memberOf(3))).toMatchObject({ reason: 'not-leader' });
@@ -72,7 +72,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: to an unreachable target ends after an election timeout; proposals wait meanwhile', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(2);
@@ -86,7 +86,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: a second request replaces the first', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(2);
@@ -97,7 +97,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: ends if the target is removed', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -110,7 +110,7 @@ describe('leadership transfer', () => {
   });
 
   test('E40: ends if the target becomes a learner', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -127,7 +127,7 @@ describe('log time', () => {
   const stampAt = (c: Cluster, id: number): number => entryStamp(c.state(id).log.entries.at(-1)!);
 
   test('is the median of the voters’ clocks: one bad clock never decides', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.machine(1).wallOffset = 1_000_000_000;
     c.elect(1);
     c.run(40);
@@ -138,7 +138,7 @@ describe('log time', () => {
 
   test('does not jump when the leader’s clock is set, even before the next replies', () => {
     for (const step of [1_000_000, -1_000_000]) {
-      const c = story({ nodes: 3 });
+      const c = scenario({ nodes: 3 });
       c.elect(1);
       c.run(40);
       c.propose(1, 'x');
@@ -151,7 +151,7 @@ describe('log time', () => {
   });
 
   test('does not advance until a quorum’s clocks are known in this term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.hold('append');
     c.elect(1);
     expect(stampAt(c, 1)).toBe(0);
@@ -162,7 +162,7 @@ describe('log time', () => {
   });
 
   test('never decreases along a log, whatever the clocks do', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     let last = 0;
     for (let n = 0; n < 20; n++) {
@@ -178,7 +178,7 @@ describe('log time', () => {
   });
 
   test('a node with a skewed clock does not campaign until that finding expires', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.machine(2).wallOffset = 100_000;
     c.elect(1);
     c.run(100);
@@ -195,7 +195,7 @@ describe('log time', () => {
 
 describe('durability', () => {
   test('an acknowledgement at a weaker durability counts as contact but not as a match', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     c.propose(1, 'x');
@@ -207,7 +207,7 @@ describe('durability', () => {
   });
 
   test('an unsafe follower that lost its tail gets it again on its new connection', () => {
-    const c = story({ nodes: 3, config: { durability: 'unsafe' } });
+    const c = scenario({ nodes: 3, config: { durability: 'unsafe' } });
     c.elect(1);
     for (let n = 0; n < 3; n++) commit(c, 1, `x${n}`);
     c.run(40);
@@ -222,7 +222,7 @@ describe('durability', () => {
   });
 
   test('unsafe acknowledgements stop counting when durability is raised', () => {
-    const c = story({ nodes: 3, config: { durability: 'unsafe' } });
+    const c = scenario({ nodes: 3, config: { durability: 'unsafe' } });
     c.elect(1);
     commit(c, 1, 'x');
     c.run(40);
@@ -238,7 +238,7 @@ describe('durability', () => {
   });
 
   test('only locally durable entries are applied (A02)', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.autoSync = false;
@@ -254,7 +254,7 @@ describe('durability', () => {
   });
 
   test('W23: a flush does not cover writes made while it was in flight', () => {
-    const c = story({ nodes: 1 });
+    const c = scenario({ nodes: 1 });
     c.elect(1);
     c.autoSync = false;
     c.propose(1, 'a');
@@ -264,7 +264,7 @@ describe('durability', () => {
   });
 
   test('a completion for a write that was never issued stops the machine', () => {
-    const c = story({ nodes: 1 });
+    const c = scenario({ nodes: 1 });
     c.elect(1);
     const ticket = c.state(1).lastTicket + 1;
     const synced = { kind: 'synced', ticket, index: 3 as LogIndex, term: 1 as never } as const;
@@ -274,7 +274,7 @@ describe('durability', () => {
 
 describe('the log', () => {
   test('A12, A45: a conflicting entry is replaced at its own index', () => {
-    const c = story({
+    const c = scenario({
       nodes: 3,
       logs: [
         [1, 2, 2],
@@ -290,7 +290,7 @@ describe('the log', () => {
   });
 
   test('an append that matches and is shorter leaves the rest alone (E04)', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.hold('append', { from: 1, to: 3 });
     c.propose(1, 'a');
@@ -305,7 +305,7 @@ describe('the log', () => {
   });
 
   test('the deadline is never in the past after a tick', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     for (let n = 0; n < 200; n++) {
       c.run(10);
       for (const { state, now } of c.machines) expect(raft.deadline(state!)).toBeGreaterThan(now);

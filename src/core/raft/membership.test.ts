@@ -3,11 +3,11 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { term } from '../../base/units.ts';
 import type { Configuration, Member } from '../types.ts';
 import { currentConfiguration, type RaftState } from './state.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { commit, logTerms, progressOf, roles, settle, terms, texts } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, logTerms, progressOf, roles, settle, terms, texts } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 const members = (...ids: number[]): Member[] => ids.map((id) => memberOf(id));
@@ -20,7 +20,7 @@ function voterIds(state: RaftState): number[][] {
 
 describe('one change at a time', () => {
   test('E41, M02: a second change is refused while one is not committed, or is joint', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.isolate(1);
     expect(c.reconfigure(1, members(1, 2, 3, 4)).kind).toBe('accepted');
@@ -39,7 +39,7 @@ describe('one change at a time', () => {
   });
 
   test('E41: a change of learners is a change, too', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.isolate(1);
     expect(c.reconfigure(1, members(1, 2, 3), members(4)).kind).toBe('accepted');
@@ -48,7 +48,7 @@ describe('one change at a time', () => {
   });
 
   test('E41: a new leader counts a change that it inherits', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.cut(1, 3);
     c.drop('append-reply', { to: 1 });
@@ -68,7 +68,7 @@ describe('one change at a time', () => {
   });
 
   test('a leader that has committed nothing in its term changes nothing (§4.1)', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.hold('append');
     c.elect(1);
     expect(c.reconfigure(1, members(1, 2))).toMatchObject({ reason: 'change-pending' });
@@ -87,7 +87,7 @@ describe('one change at a time', () => {
   test.each(ILL_FORMED)(
     'a change with %s is refused and crashes no node',
     (_, voters, learners) => {
-      const c = story({ nodes: 4, voters: [1, 2, 3] });
+      const c = scenario({ nodes: 4, voters: [1, 2, 3] });
       c.elect(1);
       expect(c.reconfigure(1, voters, learners)).toMatchObject({ reason: 'no-such-member' });
       expect(c.reconfigure(2, members(1, 2))).toMatchObject({ reason: 'not-leader' });
@@ -95,7 +95,7 @@ describe('one change at a time', () => {
   );
 
   test('learners change without a joint configuration', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.reconfigure(1, members(1, 2, 3), members(4));
     expect(voterIds(c.state(1))).toEqual([[1, 2, 3]]);
@@ -106,7 +106,7 @@ describe('one change at a time', () => {
 
 describe('the active configuration', () => {
   test('M04: a configuration takes effect when appended, committed or not (§4.1)', () => {
-    const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4, 5] });
+    const c = scenario({ nodes: 5, voters: [1, 2, 3], learners: [4, 5] });
     c.elect(1);
     c.run(60);
     c.isolate(1);
@@ -125,7 +125,7 @@ describe('the active configuration', () => {
   });
 
   test('M06: truncating an entry reverts its configuration', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(60);
     c.isolate(1);
@@ -145,7 +145,7 @@ describe('the active configuration', () => {
       [4, 5, 6],
       [1, 2, 3],
     ]) {
-      const c = story({ nodes: 6, voters: [1, 2, 3], learners: [4, 5, 6] });
+      const c = scenario({ nodes: 6, voters: [1, 2, 3], learners: [4, 5, 6] });
       c.elect(1);
       c.run(60);
       c.hold('append-reply');
@@ -164,7 +164,7 @@ describe('the active configuration', () => {
   });
 
   test('E42: after a shrink the new quorum commits the pending entries', () => {
-    const c = story({ nodes: 2 });
+    const c = scenario({ nodes: 2 });
     c.elect(1);
     c.run(40);
     c.hold('append-reply');
@@ -180,7 +180,7 @@ describe('the active configuration', () => {
   });
 
   test('E43: a member added just before the quorum check gets a full timeout', () => {
-    const c = story({ nodes: 2, voters: [1] });
+    const c = scenario({ nodes: 2, voters: [1] });
     c.elect(1);
     c.isolate(2);
     c.machine(1).now = c.state(1).leading!.nextQuorumCheck - 1;
@@ -195,7 +195,7 @@ describe('the active configuration', () => {
     ['a reachable one', 4],
     ['one that is cut off', 3],
   ] as const)('H63: with two of four cut off %s cannot be removed', (_, removed) => {
-    const c = story({ nodes: 4 });
+    const c = scenario({ nodes: 4 });
     c.elect(1);
     c.run(40);
     c.isolate(2);
@@ -209,7 +209,7 @@ describe('the active configuration', () => {
   });
 
   test('A06: half of an even number is not a majority', () => {
-    const c = story({ nodes: 4 });
+    const c = scenario({ nodes: 4 });
     for (const [source, target] of [
       [1, 3],
       [1, 4],
@@ -224,7 +224,7 @@ describe('the active configuration', () => {
   });
 
   test('A09: learners do not count towards a commit', () => {
-    const c = story({ nodes: 5, learners: [4, 5] });
+    const c = scenario({ nodes: 5, learners: [4, 5] });
     c.elect(1);
     c.run(40);
     c.isolate(2);
@@ -235,7 +235,7 @@ describe('the active configuration', () => {
   });
 
   test('a learner never campaigns, not even when it is told to', () => {
-    const c = story({ nodes: 4, learners: [4] });
+    const c = scenario({ nodes: 4, learners: [4] });
     c.elect(1);
     c.run(40);
     c.isolate(4);
@@ -247,7 +247,7 @@ describe('the active configuration', () => {
 
 describe('leaving', () => {
   test('I45: a leader that removes itself serves until that is committed, uncounted', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -266,7 +266,7 @@ describe('leaving', () => {
   });
 
   test('a node removed by an entry that the others lack still campaigns (§4.2.2)', () => {
-    const c = story({ nodes: 3, voters: [1, 3], learners: [2] });
+    const c = scenario({ nodes: 3, voters: [1, 3], learners: [2] });
     c.elect(1);
     c.run(40);
     c.reconfigure(1, members(2, 3));
@@ -286,7 +286,7 @@ describe('leaving', () => {
   });
 
   test('a member that does not know it was removed does not disrupt the cluster', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -299,7 +299,7 @@ describe('leaving', () => {
   });
 
   test('M14, E27: acknowledgements of a wiped store do not count for its replacement', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.hold('append-reply', { from: 3, to: 1 });
@@ -317,7 +317,7 @@ describe('leaving', () => {
   });
 
   test('a replacement store joins as a learner, then takes the vote in one joint change', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
     c.wipe(3);
@@ -336,7 +336,7 @@ describe('leaving', () => {
   });
 
   test('O76: a member whose connection hangs blocks no other, and can be removed', () => {
-    const c = story({ nodes: 4 });
+    const c = scenario({ nodes: 4 });
     c.elect(1);
     c.run(40);
     c.hold('append', { from: 1, to: 4 });
@@ -356,7 +356,7 @@ describe('leaving', () => {
 
 describe('formation', () => {
   test('entry 1 is written by an empty store only', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     const form = { kind: 'form', bytes: new Uint8Array(64) } as const;
     const configuration = { voters: members(1, 2, 3), outgoing: [], learners: [] };
     expect(c.ask(1, { ...form, configuration })).toEqual({ kind: 'refused', reason: 'not-empty' });
@@ -364,7 +364,7 @@ describe('formation', () => {
   });
 
   test('M10: a configuration that is only in the snapshot is active after a restart', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(40);
     c.reconfigure(1, members(1, 2, 3, 4));
@@ -380,7 +380,7 @@ describe('formation', () => {
 });
 
 test('a node stops campaigning when a snapshot shows that it has no vote', () => {
-  const c = story({ nodes: 4 });
+  const c = scenario({ nodes: 4 });
   c.elect(1);
   c.run(40);
   c.isolate(4);

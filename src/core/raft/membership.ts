@@ -93,7 +93,7 @@ function appendConfiguration(
 }
 
 /** Takes the leader's next membership step, if any, after a commit or an acknowledgement. */
-export function leaderDuties(state: RaftState, out: RaftOut, wall: number, now: Millis): void {
+export function advanceMembership(state: RaftState, out: RaftOut, wall: number, now: Millis): void {
   if (state.leading === null || configurationIndex(state) > state.commitIndex) return;
   const configuration = currentConfiguration(state);
   if (isJoint(configuration)) {

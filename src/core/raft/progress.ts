@@ -26,7 +26,7 @@ export function newProgress(member: Member, nextIndex: LogIndex, now: Millis): P
     lastContact: now,
     ackedRound: 0,
     clockOffset: null,
-    timesAsked: 0,
+    transferAttempts: 0,
   };
 }
 

@@ -6,16 +6,16 @@ import { termAt } from './log.ts';
 import { isJoined } from './quarantine.ts';
 import { currentConfiguration } from './state.ts';
 import type { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS } from './testing/fixture.ts';
-import { commit, settle } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, settle } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 /** Node 1 leads three, with some entries committed everywhere. */
 function settled(): Cluster {
-  const c = story({ nodes: 3 });
+  const c = scenario({ nodes: 3 });
   c.elect(1);
   for (const text of ['a', 'b', 'c']) commit(c, 1, text);
   c.run(40);

@@ -29,7 +29,7 @@ export function quarantine(state: RaftState, out: RaftOut, now: Millis): void {
  * The leader has a different entry at `index`, which we had committed (rule 4). Returns false if
  * our snapshot covers it too. Then only a newer snapshot from the leader can replace it.
  */
-export function disownFrom(state: RaftState, index: LogIndex): boolean {
+export function abandonFrom(state: RaftState, index: LogIndex): boolean {
   const kept = Math.max(index - 1, state.snapshotIndex) as LogIndex;
   state.isQuarantined = true;
   state.commitIndex = kept;
@@ -41,7 +41,7 @@ export function disownFrom(state: RaftState, index: LogIndex): boolean {
  * Whether a local snapshot that was just renamed into place belongs to a history that we have since
  * abandoned (rule 4). A rename in flight cannot be cancelled.
  */
-export function isDisowned(state: RaftState, { index, term }: SnapshotMeta): boolean {
+export function isFromAbandonedHistory(state: RaftState, { index, term }: SnapshotMeta): boolean {
   if (index <= state.snapshotIndex) return false;
   const isBeyond = state.isQuarantined && index > state.appliedIndex;
   return isBeyond || termAt(state.log, index) !== term;

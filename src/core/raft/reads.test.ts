@@ -1,16 +1,16 @@
 /** Linearizable reads (thesis 6.4). The ids refer to the scenario catalogues. */
 import { afterEach, describe, expect, test } from 'vitest';
 import { type LogIndex, term } from '../../base/units.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { commit, replyOf } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, replyOf } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 describe('reads', () => {
   test('E25, C02: a fresh leader’s read waits for its first entry, and sees it', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.hold('append');
     c.elect(1);
     const read = c.read(1, 1);
@@ -25,7 +25,7 @@ describe('reads', () => {
   });
 
   test('followers with busy disks confirm reads and keep the leader from stepping down', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.autoSync = false;
@@ -41,7 +41,7 @@ describe('reads', () => {
   });
 
   test('E26: a cut-off leader answers no read', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     const read = c.read(1, 1);
@@ -55,7 +55,7 @@ describe('reads', () => {
   });
 
   test('C03: an answer to an earlier round confirms no read', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     const read = c.read(1, 1);
@@ -67,7 +67,7 @@ describe('reads', () => {
   });
 
   test('an answer to an append of an earlier term echoes no round', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.elect(2);
     c.arrive({
@@ -89,7 +89,7 @@ describe('reads', () => {
   });
 
   test('a read waits for the write that it must see', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.hold('append');
     c.propose(1, 'a');
@@ -102,7 +102,7 @@ describe('reads', () => {
   });
 
   test('a read does not wait for a truncated write', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     for (let lost = 0; lost < 10; lost++) c.propose(1, 'a');
@@ -116,7 +116,7 @@ describe('reads', () => {
   });
 
   test('a read at a follower, or beyond the bound, is refused', () => {
-    const c = story({ nodes: 3, config: { readsMax: 2 } });
+    const c = scenario({ nodes: 3, config: { readsMax: 2 } });
     c.elect(1);
     expect(c.read(2, 2).status).toBe('refused');
     c.isolate(1);
@@ -124,7 +124,7 @@ describe('reads', () => {
   });
 
   test('only reads that wait for an uncommitted index can be ended', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(1);
@@ -136,7 +136,7 @@ describe('reads', () => {
   });
 
   test('a learner’s answer confirms no read', () => {
-    const c = story({ nodes: 4, learners: [4] });
+    const c = scenario({ nodes: 4, learners: [4] });
     c.elect(1);
     c.run(40);
     c.cut(1, 2);

@@ -5,16 +5,16 @@ import type { Message } from './message.ts';
 import { RaftOut } from './out.ts';
 import { raft } from './step.ts';
 import { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { logTerms, roles, settle, terms } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { logTerms, roles, settle, terms } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 describe('elections', () => {
   test('E01: an append of an older term only makes its sender step down', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.elect(2);
     expect(c.leaders()).toEqual([2]);
@@ -94,7 +94,7 @@ describe('elections', () => {
   }
 
   test('E08: of two candidates in one term the one with a majority leads', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.cut(1, 3);
     c.force(1);
     c.force(3);
@@ -114,7 +114,7 @@ describe('elections', () => {
   });
 
   test('E09: with pre-vote the minority side of a partition does not raise the term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.cut(1, 3);
     c.elect(1);
     for (let n = 0; n < 5; n++) {
@@ -128,7 +128,7 @@ describe('elections', () => {
   });
 
   test('E12: a new leader’s no-op commits the entries of older terms', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     for (const id of [3, 4, 5]) c.cut(1, id);
     c.propose(1, 'a');
@@ -144,7 +144,7 @@ describe('elections', () => {
   });
 
   test('E13: a candidate concedes to the leader of its term, and its tail is replaced', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     c.propose(1, 'lost');
@@ -161,7 +161,7 @@ describe('elections', () => {
   });
 
   test('E17: a leader without a quorum steps down; with one it stays', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     c.cut(1, 2);
     c.cut(1, 3);
@@ -198,7 +198,7 @@ describe('elections', () => {
   });
 
   test('E20: a follower on a slow link causes no disruption; without pre-vote it would', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.elapse(ELECTION_TIMEOUT_MS, [3]);
@@ -220,7 +220,7 @@ describe('elections', () => {
   });
 
   test('E22: after a split vote the first node to time out leads the next term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     c.elapse(ELECTION_TIMEOUT_MS);
@@ -237,7 +237,7 @@ describe('elections', () => {
   });
 
   test('I23: a node whose log is behind never becomes a candidate', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -257,7 +257,7 @@ describe('elections', () => {
   });
 
   test('I24: pre-votes are denied while a leader is fresh, and granted after', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.campaign(3);
@@ -271,7 +271,7 @@ describe('elections', () => {
   });
 
   test('I24: a pre-candidate has forgotten its leader, so two of them can agree', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.crash(1);
@@ -284,7 +284,7 @@ describe('elections', () => {
   });
 
   test('I46: a learner that does not know of its promotion still votes', () => {
-    const c = story({ nodes: 3, voters: [1], learners: [2, 3] });
+    const c = scenario({ nodes: 3, voters: [1], learners: [2, 3] });
     c.elect(1);
     c.run(60);
     c.drop('append', { from: 1, to: 3 });
@@ -298,7 +298,7 @@ describe('elections', () => {
   });
 
   test('the loser of a pre-vote learns a later term from the denial (E23, E20)', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(3);
     c.force(2);

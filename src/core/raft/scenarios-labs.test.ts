@@ -1,16 +1,16 @@
 /** Whole runs on a virtual clock: scenarios by their ids in the catalogue. */
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS } from './testing/fixture.ts';
-import { commit, heldBytes, logTerms, settle, terms, texts } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, heldBytes, logTerms, settle, terms, texts } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 describe('leader changes', () => {
   test('M47: three nodes elect one leader, and keep it', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     const leader = settle(c);
     const [at] = terms(c);
     c.run(2 * 2 * ELECTION_TIMEOUT_MS);
@@ -19,7 +19,7 @@ describe('leader changes', () => {
   });
 
   test('M48: a leader that is cut off is replaced, and follows when it is back', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     const first = settle(c);
     c.isolate(first);
     const isReplaced = (): boolean => c.leader() !== first && c.leader() > 0;
@@ -37,7 +37,7 @@ describe('leader changes', () => {
   });
 
   test('M49: seven nodes, nine rounds with three of them cut off: always one leader', () => {
-    const c = story({ nodes: 7 });
+    const c = scenario({ nodes: 7 });
     settle(c);
     for (let round = 0; round < 9; round++) {
       const cut = [0, 1, 2].map((n) => ((round * 3 + n * 2) % 7) + 1);
@@ -52,7 +52,7 @@ describe('leader changes', () => {
   });
 
   test('H64: both of two nodes forget the leader within two leases', () => {
-    const c = story({ nodes: 2 });
+    const c = scenario({ nodes: 2 });
     c.elect(1);
     c.run(40);
     c.cut(1, 2);
@@ -62,7 +62,7 @@ describe('leader changes', () => {
   });
 
   test('H65: with one of three followers cut off the leader is still confirmed', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(3);
     const read = c.read(1, 1);
@@ -71,7 +71,7 @@ describe('leader changes', () => {
   });
 
   test('H66: a follower that restarts quickly causes no election', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(100);
     c.crash(3);
@@ -83,7 +83,7 @@ describe('leader changes', () => {
   });
 
   test('H67: one of five alone for ten timeouts changes neither term nor leader', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     c.run(100);
     c.isolate(5);
@@ -95,7 +95,7 @@ describe('leader changes', () => {
   });
 
   test('N80: a minority that gets no appends changes nothing for the rest', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     c.drop('append', { to: 4 });
     c.drop('append', { to: 5 });
@@ -132,7 +132,7 @@ function agree(c: Cluster): string[] {
 
 describe('agreement', () => {
   test('M50: ten entries of 5,000 bytes cost little more than three times their bytes', () => {
-    const c = story({ nodes: 3, config: { appendBytesMax: 1 << 16 } });
+    const c = scenario({ nodes: 3, config: { appendBytesMax: 1 << 16 } });
     c.elect(1);
     c.network.bytesSent = 0;
     for (let n = 0; n < 10; n++) {
@@ -143,7 +143,7 @@ describe('agreement', () => {
   });
 
   test('M51: elections, entries and idle seconds cost few messages', () => {
-    const c = story({ nodes: 3, config: { electionTimeoutMs: 250, heartbeatMs: 50 } });
+    const c = scenario({ nodes: 3, config: { electionTimeoutMs: 250, heartbeatMs: 50 } });
     const requests = (): number =>
       ['pre-vote', 'vote', 'append'].reduce(
         (sum, type) => sum + (c.network.sent.get(type) ?? 0),
@@ -160,7 +160,7 @@ describe('agreement', () => {
   });
 
   test('M52: without a quorum an index is assigned but never committed', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(2);
     commit(c, 1, 'a');
@@ -173,7 +173,7 @@ describe('agreement', () => {
   });
 
   test('M53: entries accepted by a minority are kept or replaced, and the cluster continues', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     commit(c, 1, 'a');
     for (const id of [3, 4, 5]) c.cut(1, id);
@@ -189,7 +189,7 @@ describe('agreement', () => {
   });
 
   test('M54: the unreplicated entries of an isolated leader are discarded', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
     c.isolate(1);
@@ -218,7 +218,7 @@ describe('agreement', () => {
   test.each(CRASHES)(
     'M56: %s of %i crash between commits, five times: nothing is lost',
     (who, n) => {
-      const c = story({ nodes: n });
+      const c = scenario({ nodes: n });
       const told: string[] = [];
       for (let round = 0; round < 5; round++) {
         const text = `x${round}`;
@@ -251,7 +251,7 @@ describe('agreement', () => {
   test.each(VICTIMS)(
     'M60: a victim (%s, every %i+2nd append lost) catches up by snapshots',
     (how, loss) => {
-      const c = story({ nodes: 3 });
+      const c = scenario({ nodes: 3 });
       const told: string[] = [];
       for (let round = 0; round < 30; round++) {
         const leader = settle(c);
@@ -278,7 +278,7 @@ describe('agreement', () => {
   );
 
   test('O75: a former leader, restarted alone, commits nothing', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
     for (const id of [1, 2, 3]) c.crash(id);

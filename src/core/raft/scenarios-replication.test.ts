@@ -2,11 +2,11 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { type LogIndex, term } from '../../base/units.ts';
 import type { AppendReply } from './message.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { commit, logTerms, progressOf, replyOf, texts } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, logTerms, progressOf, replyOf, texts } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 describe('replication', () => {
@@ -20,7 +20,7 @@ describe('replication', () => {
       [1, 1, 1, 4, 4, 4, 4],
       [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
     ];
-    const c = story({ nodes: 7, logs });
+    const c = scenario({ nodes: 7, logs });
     c.elect(1);
     c.elect(1);
     expect(c.state(1).role).toBe('leader');
@@ -38,7 +38,7 @@ describe('replication', () => {
     [[1, 3, 3, 3, 3, 3, 3, 3], [1, 2, 2, 2, 2, 2, 2, 2], 1],
     [[1, 2, 2, 2, 2, 2, 2, 4], [1, 3, 3, 3, 3, 3, 3, 3], 2],
   ])('E29: leader %j, follower %j: the match point after %i rejections', (own, other, count) => {
-    const c = story({ nodes: 3, logs: [own, own, other] });
+    const c = scenario({ nodes: 3, logs: [own, own, other] });
     let rejections = 0;
     c.elapse(ELECTION_TIMEOUT_MS);
     c.campaign(1);
@@ -52,7 +52,7 @@ describe('replication', () => {
   });
 
   test('E36: proposals beyond the bound are refused until others commit; empty ones pass', () => {
-    const c = story({ nodes: 3, config: { uncommittedBytesMax: 300 } });
+    const c = scenario({ nodes: 3, config: { uncommittedBytesMax: 300 } });
     c.elect(1);
     c.isolate(1);
     let accepted = 0;
@@ -68,14 +68,14 @@ describe('replication', () => {
   });
 
   test('E36: one entry larger than the bound passes when nothing else waits', () => {
-    const c = story({ nodes: 3, config: { uncommittedBytesMax: 100 } });
+    const c = scenario({ nodes: 3, config: { uncommittedBytesMax: 100 } });
     c.elect(1);
     commit(c, 1, 'x'.repeat(500));
     expect(texts(c, 1)).toEqual(['x'.repeat(500)]);
   });
 
   test('I37: a full window pauses only that follower, and a reply resumes it', () => {
-    const c = story({ nodes: 3, config: { inflightEntriesMax: 4, appendEntriesMax: 1 } });
+    const c = scenario({ nodes: 3, config: { inflightEntriesMax: 4, appendEntriesMax: 1 } });
     c.elect(1);
     c.run(40);
     c.hold('append-reply', { from: 3 });
@@ -90,7 +90,7 @@ describe('replication', () => {
   });
 
   test('I37: in-flight entries that get compacted do not fill the window forever (A34)', () => {
-    const c = story({ nodes: 3, config: { inflightBytesMax: 400 } });
+    const c = scenario({ nodes: 3, config: { inflightBytesMax: 400 } });
     c.elect(1);
     c.run(40);
     for (let round = 0; round < 8; round++) {
@@ -107,7 +107,7 @@ describe('replication', () => {
   });
 
   test('A34: a rejection releases the window', () => {
-    const c = story({ nodes: 3, config: { inflightBytesMax: 200 } });
+    const c = scenario({ nodes: 3, config: { inflightBytesMax: 200 } });
     c.elect(1);
     c.run(40);
     for (let round = 0; round < 5; round++) {
@@ -120,7 +120,7 @@ describe('replication', () => {
   });
 
   test('A35: a silently lost append is resent after the next heartbeat', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.propose(1, 'x');
@@ -131,7 +131,7 @@ describe('replication', () => {
   });
 
   test('O72: an empty append beyond the end of the log is a conflict, not a success', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     const append = {
       type: 'append',
@@ -153,7 +153,7 @@ describe('replication', () => {
   });
 
   test('A22: a stale rejection changes nothing', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     for (const text of ['a', 'b', 'c']) commit(c, 1, text);
     const before = { ...progressOf(c, 1, 2) };
@@ -162,7 +162,7 @@ describe('replication', () => {
   });
 
   test('A18, A19: late acknowledgements never lower a match, nor do rejections raise it', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     for (const text of ['a', 'b', 'c']) commit(c, 1, text);
     c.arrive(replyOf(c, { matchIndex: 4 as LogIndex }));
@@ -176,7 +176,7 @@ describe('replication', () => {
   });
 
   test('A23, A24: an acknowledgement of a later term, or to a follower, commits nothing', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(1);
     c.propose(1, 'a');
@@ -187,7 +187,7 @@ describe('replication', () => {
   });
 
   test('an acknowledgement from an earlier term of the same leader is ignored', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.elect(2);
     c.elect(1);
@@ -198,7 +198,7 @@ describe('replication', () => {
   });
 
   test('A17: a follower with a longer, divergent tail acknowledges only what was compared', () => {
-    const c = story({ nodes: 3, logs: [[1], [1], [1, 2, 2]] });
+    const c = scenario({ nodes: 3, logs: [[1], [1], [1, 2, 2]] });
     c.hold('append');
     c.elect(1);
     c.elect(1);
@@ -227,7 +227,7 @@ describe('replication', () => {
   });
 
   test('A20: an older leaderCommit does not lower the commit index', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.hold('append', { from: 1, to: 3 });
     c.tick(1, 2);
@@ -241,7 +241,7 @@ describe('replication', () => {
   });
 
   test('A30: the completion for a replaced entry does not make the new one durable', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.autoSync = false;
@@ -272,7 +272,7 @@ describe('replication', () => {
   });
 
   test('A02: a leader’s own entry counts once it is durable', () => {
-    const c = story({ nodes: 1, autoSync: false });
+    const c = scenario({ nodes: 1, autoSync: false });
     c.campaign(1);
     expect(c.state(1).role).toBe('candidate');
     c.sync(1);

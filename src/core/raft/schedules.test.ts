@@ -1,10 +1,10 @@
 /**
- * Runs random schedules under the safety checker (testing/witness.ts), then ends all faults. A
+ * Runs random schedules under the safety checker (testing/safety.ts), then ends all faults. A
  * leader must emerge, all nodes must reach the same state, and a proposal must commit.
  */
 import { describe, expect, test } from 'vitest';
 import { Chaos } from './testing/chaos.ts';
-import { commitsProposal } from './testing/peace.ts';
+import { commitsProposal } from './testing/convergence.ts';
 
 const STEPS = 3000;
 
@@ -23,12 +23,12 @@ describe('random schedules', () => {
     const sums = { commits: 0, reads: 0, snapshots: 0, wipes: 0 };
     for (const seed of SEEDS) {
       const chaos = new Chaos({ ...options, seed });
-      const { witness, network, reads } = chaos.cluster;
+      const { checker, network, reads } = chaos.cluster;
       const live = (): void => {
         for (let step = 0; step < STEPS; step++) chaos.step();
       };
       expect(live, `seed ${seed}`).not.toThrow();
-      sums.commits += witness.highestCommit;
+      sums.commits += checker.highestCommit;
       sums.snapshots += network.sent.get('snapshot') ?? 0;
       sums.wipes += chaos.wipes;
       sums.reads += [...reads.values()].filter(({ status }) => status === 'answered').length;

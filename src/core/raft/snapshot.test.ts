@@ -6,12 +6,12 @@ import { RaftOut } from './out.ts';
 import { currentConfiguration } from './state.ts';
 import { raft } from './step.ts';
 import type { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import type { Snapshot } from './testing/disk.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { commit, logTerms, progressOf, settle, texts } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { commit, logTerms, progressOf, settle, texts } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 /** Three nodes; node 3 is away while node 1 commits `count` commands and compacts. */
@@ -19,7 +19,7 @@ function leftBehind(
   count: number,
   config: ConstructorParameters<typeof Cluster>[0]['config'] = {},
 ) {
-  const c = story({ nodes: 3, config });
+  const c = scenario({ nodes: 3, config });
   c.elect(1);
   c.run(40);
   c.isolate(3);
@@ -85,7 +85,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('E34: a snapshot whose last entry is in the log moves only the commit index', () => {
-    const c = story({
+    const c = scenario({
       nodes: 3,
       logs: [
         [1, 1, 1, 1],
@@ -108,7 +108,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('M11: configurations in the log after a late snapshot stay active', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(1);
     c.run(40);
     commit(c, 1, 'a');
@@ -126,7 +126,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('O74, S03, M12: entries and configurations that conflict with a snapshot are dropped', () => {
-    const c = story({ nodes: 4, voters: [1, 2, 3] });
+    const c = scenario({ nodes: 4, voters: [1, 2, 3] });
     c.elect(3);
     c.run(40);
     c.isolate(3);
@@ -151,7 +151,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('replaced entries stay until the snapshot mark is written: a crash may keep half a step', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.compact(1);
@@ -173,7 +173,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('M11, M12: the configuration of the snapshot replaces all older ones', () => {
-    const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4] });
+    const c = scenario({ nodes: 5, voters: [1, 2, 3], learners: [4] });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -231,7 +231,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('a snapshot may overtake the first append of its leader’s term', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     c.run(40);
     c.isolate(3);
@@ -264,7 +264,7 @@ describe('a follower that needs compacted entries', () => {
   });
 
   test('a node elected during a snapshot transfer does not count its entries as uncommitted', () => {
-    const c = story({
+    const c = scenario({
       nodes: 3,
       logs: [
         [1, 1, 1],
@@ -333,7 +333,7 @@ describe('compaction', () => {
   });
 
   test('a snapshot beyond the applied index fails an assertion', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     const { keptMax } = c;
     const taken = { kind: 'snapshot-taken', index: 9 as LogIndex, keptMax } as const;
@@ -341,7 +341,7 @@ describe('compaction', () => {
   });
 
   test('a stale append below the compacted prefix is rejected with the current term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     commit(c, 1, 'a');
     c.hold('append', { from: 1, to: 3 });
@@ -358,7 +358,7 @@ describe('compaction', () => {
   });
 
   test('A13, A15: a late append below the commit index truncates nothing', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.hold('append', { from: 1, to: 3 });
     c.propose(1, 'a');
@@ -378,7 +378,7 @@ describe('compaction', () => {
   });
 
   test('a new connection does not send a snapshot to a follower that needs none', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     for (let n = 0; n < 5; n++) commit(c, 1, `x${n}`);
     c.run(40);

@@ -85,7 +85,7 @@ export interface Progress {
    */
   clockOffset: number | null;
   /** Leadership transfers attempted to this member in this term. */
-  timesAsked: number;
+  transferAttempts: number;
 }
 
 export interface Transfer {

@@ -35,7 +35,7 @@ import {
 import type { RaftEvent } from './event.ts';
 import { receiveAppend } from './follower.ts';
 import { leaderTick, propose } from './leader.ts';
-import { leaderDuties, reconfigure } from './membership.ts';
+import { advanceMembership, reconfigure } from './membership.ts';
 import type { Message, TimeoutNow } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { markDurable } from './persist.ts';
@@ -74,7 +74,7 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       break;
     case 'message':
       receive(state, out, event, now);
-      leaderDuties(state, out, event.wall, now);
+      advanceMembership(state, out, event.wall, now);
       continueTransfer(state, out);
       break;
     case 'propose':
@@ -111,7 +111,7 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       formCluster(state, out, event, now);
       break;
     case 'durability':
-      obeyDurability(state, out, event);
+      applyDurability(state, out, event);
       break;
     case 'quarantine':
       quarantine(state, out, now);
@@ -141,7 +141,7 @@ function synced(state: RaftState, out: RaftOut, ticket: number, now: Millis): vo
   advanceCommit(state, out);
   applyCommitted(state, out);
   confirmReads(state, out);
-  leaderDuties(state, out, 0, now);
+  advanceMembership(state, out, 0, now);
   continueTransfer(state, out);
 }
 
@@ -149,7 +149,7 @@ function synced(state: RaftState, out: RaftOut, ticket: number, now: Millis): vo
  * When durability rises above `unsafe`, earlier acknowledgements are void, so the leader probes
  * again.
  */
-function obeyDurability(
+function applyDurability(
   state: RaftState,
   out: RaftOut,
   { durability, kept }: Extract<RaftEvent, { kind: 'durability' }>,

@@ -28,7 +28,7 @@ export function startTransfer(state: RaftState, out: RaftOut, target: Member, no
     return;
   }
   const deadline = (now + state.config.electionTimeoutMs) as Millis;
-  progress.timesAsked++;
+  progress.transferAttempts++;
   leading.transfer = { target, deadline, isTimeoutNowSent: false };
   out.proposal = { kind: 'accepted', index: lastIndex(state.log), term: state.currentTerm };
   if (progress.mode === 'probe') probeFrom(progress, progress.nextIndex);

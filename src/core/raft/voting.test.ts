@@ -6,11 +6,11 @@ import { RaftOut } from './out.ts';
 import { ROLE_TRANSITIONS } from './roles.ts';
 import { raft } from './step.ts';
 import type { Cluster } from './testing/cluster.ts';
+import { newScenarios } from './testing/convergence.ts';
 import { ELECTION_TIMEOUT_MS, memberOf } from './testing/fixture.ts';
-import { roles, settle, terms } from './testing/look.ts';
-import { newStories } from './testing/peace.ts';
+import { roles, settle, terms } from './testing/inspect.ts';
 
-const { story, end } = newStories();
+const { scenario, end } = newScenarios();
 afterEach(end);
 
 const ANY = { type: null, from: null, to: null };
@@ -39,7 +39,7 @@ const repliesIn = (c: Cluster): VoteReply[] =>
 
 describe('a vote', () => {
   test('E01: is sent only once it is durable', () => {
-    const c = story({ nodes: 3, autoSync: false });
+    const c = scenario({ nodes: 3, autoSync: false });
     c.arrive(voteOf({}));
     expect(repliesIn(c)).toEqual([]);
     c.sync(1);
@@ -47,7 +47,7 @@ describe('a vote', () => {
   });
 
   test('E01: that the disk lost was never sent, so another candidate may get it', () => {
-    const c = story({ nodes: 3, autoSync: false });
+    const c = scenario({ nodes: 3, autoSync: false });
     c.arrive(voteOf({}));
     c.crash(1);
     c.restart(1);
@@ -58,7 +58,7 @@ describe('a vote', () => {
   });
 
   test('is given once in a term, across restarts', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.arrive(voteOf({}));
     c.crash(1);
     c.restart(1);
@@ -67,30 +67,30 @@ describe('a vote', () => {
   });
 
   test('E28: is repeated to the same candidate in the same term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.arrive(voteOf({}));
     c.arrive(voteOf({}));
     expect(repliesIn(c).map(({ granted }) => granted)).toEqual([true, true]);
   });
 
   test('is not given to another store of the same node', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.arrive(voteOf({}));
     c.arrive(voteOf({ from: memberOf(2, 2) }));
     expect(repliesIn(c).map(({ granted }) => granted)).toEqual([true, false]);
   });
 
   test('E08: goes to the later last term, however short its log', () => {
-    const c = story({ nodes: 3, logs: [[1, 1, 1, 1], [2], [1]] });
+    const c = scenario({ nodes: 3, logs: [[1, 1, 1, 1], [2], [1]] });
     c.arrive(voteOf({ lastIndex: 3 as never, lastTerm: term(2) }));
     expect(repliesIn(c).at(-1)!.granted).toBe(true);
-    const d = story({ nodes: 3, logs: [[2], [1, 1, 1, 1], [1]] });
+    const d = scenario({ nodes: 3, logs: [[2], [1, 1, 1, 1], [1]] });
     d.arrive(voteOf({ lastIndex: 6 as never, lastTerm: term(1) }));
     expect(repliesIn(d).at(-1)!.granted).toBe(false);
   });
 
   test('is never given in a term whose leader is known', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.drop('vote', { from: 1, to: 3 });
     c.elect(1);
     expect(c.state(3)).toMatchObject({ leader: 1, votedFor: null });
@@ -99,7 +99,7 @@ describe('a vote', () => {
   });
 
   test('is requested again when requests or replies are lost', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.force(1);
     c.network.discard(ANY);
     c.tick(1, 4);
@@ -110,7 +110,7 @@ describe('a vote', () => {
 
 describe('a candidate', () => {
   test('counts its own vote once it is durable', () => {
-    const c = story({ nodes: 1, autoSync: false });
+    const c = scenario({ nodes: 1, autoSync: false });
     c.campaign(1);
     expect(c.state(1)).toMatchObject({ role: 'candidate', currentTerm: 1 });
     expect(c.state(1).candidate!.granted).toEqual([]);
@@ -119,7 +119,7 @@ describe('a candidate', () => {
   });
 
   test('requests no votes before its own is durable', () => {
-    const c = story({ nodes: 3, autoSync: false });
+    const c = scenario({ nodes: 3, autoSync: false });
     c.force(1);
     expect(c.network.queue).toEqual([]);
     c.sync(1);
@@ -136,7 +136,7 @@ describe('a candidate', () => {
   });
 
   test('E07: counts voters, not answers', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.force(1);
     for (let n = 0; n < 4; n++) c.arrive(grant(2));
     expect(c.state(1).role).toBe('candidate');
@@ -145,7 +145,7 @@ describe('a candidate', () => {
   });
 
   test('ignores learners, non-members, and other stores of a voter', () => {
-    const c = story({ nodes: 5, voters: [1, 2, 3], learners: [4] });
+    const c = scenario({ nodes: 5, voters: [1, 2, 3], learners: [4] });
     c.force(1);
     for (const from of [4, 5]) c.arrive(grant(from));
     c.arrive({ ...grant(2), from: memberOf(2, 2) });
@@ -153,7 +153,7 @@ describe('a candidate', () => {
   });
 
   test('E05: ignores grants once it is no longer a candidate', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.force(1);
     c.network.discard(ANY);
     hearOf(c, 1, 2);
@@ -163,7 +163,7 @@ describe('a candidate', () => {
   });
 
   test('E05: ignores late grants after it becomes leader', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     c.elect(1);
     const { leading } = c.state(1);
     c.arrive(grant(4));
@@ -172,7 +172,7 @@ describe('a candidate', () => {
   });
 
   test('ignores grants of an earlier term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     hearOf(c, 1, 1);
     c.force(1);
     expect(c.state(1)).toMatchObject({ role: 'candidate', currentTerm: 2 });
@@ -183,7 +183,7 @@ describe('a candidate', () => {
   });
 
   test('steps down when the denials leave no majority', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.force(1);
     c.arrive(grant(2, false));
     expect(c.state(1).role).toBe('candidate');
@@ -192,7 +192,7 @@ describe('a candidate', () => {
   });
 
   test('E06: adopts a higher term from a reply', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.force(1);
     c.arrive({ ...grant(2, false), term: term(7) });
     expect([c.state(1).role, c.state(1).currentTerm]).toEqual(['follower', 7]);
@@ -201,7 +201,7 @@ describe('a candidate', () => {
 
 describe('a pre-vote', () => {
   test('changes no term, no vote, no timer and no disk (§9.6, E21)', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.campaign(1);
     const before = { ...c.state(2) };
     const { pending } = c.machine(2).disk;
@@ -218,7 +218,7 @@ describe('a pre-vote', () => {
   });
 
   test('E20: is granted for the term asked for, whatever the term of the voter', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     const asked = { ...voteOf({ term: term(4) }), type: 'pre-vote', askedTerm: term(5) } as const;
     c.arrive(asked);
     expect(c.network.queue.at(-1)).toMatchObject({ askedTerm: 5, term: 0, granted: true });
@@ -226,7 +226,7 @@ describe('a pre-vote', () => {
   });
 
   test('E20: of mixed terms after a partition still elects', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.isolate(2);
     hearOf(c, 2, 4);
@@ -237,7 +237,7 @@ describe('a pre-vote', () => {
   });
 
   test('E22: from the former leader is granted, because it has stepped down', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.run(40);
     c.crash(1);
@@ -248,7 +248,7 @@ describe('a pre-vote', () => {
   });
 
   test('E23: denied in a later term reports that term', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.crash(3);
     hearOf(c, 2, 3);
     c.campaign(1);
@@ -261,7 +261,7 @@ describe('a pre-vote', () => {
   });
 
   test('reply to an earlier attempt is ignored', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.campaign(1);
     c.network.discard(ANY);
     const reply = { from: memberOf(2), to: memberOf(1), term: term(0), granted: true } as const;
@@ -276,7 +276,7 @@ describe('a pre-vote', () => {
 
 describe('roles', () => {
   test('a message for another store of this node is ignored', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     const message = { ...voteOf({ to: memberOf(1, 2) }) };
     const out = new RaftOut();
     raft.step(c.state(1), { kind: 'message', message, wall: 1 }, 1 as never, out);
@@ -284,7 +284,7 @@ describe('roles', () => {
   });
 
   test('a restarted leader is a follower that knows no leader (E26)', () => {
-    const c = story({ nodes: 1 });
+    const c = scenario({ nodes: 1 });
     c.elect(1);
     expect(roles(c)).toEqual(['leader']);
     c.crash(1);
@@ -301,7 +301,7 @@ describe('roles', () => {
   });
 
   test('two leaders in one term stop the machine that sees it', () => {
-    const c = story({ nodes: 3 });
+    const c = scenario({ nodes: 3 });
     c.elect(1);
     c.tick(1, 2);
     const append = c.network.queue.find(({ type }) => type === 'append')!;
@@ -312,7 +312,7 @@ describe('roles', () => {
   });
 
   test('election timeouts differ between nodes and from one to the next (E14)', () => {
-    const c = story({ nodes: 5 });
+    const c = scenario({ nodes: 5 });
     const deadlines = (): number[] =>
       c.machines.map(({ state, now }) => state!.electionDeadline - now);
     const first = deadlines();

@@ -212,7 +212,7 @@ describe('a file name', () => {
       expect(indexOf(groupId(11), name)).toBe(0);
       expect(indexOf(groupId(0), name)).toBe(0);
     }
-    const strangers = [
+    const unrelated = [
       'snapshot-1.tmp',
       'snapshot-1-incoming.tmp',
       'snapshot-1-000000000000000A.snapshot',
@@ -221,6 +221,6 @@ describe('a file name', () => {
       'wal-0000000000000001.segment',
       '',
     ];
-    for (const name of strangers) expect(indexOf(group, name)).toBe(0);
+    for (const name of unrelated) expect(indexOf(group, name)).toBe(0);
   });
 });

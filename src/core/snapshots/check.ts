@@ -2,7 +2,7 @@
 import { assert } from '../../base/assert.ts';
 import { isBeingRead } from './files.ts';
 import type { SnapshotsState } from './state.ts';
-import type { Landing, Lane, Transfer } from './work.ts';
+import type { Lane, TempFile, Transfer } from './work.ts';
 
 export function checkSnapshots(state: SnapshotsState): void {
   checkFiles(state);
@@ -12,12 +12,16 @@ export function checkSnapshots(state: SnapshotsState): void {
   const busy = state.transfers.filter(({ file }) => file !== null);
   assert(busy.length <= state.config.sendsMax, 'queue-bound', 'too many receivers at once');
   for (const transfer of busy) checkTransfer(state, transfer);
-  const isSaveMade = state.own.landing === null || state.save !== null;
+  const isSaveMade = state.own.tempFile === null || state.save !== null;
   assert(isSaveMade, 'internal', 'temporary file without a save');
-  const { receipt } = state;
-  const isArriving = receipt?.phase === 'arriving';
-  const isLanding = state.incoming.landing !== null;
-  assert(isArriving === isLanding || state.phase === 'failed', 'internal', 'receive without file');
+  const { receiving } = state;
+  const isArriving = receiving?.phase === 'arriving';
+  const hasTempFile = state.incoming.tempFile !== null;
+  assert(
+    isArriving === hasTempFile || state.phase === 'failed',
+    'internal',
+    'receive without file',
+  );
 }
 
 function checkFiles(state: SnapshotsState): void {
@@ -25,8 +29,8 @@ function checkFiles(state: SnapshotsState): void {
   for (const file of state.files) {
     assert(file.index > before, 'index-order', 'snapshot files out of order');
     before = file.index;
-    const isProved = file.header !== null || file.standing === 'found';
-    assert(isProved || file.standing === 'damaged', 'durable-quorum', 'an unverified file');
+    const isVerified = file.header !== null || file.status === 'found';
+    assert(isVerified || file.status === 'damaged', 'durable-quorum', 'an unverified file');
     if (file.header !== null) {
       assert(file.header.meta.index === file.index, 'index-order', 'a file under a wrong name');
     }
@@ -41,21 +45,21 @@ function checkFiles(state: SnapshotsState): void {
 }
 
 function checkLane(state: SnapshotsState, lane: Lane): void {
-  const { landing } = lane;
-  if (landing === null) return;
-  let queued = landing.writingBytes;
-  let largest = landing.writingBytes;
-  for (const part of landing.queue) {
+  const { tempFile } = lane;
+  if (tempFile === null) return;
+  let queued = tempFile.writingBytes;
+  let largest = tempFile.writingBytes;
+  for (const part of tempFile.queue) {
     queued += part.length;
     largest = Math.max(largest, part.length);
   }
-  assert(queued === landing.queuedBytes, 'queue-bound', 'miscounted bytes of a snapshot');
+  assert(queued === tempFile.queuedBytes, 'queue-bound', 'miscounted bytes of a snapshot');
   const bound = state.config.bufferBytesMax + largest;
   assert(queued <= bound, 'queue-bound', 'too much of a snapshot waits for the disk');
-  assert(landing.isSynced === isPastSync(landing), 'durable-quorum', 'stage and sync disagree');
+  assert(tempFile.isSynced === isPastSync(tempFile), 'durable-quorum', 'stage and sync disagree');
 }
 
-function isPastSync({ stage }: Landing): boolean {
+function isPastSync({ stage }: TempFile): boolean {
   return stage === 'verify' || stage === 'rename' || stage === 'sync-directory';
 }
 
@@ -69,13 +73,13 @@ function checkPending(state: SnapshotsState): void {
 }
 
 function checkTransfer(state: SnapshotsState, transfer: Transfer): void {
-  const { ackedBytes, sentBytes, provedBytes } = transfer;
+  const { ackedBytes, sentBytes, verifiedBytes } = transfer;
   const file = transfer.file!;
   assert(state.files.includes(file), 'availability', 'a file was removed during its transfer');
   const { fileBytes } = file.header!;
   assert(ackedBytes <= sentBytes, 'monotonic', 'acknowledged before it was sent');
   assert(sentBytes <= fileBytes, 'monotonic', 'sent beyond the end');
-  assert(provedBytes <= fileBytes, 'monotonic', 'verified beyond the end');
+  assert(verifiedBytes <= fileBytes, 'monotonic', 'verified beyond the end');
   const isWindowed = sentBytes - ackedBytes <= state.config.windowBytesMax;
   assert(isWindowed, 'queue-bound', 'bytes in flight exceed the window');
 }

@@ -37,7 +37,7 @@ function begin(seed: number): { readonly node: TestNode; readonly marks: Marks }
 function writeMarks(node: TestNode, marks: Marks, prng: Prng): void {
   while (marks.waiting.length > 0 && nextChance(prng, 1, 2)) {
     const index = marks.waiting.shift()!;
-    if (node.state.receipt?.identity.index === index) {
+    if (node.state.receiving?.identity.index === index) {
       node.step({ kind: 'installed', index: logIndex(index) });
     }
     if (index <= marks.durable) continue;

@@ -21,7 +21,7 @@ export type SnapshotsEvent =
   /** Reads and verifies the file at `index`. Abandons any running load. */
   | { readonly kind: 'load'; readonly index: LogIndex }
   /** Removes the file saved at `index`. It gets no mark, because its history was replaced. */
-  | { readonly kind: 'disowned'; readonly index: LogIndex }
+  | { readonly kind: 'discard'; readonly index: LogIndex }
   /** The WAL's mark for `index` is durable, so older files can be removed. */
   | { readonly kind: 'release'; readonly index: LogIndex }
   /** As the leader of `term`, sends the newest snapshot to `to`. May be repeated. */

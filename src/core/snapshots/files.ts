@@ -15,7 +15,7 @@ import type { FileHeader } from './file-format.ts';
 import type { FileIdentity } from './message.ts';
 import { indexOf, snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
-import { fail, findFile, isNaming, type SnapshotsState, submit } from './state.ts';
+import { fail, findFile, isRenaming, type SnapshotsState, submit } from './state.ts';
 import type { SnapshotFile } from './work.ts';
 
 export const identityOf = ({ meta, fileBytes, fileCrc }: FileHeader): FileIdentity => ({
@@ -54,7 +54,7 @@ export function listed(
     if (index > mark) remove(state, out, name);
     else {
       const isReplacement = false;
-      state.files.push({ name, index, standing: 'found', header: null, isReplacement });
+      state.files.push({ name, index, status: 'found', header: null, isReplacement });
     }
   }
   finishOpening(state, out);
@@ -86,12 +86,12 @@ export function removed(
 export function keepFile(
   state: SnapshotsState,
   header: FileHeader,
-  standing: SnapshotFile['standing'],
+  status: SnapshotFile['status'],
 ): void {
   const { group, index } = header.meta;
   const isReplacement = forget(state, index);
   const name = snapshotFile(group, index);
-  state.files.push({ name, index, standing, header, isReplacement });
+  state.files.push({ name, index, status, header, isReplacement });
   state.files.sort((left, right) => left.index - right.index);
 }
 
@@ -104,18 +104,18 @@ function forget(state: SnapshotsState, index: LogIndex): boolean {
 export function dropFile(state: SnapshotsState, out: SnapshotsOut, file: SnapshotFile): void {
   forget(state, file.index);
   // If another file is being renamed to this name, a late removal could delete the new file.
-  if (!isBeingNamed(state, file.index)) remove(state, out, file.name);
+  if (!isBeingRenamed(state, file.index)) remove(state, out, file.name);
 }
 
-const isBeingNamed = ({ own, incoming }: SnapshotsState, index: LogIndex): boolean =>
-  [own, incoming].some((lane) => isNaming(lane) && lane.landing!.index === index);
+const isBeingRenamed = ({ own, incoming }: SnapshotsState, index: LogIndex): boolean =>
+  [own, incoming].some((lane) => isRenaming(lane) && lane.tempFile!.index === index);
 
 export function release(state: SnapshotsState, index: LogIndex): void {
   const file = findFile(state, index);
   assert(file !== null, 'durable-quorum', 'release names a missing snapshot');
-  assert(file.standing !== 'received', 'durable-quorum', 'release before the install');
+  assert(file.status !== 'received', 'durable-quorum', 'release before the install');
   // If this file is damaged or unverified, an older one may be the last good one.
-  if (file.standing !== 'whole') return;
+  if (file.status !== 'whole') return;
   if (index > state.releasedIndex) state.releasedIndex = index;
 }
 
@@ -126,6 +126,7 @@ export function removeReleased(state: SnapshotsState, out: SnapshotsOut): void {
 }
 
 export function isBeingRead(state: SnapshotsState, file: SnapshotFile): boolean {
-  if (state.load?.index === file.index || state.receipt?.identity.index === file.index) return true;
+  if (state.load?.index === file.index || state.receiving?.identity.index === file.index)
+    return true;
   return state.transfers.some((transfer) => transfer.file === file);
 }

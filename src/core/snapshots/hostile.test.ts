@@ -48,10 +48,10 @@ function anyAnswer(prng: Prng, node: TestNode): Uint8Array {
 
 /** The next chunk from a correct sender; null without a transfer. */
 function nextMessage({ state }: TestNode): SnapshotsEvent | null {
-  const { receipt } = state;
-  const file = FILES.find(({ identity }) => identity.index === receipt?.identity.index);
-  if (receipt === null || file === undefined) return null;
-  const { from, identity, leaderTerm, round, acceptedBytes: offset } = receipt;
+  const { receiving } = state;
+  const file = FILES.find(({ identity }) => identity.index === receiving?.identity.index);
+  if (receiving === null || file === undefined) return null;
+  const { from, identity, leaderTerm, round, acceptedBytes: offset } = receiving;
   const data = file.bytes.slice(offset, offset + 128);
   const body = bodyOf(encodeChunk({ leaderTerm, identity, offset, round, data }));
   const commitIndex = logIndex(7);
@@ -74,7 +74,7 @@ function anyMessage(prng: Prng, node: TestNode): SnapshotsEvent {
 }
 
 function anyEvent(prng: Prng, node: TestNode): SnapshotsEvent | null {
-  const { receipt } = node.state;
+  const { receiving } = node.state;
   switch (nextBelow(prng, 24)) {
     case 0:
       return { kind: 'send', to: member(nextBetween(prng, 2, 4)), term: term(3) };
@@ -90,8 +90,8 @@ function anyEvent(prng: Prng, node: TestNode): SnapshotsEvent | null {
       if (nextChance(prng, 1, 2)) return null;
       return nextChance(prng, 1, 4) ? { kind: 'save-abort' } : { kind: 'save-end' };
     case 6: {
-      if (receipt?.phase !== 'landed') return null;
-      const { index } = receipt.identity;
+      if (receiving?.phase !== 'landed') return null;
+      const { index } = receiving.identity;
       return nextChance(prng, 1, 3) ? { kind: 'installed', index } : { kind: 'rejected', index };
     }
     case 7:
@@ -131,7 +131,7 @@ describe('arbitrary input', () => {
       expect(node.state.failure).toBe(null);
       expect(node.load(5).content).toEqual(contentOf(5, 700));
       landed += node.state.files.filter(({ index }) => index > 6).length;
-      for (const { index } of node.state.files.filter((file) => file.standing === 'received')) {
+      for (const { index } of node.state.files.filter((file) => file.status === 'received')) {
         expect(node.load(index).content).toEqual(contentOf(index, 400));
       }
     }

@@ -27,10 +27,10 @@ export function beginLoad(state: SnapshotsState, out: SnapshotsOut, index: LogIn
   }
   const scan = newScan(file.name, { group, index, isFresh: false });
   state.load = { index, scan };
-  readOn(state, out, state.load);
+  readNext(state, out, state.load);
 }
 
-function readOn(state: SnapshotsState, out: SnapshotsOut, load: Load): void {
+function readNext(state: SnapshotsState, out: SnapshotsOut, load: Load): void {
   const operation = nextRead(load.scan, state.config.readBytesMax);
   submit(state, out, operation, { kind: 'load', load });
 }
@@ -47,23 +47,23 @@ export function loadRead(
   const isFirst = scan.header === null;
   const step = takeRead(scan, completion);
   if (step.kind === 'failed') {
-    judge(state, out, load, step.failure);
+    retryOrFail(state, out, load, step.failure);
     return;
   }
   if (isFirst) out.loadBegun = true;
   out.loaded.push(step.content);
   if (step.isLast) endLoad(state, out, load.index, null);
-  else readOn(state, out, load);
+  else readNext(state, out, load);
 }
 
-function judge(state: SnapshotsState, out: SnapshotsOut, load: Load, failure: Failure): void {
+function retryOrFail(state: SnapshotsState, out: SnapshotsOut, load: Load, failure: Failure): void {
   if (failure.code !== 'SNAPSHOT_DAMAGED' || load.scan.isFresh) {
     endLoad(state, out, load.index, failure);
     return;
   }
   const { group } = state.config;
   load.scan = newScan(load.scan.file, { group, index: load.index, isFresh: true });
-  readOn(state, out, load);
+  readNext(state, out, load);
 }
 
 function endLoad(
@@ -77,8 +77,8 @@ function endLoad(
   state.load = null;
   if (file !== null) {
     if (failure === null) file.header = header;
-    if (failure !== null) file.standing = 'damaged';
-    else if (file.standing !== 'received') file.standing = 'whole';
+    if (failure !== null) file.status = 'damaged';
+    else if (file.status !== 'received') file.status = 'whole';
   }
   const meta = failure === null ? header!.meta : null;
   out.loadDone = { index, meta, failure };

@@ -80,7 +80,7 @@ describe('a receiver', () => {
     const cut = bodyOf(encodeChunk({ leaderTerm: term(3), round: 1, ...piece(0) })).slice(0, -8);
     const lone = new Receiver();
     lone.takeBody(cut);
-    expect(lone.node.state.receipt).toBe(null);
+    expect(lone.node.state.receiving).toBe(null);
   });
 
   test('answers installed only after the caller has installed the snapshot', () => {
@@ -119,11 +119,11 @@ describe('a receiver', () => {
     receiver.take({ ...piece(100, 200, newer), leaderTerm: term(5) }, 3);
     receiver.node.settle();
     expect(receiver.takeAnswers()).toEqual(['wanted 0 in 1', 'held 100 in 1']);
-    expect(receiver.node.state.receipt!.from).toEqual(member(1));
+    expect(receiver.node.state.receiving!.from).toEqual(member(1));
     receiver.take({ ...piece(0, 100, newer), leaderTerm: term(4) }, 1);
     receiver.take({ ...piece(100, 200), leaderTerm: term(4) }, 1);
     receiver.node.settle();
-    expect(receiver.node.state.receipt!.identity.index).toBe(9);
+    expect(receiver.node.state.receiving!.identity.index).toBe(9);
     receiver.take({ ...piece(100, newer.bytes.length, newer), leaderTerm: term(4) }, 1);
     receiver.node.settle();
     expect(receiver.received).toEqual([9]);
@@ -161,7 +161,7 @@ describe('a receiver', () => {
     const receiver = new Receiver();
     const large = fileOf(INDEX, contentOf(INDEX, 2_000));
     for (const at of [0, 200, 400]) receiver.take(piece(at, at + 200, large));
-    expect(receiver.node.state.receipt!.acceptedBytes).toBe(400);
+    expect(receiver.node.state.receiving!.acceptedBytes).toBe(400);
     while (receiver.answers.length === 0) receiver.node.stepDisk();
     expect(receiver.takeAnswers()).toEqual(['wanted 400 in 1']);
   });
@@ -233,11 +233,11 @@ describe('a receiver', () => {
     receiver.take(piece(0));
     receiver.node.settle();
     expect(receiver.node.names()).toEqual(['snapshot-1-incoming.tmp']);
-    receiver.node.now = (receiver.node.now + SMALL.receiptIdleMs) as typeof receiver.node.now;
+    receiver.node.now = (receiver.node.now + SMALL.incomingIdleMs) as typeof receiver.node.now;
     receiver.node.step({ kind: 'tick' });
     receiver.node.settle();
     expect(receiver.node.names()).toEqual([]);
-    expect(receiver.node.state.receipt).toBe(null);
+    expect(receiver.node.state.receiving).toBe(null);
   });
 
   test('keeps an incoming snapshot as long as chunks arrive', () => {
@@ -246,10 +246,10 @@ describe('a receiver', () => {
     for (let at = 0; at < 5; at++) {
       receiver.take(piece(at * 100));
       node.settle();
-      node.now = millis(node.now + SMALL.receiptIdleMs - 1);
+      node.now = millis(node.now + SMALL.incomingIdleMs - 1);
       node.step({ kind: 'tick' });
     }
-    expect(node.state.receipt).not.toBe(null);
+    expect(node.state.receiving).not.toBe(null);
   });
 
   test('abandons an incoming snapshot once Raft has caught up', () => {

@@ -22,7 +22,6 @@ import { type LogIndex, type Millis, NEVER, type Term } from '../../base/units.t
 import { sameMember } from '../members.ts';
 import type { Member } from '../types.ts';
 import { dropFile } from './files.ts';
-import { beginLanding, giveUpLanding, type LandingNews, queueBytes } from './landing.ts';
 import {
   type Chunk,
   encodeAnswer,
@@ -33,7 +32,8 @@ import {
 } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
 import { findFile, type SnapshotsState } from './state.ts';
-import type { Receipt } from './work.ts';
+import { abandonTempFile, beginTempFile, queueBytes, type TempFileResult } from './temp-file.ts';
+import type { IncomingSnapshot } from './work.ts';
 
 /** A chunk with its sender and this node's Raft state. */
 export interface Arrival {
@@ -55,125 +55,136 @@ export function receiveChunk(
     return;
   }
   if (chunk.identity.index <= arrival.commitIndex) {
-    overtake(state, arrival);
+    abandonObsolete(state, arrival);
     answer(out, arrival, 'installed', chunk.identity.fileBytes);
     return;
   }
-  const receipt = findReceipt(state, arrival) ?? beginReceipt(state, out, arrival, now);
-  if (receipt === null) return;
-  receipt.heardAt = now;
-  receipt.round = chunk.round;
-  receipt.leaderTerm = chunk.leaderTerm;
-  accept(state, out, receipt, arrival);
+  const receiving = findIncoming(state, arrival) ?? beginIncoming(state, out, arrival, now);
+  if (receiving === null) return;
+  receiving.heardAt = now;
+  receiving.round = chunk.round;
+  receiving.leaderTerm = chunk.leaderTerm;
+  accept(state, out, receiving, arrival);
 }
 
 /** Raft has caught up another way, so an unfinished incoming snapshot is obsolete. */
-function overtake(state: SnapshotsState, arrival: Arrival): void {
-  const receipt = findReceipt(state, arrival);
-  if (receipt?.phase === 'arriving' && giveUpLanding(state.incoming)) state.receipt = null;
+function abandonObsolete(state: SnapshotsState, arrival: Arrival): void {
+  const receiving = findIncoming(state, arrival);
+  if (receiving?.phase === 'arriving' && abandonTempFile(state.incoming)) state.receiving = null;
 }
 
 /** The incoming snapshot that the chunk belongs to. */
-function findReceipt({ receipt }: SnapshotsState, { from, chunk }: Arrival): Receipt | null {
-  if (receipt === null || !sameMember(receipt.from, from)) return null;
-  return sameFile(receipt.identity, chunk.identity) ? receipt : null;
+function findIncoming(
+  { receiving }: SnapshotsState,
+  { from, chunk }: Arrival,
+): IncomingSnapshot | null {
+  if (receiving === null || !sameMember(receiving.from, from)) return null;
+  return sameFile(receiving.identity, chunk.identity) ? receiving : null;
 }
 
 /** Returns null if the chunk cannot start a transfer now. */
-function beginReceipt(
+function beginIncoming(
   state: SnapshotsState,
   out: SnapshotsOut,
   arrival: Arrival,
   now: Millis,
-): Receipt | null {
+): IncomingSnapshot | null {
   const { from, chunk } = arrival;
-  const { receipt } = state;
-  if (receipt !== null && !isNewer(chunk, receipt)) return null;
-  if (receipt?.phase === 'landed') return null;
+  const { receiving } = state;
+  if (receiving !== null && !isNewer(chunk, receiving)) return null;
+  if (receiving?.phase === 'landed') return null;
   if (chunk.offset > 0) {
     answer(out, arrival, 'wanted', 0);
     return null;
   }
-  if (state.incoming.landing?.isComplete === true) return null;
-  giveUpLanding(state.incoming);
+  if (state.incoming.tempFile?.isComplete === true) return null;
+  abandonTempFile(state.incoming);
   const { identity, leaderTerm, round } = chunk;
-  beginLanding(state.incoming, { index: identity.index, offset: 0, expected: identity });
-  state.receipt = {
+  beginTempFile(state.incoming, { index: identity.index, offset: 0, expected: identity });
+  state.receiving = {
     from,
     identity,
     leaderTerm,
     phase: 'arriving',
     acceptedBytes: 0,
     round,
-    isShort: false,
+    hasDroppedChunk: false,
     heardAt: now,
     workedBytes: 0,
     workedAt: now,
   };
-  return state.receipt;
+  return state.receiving;
 }
 
-function isNewer(chunk: Chunk, receipt: Receipt): boolean {
-  if (chunk.leaderTerm !== receipt.leaderTerm) return chunk.leaderTerm > receipt.leaderTerm;
-  return chunk.identity.index > receipt.identity.index;
+function isNewer(chunk: Chunk, receiving: IncomingSnapshot): boolean {
+  if (chunk.leaderTerm !== receiving.leaderTerm) return chunk.leaderTerm > receiving.leaderTerm;
+  return chunk.identity.index > receiving.identity.index;
 }
 
 function accept(
   state: SnapshotsState,
   out: SnapshotsOut,
-  receipt: Receipt,
+  receiving: IncomingSnapshot,
   arrival: Arrival,
 ): void {
-  const { landing } = state.incoming;
+  const { tempFile } = state.incoming;
   const { offset, data } = arrival.chunk;
-  if (receipt.phase === 'landed' || landing === null || landing.isComplete) {
-    if (isAtWork(state, receipt)) answer(out, arrival, 'held', receipt.acceptedBytes);
+  if (receiving.phase === 'landed' || tempFile === null || tempFile.isComplete) {
+    if (isProgressing(state, receiving)) answer(out, arrival, 'held', receiving.acceptedBytes);
     return;
   }
-  if (offset !== receipt.acceptedBytes) {
-    const isEarly = offset > receipt.acceptedBytes;
+  if (offset !== receiving.acceptedBytes) {
+    const isEarly = offset > receiving.acceptedBytes;
     const verdict = isEarly ? 'wanted' : 'held';
-    answer(out, arrival, verdict, isEarly ? receipt.acceptedBytes : landing.writtenBytes);
+    answer(out, arrival, verdict, isEarly ? receiving.acceptedBytes : tempFile.writtenBytes);
     return;
   }
   const { bufferBytesMax } = state.config;
-  if (landing.queuedBytes > 0 && landing.queuedBytes + data.length > bufferBytesMax) {
-    receipt.isShort = true;
+  if (tempFile.queuedBytes > 0 && tempFile.queuedBytes + data.length > bufferBytesMax) {
+    receiving.hasDroppedChunk = true;
     return;
   }
   // Copy the data. A view would keep the whole frame alive, and the frame may be reused.
-  queueBytes(landing, data.slice());
-  receipt.acceptedBytes += data.length;
-  landing.isComplete = receipt.acceptedBytes === receipt.identity.fileBytes;
+  queueBytes(tempFile, data.slice());
+  receiving.acceptedBytes += data.length;
+  tempFile.isComplete = receiving.acceptedBytes === receiving.identity.fileBytes;
 }
 
 /** Whether writing, verifying or loading the received file advanced recently (rule 6). */
-function isAtWork({ incoming, load, config }: SnapshotsState, receipt: Receipt): boolean {
-  const { landing } = incoming;
-  const scan = landing === null ? load?.scan : landing.scan;
-  const workedBytes = (landing?.writtenBytes ?? 0) + (scan?.readBytes ?? 0);
-  if (workedBytes !== receipt.workedBytes) receipt.workedAt = receipt.heardAt;
-  receipt.workedBytes = workedBytes;
-  return receipt.heardAt - receipt.workedAt < config.stallMs;
+function isProgressing(
+  { incoming, load, config }: SnapshotsState,
+  receiving: IncomingSnapshot,
+): boolean {
+  const { tempFile } = incoming;
+  const scan = tempFile === null ? load?.scan : tempFile.scan;
+  const workedBytes = (tempFile?.writtenBytes ?? 0) + (scan?.readBytes ?? 0);
+  if (workedBytes !== receiving.workedBytes) receiving.workedAt = receiving.heardAt;
+  receiving.workedBytes = workedBytes;
+  return receiving.heardAt - receiving.workedAt < config.stallMs;
 }
 
-export function receiptNews(state: SnapshotsState, out: SnapshotsOut, news: LandingNews): void {
-  const { receipt, incoming } = state;
-  assert(receipt !== null, 'internal', 'incoming file without a transfer');
-  switch (news.kind) {
+export function onIncomingResult(
+  state: SnapshotsState,
+  out: SnapshotsOut,
+  result: TempFileResult,
+): void {
+  const { receiving, incoming } = state;
+  assert(receiving !== null, 'internal', 'incoming file without a transfer');
+  switch (result.kind) {
     case 'written':
-      if (receipt.isShort) tell(out, receipt, 'wanted', receipt.acceptedBytes);
-      else tell(out, receipt, 'held', incoming.landing!.writtenBytes);
-      receipt.isShort = false;
+      if (receiving.hasDroppedChunk)
+        answerSender(out, receiving, 'wanted', receiving.acceptedBytes);
+      else answerSender(out, receiving, 'held', incoming.tempFile!.writtenBytes);
+      receiving.hasDroppedChunk = false;
       break;
-    case 'landed':
-      receipt.phase = 'landed';
-      out.received = { meta: news.header.meta, from: receipt.from };
+    case 'durable':
+      receiving.phase = 'landed';
+      out.received = { meta: result.header.meta, from: receiving.from };
       break;
-    case 'given-up': {
-      const isDamaged = news.failure.code === 'SNAPSHOT_DAMAGED';
-      tell(out, receipt, isDamaged ? 'damaged' : 'refused', 0);
-      state.receipt = null;
+    case 'abandoned': {
+      const isDamaged = result.failure.code === 'SNAPSHOT_DAMAGED';
+      answerSender(out, receiving, isDamaged ? 'damaged' : 'refused', 0);
+      state.receiving = null;
       break;
     }
     default:
@@ -182,53 +193,58 @@ export function receiptNews(state: SnapshotsState, out: SnapshotsOut, news: Land
 }
 
 /** Handles the caller's decision on the received snapshot. */
-export function endReceipt(
+export function endIncoming(
   state: SnapshotsState,
   out: SnapshotsOut,
   index: LogIndex,
   isInstalled: boolean,
 ): void {
-  const { receipt } = state;
-  const isIts = receipt?.phase === 'landed' && receipt.identity.index === index;
-  assert(isIts, 'internal', 'installed or rejected a snapshot that was not received');
+  const { receiving } = state;
+  const isExpected = receiving?.phase === 'landed' && receiving.identity.index === index;
+  assert(isExpected, 'internal', 'installed or rejected a snapshot that was not received');
   const file = findFile(state, index);
   assert(file !== null, 'durable-quorum', 'a received snapshot is gone');
-  state.receipt = null;
+  state.receiving = null;
   if (isInstalled) {
-    assert(file.standing === 'received', 'state-machine-safety', 'installed from a bad file');
-    file.standing = 'whole';
-    tell(out, receipt, 'installed', receipt.identity.fileBytes);
+    assert(file.status === 'received', 'state-machine-safety', 'installed from a bad file');
+    file.status = 'whole';
+    answerSender(out, receiving, 'installed', receiving.identity.fileBytes);
   } else {
-    if (file.isReplacement) file.standing = 'found';
+    if (file.isReplacement) file.status = 'found';
     else dropFile(state, out, file);
-    tell(out, receipt, 'refused', 0);
+    answerSender(out, receiving, 'refused', 0);
   }
 }
 
 /** Drops an incoming snapshot and its temporary file when the sender times out. */
-export function watchReceipt(state: SnapshotsState, now: Millis): void {
-  if (now < receiptDeadline(state)) return;
-  if (giveUpLanding(state.incoming)) state.receipt = null;
+export function expireIncoming(state: SnapshotsState, now: Millis): void {
+  if (now < incomingDeadline(state)) return;
+  if (abandonTempFile(state.incoming)) state.receiving = null;
 }
 
-export function receiptDeadline({ receipt, incoming, config }: SnapshotsState): Millis {
-  if (receipt === null || receipt.phase === 'landed') return NEVER;
+export function incomingDeadline({ receiving, incoming, config }: SnapshotsState): Millis {
+  if (receiving === null || receiving.phase === 'landed') return NEVER;
   // The whole file has arrived, so the sender cannot time out.
-  if (incoming.landing === null || incoming.landing.isComplete) return NEVER;
-  return (receipt.heardAt + config.receiptIdleMs) as Millis;
+  if (incoming.tempFile === null || incoming.tempFile.isComplete) return NEVER;
+  return (receiving.heardAt + config.incomingIdleMs) as Millis;
 }
 
 function answer(out: SnapshotsOut, arrival: Arrival, verdict: Verdict, offset: number): void {
   const { from, chunk } = arrival;
-  say(out, { to: from, identity: chunk.identity, round: chunk.round, verdict, offset });
+  pushAnswer(out, { to: from, identity: chunk.identity, round: chunk.round, verdict, offset });
 }
 
-function tell(out: SnapshotsOut, receipt: Receipt, verdict: Verdict, offset: number): void {
-  const { from, identity, round } = receipt;
-  say(out, { to: from, identity, round, verdict, offset });
+function answerSender(
+  out: SnapshotsOut,
+  receiving: IncomingSnapshot,
+  verdict: Verdict,
+  offset: number,
+): void {
+  const { from, identity, round } = receiving;
+  pushAnswer(out, { to: from, identity, round, verdict, offset });
 }
 
-function say(
+function pushAnswer(
   out: SnapshotsOut,
   reply: {
     readonly to: Member;

@@ -65,7 +65,7 @@ describe('saving', () => {
     const node = nodeWith();
     node.step({ kind: 'save-begin', meta: metaAt(9) });
     while (wantsBytes(node.state)) node.step({ kind: 'save', bytes: new Uint8Array(200) });
-    expect(node.state.own.landing!.queuedBytes).toBe(600);
+    expect(node.state.own.tempFile!.queuedBytes).toBe(600);
     const more = (): void => node.step({ kind: 'save', bytes: new Uint8Array(1) });
     expect(more).toThrow(InvariantViolation);
     node.settle();

@@ -53,8 +53,8 @@ export function takeRead(scan: Scan, completion: DiskCompletion): ScanStep {
     if (header === 'too-new') return failed('DATA_DIR_TOO_NEW', scan, 'has a newer format');
     if (header === 'damaged') return failed('SNAPSHOT_DAMAGED', scan, 'has a damaged header');
     const { group, index } = header.meta;
-    const isItself = group === scan.group && index === scan.index;
-    if (!isItself) return failed('SNAPSHOT_DAMAGED', scan, 'holds another snapshot');
+    const matchesName = group === scan.group && index === scan.index;
+    if (!matchesName) return failed('SNAPSHOT_DAMAGED', scan, 'holds another snapshot');
     scan.header = header;
     scan.readBytes = header.bytes.length;
     bytes = bytes.subarray(header.bytes.length);

@@ -30,7 +30,7 @@ import type { FileHeader } from './file-format.ts';
 import { identityOf } from './files.ts';
 import { type Answer, encodeChunk, MESSAGE_TYPE } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
-import { newestInForce, type SnapshotsState, submit } from './state.ts';
+import { newestInstalled, type SnapshotsState, submit } from './state.ts';
 import type { SnapshotFile, Transfer } from './work.ts';
 
 /** The `startAt` of a transfer that waits only for a free slot. */
@@ -41,15 +41,15 @@ export function askToSend(
   out: SnapshotsOut,
   { to, term }: { readonly to: Member; readonly term: Term },
 ): void {
-  const newest = newestInForce(state);
-  if (newest?.standing === 'damaged') out.damaged = newest.index;
+  const newest = newestInstalled(state);
+  if (newest?.status === 'damaged') out.damaged = newest.index;
   const known = state.transfers.find((transfer) => sameMember(transfer.to, to));
   if (known !== undefined) {
     known.term = term;
     known.isWanted = true;
     return;
   }
-  if (newest?.standing !== 'whole') return;
+  if (newest?.status !== 'whole') return;
   state.transfers.push({
     to,
     term,
@@ -59,7 +59,7 @@ export function askToSend(
     round: 0,
     ackedBytes: 0,
     sentBytes: 0,
-    provedBytes: 0,
+    verifiedBytes: 0,
     crc: 0,
     isReading: false,
     heardAt: NEVER,
@@ -79,13 +79,13 @@ export function advanceTransfers(state: SnapshotsState, out: SnapshotsOut, now: 
     const { file } = transfer;
     // Another file has replaced this one, so the transfer starts over.
     if (file !== null && !state.files.includes(file)) transfer.file = null;
-    if (transfer.file === null) rouse(state, transfer, now);
+    if (transfer.file === null) startIfDue(state, transfer, now);
     if (transfer.file !== null) readAhead(state, out, transfer, transfer.file);
   }
 }
 
 /** Starts a waiting transfer if it is due and a slot is free. */
-function rouse(state: SnapshotsState, transfer: Transfer, now: Millis): void {
+function startIfDue(state: SnapshotsState, transfer: Transfer, now: Millis): void {
   if (now < transfer.startAt) return;
   transfer.startAt = NOW;
   if (!transfer.isWanted) {
@@ -97,20 +97,20 @@ function rouse(state: SnapshotsState, transfer: Transfer, now: Millis): void {
 }
 
 function start(state: SnapshotsState, transfer: Transfer, now: Millis): void {
-  const file = newestInForce(state);
+  const file = newestInstalled(state);
   // An older file is no substitute, because the log starts after the newest.
-  if (file?.standing !== 'whole') return;
+  if (file?.status !== 'whole') return;
   transfer.file = file;
-  transfer.provedBytes = 0;
+  transfer.verifiedBytes = 0;
   transfer.crc = 0;
   transfer.heardAt = now;
   transfer.progressAt = now;
   transfer.resendMs = state.config.resendMs;
-  goBack(state, transfer, 0, now);
+  rewind(state, transfer, 0, now);
 }
 
 /** Resumes at `offset` in a new round. */
-function goBack(state: SnapshotsState, transfer: Transfer, offset: number, now: Millis): void {
+function rewind(state: SnapshotsState, transfer: Transfer, offset: number, now: Millis): void {
   transfer.round = state.nextRound++;
   transfer.ackedBytes = offset;
   transfer.sentBytes = offset;
@@ -125,8 +125,8 @@ function readAhead(
 ): void {
   const { chunkBytesMax, windowBytesMax } = state.config;
   const leftBytes = file.header!.fileBytes - transfer.sentBytes;
-  const roomBytes = windowBytesMax - (transfer.sentBytes - transfer.ackedBytes);
-  const length = Math.min(chunkBytesMax, leftBytes, roomBytes);
+  const freeBytes = windowBytesMax - (transfer.sentBytes - transfer.ackedBytes);
+  const length = Math.min(chunkBytesMax, leftBytes, freeBytes);
   // Wait until a full chunk fits the window, to avoid sending tiny chunks.
   if (transfer.isReading || length <= 0 || length < Math.min(chunkBytesMax, leftBytes)) return;
   transfer.isReading = true;
@@ -151,8 +151,8 @@ export function chunkRead(
   const { file } = transfer;
   transfer.isReading = false;
   if (transfer.round !== round || file === null || !state.transfers.includes(transfer)) return;
-  if (!isRight(transfer, file.header!, completion)) {
-    spoil(state, out, file, now);
+  if (!isValid(transfer, file.header!, completion)) {
+    markDamaged(state, out, file, now);
     return;
   }
   const offset = transfer.sentBytes;
@@ -161,25 +161,30 @@ export function chunkRead(
 }
 
 /** Verifies the bytes at sentBytes as far as possible. The CRC is checked at the last chunk. */
-function isRight(transfer: Transfer, header: FileHeader, completion: DiskCompletion): boolean {
+function isValid(transfer: Transfer, header: FileHeader, completion: DiskCompletion): boolean {
   const { bytes } = completion;
   if (completion.code !== 'OK' || bytes.length === 0) return false;
-  if (transfer.provedBytes !== transfer.sentBytes) return true;
-  const at = transfer.provedBytes;
+  if (transfer.verifiedBytes !== transfer.sentBytes) return true;
+  const at = transfer.verifiedBytes;
   const headEnd = Math.min(bytes.length, Math.max(0, header.bytes.length - at));
   const head = header.bytes.subarray(at, at + headEnd);
   if (!equalBytes(bytes.subarray(0, headEnd), head)) return false;
   transfer.crc = crc32c(bytes, headEnd, bytes.length, transfer.crc);
-  transfer.provedBytes += bytes.length;
-  return transfer.provedBytes < header.fileBytes || transfer.crc === header.contentCrc;
+  transfer.verifiedBytes += bytes.length;
+  return transfer.verifiedBytes < header.fileBytes || transfer.crc === header.contentCrc;
 }
 
 /** Marks the file as damaged and abandons its transfers. */
-function spoil(state: SnapshotsState, out: SnapshotsOut, file: SnapshotFile, now: Millis): void {
-  file.standing = 'damaged';
+function markDamaged(
+  state: SnapshotsState,
+  out: SnapshotsOut,
+  file: SnapshotFile,
+  now: Millis,
+): void {
+  file.status = 'damaged';
   out.damaged = file.index;
   const concerned = state.transfers.filter((transfer) => transfer.file === file);
-  for (const transfer of concerned) giveUp(state, out, transfer, now);
+  for (const transfer of concerned) abandonTransfer(state, out, transfer, now);
 }
 
 function sendChunk(out: SnapshotsOut, transfer: Transfer, offset: number, data: Uint8Array): void {
@@ -207,7 +212,7 @@ export function receiveAnswer(
   transfer.heardAt = now;
   transfer.resendAt = (now + transfer.resendMs) as Millis;
   if (answer.verdict === 'held') acceptThrough(state, transfer, answer.offset, now);
-  else if (answer.round === transfer.round) obey(state, out, transfer, answer, now);
+  else if (answer.round === transfer.round) applyAnswer(state, out, transfer, answer, now);
 }
 
 /** Acknowledges the bytes before `offset`. At the end of the file, every answer is progress. */
@@ -220,19 +225,19 @@ function acceptThrough(
   const isWhole = offset === transfer.file!.header!.fileBytes;
   if (offset <= transfer.ackedBytes && !isWhole) return;
   transfer.progressAt = now;
-  if (offset > transfer.sentBytes) goBack(state, transfer, offset, now);
+  if (offset > transfer.sentBytes) rewind(state, transfer, offset, now);
   else transfer.ackedBytes = offset;
 }
 
-function obey(
+function applyAnswer(
   state: SnapshotsState,
   out: SnapshotsOut,
   transfer: Transfer,
   answer: Answer,
   now: Millis,
 ): void {
-  if (answer.verdict === 'wanted') goBack(state, transfer, answer.offset, now);
-  else giveUp(state, out, transfer, now);
+  if (answer.verdict === 'wanted') rewind(state, transfer, answer.offset, now);
+  else abandonTransfer(state, out, transfer, now);
 }
 
 function finish(
@@ -248,7 +253,12 @@ function finish(
 }
 
 /** Raft will ask again at once, so the transfer waits `retryMs` at the back of the queue. */
-function giveUp(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, now: Millis): void {
+function abandonTransfer(
+  state: SnapshotsState,
+  out: SnapshotsOut,
+  transfer: Transfer,
+  now: Millis,
+): void {
   finish(state, out, transfer, false);
   transfer.file = null;
   transfer.isWanted = false;
@@ -260,7 +270,7 @@ function giveUp(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, no
 export function watchTransfers(state: SnapshotsState, out: SnapshotsOut, now: Millis): void {
   for (const transfer of [...state.transfers]) {
     if (transfer.file === null) continue;
-    if (now >= patienceEnds(state, transfer)) giveUp(state, out, transfer, now);
+    if (now >= timeoutAt(state, transfer)) abandonTransfer(state, out, transfer, now);
     else if (now >= transfer.resendAt) resend(state, out, transfer, now);
   }
 }
@@ -270,24 +280,24 @@ function resend(state: SnapshotsState, out: SnapshotsOut, transfer: Transfer, no
   transfer.resendAt = (now + transfer.resendMs) as Millis;
   // Wait for a read in flight. Dropping it would starve a slow disk.
   if (transfer.isReading) return;
-  transfer.resendMs = Math.min(transfer.resendMs * 2, state.config.giveUpMs / 2);
-  if (transfer.ackedBytes < fileBytes) goBack(state, transfer, transfer.ackedBytes, now);
+  transfer.resendMs = Math.min(transfer.resendMs * 2, state.config.answerTimeoutMs / 2);
+  if (transfer.ackedBytes < fileBytes) rewind(state, transfer, transfer.ackedBytes, now);
   else sendChunk(out, transfer, fileBytes, new Uint8Array(0));
 }
 
 export function transferDeadline(state: SnapshotsState): Millis {
   let at: Millis = NEVER;
   for (const transfer of state.transfers) {
-    at = Math.min(at, nextNeed(state, transfer)) as Millis;
+    at = Math.min(at, nextDeadline(state, transfer)) as Millis;
   }
   return at;
 }
 
-function nextNeed(state: SnapshotsState, transfer: Transfer): number {
-  if (transfer.file !== null) return Math.min(transfer.resendAt, patienceEnds(state, transfer));
+function nextDeadline(state: SnapshotsState, transfer: Transfer): number {
+  if (transfer.file !== null) return Math.min(transfer.resendAt, timeoutAt(state, transfer));
   return transfer.startAt === NOW ? NEVER : transfer.startAt;
 }
 
-function patienceEnds({ config }: SnapshotsState, { heardAt, progressAt }: Transfer): number {
-  return Math.min(heardAt + config.giveUpMs, progressAt + config.stallMs);
+function timeoutAt({ config }: SnapshotsState, { heardAt, progressAt }: Transfer): number {
+  return Math.min(heardAt + config.answerTimeoutMs, progressAt + config.stallMs);
 }

@@ -15,11 +15,11 @@ import { CHUNK_BYTES_LIMIT } from './message.ts';
 import { incomingTemporary, ownTemporary } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import type {
+  IncomingSnapshot,
   Lane,
   LaneKind,
   Load,
   Pending,
-  Receipt,
   Save,
   SnapshotFile,
   Transfer,
@@ -43,13 +43,13 @@ export interface SnapshotsConfig {
   /** An unanswered chunk is sent again after this long. */
   readonly resendMs: number;
   /** A transfer without an answer for this long is abandoned. */
-  readonly giveUpMs: number;
+  readonly answerTimeoutMs: number;
   /** A transfer without progress for this long is abandoned. A stuck receiver stops answering. */
   readonly stallMs: number;
   /** The delay before a failed transfer restarts. */
   readonly retryMs: number;
   /** An incoming snapshot without a chunk for this long is dropped. */
-  readonly receiptIdleMs: number;
+  readonly incomingIdleMs: number;
 }
 
 /** The size limits that a node can configure. */
@@ -81,10 +81,10 @@ export function defaultSnapshotsConfig(group: GroupId): SnapshotsConfig {
     group,
     ...SNAPSHOT_SIZES,
     resendMs: 500,
-    giveUpMs: 5_000,
+    answerTimeoutMs: 5_000,
     stallMs: 120_000,
     retryMs: 1_000,
-    receiptIdleMs: 30_000,
+    incomingIdleMs: 30_000,
   };
 }
 
@@ -102,7 +102,7 @@ export interface SnapshotsState {
   readonly incoming: Lane;
   save: Save | null;
   load: Load | null;
-  receipt: Receipt | null;
+  receiving: IncomingSnapshot | null;
   /** In request order. */
   readonly transfers: Transfer[];
   nextRound: number;
@@ -111,12 +111,12 @@ export interface SnapshotsState {
 }
 
 /** Whether the rename has started. The file can then no longer be abandoned. */
-export function isNaming({ landing, isBusy }: Lane): boolean {
-  return landing?.stage === 'sync-directory' || (landing?.stage === 'rename' && isBusy);
+export function isRenaming({ tempFile, isBusy }: Lane): boolean {
+  return tempFile?.stage === 'sync-directory' || (tempFile?.stage === 'rename' && isBusy);
 }
 
 function newLane(kind: LaneKind, file: string): Lane {
-  return { kind, file, landing: null, isBusy: false, isLittered: false };
+  return { kind, file, tempFile: null, isBusy: false, mayHaveFile: false };
 }
 
 export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
@@ -135,7 +135,7 @@ export function initSnapshots(config: SnapshotsConfig): SnapshotsState {
     incoming: newLane('incoming', incomingTemporary(config.group)),
     save: null,
     load: null,
-    receipt: null,
+    receiving: null,
     transfers: [],
     nextRound: 1,
     nextTicket: 1,
@@ -166,15 +166,15 @@ export function findFile(state: SnapshotsState, index: LogIndex): SnapshotFile |
 }
 
 /** The newest file, except one that is received but not installed. Null: none. */
-export function newestInForce(state: SnapshotsState): SnapshotFile | null {
-  return state.files.findLast((file) => file.standing !== 'received') ?? null;
+export function newestInstalled(state: SnapshotsState): SnapshotFile | null {
+  return state.files.findLast((file) => file.status !== 'received') ?? null;
 }
 
 export const isSaving = (state: SnapshotsState): boolean => state.save !== null;
 
 /** Whether a save is running and has buffer space for more bytes. */
 export function wantsBytes(state: SnapshotsState): boolean {
-  const { landing } = state.own;
-  if (state.phase !== 'open' || landing === null || landing.isComplete) return false;
-  return landing.queuedBytes < state.config.bufferBytesMax;
+  const { tempFile } = state.own;
+  if (state.phase !== 'open' || tempFile === null || tempFile.isComplete) return false;
+  return tempFile.queuedBytes < state.config.bufferBytesMax;
 }

@@ -3,7 +3,7 @@
  *
  *   file-format.ts message.ts   encoding (docs/formats/snapshot-transfer.md)
  *   files.ts                    tracking and removing files
- *   landing.ts                bytes → a durable file
+ *   temp-file.ts                bytes → a durable file
  *   save.ts receive.ts          the two sources of those bytes
  *   scan.ts load.ts             a file → verified bytes
  *   send.ts                     a file → another node
@@ -19,12 +19,17 @@ import type { DiskCompletion } from '../disk.ts';
 import { checkSnapshots } from './check.ts';
 import type { SnapshotsEvent } from './event.ts';
 import { dropFile, listed, open, release, removed, removeReleased } from './files.ts';
-import { advanceLane, landingDone } from './landing.ts';
 import { beginLoad, loadRead } from './load.ts';
 import { decodeAnswer, decodeChunk, MESSAGE_TYPE } from './message.ts';
 import type { SnapshotsOut } from './out.ts';
-import { endReceipt, receiptDeadline, receiptNews, receiveChunk, watchReceipt } from './receive.ts';
-import { abortSave, beginSave, endSave, saveBytes, saveNews } from './save.ts';
+import {
+  endIncoming,
+  expireIncoming,
+  incomingDeadline,
+  onIncomingResult,
+  receiveChunk,
+} from './receive.ts';
+import { abortSave, beginSave, endSave, onSaveResult, saveBytes } from './save.ts';
 import {
   advanceTransfers,
   askToSend,
@@ -35,7 +40,8 @@ import {
   watchTransfers,
 } from './send.ts';
 import { findFile, initSnapshots, type SnapshotsConfig, type SnapshotsState } from './state.ts';
-import type { Landing, Lane } from './work.ts';
+import { advanceLane, onLaneCompletion } from './temp-file.ts';
+import type { Lane, TempFile } from './work.ts';
 
 export const snapshots: Core<SnapshotsConfig, SnapshotsState, SnapshotsEvent, SnapshotsOut> = {
   init: initSnapshots,
@@ -48,24 +54,24 @@ function step(state: SnapshotsState, event: SnapshotsEvent, now: Millis, out: Sn
   if (event.kind === 'open') open(state, out, event.mark);
   else if (event.kind === 'disk') completed(state, event.completion, now, out);
   else if (state.phase === 'open') dispatch(state, event, now, out);
-  else assert(mayPass(state, event), 'internal', 'snapshots used before they are open');
-  if (state.phase === 'open') goOn(state, now, out);
+  else assert(mayIgnore(state, event), 'internal', 'snapshots used before they are open');
+  if (state.phase === 'open') advance(state, now, out);
   out.failed = state.failure;
 }
 
 function deadline(state: SnapshotsState): Millis {
   if (state.phase !== 'open') return NEVER;
-  return Math.min(transferDeadline(state), receiptDeadline(state)) as Millis;
+  return Math.min(transferDeadline(state), incomingDeadline(state)) as Millis;
 }
 
 /** Events that are safe to drop while not open, because they repeat or may be lost anyway. */
-function mayPass({ phase }: SnapshotsState, { kind }: SnapshotsEvent): boolean {
+function mayIgnore({ phase }: SnapshotsState, { kind }: SnapshotsEvent): boolean {
   if (phase === 'failed') return true;
   return kind === 'tick' || kind === 'message' || kind === 'send' || kind === 'cancel-sends';
 }
 
 /** Starts the work that is possible now. Runs after every event. */
-function goOn(state: SnapshotsState, now: Millis, out: SnapshotsOut): void {
+function advance(state: SnapshotsState, now: Millis, out: SnapshotsOut): void {
   advanceTransfers(state, out, now);
   removeReleased(state, out);
   advanceLane(state, out, state.own);
@@ -81,7 +87,7 @@ function dispatch(
   switch (event.kind) {
     case 'tick':
       watchTransfers(state, out, now);
-      watchReceipt(state, now);
+      expireIncoming(state, now);
       break;
     case 'save-begin':
       beginSave(state, out, event.meta);
@@ -95,7 +101,7 @@ function dispatch(
     case 'save-abort':
       abortSave(state);
       break;
-    case 'disowned':
+    case 'discard':
       dropFile(state, out, findFile(state, event.index)!);
       break;
     case 'load':
@@ -114,10 +120,10 @@ function dispatch(
       receive(state, event, now, out);
       break;
     case 'installed':
-      endReceipt(state, out, event.index, true);
+      endIncoming(state, out, event.index, true);
       break;
     case 'rejected':
-      endReceipt(state, out, event.index, false);
+      endIncoming(state, out, event.index, false);
       break;
     default:
       unreachable(event);
@@ -159,7 +165,7 @@ function completed(
       removed(state, out, completion, pending.file);
       break;
     case 'lane':
-      tellMaker(state, out, pending, completion);
+      dispatchLaneResult(state, out, pending, completion);
       break;
     case 'load':
       loadRead(state, out, pending.load, completion);
@@ -172,14 +178,14 @@ function completed(
   }
 }
 
-function tellMaker(
+function dispatchLaneResult(
   state: SnapshotsState,
   out: SnapshotsOut,
-  { lane, landing }: { readonly lane: Lane; readonly landing: Landing | null },
+  { lane, tempFile }: { readonly lane: Lane; readonly tempFile: TempFile | null },
   completion: DiskCompletion,
 ): void {
-  const news = landingDone(state, lane, landing, completion);
-  if (news.kind === 'none') return;
-  if (lane.kind === 'own') saveNews(state, out, news);
-  else receiptNews(state, out, news);
+  const result = onLaneCompletion(state, lane, tempFile, completion);
+  if (result.kind === 'none') return;
+  if (lane.kind === 'own') onSaveResult(state, out, result);
+  else onIncomingResult(state, out, result);
 }

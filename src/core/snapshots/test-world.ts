@@ -10,7 +10,7 @@ import type { SnapshotsConfig } from './state.ts';
 import { snapshots } from './step.ts';
 import { bodyOf, member, SMALL, TestNode } from './test-node.ts';
 
-interface Letter {
+interface Packet {
   readonly from: Member;
   readonly to: Member;
   readonly type: number;
@@ -19,7 +19,7 @@ interface Letter {
 }
 
 /** Network conditions. Rates are per thousand messages. */
-export interface Weather {
+export interface NetworkConditions {
   readonly lossPermille: number;
   readonly repeatPermille: number;
   readonly delayMsMax: number;
@@ -27,21 +27,21 @@ export interface Weather {
   readonly bytesPerMs: number;
 }
 
-export const CALM: Weather = {
+export const RELIABLE: NetworkConditions = {
   lossPermille: 0,
   repeatPermille: 0,
   delayMsMax: 0,
   bytesPerMs: Number.POSITIVE_INFINITY,
 };
-export const STORM: Weather = {
-  ...CALM,
+export const LOSSY: NetworkConditions = {
+  ...RELIABLE,
   lossPermille: 150,
   repeatPermille: 150,
   delayMsMax: 120,
 };
 
 /** The node state around the machine. */
-interface Station {
+interface Host {
   readonly node: TestNode;
   commitIndex: LogIndex;
   currentTerm: number;
@@ -58,28 +58,32 @@ const TICK_MS = 10;
 
 export class TestWorld {
   readonly prng: Prng;
-  readonly stations = new Map<number, Station>();
+  readonly hosts = new Map<number, Host>();
   readonly sent: SentSnapshot[] = [];
-  weather: Weather;
-  letters: Letter[] = [];
+  network: NetworkConditions;
+  packets: Packet[] = [];
   /** When each link is free again, by sender and receiver. */
   readonly #freeAt = new Map<string, number>();
   /** Every message ever sent. */
-  readonly posted: Letter[] = [];
+  readonly posted: Packet[] = [];
   now = 0;
 
-  constructor(seed: number, weather: Weather = CALM, config: SnapshotsConfig = SMALL) {
+  constructor(
+    seed: number,
+    network: NetworkConditions = RELIABLE,
+    config: SnapshotsConfig = SMALL,
+  ) {
     this.prng = newPrng([seed]);
-    this.weather = weather;
+    this.network = network;
     for (const id of [1, 2, 3, 4]) this.#add(new TestNode(id, config));
   }
 
-  at(id: number): Station {
-    return this.stations.get(id)!;
+  at(id: number): Host {
+    return this.hosts.get(id)!;
   }
 
   #add(node: TestNode): void {
-    const station: Station = {
+    const host: Host = {
       node,
       commitIndex: logIndex(0),
       currentTerm: 3,
@@ -88,8 +92,8 @@ export class TestWorld {
       diskPerTick: 4,
       todo: [],
     };
-    this.stations.set(node.self.id, station);
-    node.observe = (out) => this.#heed(station, out);
+    this.hosts.set(node.self.id, host);
+    node.observe = (out) => this.#handleOutbox(host, out);
     node.open(0);
   }
 
@@ -102,74 +106,74 @@ export class TestWorld {
     if (mark > 0) node.load(mark);
   }
 
-  #heed(station: Station, out: SnapshotsOut): void {
+  #handleOutbox(host: Host, out: SnapshotsOut): void {
     for (const { to, type, parts } of out.messages) {
-      this.#post({ from: station.node.self, to, type, body: bodyOf(parts), at: this.now });
+      this.#post({ from: host.node.self, to, type, body: bodyOf(parts), at: this.now });
     }
     this.sent.push(...out.sent);
     const { received, loadDone } = out;
     if (received !== null) {
       const { index } = received.meta;
-      const isNews = index > station.commitIndex;
-      station.todo.push(isNews ? { kind: 'load', index } : { kind: 'rejected', index });
+      const isNewer = index > host.commitIndex;
+      host.todo.push(isNewer ? { kind: 'load', index } : { kind: 'rejected', index });
     }
-    if (loadDone !== null && station.node.state.receipt?.identity.index === loadDone.index) {
+    if (loadDone !== null && host.node.state.receiving?.identity.index === loadDone.index) {
       if (loadDone.failure !== null) throw new Error(loadDone.failure.detail);
-      station.commitIndex = loadDone.index;
-      station.content = concatBytes(station.node.loaded);
-      station.todo.push({ kind: 'installed', index: loadDone.index });
+      host.commitIndex = loadDone.index;
+      host.content = concatBytes(host.node.loaded);
+      host.todo.push({ kind: 'installed', index: loadDone.index });
     }
   }
 
-  #post(letter: Letter): void {
-    const { lossPermille, repeatPermille, delayMsMax } = this.weather;
-    this.posted.push(letter);
+  #post(packet: Packet): void {
+    const { lossPermille, repeatPermille, delayMsMax } = this.network;
+    this.posted.push(packet);
     const copies = nextChance(this.prng, repeatPermille, 1_000) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       if (nextChance(this.prng, lossPermille, 1_000)) continue;
       const delay = nextBelow(this.prng, delayMsMax + 1);
-      this.letters.push({ ...letter, at: this.#carry(letter) + delay });
+      this.packets.push({ ...packet, at: this.#carry(packet) + delay });
     }
   }
 
-  #carry({ from, to, body }: Letter): number {
+  #carry({ from, to, body }: Packet): number {
     const link = `${from.id} ${to.id}`;
     const begin = Math.max(this.now, this.#freeAt.get(link) ?? 0);
-    const end = begin + body.length / this.weather.bytesPerMs;
+    const end = begin + body.length / this.network.bytesPerMs;
     this.#freeAt.set(link, end);
     return end;
   }
 
   /** Stalls all links for `forMs`. */
-  standStill(forMs: number): void {
-    this.letters = this.letters.map((letter) => ({ ...letter, at: letter.at + forMs }));
+  stall(forMs: number): void {
+    this.packets = this.packets.map((packet) => ({ ...packet, at: packet.at + forMs }));
     for (const [link, at] of this.#freeAt) this.#freeAt.set(link, Math.max(at, this.now) + forMs);
   }
 
   /** One tick: delivers due messages, then runs disks, then timers. */
   tick(): void {
     this.now += TICK_MS;
-    const due = this.letters.filter((letter) => letter.at < this.now);
-    this.letters = this.letters.filter((letter) => letter.at >= this.now);
-    for (const letter of due) this.deliver(letter);
-    for (const station of this.stations.values()) {
-      if (!station.isUp) continue;
-      const { node } = station;
+    const due = this.packets.filter((packet) => packet.at < this.now);
+    this.packets = this.packets.filter((packet) => packet.at >= this.now);
+    for (const packet of due) this.deliver(packet);
+    for (const host of this.hosts.values()) {
+      if (!host.isUp) continue;
+      const { node } = host;
       node.now = millis(this.now);
-      for (let done = 0; done < station.diskPerTick; done++) {
+      for (let done = 0; done < host.diskPerTick; done++) {
         node.stepDisk(true);
-        while (station.todo.length > 0) node.step(station.todo.shift()!);
+        while (host.todo.length > 0) node.step(host.todo.shift()!);
       }
       if (this.now >= snapshots.deadline(node.state)) node.step({ kind: 'tick' });
     }
   }
 
-  deliver({ from, to, type, body }: Letter): void {
-    const station = this.stations.get(to.id)!;
-    if (!station.isUp) return;
-    const { commitIndex, currentTerm } = station;
-    station.node.now = millis(this.now);
-    station.node.step({
+  deliver({ from, to, type, body }: Packet): void {
+    const host = this.hosts.get(to.id)!;
+    if (!host.isUp) return;
+    const { commitIndex, currentTerm } = host;
+    host.node.now = millis(this.now);
+    host.node.step({
       kind: 'message',
       from,
       type,

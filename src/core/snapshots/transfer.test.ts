@@ -3,14 +3,16 @@ import { describe, expect, test } from 'vitest';
 import { logIndex, term } from '../../base/units.ts';
 import { type Chunk, decodeChunk, encodeAnswer, MESSAGE_TYPE } from './message.ts';
 import { bodyOf, contentOf, member, metaAt, SMALL, TestNode } from './test-node.ts';
-import { CALM, STORM, TestWorld } from './test-world.ts';
+import { LOSSY, RELIABLE, TestWorld } from './test-world.ts';
 
 const INDEX = 7;
 const CONTENT = contentOf(INDEX, 6_000);
 
-function worldWith(options: { seed?: number; weather?: typeof CALM; config?: typeof SMALL } = {}) {
-  const { seed = 1, weather = CALM, config = SMALL } = options;
-  const world = new TestWorld(seed, weather, config);
+function worldWith(
+  options: { seed?: number; network?: typeof RELIABLE; config?: typeof SMALL } = {},
+) {
+  const { seed = 1, network = RELIABLE, config = SMALL } = options;
+  const world = new TestWorld(seed, network, config);
   world.at(1).node.save(INDEX, CONTENT);
   return world;
 }
@@ -35,7 +37,7 @@ describe('a transfer', () => {
 
   test('survives loss, duplication and reordering, with several receivers at once', () => {
     for (let seed = 1; seed <= 25; seed++) {
-      const world = worldWith({ seed, weather: STORM });
+      const world = worldWith({ seed, network: LOSSY });
       const targets = [2, 3, 4];
       world.serve(targets, () => targets.every((id) => world.isInstalled(id)), 200_000);
       for (const id of targets) expect(world.at(id).content).toEqual(CONTENT);
@@ -55,8 +57,8 @@ describe('a transfer', () => {
 
   test('restarts when the receiver has lost its data (S13)', () => {
     for (let seed = 1; seed <= 12; seed++) {
-      const world = worldWith({ seed, weather: seed % 2 === 0 ? STORM : CALM });
-      const half = (): boolean => (world.at(2).node.state.receipt?.acceptedBytes ?? 0) > 2_000;
+      const world = worldWith({ seed, network: seed % 2 === 0 ? LOSSY : RELIABLE });
+      const half = (): boolean => (world.at(2).node.state.receiving?.acceptedBytes ?? 0) > 2_000;
       world.serve([2], half);
       const before = world.posted.length;
       world.crash(2, 0);
@@ -69,7 +71,7 @@ describe('a transfer', () => {
 
   test('resumes at the offset of the receiver after the sender restarts', () => {
     const world = worldWith();
-    const half = (): boolean => (world.at(2).node.state.receipt?.acceptedBytes ?? 0) > 3_000;
+    const half = (): boolean => (world.at(2).node.state.receiving?.acceptedBytes ?? 0) > 3_000;
     world.serve([2], half);
     world.crash(1, INDEX);
     const before = chunksOf(world).length;
@@ -83,7 +85,7 @@ describe('a transfer', () => {
 
   test('survives a crash of either side at any moment', () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const world = worldWith({ seed, weather: STORM });
+      const world = worldWith({ seed, network: LOSSY });
       let crashes = 0;
       const isDone = (): boolean => {
         if (crashes < 4 && world.now > 0 && world.now % 170 === 0) {
@@ -120,7 +122,7 @@ describe('a transfer', () => {
     let largest = 0;
     world.serve([2], () => {
       const { node } = world.at(2);
-      largest = Math.max(largest, node.state.incoming.landing?.queuedBytes ?? 0);
+      largest = Math.max(largest, node.state.incoming.tempFile?.queuedBytes ?? 0);
       return world.isInstalled(2);
     });
     expect(largest).toBeGreaterThan(0);
@@ -129,13 +131,13 @@ describe('a transfer', () => {
   });
 
   test('resends one window for one lost chunk', () => {
-    const weather = { ...CALM, delayMsMax: 1 };
-    const whole = worldWith({ weather });
+    const network = { ...RELIABLE, delayMsMax: 1 };
+    const whole = worldWith({ network });
     whole.serve([2], () => whole.isInstalled(2));
-    const world = worldWith({ weather });
+    const world = worldWith({ network });
     world.serve([2], () => chunksOf(world).length > 20);
-    const lost = world.letters.findIndex(({ type }) => type === MESSAGE_TYPE.CHUNK);
-    world.letters.splice(lost, 1);
+    const lost = world.packets.findIndex(({ type }) => type === MESSAGE_TYPE.CHUNK);
+    world.packets.splice(lost, 1);
     world.serve([2], () => world.isInstalled(2));
     const extra = chunksOf(world).length - chunksOf(whole).length;
     expect(extra).toBeLessThanOrEqual(SMALL.windowBytesMax / SMALL.chunkBytesMax);
@@ -167,10 +169,10 @@ describe('a transfer', () => {
   test.each([
     ['stalls for a while', 1_000, 1_500],
     ['delivers no chunk before the resend', 160, 0],
-  ])('resends little over a slow link that %s', (_, bytesPerSecond, stillMs) => {
-    const world = worldWith({ weather: { ...CALM, bytesPerMs: bytesPerSecond / 1_000 } });
+  ])('resends little over a slow link that %s', (_, bytesPerSecond, stalledMs) => {
+    const world = worldWith({ network: { ...RELIABLE, bytesPerMs: bytesPerSecond / 1_000 } });
     world.serve([2], () => world.now >= 2_000);
-    world.standStill(stillMs);
+    world.stall(stalledMs);
     world.serve([2], () => world.isInstalled(2), 600_000);
     const sentBytes = chunksOf(world).reduce((sum, { data }) => sum + data.length, 0);
     expect(sentBytes).toBeLessThan(CONTENT.length + 6 * SMALL.windowBytesMax);
@@ -180,12 +182,12 @@ describe('a transfer', () => {
     const world = worldWith();
     world.serve([2], () => chunksOf(world).length > 20);
     for (let tick = 0; tick < 20; tick++) {
-      world.letters = [];
+      world.packets = [];
       world.tick();
     }
     const from = world.now;
     world.serve([2], () => world.isInstalled(2));
-    expect(world.now - from).toBeLessThan(SMALL.giveUpMs / 2);
+    expect(world.now - from).toBeLessThan(SMALL.answerTimeoutMs / 2);
     expect(world.sent.length).toBe(1);
   });
 });
@@ -196,7 +198,7 @@ describe('a sender', () => {
     world.at(2).isUp = false;
     world.serve([2, 3], () => world.isInstalled(3));
     expect(world.sent[0]).toEqual({ to: member(2), index: INDEX, isInstalled: false });
-    expect(world.now).toBeLessThan(SMALL.giveUpMs * 2);
+    expect(world.now).toBeLessThan(SMALL.answerTimeoutMs * 2);
     world.at(2).isUp = true;
     world.serve([2], () => world.isInstalled(2));
     expect(world.at(2).content).toEqual(CONTENT);
@@ -206,7 +208,7 @@ describe('a sender', () => {
     const world = worldWith({ config: { ...SMALL, sendsMax: 1 } });
     world.at(2).isUp = false;
     world.at(3).isUp = false;
-    world.serve([2, 3, 4], () => world.isInstalled(4), SMALL.giveUpMs * 2 + 3_000);
+    world.serve([2, 3, 4], () => world.isInstalled(4), SMALL.answerTimeoutMs * 2 + 3_000);
     expect(world.at(4).content).toEqual(CONTENT);
   });
 
@@ -242,14 +244,14 @@ describe('a sender', () => {
       const world = worldWith({ config: { ...SMALL, stallMs: 3_000 } });
       const { node } = world.at(2);
       const isThere = (): boolean => {
-        const scan = what === 'loads' ? node.state.load?.scan : node.state.incoming.landing?.scan;
+        const scan = what === 'loads' ? node.state.load?.scan : node.state.incoming.tempFile?.scan;
         return (scan?.readBytes ?? 0) > 0;
       };
       node.disk.isHeld = ({ kind }) => kind === 'read' && isThere();
       world.serve([2], () => world.sent.length > 0);
       expect(isThere()).toBe(true);
       expect(world.sent).toEqual([{ to: member(2), index: INDEX, isInstalled: false }]);
-      expect(world.now).toBeLessThan(3_000 + 2 * SMALL.giveUpMs);
+      expect(world.now).toBeLessThan(3_000 + 2 * SMALL.answerTimeoutMs);
     },
   );
 
@@ -258,7 +260,7 @@ describe('a sender', () => {
     world.serve([2], () => world.posted.length > 10);
     const { node } = world.at(1);
     node.step({ kind: 'cancel-sends' });
-    world.letters = [];
+    world.packets = [];
     const before = chunksOf(world).length;
     for (let tick = 0; tick < 200; tick++) world.tick();
     expect(chunksOf(world).length).toBe(before);
@@ -275,10 +277,10 @@ describe('a sender', () => {
     const world = worldWith();
     const { node } = world.at(1);
     const complaints: number[] = [];
-    const heed = node.observe;
+    const handleOutbox = node.observe;
     node.observe = (out) => {
       if (out.damaged > 0) complaints.push(out.damaged);
-      heed(out);
+      handleOutbox(out);
     };
     node.disk.damage('snapshot-1-0000000000000007.snapshot', (bytes) => {
       bytes[3_000]! ^= 64;

@@ -15,7 +15,7 @@ import type { Scan } from './scan.ts';
 export interface SnapshotFile {
   readonly name: string;
   readonly index: LogIndex;
-  standing: 'found' | 'received' | 'whole' | 'damaged';
+  status: 'found' | 'received' | 'whole' | 'damaged';
   /** Null until it was read. */
   header: FileHeader | null;
   /** It replaced a file with the same index. A mark may name it, so a rejection must keep it. */
@@ -36,7 +36,7 @@ export type Stage =
   | 'sync-directory';
 
 /** A snapshot file that is being written. */
-export interface Landing {
+export interface TempFile {
   readonly index: LogIndex;
   stage: Stage;
   /** Parts that wait to be written, in order. */
@@ -61,11 +61,11 @@ export interface Landing {
 export interface Lane {
   readonly kind: LaneKind;
   readonly file: string;
-  landing: Landing | null;
+  tempFile: TempFile | null;
   /** One operation at a time. */
   isBusy: boolean;
   /** The temporary file may exist. */
-  isLittered: boolean;
+  mayHaveFile: boolean;
 }
 
 export interface Save {
@@ -94,7 +94,7 @@ export interface Transfer {
   /** The bytes before this offset have been sent. */
   sentBytes: number;
   /** `crc` covers the content before this offset. */
-  provedBytes: number;
+  verifiedBytes: number;
   crc: number;
   isReading: boolean;
   heardAt: Millis;
@@ -108,7 +108,7 @@ export interface Transfer {
  * A snapshot from a leader. It is `arriving` until the file is durable and verified. Then it waits
  * for the caller to install or reject it.
  */
-export interface Receipt {
+export interface IncomingSnapshot {
   readonly from: Member;
   readonly identity: FileIdentity;
   leaderTerm: Term;
@@ -118,7 +118,7 @@ export interface Receipt {
   /** The round of the last chunk. Answers echo it. */
   round: number;
   /** A chunk was dropped because the buffer was full. Request it again. */
-  isShort: boolean;
+  hasDroppedChunk: boolean;
   heardAt: Millis;
   /** Disk progress on the fully received file, and when it last changed. */
   workedBytes: number;
@@ -129,6 +129,6 @@ export interface Receipt {
 export type Pending =
   | { readonly kind: 'list'; readonly mark: LogIndex }
   | { readonly kind: 'removal'; readonly file: string }
-  | { readonly kind: 'lane'; readonly lane: Lane; readonly landing: Landing | null }
+  | { readonly kind: 'lane'; readonly lane: Lane; readonly tempFile: TempFile | null }
   | { readonly kind: 'load'; readonly load: Load }
   | { readonly kind: 'send'; readonly transfer: Transfer; readonly round: number };

@@ -29,7 +29,7 @@ import { decodeFormation, SESSIONS_LEVEL } from '../settings.ts';
 import { OPERATION, SESSION_RESULT_BYTES_MAX, SESSION_WINDOW, STATUS } from '../types.ts';
 import { advanceChain } from './chain.ts';
 import { endSession, newTable, removeRecord, useSession } from './changes.ts';
-import { closeSession, execute, refuse } from './commands.ts';
+import { closeSession, execute, pushStatus } from './commands.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
 import { ReadCursor } from './reads.ts';
 import { compactSome, freeSome } from './reclaim.ts';
@@ -52,12 +52,12 @@ export function applyEntry(
   reads: ReadBatch | null,
   out: StoreOut,
 ): void {
-  const header = openEntry(state, entry);
+  const header = validateEntry(state, entry);
   const firstRow = out.writes.count;
   state.appliedTerm = header.term;
   advanceTime(state, header.stamp);
-  removeDue(state);
-  endDueSessions(state);
+  removeExpiredKeys(state);
+  expireSessions(state);
   switch (header.kind) {
     case ENTRY_KIND.COMMANDS:
       applyCommands(state, entry, header, { reads, out });
@@ -88,13 +88,13 @@ function advanceTime(state: StoreState, stamp: number): void {
   if (settings === null || settings.featureLevel < SESSIONS_LEVEL) {
     sessions.time = stamp;
   } else {
-    const most = Math.ceil(settings.sessionIdleMs / ENTRIES_PER_IDLE_TIME);
-    sessions.time += Math.min(elapsed, most);
+    const elapsedMax = Math.ceil(settings.sessionIdleMs / ENTRIES_PER_IDLE_TIME);
+    sessions.time += Math.min(elapsed, elapsedMax);
   }
 }
 
 /** Validates the entry and returns its header. */
-function openEntry(state: StoreState, entry: Uint8Array): EntryHeader {
+function validateEntry(state: StoreState, entry: Uint8Array): EntryHeader {
   const header = readEntryHeader(entry, 0, entry.length);
   assert(header !== null, 'internal', 'entry header damaged');
   assert(isEntryBodyIntact(entry, 0, entry.length, header), 'internal', 'entry body damaged');
@@ -152,11 +152,11 @@ function applyCommands(
       compactSome(state, MOVES_PER_COMMAND);
       at += command.size;
     } else {
-      refuse(out.writes, STATUS.MALFORMED);
+      pushStatus(out.writes, STATUS.MALFORMED);
       at = end;
     }
   }
-  state.table.ahead.forget();
+  state.table.ahead.reset();
   cursor?.answerThrough(state, header.count, out.reads);
 }
 
@@ -186,7 +186,7 @@ function applyCommand(
   }
   const session = liveSession(state, view.session);
   if (session === null) {
-    refuse(lane, STATUS.SESSION_EXPIRED);
+    pushStatus(lane, STATUS.SESSION_EXPIRED);
   } else if (view.operation === OPERATION.CLOSE_SESSION && isWellFormed(view)) {
     closeSession(state, session, lane);
   } else {
@@ -203,19 +203,19 @@ function applyInSession(
 ): void {
   const { sequence } = view;
   if (sequence < session.floor) {
-    refuse(lane, STATUS.SEQUENCE_BELOW_FLOOR);
+    pushStatus(lane, STATUS.SEQUENCE_BELOW_FLOOR);
   } else if (sequence >= session.floor + SESSION_WINDOW) {
-    refuse(lane, STATUS.SEQUENCE_BEYOND_WINDOW);
+    pushStatus(lane, STATUS.SEQUENCE_BEYOND_WINDOW);
   } else if (session.results.has(sequence)) {
-    pushKept(session, sequence, lane);
+    pushCachedResult(session, sequence, lane);
   } else {
     execute(state, bytes, view, lane);
-    keepResult(state, session, sequence, lane);
+    cacheResult(state, session, sequence, lane);
   }
 }
 
 /** Answers a retry with the cached result of the first attempt. */
-function pushKept(session: Session, sequence: number, lane: ResultLane): void {
+function pushCachedResult(session: Session, sequence: number, lane: ResultLane): void {
   const { results } = session;
   const status = results.statusOf(sequence);
   const value = results.valueOf(sequence);
@@ -231,15 +231,20 @@ const withoutValue = (status: number): number =>
     : STATUS.APPLIED_RESULT_DROPPED;
 
 /** Caches the last result row for retries. */
-function keepResult(state: StoreState, session: Session, sequence: number, lane: ResultLane): void {
+function cacheResult(
+  state: StoreState,
+  session: Session,
+  sequence: number,
+  lane: ResultLane,
+): void {
   const row = lane.count - 1;
   const size = lane.valueBytes[row]!;
-  const isKept =
+  const isCached =
     size <= SESSION_RESULT_BYTES_MAX &&
     state.sessions.resultBytes + size <= state.settings!.sessionResultBytesMax;
-  const value = size === 0 ? NO_VALUE : isKept ? lane.value(row).slice() : null;
+  const value = size === 0 ? NO_VALUE : isCached ? lane.value(row).slice() : null;
   const result = { status: lane.status[row]!, revision: lane.revision[row]!, value };
-  state.sessions.keep(session, sequence, result);
+  state.sessions.cacheResult(session, sequence, result);
 }
 
 /** Returns the session, or null if it is unknown or expired. */
@@ -254,7 +259,7 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
   return sessions.time - session.lastUsedTime > settings!.sessionIdleMs;
 }
 
-function removeDue(state: StoreState): void {
+function removeExpiredKeys(state: StoreState): void {
   const { table, config } = state;
   for (let removed = 0; removed < config.expiredPerEntryMax; removed++) {
     if (!hasPassed(table.earliestDeadline(), state.logTime)) return;
@@ -263,7 +268,7 @@ function removeDue(state: StoreState): void {
   }
 }
 
-function endDueSessions(state: StoreState): void {
+function expireSessions(state: StoreState): void {
   const { sessions, settings, config } = state;
   for (let ended = 0; ended < config.expiredPerEntryMax; ended++) {
     const oldest = sessions.count === 0 ? null : sessions.oldest();

@@ -1,7 +1,7 @@
 /** Block CRCs are the same with and without native key lookup, for any input. */
 import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import { BlockChecks } from './block-checks.ts';
 import { BLOCK_HEADER_BYTES, BLOCK_KIND, sealBlock } from './snapshot-format.ts';
 
@@ -14,10 +14,10 @@ function block(number: number, size: number): Uint8Array {
   return bytes;
 }
 
-class CountingScout implements Pick<Scout, 'checksum'> {
+class CountingKeyLookup implements Pick<KeyLookup, 'checksum'> {
   readonly calls: number[] = [];
 
-  checksum: Scout['checksum'] = (bytes, count, from, to, crcs) => {
+  checksum: KeyLookup['checksum'] = (bytes, count, from, to, crcs) => {
     this.calls.push(count);
     for (let row = 0; row < count; row++) crcs[row] = crc32c(bytes, from[row]!, to[row]!);
   };
@@ -38,33 +38,33 @@ function piece(tail: number): { readonly bytes: Uint8Array; readonly bodies: [nu
 }
 
 test('one call checksums all block bodies of a chunk correctly', () => {
-  const scout = new CountingScout();
-  const checks = new BlockChecks(scout as unknown as Scout);
+  const keyLookup = new CountingKeyLookup();
+  const checks = new BlockChecks(keyLookup as unknown as KeyLookup);
   const { bytes, bodies } = piece(0);
   for (const [from, to] of bodies) {
     expect(checks.crcOf(bytes, from, to)).toBe(crc32c(bytes, from, to));
   }
-  expect(scout.calls).toEqual([SIZES.length]);
+  expect(keyLookup.calls).toEqual([SIZES.length]);
 });
 
 test('an incomplete or invalid block ends the batch', () => {
-  const scout = new CountingScout();
-  const checks = new BlockChecks(scout as unknown as Scout);
+  const keyLookup = new CountingKeyLookup();
+  const checks = new BlockChecks(keyLookup as unknown as KeyLookup);
   const { bytes, bodies } = piece(1);
   const [from, to] = bodies[0]!;
   expect(checks.crcOf(bytes, from, to)).toBe(crc32c(bytes, from, to));
-  checks.forget();
+  checks.reset();
   bytes[bodies[1]![0] - BLOCK_HEADER_BYTES] = 0;
   expect(checks.crcOf(bytes, from, to)).toBe(crc32c(bytes, from, to));
-  expect(scout.calls).toEqual([SIZES.length - 1, 1]);
+  expect(keyLookup.calls).toEqual([SIZES.length - 1, 1]);
 });
 
 test('CRCs are computed again after a reset', () => {
-  const checks = new BlockChecks(new CountingScout() as unknown as Scout);
+  const checks = new BlockChecks(new CountingKeyLookup() as unknown as KeyLookup);
   const { bytes, bodies } = piece(0);
   const [from, to] = bodies[1]!;
   expect(checks.crcOf(bytes, from, to)).toBe(crc32c(bytes, from, to));
   bytes[from] = 99;
-  checks.forget();
+  checks.reset();
   expect(checks.crcOf(bytes, from, to)).toBe(crc32c(bytes, from, to));
 });

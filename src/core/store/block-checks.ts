@@ -3,7 +3,7 @@
  * in parallel. Without native key lookup, each CRC is computed when its block is read.
  */
 import { crc32c } from '../../base/crc32c.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import { BLOCK_HEADER_BYTES, readBlockHeader } from './snapshot-format.ts';
 
 /** Batch limit. Only small blocks exceed it, and they gain nothing from batching. */
@@ -11,7 +11,7 @@ const BLOCKS_MAX = 64;
 const NONE = new Uint8Array(0);
 
 export class BlockChecks {
-  readonly #scout: Scout | null;
+  readonly #keyLookup: KeyLookup | null;
   #bytes: Uint8Array = NONE;
   #count = 0;
   #next = 0;
@@ -19,18 +19,19 @@ export class BlockChecks {
   readonly #to = new Uint32Array(BLOCKS_MAX);
   readonly #crcs = new Uint32Array(BLOCKS_MAX);
 
-  constructor(scout: Scout | null) {
-    this.#scout = scout;
+  constructor(keyLookup: KeyLookup | null) {
+    this.#keyLookup = keyLookup;
   }
 
   /** The CRC of the body [from, to); `bytes` must not change until `reset`. */
   crcOf(bytes: Uint8Array, from: number, to: number): number {
-    if (this.#scout === null) return crc32c(bytes, from, to);
-    if (!this.#isNext(bytes, from, to)) this.#begin(this.#scout, bytes, from - BLOCK_HEADER_BYTES);
+    if (this.#keyLookup === null) return crc32c(bytes, from, to);
+    if (!this.#isNext(bytes, from, to))
+      this.#checksumBatch(this.#keyLookup, bytes, from - BLOCK_HEADER_BYTES);
     return this.#isNext(bytes, from, to) ? this.#crcs[this.#next++]! : crc32c(bytes, from, to);
   }
 
-  forget(): void {
+  reset(): void {
     this.#bytes = NONE;
     this.#count = 0;
     this.#next = 0;
@@ -38,13 +39,13 @@ export class BlockChecks {
 
   #isNext(bytes: Uint8Array, from: number, to: number): boolean {
     const at = this.#next;
-    const isThere = at < this.#count && bytes === this.#bytes;
-    return isThere && this.#from[at] === from && this.#to[at] === to;
+    const isInBatch = at < this.#count && bytes === this.#bytes;
+    return isInBatch && this.#from[at] === from && this.#to[at] === to;
   }
 
   /** Checksums the blocks from `at` up to the first incomplete or invalid one. */
-  #begin(scout: Scout, bytes: Uint8Array, at: number): void {
-    this.forget();
+  #checksumBatch(keyLookup: KeyLookup, bytes: Uint8Array, at: number): void {
+    this.reset();
     this.#bytes = bytes;
     let next = at;
     while (this.#count < BLOCKS_MAX && bytes.length - next >= BLOCK_HEADER_BYTES) {
@@ -56,6 +57,6 @@ export class BlockChecks {
       this.#from[this.#count] = from;
       this.#to[this.#count++] = next;
     }
-    scout.checksum(bytes, this.#count, this.#from, this.#to, this.#crcs);
+    keyLookup.checksum(bytes, this.#count, this.#from, this.#to, this.#crcs);
   }
 }

@@ -18,7 +18,7 @@
  * well below the address space. If memory runs out, the port throws and the node stops.
  */
 import { assert } from '../../base/assert.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 
 export const UNIT_BYTES = 16;
 export const BLOCK_BYTES = 4096;
@@ -36,7 +36,7 @@ const FIT_TRIES_MAX = 16;
 
 export class Blocks {
   readonly blocksPerRegion: number;
-  readonly #allocate: (bytes: number) => Uint8Array;
+  readonly #allocateMemory: (bytes: number) => Uint8Array;
   readonly #regionBytes: number;
   /** Bits of an address below the region's number. */
   readonly unitShift: number;
@@ -45,7 +45,7 @@ export class Blocks {
   /** The native base address of each region. */
   regionPlaces = new Float64Array(REGIONS_FIRST);
   /** Native key lookup; null: lookups run in TypeScript. */
-  readonly scout: Scout | null;
+  readonly keyLookup: KeyLookup | null;
   readonly #vacantRegions: number[] = [];
   /** Length of the run that a block begins or, if the run is free, ends. */
   #runBlocks = new Int32Array(0);
@@ -61,7 +61,11 @@ export class Blocks {
   /** Reserved bytes that were ever allocated. The rest uses no physical memory yet. */
   touchedBytes = 0;
 
-  constructor(allocate: (bytes: number) => Uint8Array, regionBytes: number, scout: Scout | null) {
+  constructor(
+    allocate: (bytes: number) => Uint8Array,
+    regionBytes: number,
+    keyLookup: KeyLookup | null,
+  ) {
     const unitShift = 31 - Math.clz32(regionBytes / UNIT_BYTES);
     assert(2 ** unitShift * UNIT_BYTES === regionBytes, 'internal', 'region not a power of two');
     assert(
@@ -69,8 +73,8 @@ export class Blocks {
       'internal',
       'region size out of range',
     );
-    this.#allocate = allocate;
-    this.scout = scout;
+    this.#allocateMemory = allocate;
+    this.keyLookup = keyLookup;
     this.#regionBytes = regionBytes;
     this.unitShift = unitShift;
     this.#unitMask = 2 ** unitShift - 1;
@@ -103,9 +107,9 @@ export class Blocks {
   }
 
   /** Allocates a run of `count` blocks and returns its first block. */
-  take(count: number): number {
+  allocate(count: number): number {
     assert(count > 0, 'internal', 'empty run');
-    if (count > this.blocksPerRegion) return this.#takeRegion(count);
+    if (count > this.blocksPerRegion) return this.#allocateOwnRegion(count);
     let run = this.#findRun(count);
     if (run === 0) {
       this.#addRegion();
@@ -120,7 +124,7 @@ export class Blocks {
   }
 
   /** Frees the run that starts at `block`. */
-  give(block: number): void {
+  free(block: number): void {
     let first = block;
     let length = this.#runBlocks[block]!;
     assert(
@@ -230,15 +234,15 @@ export class Blocks {
   }
 
   #addRegion(): void {
-    const region = this.#placeRegion(this.#allocate(this.#regionBytes));
+    const region = this.#registerRegion(this.#allocateMemory(this.#regionBytes));
     this.#link(region * this.blocksPerRegion, this.blocksPerRegion);
     this.reservedBytes += this.#regionBytes;
   }
 
-  #takeRegion(count: number): number {
+  #allocateOwnRegion(count: number): number {
     const bytes = count * BLOCK_BYTES;
     assert(bytes <= REGION_BYTES_MAX, 'internal', 'run longer than any region');
-    const block = this.#placeRegion(this.#allocate(bytes)) * this.blocksPerRegion;
+    const block = this.#registerRegion(this.#allocateMemory(bytes)) * this.blocksPerRegion;
     this.#runBlocks[block] = count;
     this.reservedBytes += bytes;
     this.#touch(block, count);
@@ -264,17 +268,17 @@ export class Blocks {
     this.touchedBytes += (end - before) * BLOCK_BYTES;
   }
 
-  #placeRegion(bytes: Uint8Array): number {
+  #registerRegion(bytes: Uint8Array): number {
     const region = this.#vacantRegions.pop() ?? this.#regions.length;
     const limit = (region + 1) * this.blocksPerRegion;
     assert(limit * BLOCK_UNITS <= UNITS_MAX, 'internal', 'out of addresses');
     this.#regions[region] = bytes;
     if (region === this.regionPlaces.length) {
-      const places = new Float64Array(2 * region);
-      places.set(this.regionPlaces);
-      this.regionPlaces = places;
+      const addresses = new Float64Array(2 * region);
+      addresses.set(this.regionPlaces);
+      this.regionPlaces = addresses;
     }
-    this.regionPlaces[region] = this.scout === null ? 0 : this.scout.placeOf(bytes);
+    this.regionPlaces[region] = this.keyLookup === null ? 0 : this.keyLookup.placeOf(bytes);
     this.#touched[region] = 0;
     if (limit > this.#runBlocks.length) this.#growTags(limit);
     return region;

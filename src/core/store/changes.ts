@@ -13,23 +13,23 @@ import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
 import { Table, tableHash } from './table.ts';
 
-const NOWHERE = -1;
+const NO_OFFSET = -1;
 
 /** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
   const units = recordUnits(write.keyBytes, write.headBytes + write.tailBytes, write.deadline);
-  if (table.address !== 0) saveRecord(state);
-  if (isRewritable(state, units)) {
+  if (table.address !== 0) savePreimage(state);
+  if (canOverwriteInPlace(state, units)) {
     const { address } = table;
     const keyAt = recordKeyAt(slab.bytesAt(address), slab.offsetAt(address));
     table.beginRewrite();
     writeRecord(state, address, keyAt);
     table.endRewrite();
   } else {
-    const address = slab.take(units);
-    writeRecord(state, address, NOWHERE);
+    const address = slab.allocate(units);
+    writeRecord(state, address, NO_OFFSET);
     table.store(address);
   }
 }
@@ -38,7 +38,7 @@ export function storeRecord(state: StoreState): void {
  * Whether the new record can overwrite the old one in place. Most overwrites keep the size, and the
  * old record is in the CPU cache. The new bytes must not come from the same region.
  */
-function isRewritable({ table, slab, scratch }: StoreState, units: number): boolean {
+function canOverwriteInPlace({ table, slab, scratch }: StoreState, units: number): boolean {
   if (table.address === 0) return false;
   const bytes = slab.bytesAt(table.address);
   const { key, head, tail } = scratch.write;
@@ -55,8 +55,8 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   record.revision = write.revision;
   record.deadline = write.deadline;
   const headEnd = write.headAt + write.headBytes;
-  const known = table.ahead.crcOf(write.head, write.headAt, headEnd);
-  record.valueCrc = known < 0 ? crc32c(write.head, write.headAt, headEnd) : known;
+  const prefetchedCrc = table.ahead.crcOf(write.head, write.headAt, headEnd);
+  record.valueCrc = prefetchedCrc < 0 ? crc32c(write.head, write.headAt, headEnd) : prefetchedCrc;
   if (write.tailBytes > 0) {
     const tailEnd = write.tailAt + write.tailBytes;
     record.valueCrc = crc32c(write.tail, write.tailAt, tailEnd, record.valueCrc);
@@ -72,7 +72,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
 
 /** Removes the record located last. */
 export function removeRecord(state: StoreState): void {
-  saveRecord(state);
+  savePreimage(state);
   state.table.remove();
 }
 
@@ -104,7 +104,7 @@ export function endSession(state: StoreState, session: Session): void {
   state.sessions.end(session);
 }
 
-function saveRecord(state: StoreState): void {
+function savePreimage(state: StoreState): void {
   const { snapshot, table, slab } = state;
   if (snapshot === null || snapshot.source !== table) return;
   const { record } = state.scratch;

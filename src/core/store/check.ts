@@ -35,7 +35,7 @@ function checkMemory({ table, retired, loading, slab }: StoreState): void {
   const tables = new Set([table, ...retired.map((old) => old.table)]);
   if (loading !== null && loading.table !== null) tables.add(loading.table);
   let units = 0;
-  for (const one of tables) units += unitsHeldBy(one);
+  for (const owner of tables) units += unitsHeldBy(owner);
   assert(units === slab.usedUnits, 'memory-bound', 'memory in use that no record refers to');
 }
 
@@ -45,14 +45,14 @@ function unitsHeldBy({ shards, slab }: Table): number {
     for (let at = 1; at < slots.length; at += 2) {
       const address = slots[at]!;
       if (address === 0) continue;
-      units += unitsTaken(unitsOfRecord(slab.bytesAt(address), slab.offsetAt(address)));
+      units += allocatedUnits(unitsOfRecord(slab.bytesAt(address), slab.offsetAt(address)));
     }
   }
   return units;
 }
 
 /** The units that the slab allocates for a record: a slot of its size class, or whole blocks. */
-function unitsTaken(units: number): number {
+function allocatedUnits(units: number): number {
   if (units <= EXACT_UNITS_MAX) return units;
   if (units > PAGED_UNITS_MAX) return Math.ceil(units / BLOCK_UNITS) * BLOCK_UNITS;
   return Math.floor(PAGE_UNITS / Math.floor(PAGE_UNITS / units));
@@ -61,13 +61,13 @@ function unitsTaken(units: number): number {
 function checkCounters(state: StoreState): void {
   const { table, sessions, settings } = state;
   let keys = 0;
-  let mortal = 0;
+  let expiringKeys = 0;
   for (const { count, expiry } of table.shards) {
     keys += count;
-    mortal += expiry.count;
+    expiringKeys += expiry.count;
   }
   assert(keys === table.keys, 'internal', 'keys miscounted');
-  assert(mortal === table.mortal, 'internal', 'deadlines miscounted');
+  assert(expiringKeys === table.expiringKeys, 'internal', 'deadlines miscounted');
   assert(table.logicalBytes >= keys * KEY_OVERHEAD_BYTES, 'internal', 'logical bytes too few');
   if (settings === null) {
     assert(keys === 0 && sessions.count === 0, 'internal', 'content before the formation');
@@ -83,7 +83,7 @@ function checkShard(state: StoreState, index: number): number {
   let logicalBytes = 0;
   let count = 0;
   let deadlines = 0;
-  let before = 0;
+  let previous = 0;
   for (let slot = shard.usedFrom(0); slot < shard.length; slot = shard.usedFrom(slot + 1)) {
     const address = shard.slots[2 * slot + 1]!;
     const record = checkRecord(state, address);
@@ -91,14 +91,22 @@ function checkShard(state: StoreState, index: number): number {
     logicalBytes += record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
-      assert(shard.expiry.holds(address), 'state-machine-safety', 'record not in the expiry heap');
+      assert(
+        shard.expiry.contains(address),
+        'state-machine-safety',
+        'record not in the expiry heap',
+      );
     }
     table.hashRecord(address);
     digest.add(table.elementOf(address));
     assert(shardOf(table.hashHigh) === index, 'internal', 'a record in the wrong shard');
-    checkPlace(shard, slot, table.hashHigh);
-    assert(before === 0 || table.comesBefore(before, address), 'internal', 'shard out of order');
-    before = address;
+    checkSlot(shard, slot, table.hashHigh);
+    assert(
+      previous === 0 || table.comesBefore(previous, address),
+      'internal',
+      'shard out of order',
+    );
+    previous = address;
     count++;
   }
   assert(count === shard.count, 'internal', 'shard miscounted');
@@ -121,7 +129,7 @@ function checkRecord(state: StoreState, address: number): ReturnType<typeof newR
 }
 
 /** A record is at or after its home slot, with no empty slot in between. */
-function checkPlace(shard: Shard, slot: number, high: number): void {
+function checkSlot(shard: Shard, slot: number, high: number): void {
   const home = shard.home(high);
   assert(shard.slots[2 * slot] === high, 'internal', 'slot hash does not match its record');
   assert(slot >= home, 'internal', 'record before its home slot');

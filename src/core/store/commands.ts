@@ -40,7 +40,7 @@ export function execute(
   lane: ResultLane,
 ): void {
   if (!isWellFormed(view)) {
-    refuse(lane, STATUS.MALFORMED);
+    pushStatus(lane, STATUS.MALFORMED);
     return;
   }
   switch (view.operation) {
@@ -73,11 +73,11 @@ export function execute(
       return;
     case OPERATION.CLOSE_SESSION:
       // apply.ts closes sessions, so a command that gets here has no session.
-      refuse(lane, STATUS.MALFORMED);
+      pushStatus(lane, STATUS.MALFORMED);
       return;
     default:
       assert(view.operation === OPERATION.SETTINGS, 'internal', 'operation without a function');
-      changeSettingsOf(state, bytes, view, lane);
+      applySettings(state, bytes, view, lane);
   }
 }
 
@@ -87,12 +87,12 @@ export function closeSession(state: StoreState, session: Session, lane: ResultLa
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
 }
 
-export function refuse(lane: ResultLane, status: number): void {
+export function pushStatus(lane: ResultLane, status: number): void {
   lane.push(status, 0, NONE, 0, 0);
 }
 
 function put(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  const exists = meet(state, bytes, view);
+  const exists = findLiveRecord(state, bytes, view);
   if ((view.flags & (exists ? IF_ABSENT : IF_PRESENT)) !== 0) {
     pushCurrent(state, lane, STATUS.CONDITION_FAILED);
     return;
@@ -113,14 +113,14 @@ function compareAndSwap(
   const wantsAbsent = expectedBytes === ABSENT;
   const headBytes = wantsAbsent ? 4 : 4 + expectedBytes;
   if (view.valueBytes < headBytes) {
-    refuse(lane, STATUS.MALFORMED);
+    pushStatus(lane, STATUS.MALFORMED);
     return;
   }
-  const exists = meet(state, bytes, view);
-  const holds = wantsAbsent
+  const exists = findLiveRecord(state, bytes, view);
+  const matches = wantsAbsent
     ? !exists
     : exists && equalsValue(state, bytes, view.valueAt + 4, expectedBytes);
-  if (!holds) {
+  if (!matches) {
     pushCurrent(state, lane, STATUS.CONDITION_FAILED);
     return;
   }
@@ -130,8 +130,8 @@ function compareAndSwap(
 }
 
 function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!meet(state, bytes, view)) {
-    refuse(lane, STATUS.NOT_FOUND);
+  if (!findLiveRecord(state, bytes, view)) {
+    pushStatus(lane, STATUS.NOT_FOUND);
     return;
   }
   pushChanged(state, view, lane);
@@ -144,19 +144,19 @@ function increment(
   view: CommandView,
   lane: ResultLane,
 ): void {
-  const exists = meet(state, bytes, view);
+  const exists = findLiveRecord(state, bytes, view);
   const { record } = state.scratch;
   const delta = parseI64(bytes, view.valueAt, view.valueAt + view.valueBytes);
   const current = exists
     ? parseI64(record.bytes, record.valueAt, record.valueAt + record.valueBytes)
     : 0n;
   if (delta === null || current === null) {
-    refuse(lane, STATUS.NOT_AN_INTEGER);
+    pushStatus(lane, STATUS.NOT_AN_INTEGER);
     return;
   }
   const sum = current + delta;
   if (sum < I64_MIN || sum > I64_MAX) {
-    refuse(lane, STATUS.OUT_OF_RANGE);
+    pushStatus(lane, STATUS.OUT_OF_RANGE);
     return;
   }
   const text = formatI64(sum);
@@ -166,7 +166,7 @@ function increment(
 }
 
 function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  const exists = meet(state, bytes, view);
+  const exists = findLiveRecord(state, bytes, view);
   const { record } = state.scratch;
   const length = (exists ? record.valueBytes : 0) + view.valueBytes;
   if (exists) setHead(state, record.bytes, record.valueAt, record.valueBytes);
@@ -176,8 +176,8 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
 }
 
 function expire(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!meet(state, bytes, view)) {
-    refuse(lane, STATUS.NOT_FOUND);
+  if (!findLiveRecord(state, bytes, view)) {
+    pushStatus(lane, STATUS.NOT_FOUND);
     return;
   }
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
@@ -186,8 +186,8 @@ function expire(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
 }
 
 function persist(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!meet(state, bytes, view)) {
-    refuse(lane, STATUS.NOT_FOUND);
+  if (!findLiveRecord(state, bytes, view)) {
+    pushStatus(lane, STATUS.NOT_FOUND);
     return;
   }
   const { record } = state.scratch;
@@ -201,7 +201,7 @@ function persist(state: StoreState, bytes: Uint8Array, view: CommandView, lane: 
 
 function flushAll(state: StoreState, lane: ResultLane): void {
   if (state.table.keys === 0) {
-    refuse(lane, STATUS.OK);
+    pushStatus(lane, STATUS.OK);
     return;
   }
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
@@ -219,7 +219,7 @@ function openSession(state: StoreState, lane: ResultLane): void {
   lane.push(STATUS.OK, id, NONE, 0, 0);
 }
 
-function changeSettingsOf(
+function applySettings(
   state: StoreState,
   bytes: Uint8Array,
   view: CommandView,
@@ -227,7 +227,7 @@ function changeSettingsOf(
 ): void {
   const changes = decodeChanges(bytes, view.valueAt, view.valueAt + view.valueBytes);
   if (changes === null || checkChanges(state.settings!, changes) !== null) {
-    refuse(lane, STATUS.MALFORMED);
+    pushStatus(lane, STATUS.MALFORMED);
     return;
   }
   state.settings = changeSettings(state.settings!, changes);
@@ -235,7 +235,7 @@ function changeSettingsOf(
 }
 
 /** Decodes the key's record into `scratch.record`, or removes it if expired. False: absent. */
-function meet(state: StoreState, bytes: Uint8Array, view: CommandView): boolean {
+function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView): boolean {
   const { table } = state;
   const { record, write } = state.scratch;
   const keyEnd = view.keyAt + view.keyBytes;
@@ -263,21 +263,21 @@ function equalsValue(state: StoreState, bytes: Uint8Array, at: number, count: nu
 function writeValue(state: StoreState, view: CommandView, lane: ResultLane): void {
   const { record, write } = state.scratch;
   const exists = state.table.address !== 0;
-  const keeps = exists && (view.flags & KEEP_DEADLINE) !== 0;
+  const keepsDeadline = exists && (view.flags & KEEP_DEADLINE) !== 0;
   const deadline = (view.flags & DEADLINE) !== 0 ? view.deadline : NO_DEADLINE;
-  write.deadline = keeps ? record.deadline : deadline;
+  write.deadline = keepsDeadline ? record.deadline : deadline;
   if (hasPassed(write.deadline, state.logTime)) {
     if (exists) {
       pushChanged(state, view, lane);
       removeRecord(state);
     } else {
-      refuse(lane, STATUS.OK);
+      pushStatus(lane, STATUS.OK);
     }
     return;
   }
-  const refusal = refusalOf(state);
-  if (refusal !== STATUS.OK) {
-    refuse(lane, refusal);
+  const status = checkLimits(state);
+  if (status !== STATUS.OK) {
+    pushStatus(lane, status);
     return;
   }
   pushChanged(state, view, lane);
@@ -294,9 +294,9 @@ function rewriteValue(
 ): void {
   const { record, write } = state.scratch;
   write.deadline = exists ? record.deadline : NO_DEADLINE;
-  const refusal = refusalOf(state);
-  if (refusal !== STATUS.OK) {
-    refuse(lane, refusal);
+  const status = checkLimits(state);
+  if (status !== STATUS.OK) {
+    pushStatus(lane, status);
     return;
   }
   write.revision = nextRevision(state);
@@ -315,17 +315,17 @@ function rewriteDeadline(state: StoreState, deadline: number): void {
 }
 
 /** Checks the pending write against the size limit and the quota. Returns a status. */
-function refusalOf(state: StoreState): number {
+function checkLimits(state: StoreState): number {
   const { record, write } = state.scratch;
   const { table } = state;
   const valueBytes = write.headBytes + write.tailBytes;
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
-  const raised =
+  const addedBytes =
     table.address === 0
       ? write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES
       : valueBytes - record.valueBytes;
-  const isOver = table.logicalBytes + raised > state.settings!.quotaBytes;
-  return raised > 0 && isOver ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
+  const isOverQuota = table.logicalBytes + addedBytes > state.settings!.quotaBytes;
+  return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }
 
 /** Advances the revision and pushes OK, or VALUE with the old value for RETURN_OLD. */
@@ -342,7 +342,7 @@ function pushChanged(state: StoreState, view: CommandView, lane: ResultLane): vo
 /** Pushes `status` with the located record's value, or with no value if the key is absent. */
 function pushCurrent(state: StoreState, lane: ResultLane, status: number): void {
   const { record } = state.scratch;
-  if (state.table.address === 0) refuse(lane, status);
+  if (state.table.address === 0) pushStatus(lane, status);
   else lane.push(status, record.revision, record.bytes, record.valueAt, record.valueBytes);
 }
 

@@ -8,7 +8,7 @@
  *    their heaps have different shapes.
  */
 import { assert } from '../../base/assert.ts';
-import { heapPlace, setHeapPlace } from './record.ts';
+import { heapIndex, setHeapIndex } from './record.ts';
 import type { Slab } from './slab.ts';
 
 /** Compares two records of one shard by hash, then key. */
@@ -49,19 +49,19 @@ export class ExpiryHeap {
 
   add(address: number, deadline: number): void {
     if (this.count === this.#deadlines.length) this.#resize(Math.max(SIZE_MIN, this.count * 2));
-    this.#rise(this.count++, address, deadline);
+    this.#siftUp(this.count++, address, deadline);
   }
 
   remove(address: number): void {
-    const place = this.#placeOf(address);
+    const index = this.#indexOf(address);
     const last = --this.count;
-    if (place !== last) {
+    if (index !== last) {
       const moved = this.#addresses[last]!;
       const deadline = this.#deadlines[last]!;
-      if (place > 0 && this.#isBefore(moved, deadline, (place - 1) >>> 1)) {
-        this.#rise(place, moved, deadline);
+      if (index > 0 && this.#isBefore(moved, deadline, (index - 1) >>> 1)) {
+        this.#siftUp(index, moved, deadline);
       } else {
-        this.#sink(place, moved, deadline);
+        this.#siftDown(index, moved, deadline);
       }
     }
     if (last > SIZE_MIN && last * 4 < this.#deadlines.length) this.#resize(last * 2);
@@ -69,70 +69,70 @@ export class ExpiryHeap {
 
   /** Updates the address of a moved record. The copy already holds its heap index. */
   moved(from: number, to: number): void {
-    const place = heapPlace(this.#slab.bytesAt(to), this.#slab.offsetAt(to));
-    assert(this.#addresses[place] === from, 'internal', 'expiry heap lost a record');
-    this.#addresses[place] = to;
+    const index = heapIndex(this.#slab.bytesAt(to), this.#slab.offsetAt(to));
+    assert(this.#addresses[index] === from, 'internal', 'expiry heap lost a record');
+    this.#addresses[index] = to;
   }
 
   /** How many deadlines have passed at `time`: visits only those and their children. */
-  countPassed(time: number): number {
-    let passed = 0;
-    const open = [0];
-    for (let place = open.pop(); place !== undefined; place = open.pop()) {
-      if (place >= this.count || !(time > this.#deadlines[place]!)) continue;
-      passed++;
-      open.push(2 * place + 1, 2 * place + 2);
+  countExpired(time: number): number {
+    let expired = 0;
+    const stack = [0];
+    for (let index = stack.pop(); index !== undefined; index = stack.pop()) {
+      if (index >= this.count || !(time > this.#deadlines[index]!)) continue;
+      expired++;
+      stack.push(2 * index + 1, 2 * index + 2);
     }
-    return passed;
+    return expired;
   }
 
   /** Whether the heap has the record at the index that the record stores. */
-  holds(address: number): boolean {
-    const place = heapPlace(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
-    return place < this.count && this.#addresses[place] === address;
+  contains(address: number): boolean {
+    const index = heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
+    return index < this.count && this.#addresses[index] === address;
   }
 
   /** Checks the heap order and each record's heap index. */
   check(): void {
-    for (let place = 0; place < this.count; place++) {
-      const address = this.#addresses[place]!;
-      assert(this.#placeOf(address) === place, 'internal', 'record has a wrong heap index');
-      if (place === 0) continue;
-      const parent = (place - 1) >>> 1;
+    for (let index = 0; index < this.count; index++) {
+      const address = this.#addresses[index]!;
+      assert(this.#indexOf(address) === index, 'internal', 'record has a wrong heap index');
+      if (index === 0) continue;
+      const parent = (index - 1) >>> 1;
       assert(
-        !this.#isBefore(address, this.#deadlines[place]!, parent),
+        !this.#isBefore(address, this.#deadlines[index]!, parent),
         'internal',
         'child before its parent in the expiry heap',
       );
     }
   }
 
-  #placeOf(address: number): number {
-    assert(this.holds(address), 'internal', 'expiry heap lost a record');
-    return heapPlace(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
+  #indexOf(address: number): number {
+    assert(this.contains(address), 'internal', 'expiry heap lost a record');
+    return heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
   }
 
-  #isBefore(address: number, deadline: number, place: number): boolean {
-    const other = this.#deadlines[place]!;
+  #isBefore(address: number, deadline: number, index: number): boolean {
+    const other = this.#deadlines[index]!;
     if (deadline !== other) return deadline < other;
-    return this.#order(address, this.#addresses[place]!) < 0;
+    return this.#order(address, this.#addresses[index]!) < 0;
   }
 
-  #rise(from: number, address: number, deadline: number): void {
-    let place = from;
-    while (place > 0) {
-      const parent = (place - 1) >>> 1;
+  #siftUp(from: number, address: number, deadline: number): void {
+    let index = from;
+    while (index > 0) {
+      const parent = (index - 1) >>> 1;
       if (!this.#isBefore(address, deadline, parent)) break;
-      this.#put(place, this.#addresses[parent]!, this.#deadlines[parent]!);
-      place = parent;
+      this.#put(index, this.#addresses[parent]!, this.#deadlines[parent]!);
+      index = parent;
     }
-    this.#put(place, address, deadline);
+    this.#put(index, address, deadline);
   }
 
-  #sink(from: number, address: number, deadline: number): void {
-    let place = from;
+  #siftDown(from: number, address: number, deadline: number): void {
+    let index = from;
     for (;;) {
-      let child = 2 * place + 1;
+      let child = 2 * index + 1;
       if (child >= this.count) break;
       const other = child + 1;
       if (
@@ -142,16 +142,16 @@ export class ExpiryHeap {
         child = other;
       }
       if (this.#isBefore(address, deadline, child)) break;
-      this.#put(place, this.#addresses[child]!, this.#deadlines[child]!);
-      place = child;
+      this.#put(index, this.#addresses[child]!, this.#deadlines[child]!);
+      index = child;
     }
-    this.#put(place, address, deadline);
+    this.#put(index, address, deadline);
   }
 
-  #put(place: number, address: number, deadline: number): void {
-    this.#addresses[place] = address;
-    this.#deadlines[place] = deadline;
-    setHeapPlace(this.#slab.bytesAt(address), this.#slab.offsetAt(address), place);
+  #put(index: number, address: number, deadline: number): void {
+    this.#addresses[index] = address;
+    this.#deadlines[index] = deadline;
+    setHeapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address), index);
   }
 
   #resize(size: number): void {

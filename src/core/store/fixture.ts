@@ -18,6 +18,7 @@ import { ENTRY_KIND, type EntryKind, encodeEntry } from '../entry.ts';
 import { encodeConfiguration } from '../members.ts';
 import { DEFAULT_SETTINGS, encodeFormation } from '../settings.ts';
 import { type Configuration, OPERATION, type Settings, type SnapshotMeta } from '../types.ts';
+import { TableIterator } from './iterator.ts';
 import { newRecordView, readRecord } from './record.ts';
 import {
   clearStoreOut,
@@ -29,7 +30,6 @@ import {
   type StoreState,
 } from './state.ts';
 import { store } from './step.ts';
-import { TableWalk } from './walk.ts';
 
 export const GROUP = 3;
 export const CONFIGURATION: Configuration = {
@@ -47,7 +47,7 @@ export const SETTINGS: Settings = {
 const CONFIG: StoreConfig = {
   group: GROUP,
   allocate: (bytes) => new Uint8Array(bytes),
-  scout: null,
+  keyLookup: null,
   regionBytes: 64 * 1024,
   expiredPerEntryMax: 4,
   preimageBytesMax: 1024 * 1024,
@@ -247,9 +247,9 @@ export function dump(state: StoreState): string[] {
     `settings ${JSON.stringify(state.settings)} ${JSON.stringify(state.configuration)}`,
   ];
   const record = newRecordView();
-  const walk = new TableWalk(state.table);
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
+  const iterator = new TableIterator(state.table);
+  for (iterator.seek(0, 0); iterator.address !== 0; iterator.next()) {
+    readRecord(state.slab.bytesAt(iterator.address), state.slab.offsetAt(iterator.address), record);
     const { bytes, keyAt, valueAt, valueBytes, revision, deadline } = record;
     const key = toHex(bytes.subarray(keyAt, valueAt));
     const value = toHex(bytes.subarray(valueAt, valueAt + valueBytes));

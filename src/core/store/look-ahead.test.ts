@@ -30,7 +30,7 @@ describe('prefetched keys', () => {
     expect(ahead.crcOf(bytes, 10, 12)).toBe(-1);
     expect(ahead.crcOf(bytes, 4, 7)).toBe(-1);
     expect(ahead.crcOf(bytes.slice(), 10, 13)).toBe(-1);
-    ahead.forget();
+    ahead.reset();
     expect(ahead.crcOf(bytes, 10, 13)).toBe(-1);
   });
 
@@ -42,7 +42,7 @@ describe('prefetched keys', () => {
     expect(ahead.rowOf(bytes, 1)).toBe(-1);
     ahead.begin(bytes);
     ahead.add(0, 3);
-    ahead.forget();
+    ahead.reset();
     expect(ahead.rowOf(bytes, 0)).toBe(-1);
   });
 });

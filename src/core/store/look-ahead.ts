@@ -10,7 +10,7 @@
  * 2. Native key lookup also computes the CRCs of the values to store.
  * 3. The caller locates keys in the order it added them. A key out of order costs one extra hash.
  */
-import type { FoundKeys } from '../../base/scout.ts';
+import type { FoundKeys } from '../../base/key-lookup.ts';
 
 /** Batch size, chosen to suit the CPU cache and the processor's outstanding loads. */
 export const LOOK_AHEAD_KEYS = 64;
@@ -26,7 +26,7 @@ export class LookAhead implements FoundKeys {
   readonly high = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly low = new Uint32Array(LOOK_AHEAD_KEYS);
   /** The size of the command if it is a GET, else 0. */
-  readonly plainBytes = new Uint32Array(LOOK_AHEAD_KEYS);
+  readonly getCommandBytes = new Uint32Array(LOOK_AHEAD_KEYS);
   /** The range of the value to store under the key; empty if there is none. */
   readonly valueFrom = new Uint32Array(LOOK_AHEAD_KEYS);
   readonly valueTo = new Uint32Array(LOOK_AHEAD_KEYS);
@@ -34,7 +34,7 @@ export class LookAhead implements FoundKeys {
   /** Whether `valueCrc` is filled in. */
   hasCrcs = false;
   /** Whether native key lookup has filled in `slot` and `address`. */
-  isFound = false;
+  hasNativeResults = false;
   readonly slot = new Uint32Array(LOOK_AHEAD_KEYS);
   /** The record's address, or 0. Without native key lookup it is only a prefetch hint. */
   readonly address = new Uint32Array(LOOK_AHEAD_KEYS);
@@ -47,7 +47,7 @@ export class LookAhead implements FoundKeys {
     this.count = 0;
     this.#next = 0;
     this.hasCrcs = false;
-    this.isFound = false;
+    this.hasNativeResults = false;
   }
 
   get isFull(): boolean {
@@ -63,7 +63,7 @@ export class LookAhead implements FoundKeys {
     this.count++;
   }
 
-  forget(): void {
+  reset(): void {
     this.begin(NONE);
   }
 
@@ -71,8 +71,8 @@ export class LookAhead implements FoundKeys {
   crcOf(bytes: Uint8Array, from: number, to: number): number {
     const row = this.#next;
     if (!this.hasCrcs || bytes !== this.#bytes || row >= this.count) return -1;
-    const isIt = this.valueFrom[row] === from && this.valueTo[row] === to;
-    return isIt ? this.valueCrc[row]! : -1;
+    const isSameRange = this.valueFrom[row] === from && this.valueTo[row] === to;
+    return isSameRange ? this.valueCrc[row]! : -1;
   }
 
   /** The row of the key that starts at `from`; -1 if it was not prefetched. */

@@ -33,7 +33,7 @@ function randomPut(prng: Prng, low: number, high: number): Command {
 }
 
 /** Stores one record of each size, each in its own slab page, then removes them. */
-function leaveRoomBehind(replica: Replica, sizes: number): void {
+function fragmentSlab(replica: Replica, sizes: number): void {
   const keys = Array.from({ length: sizes }, (_, n) => n);
   replica.run(keys.map((n) => ({ operation: 1, key: keyOf(n), value: new Uint8Array(32 * n) })));
   replica.run(keys.map((n) => ({ operation: 2, key: keyOf(n) })));
@@ -41,7 +41,7 @@ function leaveRoomBehind(replica: Replica, sizes: number): void {
 
 test('compaction runs regardless of how much space was free earlier', () => {
   const replica = Replica.formed({}, { regionBytes: 65_536 });
-  leaveRoomBehind(replica, 60);
+  fragmentSlab(replica, 60);
   const value = new Uint8Array(4_200);
   for (let n = 0; n < 300; n++) replica.run([{ operation: 1, key: keyOf(n), value }]);
   for (let n = 0; n < 300; n++) if (n % 5 > 0) replica.run([{ operation: 2, key: keyOf(n) }]);
@@ -65,14 +65,14 @@ test('a loop of fills and flushes does not outrun the freeing of old tables', ()
 });
 
 /** Records of one size class, enough for long probe sequences in each shard. */
-const CROWD = Array.from({ length: 6_000 }, (_, n) => ({
+const MANY_RECORDS = Array.from({ length: 6_000 }, (_, n) => ({
   operation: OPERATION.PUT,
   key: keyOf(n),
   value: new Uint8Array(40),
 }));
 
 /** Frees all retired tables. Returns how many records compaction moved meanwhile. */
-function clearAway(replica: Replica): number {
+function freeRetired(replica: Replica): number {
   const { slab } = replica.state;
   const moveOne = slab.moveOne.bind(slab);
   let moves = 0;
@@ -87,24 +87,24 @@ function clearAway(replica: Replica): number {
 
 test('compaction keeps track of the records of a flushed table while it is freed', () => {
   const replica = Replica.formed({}, { regionBytes: 65_536 });
-  replica.run(CROWD);
+  replica.run(MANY_RECORDS);
   replica.one({ operation: OPERATION.FLUSH_ALL });
-  expect(clearAway(replica)).toBeGreaterThan(100);
+  expect(freeRetired(replica)).toBeGreaterThan(100);
   checkWholeStore(replica.state);
   expect(replica.state.slab.usedUnits).toBe(0);
 });
 
 test('compaction keeps track of the records of a snapshot while it loads', () => {
   const source = Replica.formed({}, { regionBytes: 65_536 });
-  for (let n = 0; n < 2_000; n += BATCH) source.run(CROWD.slice(n, n + BATCH));
+  for (let n = 0; n < 2_000; n += BATCH) source.run(MANY_RECORDS.slice(n, n + BATCH));
   const snapshot = source.snapshot();
   const replica = Replica.formed({}, { regionBytes: 65_536 });
-  replica.run(CROWD);
+  replica.run(MANY_RECORDS);
   replica.one({ operation: OPERATION.FLUSH_ALL });
   const half = snapshot.length >> 1;
   replica.step({ kind: 'load-begin', rebuild: false });
   replica.step({ kind: 'load', bytes: snapshot.slice(0, half) });
-  expect(clearAway(replica)).toBeGreaterThan(100);
+  expect(freeRetired(replica)).toBeGreaterThan(100);
   replica.step({ kind: 'load', bytes: snapshot.slice(half) });
   expect(replica.step({ kind: 'load-end' }).failed).toBe(null);
   expect(replica.state.table.keys).toBe(2_000);

@@ -50,7 +50,7 @@ export function planLog(rows: readonly PlanRow[]): PlannedEntry[] {
 }
 
 /** The commands to run at log time `stamp`, given the sessions opened so far, newest first. */
-export function settle(
+export function plannedCommands(
   { rows }: PlannedEntry,
   stamp: number,
   opened: readonly number[],

@@ -21,9 +21,9 @@ import { asciiBytes } from '../../base/text.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
+import { TableIterator } from './iterator.ts';
 import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
 import type { ReadBatch, StoreState } from './state.ts';
-import { TableWalk } from './walk.ts';
 
 const NONE = new Uint8Array(0);
 const SCAN_COMMAND_BYTES = 12;
@@ -56,13 +56,13 @@ export class ReadCursor {
     while (this.#next < this.#batch.count) {
       const found = this.#lookAhead(state);
       for (let row = 0; row < found; row++) {
-        if (table.ahead.plainBytes[row] === 0) this.#answerNext(state, time, lane);
-        else this.#getFound(state, row, lane);
+        if (table.ahead.getCommandBytes[row] === 0) this.#answerNext(state, time, lane);
+        else this.#answerPrefetchedGet(state, row, lane);
       }
       // The next read is malformed, so those after it cannot be decoded either.
       if (found === 0) this.#answerNext(state, time, lane);
     }
-    table.ahead.forget();
+    table.ahead.reset();
   }
 
   /** Prefetches the keys of the next reads, up to the first undecodable one. Returns the count. */
@@ -74,7 +74,7 @@ export class ReadCursor {
     let at = this.#at;
     for (let next = this.#next; next < count && !ahead.isFull; next++) {
       if (!readCommand(bytes, at, used, read)) break;
-      ahead.plainBytes[ahead.count] = isPlain(read) ? read.size : 0;
+      ahead.getCommandBytes[ahead.count] = isValidGet(read) ? read.size : 0;
       ahead.add(read.keyAt, read.keyAt + read.keyBytes);
       at += read.size;
     }
@@ -83,10 +83,10 @@ export class ReadCursor {
   }
 
   /** Answers the next read, a GET whose key was prefetched. */
-  #getFound(state: StoreState, row: number, lane: ResultLane): void {
+  #answerPrefetchedGet(state: StoreState, row: number, lane: ResultLane): void {
     const { table } = state;
     this.#next++;
-    this.#at += table.ahead.plainBytes[row]!;
+    this.#at += table.ahead.getCommandBytes[row]!;
     pushRecord(state, table.findRow(this.#batch.bytes, row), lane);
   }
 
@@ -108,7 +108,7 @@ export class ReadCursor {
 /** Answers the read in `scratch.read`. */
 function answer(state: StoreState, bytes: Uint8Array, time: number, lane: ResultLane): void {
   const { read } = state.scratch;
-  if (!makesSense(read)) {
+  if (!isValidRead(read)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     return;
   }
@@ -129,10 +129,10 @@ function answer(state: StoreState, bytes: Uint8Array, time: number, lane: Result
   assert(lane.count === rows + 1, 'internal', 'a read without exactly one row');
 }
 
-const isPlain = (read: CommandView): boolean =>
-  read.operation === OPERATION.GET && makesSense(read);
+const isValidGet = (read: CommandView): boolean =>
+  read.operation === OPERATION.GET && isValidRead(read);
 
-function makesSense({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
+function isValidRead({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
   const allowed = operation === OPERATION.TTL ? COMMAND_FLAG.KEEP_DEADLINE : 0;
   if ((flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;
   switch (operation) {
@@ -151,11 +151,11 @@ function makesSense({ operation, flags, keyBytes, valueBytes }: CommandView): bo
 /** Whether the key of `scratch.read` is present; its record is then in `scratch.record`. */
 function isPresent(state: StoreState, bytes: Uint8Array): boolean {
   const { keyAt, keyBytes } = state.scratch.read;
-  return isThere(state, state.table.locate(bytes, keyAt, keyAt + keyBytes));
+  return readIfLive(state, state.table.locate(bytes, keyAt, keyAt + keyBytes));
 }
 
 /** Whether a record was located and has not expired. Decodes it into `scratch.record`. */
-function isThere({ table, slab, scratch, logTime }: StoreState, isLocated: boolean): boolean {
+function readIfLive({ table, slab, scratch, logTime }: StoreState, isLocated: boolean): boolean {
   if (!isLocated) return false;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
   return !hasPassed(scratch.record.deadline, logTime);
@@ -168,7 +168,7 @@ function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
 
 function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {
   const { record } = state.scratch;
-  if (isThere(state, isLocated)) {
+  if (readIfLive(state, isLocated)) {
     lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
@@ -191,7 +191,7 @@ function timeToLive(state: StoreState, bytes: Uint8Array, time: number, lane: Re
 /** Counts the keys, except expired ones that are still in the table. */
 function size(state: StoreState, lane: ResultLane): void {
   let keys = state.table.keys;
-  for (const shard of state.table.shards) keys -= shard.expiry.countPassed(state.logTime);
+  for (const shard of state.table.shards) keys -= shard.expiry.countExpired(state.logTime);
   pushNumber(lane, STATUS.VALUE, 0, keys);
 }
 
@@ -199,25 +199,25 @@ function scan(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const { table, scratch } = state;
   const { valueAt } = scratch.read;
   const count = Math.min(Math.max(1, getU32(bytes, valueAt + 8)), SCAN_KEYS_MAX);
-  const walk = new TableWalk(table);
-  walk.seek(getU32(bytes, valueAt + 4), getU32(bytes, valueAt));
+  const iterator = new TableIterator(table);
+  iterator.seek(getU32(bytes, valueAt + 4), getU32(bytes, valueAt));
   let visited = 0;
   let keys = 0;
   let used = SCAN_HEAD_BYTES;
-  let before = 0;
-  for (; walk.address !== 0; walk.next()) {
+  let previous = 0;
+  for (; iterator.address !== 0; iterator.next()) {
     const isFull = visited >= count || used >= SCAN_BYTES_MAX;
-    if (isFull && walk.isAtNewHash(before)) break;
-    before = walk.address;
+    if (isFull && iterator.isAtNewHash(previous)) break;
+    previous = iterator.address;
     visited++;
-    const end = appendKey(state, walk.address, used);
+    const end = appendKey(state, iterator.address, used);
     keys += end === used ? 0 : 1;
     used = end;
   }
-  const isOver = walk.address === 0;
-  if (!isOver) table.hashRecord(walk.address);
-  putU32(scratch.scanBytes, 0, isOver ? 0 : table.hashLow);
-  putU32(scratch.scanBytes, 4, isOver ? 0 : table.hashHigh);
+  const isAtEnd = iterator.address === 0;
+  if (!isAtEnd) table.hashRecord(iterator.address);
+  putU32(scratch.scanBytes, 0, isAtEnd ? 0 : table.hashLow);
+  putU32(scratch.scanBytes, 4, isAtEnd ? 0 : table.hashHigh);
   putU32(scratch.scanBytes, 8, keys);
   putU32(scratch.scanBytes, 12, 0);
   lane.push(STATUS.VALUE, 0, scratch.scanBytes, 0, used);

@@ -11,15 +11,15 @@
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { TableIterator } from './iterator.ts';
 import { readRecord } from './record.ts';
 import { SHARDS } from './shard.ts';
 import type { RetiredTable, StoreState } from './state.ts';
-import { TableWalk } from './walk.ts';
 
 /** Value bytes that cost the scrub as much as a record. */
 const SCRUB_BYTES_PER_UNIT = 512;
 /** Slices to skip after each pass, so that a small table is not scrubbed constantly. */
-const SCRUB_REST = 16;
+const SCRUB_PAUSE_SLICES = 16;
 
 /** Runs one slice of each job. `budget` is roughly a number of records. */
 export function doBackground(state: StoreState, budget: number): void {
@@ -49,10 +49,10 @@ export function freeSome(state: StoreState, budget: number): void {
 /** Moves at most `movesMax` records if the slab is fragmented. */
 export function compactSome(state: StoreState, movesMax: number): void {
   const { slab } = state;
-  for (let moves = 0; moves < movesMax && slab.isSparse(); moves++) {
+  for (let moves = 0; moves < movesMax && slab.isFragmented(); moves++) {
     if (!slab.moveOne()) return;
     relocate(state, slab.movedFrom, slab.movedTo);
-    slab.give(slab.movedFrom);
+    slab.free(slab.movedFrom);
   }
 }
 
@@ -65,8 +65,8 @@ function relocate(state: StoreState, from: number, to: number): void {
 }
 
 function nextRetired(state: StoreState): RetiredTable | null {
-  const kept = state.snapshot?.source ?? null;
-  for (const retired of state.retired) if (retired.table !== kept) return retired;
+  const pinned = state.snapshot?.source ?? null;
+  for (const retired of state.retired) if (retired.table !== pinned) return retired;
   return null;
 }
 
@@ -79,7 +79,7 @@ function freeSlice(state: StoreState, retired: RetiredTable, budget: number): nu
     const address = shard.slots[2 * retired.slot + 1]!;
     if (address === 0) continue;
     shard.slots[2 * retired.slot + 1] = 0;
-    state.slab.give(address);
+    state.slab.free(address);
     left--;
   }
   if (retired.slot === 0) {
@@ -91,14 +91,14 @@ function freeSlice(state: StoreState, retired: RetiredTable, budget: number): nu
 
 function shrinkOne(state: StoreState): void {
   const shard = state.table.shards[state.shrinkShard]!;
-  if (shard.isRoomy()) shard.shrink();
+  if (shard.shouldShrink()) shard.shrink();
   state.shrinkShard = (state.shrinkShard + 1) % SHARDS;
 }
 
 function scrubSome(state: StoreState, budget: number): void {
   const { table, slab } = state;
-  if (state.scrubRest > 0) {
-    state.scrubRest--;
+  if (state.scrubPause > 0) {
+    state.scrubPause--;
     return;
   }
   if (table.keys === 0) {
@@ -106,22 +106,22 @@ function scrubSome(state: StoreState, budget: number): void {
     return;
   }
   const { record } = state.scratch;
-  const walk = new TableWalk(table);
+  const iterator = new TableIterator(table);
   let left = budget;
-  walk.seek(state.scrubHigh, 0);
-  while (walk.address !== 0 && left > 0) {
-    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+  iterator.seek(state.scrubHigh, 0);
+  while (iterator.address !== 0 && left > 0) {
+    readRecord(slab.bytesAt(iterator.address), slab.offsetAt(iterator.address), record);
     const crc = crc32c(record.bytes, record.valueAt, record.valueAt + record.valueBytes);
     assert(crc === record.valueCrc, 'state-hash', 'a value was damaged in memory');
     left -= 1 + Math.floor(record.valueBytes / SCRUB_BYTES_PER_UNIT);
-    walk.next();
+    iterator.next();
   }
-  state.scrubRest = Math.floor(Math.max(0, -left) / budget);
-  if (walk.address === 0) {
+  state.scrubPause = Math.floor(Math.max(0, -left) / budget);
+  if (iterator.address === 0) {
     state.scrubHigh = 0;
-    state.scrubRest += SCRUB_REST;
+    state.scrubPause += SCRUB_PAUSE_SLICES;
   } else {
-    table.hashRecord(walk.address);
+    table.hashRecord(iterator.address);
     state.scrubHigh = table.hashHigh;
   }
 }

@@ -119,9 +119,9 @@ export function recordKeyAt(bytes: Uint8Array, at: number): number {
 }
 
 /** The record's index in its shard's expiry heap. The record must have a deadline. */
-export const heapPlace = (bytes: Uint8Array, at: number): number =>
+export const heapIndex = (bytes: Uint8Array, at: number): number =>
   getU32(bytes, at + HEAD_BYTES + 8);
 
-export function setHeapPlace(bytes: Uint8Array, at: number, place: number): void {
+export function setHeapIndex(bytes: Uint8Array, at: number, place: number): void {
   putU32(bytes, at + HEAD_BYTES + 8, place);
 }

@@ -18,12 +18,12 @@ const TWO_32 = 0x1_0000_0000;
 export function newSessionId(state: StoreState): number {
   const { settings, sessions, revision } = state;
   if (settings!.featureLevel < SESSIONS_LEVEL) return revision;
-  let id = drawId(state);
+  let id = hashId(state);
   while (id === 0 || sessions.find(id) !== null) id = (id % Number.MAX_SAFE_INTEGER) + 1;
   return id;
 }
 
-function drawId({ config, settings, appliedTerm, logTime, revision }: StoreState): number {
+function hashId({ config, settings, appliedTerm, logTime, revision }: StoreState): number {
   const bytes = new Uint8Array(32);
   putU64(bytes, 0, config.group);
   putU64(bytes, 8, appliedTerm);

@@ -15,7 +15,7 @@
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { Element, Sum } from './digest.ts';
-import { type KeptResult, ResultWindow } from './window.ts';
+import { type CachedResult, ResultWindow } from './window.ts';
 
 const SESSION_ELEMENT = 2;
 const RESULT_ELEMENT = 3;
@@ -30,14 +30,14 @@ export interface Session {
   lastUsedTime: number;
   readonly results: ResultWindow;
   /** The number of the snapshot that has saved this session or must skip it. Not replicated. */
-  handedTo: number;
+  savedInSnapshot: number;
   /** Its neighbours in the order of last use. */
   older: Session | null;
   newer: Session | null;
 }
 
 /** The fields of a session that a snapshot stores, without its results. */
-export type SessionForm = Pick<Session, 'id' | 'floor' | 'lastUse' | 'lastUsedTime'>;
+export type SessionFields = Pick<Session, 'id' | 'floor' | 'lastUse' | 'lastUsedTime'>;
 
 export class Sessions {
   /** How often sessions were opened or used. */
@@ -70,7 +70,8 @@ export class Sessions {
   /** All sessions, least recently used first. */
   all(): Session[] {
     const sessions: Session[] = [];
-    for (let one = this.#oldest; one !== null; one = one.newer) sessions.push(one);
+    for (let session = this.#oldest; session !== null; session = session.newer)
+      sessions.push(session);
     return sessions;
   }
 
@@ -83,11 +84,11 @@ export class Sessions {
   open(id: number, snapshot: number): void {
     this.useCount++;
     const session = this.restore({ floor: 0, id, lastUse: this.useCount, lastUsedTime: this.time });
-    session.handedTo = snapshot;
+    session.savedInSnapshot = snapshot;
   }
 
   /** Adds a session as a snapshot describes it. Afterwards `sortByUse` must be called. */
-  restore({ id, floor, lastUse, lastUsedTime }: SessionForm): Session {
+  restore({ id, floor, lastUse, lastUsedTime }: SessionFields): Session {
     assert(!this.#sessions.has(id), 'sessions', 'a session id was used twice');
     // `id` is not the first field. V8 would share a hidden class with members, whose ids are small
     // integers.
@@ -97,7 +98,7 @@ export class Sessions {
       lastUse,
       lastUsedTime,
       results: new ResultWindow(),
-      handedTo: 0,
+      savedInSnapshot: 0,
       older: null,
       newer: null,
     };
@@ -138,8 +139,8 @@ export class Sessions {
   }
 
   /** Caches the result of `sequence`. */
-  keep(session: Session, sequence: number, result: KeptResult): void {
-    session.results.keep(session.floor, sequence, result);
+  cacheResult(session: Session, sequence: number, result: CachedResult): void {
+    session.results.set(session.floor, sequence, result);
     this.resultBytes += result.value === null ? 0 : result.value.length;
     this.digest.add(this.#elementOfResult(session, sequence));
   }

@@ -12,7 +12,7 @@ const shard = (): Shard =>
 function fill(into: Shard, highs: Iterable<number>): number {
   let passed = 0;
   for (const high of highs) {
-    if (into.isCrowded()) into.grow();
+    if (into.shouldGrow()) into.grow();
     let slot = into.home(high);
     for (; into.slots[2 * slot + 1] !== 0 && into.slots[2 * slot]! < high; slot++) passed++;
     into.insert(slot, high, 1);

@@ -66,12 +66,12 @@ export class Shard {
   }
 
   /** Whether the shard must grow before the next insert. */
-  isCrowded(): boolean {
+  shouldGrow(): boolean {
     return (this.count + 1) * LOAD_DENOMINATOR > this.capacity * LOAD_NUMERATOR;
   }
 
   /** Whether so few records are left that half of the slots would do. */
-  isRoomy(): boolean {
+  shouldShrink(): boolean {
     return this.capacity > CAPACITY_MIN && this.count * 4 < this.capacity;
   }
 

@@ -15,7 +15,7 @@ class Shadow {
   }
 
   take(units: number): void {
-    const address = this.slab.take(units);
+    const address = this.slab.allocate(units);
     this.#mark = (this.#mark + 1) % 128;
     const at = this.slab.offsetAt(address);
     this.slab.bytesAt(address).fill(this.#mark, at, at + units * 16);
@@ -26,7 +26,7 @@ class Shadow {
   give(index: number): void {
     const { address, units, mark } = this.held[index]!;
     this.expectIntact(address, units, mark);
-    this.slab.give(address);
+    this.slab.free(address);
     this.held[index] = this.held.at(-1)!;
     this.held.pop();
   }
@@ -60,16 +60,16 @@ test.each([64 * 1024, 1024 * 1024])(
 
 test('a run longer than a region gets its own region and frees it', () => {
   const slab = new Slab((bytes) => new Uint8Array(bytes), 64 * 1024);
-  const before = slab.take(3);
+  const before = slab.allocate(3);
   const reserved = slab.blocks.reservedBytes;
-  const long = slab.take((8 * 1024 * 1024) / 16);
+  const long = slab.allocate((8 * 1024 * 1024) / 16);
   expect(slab.bytesAt(long).length).toBe(8 * 1024 * 1024);
-  slab.give(long);
+  slab.free(long);
   expect(slab.blocks.reservedBytes).toBe(reserved);
-  const again = slab.take((1024 * 1024) / 16);
+  const again = slab.allocate((1024 * 1024) / 16);
   expect(slab.bytesAt(again).length).toBe(1024 * 1024);
-  slab.give(again);
-  slab.give(before);
+  slab.free(again);
+  slab.free(before);
   slab.check();
 });
 
@@ -82,12 +82,12 @@ test('compaction leaves little wasted space after sizes change', () => {
   const wasted = shadow.slab.freeUnits;
   const index = new Map(shadow.held.map((slot) => [slot.address, slot]));
   let moves = 0;
-  while (shadow.slab.isSparse() && shadow.slab.moveOne()) {
+  while (shadow.slab.isFragmented() && shadow.slab.moveOne()) {
     const slot = index.get(shadow.slab.movedFrom)!;
     index.delete(slot.address);
     slot.address = shadow.slab.movedTo;
     index.set(slot.address, slot);
-    shadow.slab.give(shadow.slab.movedFrom);
+    shadow.slab.free(shadow.slab.movedFrom);
     moves++;
   }
   shadow.slab.check();

@@ -20,7 +20,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, putU32 } from '../../base/bytes.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import { BLOCK_UNITS, Blocks, grownInt32, UNIT_BYTES } from './blocks.ts';
 
 const PAGE_BLOCKS = 16;
@@ -64,7 +64,7 @@ export class Slab {
   #pageOffset = new Uint8Array(0);
   #class = new Uint8Array(0);
   #live = new Uint16Array(0);
-  #fresh = new Uint16Array(0);
+  #slotsEverUsed = new Uint16Array(0);
   #freeHead = new Uint32Array(0);
   #next = new Int32Array(0);
   #previous = new Int32Array(0);
@@ -81,16 +81,17 @@ export class Slab {
   constructor(
     allocate: (bytes: number) => Uint8Array,
     regionBytes: number,
-    scout: Scout | null = null,
+    keyLookup: KeyLookup | null = null,
   ) {
-    this.blocks = new Blocks(allocate, regionBytes, scout);
-    for (let kind = 1; kind < CLASSES; kind++) {
+    this.blocks = new Blocks(allocate, regionBytes, keyLookup);
+    for (let sizeClass = 1; sizeClass < CLASSES; sizeClass++) {
       const slots =
-        kind <= EXACT_UNITS_MAX
-          ? Math.floor(PAGE_UNITS / kind)
-          : SLOTS_MAX - (kind - EXACT_UNITS_MAX - 1);
-      this.#pageSlots[kind] = slots;
-      this.#slotUnits[kind] = kind <= EXACT_UNITS_MAX ? kind : Math.floor(PAGE_UNITS / slots);
+        sizeClass <= EXACT_UNITS_MAX
+          ? Math.floor(PAGE_UNITS / sizeClass)
+          : SLOTS_MAX - (sizeClass - EXACT_UNITS_MAX - 1);
+      this.#pageSlots[sizeClass] = slots;
+      this.#slotUnits[sizeClass] =
+        sizeClass <= EXACT_UNITS_MAX ? sizeClass : Math.floor(PAGE_UNITS / slots);
     }
   }
 
@@ -103,7 +104,7 @@ export class Slab {
   }
 
   /** Prefetches a small record into the CPU cache. Ignores address 0. */
-  touch(address: number): number {
+  prefetch(address: number): number {
     if (address === 0) return 0;
     const bytes = this.blocks.bytesAt(address);
     const at = this.blocks.offsetAt(address);
@@ -122,26 +123,26 @@ export class Slab {
   }
 
   /** Allocates `units` units and returns their address. The first word is not zeroed. */
-  take(units: number): number {
+  allocate(units: number): number {
     assert(units > 0, 'internal', 'empty record');
-    if (units > PAGED_UNITS_MAX) return this.#takeRun(Math.ceil(units / BLOCK_UNITS));
-    const kind = classOf(units);
-    let page = this.#fullestPage(kind);
-    if (page === 0) page = this.#addPage(kind);
-    return this.#takeSlot(page, kind);
+    if (units > PAGED_UNITS_MAX) return this.#allocateRun(Math.ceil(units / BLOCK_UNITS));
+    const sizeClass = classOf(units);
+    let page = this.#fullestPage(sizeClass);
+    if (page === 0) page = this.#addPage(sizeClass);
+    return this.#allocateSlot(page, sizeClass);
   }
 
   /** Frees an address that `allocate` returned. */
-  give(address: number): void {
+  free(address: number): void {
     const block = address >>> 8;
     const page = block - this.#pageOffset[block]!;
-    const kind = this.#class[page]!;
-    if (kind === 0) this.#giveRun(address);
-    else this.#giveSlot(address, page, kind);
+    const sizeClass = this.#class[page]!;
+    if (sizeClass === 0) this.#freeRun(address);
+    else this.#freeSlot(address, page, sizeClass);
   }
 
   /** Whether enough space is free to make compaction worthwhile. */
-  isSparse(): boolean {
+  isFragmented(): boolean {
     if (this.#victim !== 0) return true;
     const free = this.freeUnits;
     const isWasteful = free > SLACK_UNITS && free * SPARSE_SHARE > this.usedUnits;
@@ -156,15 +157,15 @@ export class Slab {
   moveOne(): boolean {
     if (this.#victim === 0 && !this.#chooseVictim()) return false;
     const page = this.#victim;
-    const kind = this.#class[page]!;
-    const units = this.#slotUnits[kind]!;
-    const target = this.#fullestPage(kind);
+    const sizeClass = this.#class[page]!;
+    const units = this.#slotUnits[sizeClass]!;
+    const target = this.#fullestPage(sizeClass);
     const from = target === 0 ? 0 : this.#nextInUse(page, units);
     if (from === 0) {
       this.#releaseVictim();
       return false;
     }
-    const to = this.#takeSlot(target, kind);
+    const to = this.#allocateSlot(target, sizeClass);
     this.#copy(from, to, units);
     this.movedFrom = from;
     this.movedTo = to;
@@ -179,13 +180,13 @@ export class Slab {
       'free blocks miscounted',
     );
     let free = 0;
-    for (let kind = 1; kind < CLASSES; kind++) free += this.#checkClass(kind);
+    for (let sizeClass = 1; sizeClass < CLASSES; sizeClass++) free += this.#checkClass(sizeClass);
     if (this.#victim !== 0) free += this.#checkPage(this.#victim, this.#class[this.#victim]!);
     assert(free === this.freeUnits, 'internal', 'free units miscounted');
   }
 
-  #takeRun(count: number): number {
-    const block = this.blocks.take(count);
+  #allocateRun(count: number): number {
+    const block = this.blocks.allocate(count);
     this.#growPages();
     this.#class[block] = 0;
     this.#pageOffset[block] = 0;
@@ -193,113 +194,113 @@ export class Slab {
     return block * BLOCK_UNITS;
   }
 
-  #giveRun(address: number): void {
+  #freeRun(address: number): void {
     const block = address >>> 8;
     assert(address % BLOCK_UNITS === 0, 'internal', 'freed the middle of a run');
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
-    this.blocks.give(block);
+    this.blocks.free(block);
   }
 
-  #addPage(kind: number): number {
-    const page = this.blocks.take(PAGE_BLOCKS);
+  #addPage(sizeClass: number): number {
+    const page = this.blocks.allocate(PAGE_BLOCKS);
     this.#growPages();
     for (let at = 0; at < PAGE_BLOCKS; at++) this.#pageOffset[page + at] = at;
-    this.#class[page] = kind;
+    this.#class[page] = sizeClass;
     this.#live[page] = 0;
-    this.#fresh[page] = 0;
+    this.#slotsEverUsed[page] = 0;
     this.#freeHead[page] = 0;
-    this.#freeSlots[kind]! += this.#pageSlots[kind]!;
-    this.freeUnits += this.#pageSlots[kind]! * this.#slotUnits[kind]!;
-    this.#link(page, kind, 0);
+    this.#freeSlots[sizeClass]! += this.#pageSlots[sizeClass]!;
+    this.freeUnits += this.#pageSlots[sizeClass]! * this.#slotUnits[sizeClass]!;
+    this.#link(page, sizeClass, 0);
     return page;
   }
 
-  #fullestPage(kind: number): number {
+  #fullestPage(sizeClass: number): number {
     const levels = this.#levels;
-    const base = kind * LEVELS;
+    const base = sizeClass * LEVELS;
     return levels[base + 3]! || levels[base + 2]! || levels[base + 1]! || levels[base]!;
   }
 
-  #takeSlot(page: number, kind: number): number {
-    const units = this.#slotUnits[kind]!;
+  #allocateSlot(page: number, sizeClass: number): number {
+    const units = this.#slotUnits[sizeClass]!;
     let address = this.#freeHead[page]!;
     if (address !== 0) {
       const offset = this.blocks.offsetAt(address);
       this.#freeHead[page] = getU32(this.blocks.bytesAt(address), offset + 4);
     } else {
-      address = page * BLOCK_UNITS + this.#fresh[page]! * units;
-      this.#fresh[page]!++;
+      address = page * BLOCK_UNITS + this.#slotsEverUsed[page]! * units;
+      this.#slotsEverUsed[page]!++;
     }
-    this.#freeSlots[kind]!--;
+    this.#freeSlots[sizeClass]!--;
     this.usedUnits += units;
     this.freeUnits -= units;
-    this.#setLive(page, kind, this.#live[page]! + 1);
+    this.#setLive(page, sizeClass, this.#live[page]! + 1);
     return address;
   }
 
-  #giveSlot(address: number, page: number, kind: number): void {
-    const units = this.#slotUnits[kind]!;
+  #freeSlot(address: number, page: number, sizeClass: number): void {
+    const units = this.#slotUnits[sizeClass]!;
     const bytes = this.blocks.bytesAt(address);
     const offset = this.blocks.offsetAt(address);
     assert((address - page * BLOCK_UNITS) % units === 0, 'internal', 'freed the middle of a slot');
     putU32(bytes, offset, 0);
     putU32(bytes, offset + 4, this.#freeHead[page]!);
     this.#freeHead[page] = address;
-    this.#freeSlots[kind]!++;
+    this.#freeSlots[sizeClass]!++;
     this.usedUnits -= units;
     this.freeUnits += units;
-    this.#setLive(page, kind, this.#live[page]! - 1);
+    this.#setLive(page, sizeClass, this.#live[page]! - 1);
   }
 
   /** Moves the page to the list for its new fill level, or frees it if it is empty. */
-  #setLive(page: number, kind: number, live: number): void {
-    const slots = this.#pageSlots[kind]!;
+  #setLive(page: number, sizeClass: number, live: number): void {
+    const slots = this.#pageSlots[sizeClass]!;
     const before = Math.floor((this.#live[page]! * LEVELS) / slots);
     const after = Math.floor((live * LEVELS) / slots);
     this.#live[page] = live;
     if (live === 0) {
-      this.#removePage(page, kind, before);
+      this.#removePage(page, sizeClass, before);
     } else if (before !== after && page !== this.#victim) {
-      if (before < LEVELS) this.#unlink(page, kind, before);
-      if (after < LEVELS) this.#link(page, kind, after);
+      if (before < LEVELS) this.#unlink(page, sizeClass, before);
+      if (after < LEVELS) this.#link(page, sizeClass, after);
     }
   }
 
-  #removePage(page: number, kind: number, level: number): void {
+  #removePage(page: number, sizeClass: number, level: number): void {
     if (page === this.#victim) this.#victim = 0;
-    else if (level < LEVELS) this.#unlink(page, kind, level);
-    this.#freeSlots[kind]! -= this.#pageSlots[kind]!;
-    this.freeUnits -= this.#pageSlots[kind]! * this.#slotUnits[kind]!;
+    else if (level < LEVELS) this.#unlink(page, sizeClass, level);
+    this.#freeSlots[sizeClass]! -= this.#pageSlots[sizeClass]!;
+    this.freeUnits -= this.#pageSlots[sizeClass]! * this.#slotUnits[sizeClass]!;
     this.#class[page] = 0;
-    this.blocks.give(page);
+    this.blocks.free(page);
   }
 
-  #link(page: number, kind: number, level: number): void {
-    const head = this.#levels[kind * LEVELS + level]!;
+  #link(page: number, sizeClass: number, level: number): void {
+    const head = this.#levels[sizeClass * LEVELS + level]!;
     this.#next[page] = head;
     this.#previous[page] = 0;
     if (head !== 0) this.#previous[head] = page;
-    this.#levels[kind * LEVELS + level] = page;
+    this.#levels[sizeClass * LEVELS + level] = page;
   }
 
-  #unlink(page: number, kind: number, level: number): void {
+  #unlink(page: number, sizeClass: number, level: number): void {
     const next = this.#next[page]!;
     const previous = this.#previous[page]!;
     if (next !== 0) this.#previous[next] = previous;
     if (previous !== 0) this.#next[previous] = next;
-    else this.#levels[kind * LEVELS + level] = next;
+    else this.#levels[sizeClass * LEVELS + level] = next;
   }
 
   /** Picks the emptiest page of the most wasteful class, if other pages can take its records. */
   #chooseVictim(): boolean {
     let worst = 0;
     let wasted = 0;
-    for (let kind = 1; kind < CLASSES; kind++) {
+    for (let sizeClass = 1; sizeClass < CLASSES; sizeClass++) {
       // Emptying a page needs a page of free slots. A quarter more avoids a new page right after.
-      if (4 * this.#freeSlots[kind]! < 5 * this.#pageSlots[kind]!) continue;
-      const units = this.#freeSlots[kind]! * this.#slotUnits[kind]!;
+      if (4 * this.#freeSlots[sizeClass]! < 5 * this.#pageSlots[sizeClass]!) continue;
+      const units = this.#freeSlots[sizeClass]! * this.#slotUnits[sizeClass]!;
       if (units > wasted) {
-        worst = kind;
+        worst = sizeClass;
         wasted = units;
       }
     }
@@ -319,14 +320,14 @@ export class Slab {
 
   #releaseVictim(): void {
     const page = this.#victim;
-    const kind = this.#class[page]!;
-    const level = Math.floor((this.#live[page]! * LEVELS) / this.#pageSlots[kind]!);
+    const sizeClass = this.#class[page]!;
+    const level = Math.floor((this.#live[page]! * LEVELS) / this.#pageSlots[sizeClass]!);
     this.#victim = 0;
-    if (level < LEVELS) this.#link(page, kind, level);
+    if (level < LEVELS) this.#link(page, sizeClass, level);
   }
 
   #nextInUse(page: number, units: number): number {
-    while (this.#victimSlot < this.#fresh[page]!) {
+    while (this.#victimSlot < this.#slotsEverUsed[page]!) {
       const address = page * BLOCK_UNITS + this.#victimSlot * units;
       this.#victimSlot++;
       const word = this.blocks.bytesAt(address)[this.blocks.offsetAt(address) + 3]!;
@@ -353,37 +354,41 @@ export class Slab {
     this.#pageOffset = grownBytes(this.#pageOffset, size);
     this.#class = grownBytes(this.#class, size);
     this.#live = grownWords(this.#live, size);
-    this.#fresh = grownWords(this.#fresh, size);
+    this.#slotsEverUsed = grownWords(this.#slotsEverUsed, size);
     const freeHead = new Uint32Array(size);
     freeHead.set(this.#freeHead);
     this.#freeHead = freeHead;
   }
 
-  #checkClass(kind: number): number {
+  #checkClass(sizeClass: number): number {
     let free = 0;
     for (let level = 0; level < LEVELS; level++) {
-      let page = this.#levels[kind * LEVELS + level]!;
+      let page = this.#levels[sizeClass * LEVELS + level]!;
       for (; page !== 0; page = this.#next[page]!) {
-        const real = Math.floor((this.#live[page]! * LEVELS) / this.#pageSlots[kind]!);
+        const real = Math.floor((this.#live[page]! * LEVELS) / this.#pageSlots[sizeClass]!);
         assert(real === level, 'internal', 'page in the wrong list');
-        assert(this.#class[page] === kind, 'internal', 'page of another class');
-        free += this.#checkPage(page, kind);
+        assert(this.#class[page] === sizeClass, 'internal', 'page of another class');
+        free += this.#checkPage(page, sizeClass);
       }
     }
     return free;
   }
 
   /** Free units of the page: slots in its list and slots never used. */
-  #checkPage(page: number, kind: number): number {
+  #checkPage(page: number, sizeClass: number): number {
     let listed = 0;
     for (let at = this.#freeHead[page]!; at !== 0; listed++) {
       const offset = this.blocks.offsetAt(at);
       assert(getU32(this.blocks.bytesAt(at), offset) === 0, 'internal', 'free slot in use');
       at = getU32(this.blocks.bytesAt(at), offset + 4);
     }
-    const free = listed + this.#pageSlots[kind]! - this.#fresh[page]!;
-    assert(free === this.#pageSlots[kind]! - this.#live[page]!, 'internal', 'slots miscounted');
-    return free * this.#slotUnits[kind]!;
+    const free = listed + this.#pageSlots[sizeClass]! - this.#slotsEverUsed[page]!;
+    assert(
+      free === this.#pageSlots[sizeClass]! - this.#live[page]!,
+      'internal',
+      'slots miscounted',
+    );
+    return free * this.#slotUnits[sizeClass]!;
   }
 }
 

@@ -118,8 +118,8 @@ const configurationAt = ({ featureLevel }: Settings): number =>
 /** The body of the HEAD block. */
 export function encodeHead(head: SnapshotHead): Uint8Array {
   const configuration = encodeConfiguration(head.meta.configuration);
-  const behind = configurationAt(head.settings);
-  const bytes = new Uint8Array(behind + configuration.length);
+  const configurationOffset = configurationAt(head.settings);
+  const bytes = new Uint8Array(configurationOffset + configuration.length);
   putU64(bytes, 0, head.meta.index);
   putU64(bytes, 8, head.meta.term);
   putU64(bytes, LOG_TIME_AT, head.logTime);
@@ -134,8 +134,8 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   putU32(bytes, 72, head.digestLow);
   putU32(bytes, 76, head.digestHigh);
   bytes.set(encodeSettings(head.settings), HEAD_BYTES);
-  if (behind > SESSION_TIME_AT) putU64(bytes, SESSION_TIME_AT, head.sessionTime);
-  bytes.set(configuration, behind);
+  if (configurationOffset > SESSION_TIME_AT) putU64(bytes, SESSION_TIME_AT, head.sessionTime);
+  bytes.set(configuration, configurationOffset);
   return bytes;
 }
 
@@ -157,10 +157,10 @@ export function decodeHead(
   }
   const settings = decodeSettings(bytes, at + HEAD_BYTES, end);
   if (settings === null) return null;
-  const behind = configurationAt(settings);
-  const configuration = decodeConfiguration(bytes, at + behind, end);
+  const configurationOffset = configurationAt(settings);
+  const configuration = decodeConfiguration(bytes, at + configurationOffset, end);
   if (configuration === null) return null;
-  const timeAt = at + (behind > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
+  const timeAt = at + (configurationOffset > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
   if (!isSafeU64(bytes, timeAt)) return null;
   return {
     meta: metaOf(bytes, at, group, configuration),
@@ -220,8 +220,8 @@ export class BlockSink {
     const at = this.used;
     this.used += align8(count);
     if (this.used > this.bytes.length) {
-      const least = this.#usedBefore + (this.#usedBefore >>> 4);
-      const larger = new Uint8Array(Math.max(this.used, this.bytes.length * 2, least, 4096));
+      const estimate = this.#usedBefore + (this.#usedBefore >>> 4);
+      const larger = new Uint8Array(Math.max(this.used, this.bytes.length * 2, estimate, 4096));
       larger.set(this.bytes.subarray(0, at));
       this.bytes = larger;
     }

@@ -23,12 +23,12 @@ import {
   VALUE_BYTES_MAX,
 } from '../types.ts';
 import { NO_DEADLINE, type RecordView } from './record.ts';
-import type { Session, SessionForm } from './sessions.ts';
+import type { Session, SessionFields } from './sessions.ts';
 import { areSafe, type BlockSink } from './snapshot-format.ts';
-import { type KeptResult, NO_VALUE } from './window.ts';
+import { type CachedResult, NO_VALUE } from './window.ts';
 
 const HAS_DEADLINE = 0x8000_0000;
-const NOT_KEPT = 0xffff_ffff;
+const NOT_CACHED = 0xffff_ffff;
 const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
@@ -82,7 +82,7 @@ function putResult(sink: BlockSink, { results }: Session, sequence: number): voi
   const { bytes } = sink;
   putU64(bytes, at, sequence);
   putU64(bytes, at + 8, results.revisionOf(sequence));
-  putU32(bytes, at + 16, value === null ? NOT_KEPT : value.length);
+  putU32(bytes, at + 16, value === null ? NOT_CACHED : value.length);
   putU32(bytes, at + 20, results.statusOf(sequence));
   if (value !== null) bytes.set(value, at + RESULT_BYTES);
 }
@@ -92,7 +92,7 @@ export function readSession(
   bytes: Uint8Array,
   at: number,
   end: number,
-): (SessionForm & { readonly resultCount: number }) | null {
+): (SessionFields & { readonly resultCount: number }) | null {
   if (end - at < SESSION_BYTES || !areSafe(bytes, at, [0, 8, 16, 24])) return null;
   const resultCount = getU32(bytes, at + 32);
   if (resultCount > SESSION_WINDOW) return null;
@@ -107,13 +107,13 @@ export function readSession(
 
 export const resultsAt = (sessionAt: number): number => sessionAt + SESSION_BYTES;
 
-export type ResultForm = KeptResult & { readonly sequence: number; readonly next: number };
+export type DecodedResult = CachedResult & { readonly sequence: number; readonly next: number };
 
 /** The result at `at`; `next` is where it ends; null: malformed. Copies the value. */
-export function readResult(bytes: Uint8Array, at: number, end: number): ResultForm | null {
+export function readResult(bytes: Uint8Array, at: number, end: number): DecodedResult | null {
   if (end - at < RESULT_BYTES || !areSafe(bytes, at, [0, 8])) return null;
   const size = getU32(bytes, at + 16);
-  const kept = size === NOT_KEPT ? 0 : size;
+  const kept = size === NOT_CACHED ? 0 : size;
   const next = at + align8(RESULT_BYTES + kept);
   if (kept > SESSION_RESULT_BYTES_MAX || next > end || getU32(bytes, at + 20) > 255) return null;
   const valueAt = at + RESULT_BYTES;
@@ -122,7 +122,7 @@ export function readResult(bytes: Uint8Array, at: number, end: number): ResultFo
     sequence: getU64(bytes, at),
     revision: getU64(bytes, at + 8),
     status: bytes[at + 20]!,
-    value: size === NOT_KEPT ? null : value,
+    value: size === NOT_CACHED ? null : value,
     next,
   };
 }

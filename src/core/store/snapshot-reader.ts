@@ -58,31 +58,31 @@ export class SnapshotReader {
   constructor(options: ReaderOptions) {
     this.#options = options;
     this.rebuild = options.rebuild;
-    this.#checks = new BlockChecks(options.slab.blocks.scout);
+    this.#checks = new BlockChecks(options.slab.blocks.keyLookup);
   }
 
   /** Takes the next bytes of the snapshot. */
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.length && this.fault === null) {
-      at = this.#partialBytes === 0 ? this.#readWhole(bytes, at) : this.#join(bytes, at);
+      at = this.#partialBytes === 0 ? this.#startBlock(bytes, at) : this.#continueBlock(bytes, at);
     }
-    this.#checks.forget();
+    this.#checks.reset();
   }
 
   /** Ends the input. Sets `fault` unless the snapshot is complete and valid. */
   finish(): void {
     if (this.fault !== null) return;
     if (!this.#hasEnded || this.#partialBytes > 0) this.fault = 'TRUNCATED';
-    else if (!this.#isContentRight()) this.fault = 'WRONG_CONTENT';
+    else if (!this.#matchesHead()) this.fault = 'WRONG_CONTENT';
     else this.sessions.sortByUse();
   }
 
   /** Reads a block that is complete in `bytes`, or starts to buffer it. */
-  #readWhole(bytes: Uint8Array, at: number): number {
+  #startBlock(bytes: Uint8Array, at: number): number {
     const left = bytes.length - at;
     if (left >= BLOCK_HEADER_BYTES) {
-      const header = this.#openHeader(bytes, at);
+      const header = this.#readHeader(bytes, at);
       if (header === null) return bytes.length;
       const size = BLOCK_HEADER_BYTES + header.bodyBytes;
       if (left >= size) {
@@ -97,11 +97,11 @@ export class SnapshotReader {
   }
 
   /** Appends to the buffered block, and reads it once it is complete. */
-  #join(bytes: Uint8Array, at: number): number {
+  #continueBlock(bytes: Uint8Array, at: number): number {
     if (this.#partialBytes < BLOCK_HEADER_BYTES) {
       return this.#collect(bytes, at, BLOCK_HEADER_BYTES);
     }
-    const header = this.#openHeader(this.#partial, 0);
+    const header = this.#readHeader(this.#partial, 0);
     if (header === null) return bytes.length;
     const size = BLOCK_HEADER_BYTES + header.bodyBytes;
     const end = this.#collect(bytes, at, size);
@@ -124,7 +124,7 @@ export class SnapshotReader {
     return end;
   }
 
-  #openHeader(bytes: Uint8Array, at: number): BlockHeader | null {
+  #readHeader(bytes: Uint8Array, at: number): BlockHeader | null {
     const header = readBlockHeader(bytes, at);
     if (typeof header === 'string') this.fault = header;
     else if (header.group !== this.#options.group) this.fault = 'WRONG_GROUP';
@@ -195,7 +195,7 @@ export class SnapshotReader {
       }
       if (ahead.count === 0) this.fault = 'DAMAGED';
     }
-    ahead.forget();
+    ahead.reset();
   }
 
   /** Prefetches one batch of keys from `from`, up to the first malformed record. */
@@ -220,14 +220,15 @@ export class SnapshotReader {
     const { slab } = this.#options;
     if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
     const { keyBytes, valueBytes, revision, deadline } = source;
-    const address = slab.take(recordUnits(keyBytes, valueBytes, deadline));
+    const address = slab.allocate(recordUnits(keyBytes, valueBytes, deadline));
     target.keyBytes = keyBytes;
     target.valueBytes = valueBytes;
     target.revision = revision;
     target.deadline = deadline;
     const valueEnd = source.valueAt + valueBytes;
-    const known = table.ahead.crcOf(source.bytes, source.valueAt, valueEnd);
-    target.valueCrc = known < 0 ? crc32c(source.bytes, source.valueAt, valueEnd) : known;
+    const prefetchedCrc = table.ahead.crcOf(source.bytes, source.valueAt, valueEnd);
+    target.valueCrc =
+      prefetchedCrc < 0 ? crc32c(source.bytes, source.valueAt, valueEnd) : prefetchedCrc;
     writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), target);
     copyBytes(target.bytes, target.keyAt, source.bytes, source.keyAt, keyBytes + valueBytes);
     table.store(address);
@@ -237,34 +238,34 @@ export class SnapshotReader {
   #readSessions(bytes: Uint8Array, from: number, end: number): void {
     let at = from;
     while (at < end && this.fault === null) {
-      const form = readSession(bytes, at, end);
-      if (form === null || this.sessions.find(form.id) !== null) {
+      const fields = readSession(bytes, at, end);
+      if (fields === null || this.sessions.find(fields.id) !== null) {
         this.fault = 'DAMAGED';
         return;
       }
-      const session = this.sessions.restore(form);
+      const session = this.sessions.restore(fields);
       at = resultsAt(at);
-      for (let left = form.resultCount; left > 0; left--) {
+      for (let left = fields.resultCount; left > 0; left--) {
         const result = readResult(bytes, at, end);
-        if (result === null || !isHeldBy(session, result.sequence)) {
+        if (result === null || !canCache(session, result.sequence)) {
           this.fault = 'DAMAGED';
           return;
         }
-        this.sessions.keep(session, result.sequence, result);
+        this.sessions.cacheResult(session, result.sequence, result);
         at = result.next;
       }
     }
   }
 
   #readEnd(bytes: Uint8Array, at: number, end: number): void {
-    const isWhole = end - at === END_BYTES && isSafeU64(bytes, at);
-    const records = isWhole ? getU64(bytes, at) : -1;
-    const sessions = isWhole ? getU32(bytes, at + 8) : -1;
+    const isValid = end - at === END_BYTES && isSafeU64(bytes, at);
+    const records = isValid ? getU64(bytes, at) : -1;
+    const sessions = isValid ? getU32(bytes, at + 8) : -1;
     if (records !== this.table!.keys || sessions !== this.sessions.count) this.fault = 'DAMAGED';
     this.#hasEnded = true;
   }
 
-  #isContentRight(): boolean {
+  #matchesHead(): boolean {
     const { head, table, sessions } = this;
     assert(head !== null && table !== null, 'internal', 'an end without a head');
     const digest = table.digest();
@@ -278,7 +279,7 @@ export class SnapshotReader {
   }
 }
 
-function isHeldBy(session: Session, sequence: number): boolean {
+function canCache(session: Session, sequence: number): boolean {
   if (sequence < session.floor || sequence >= session.floor + SESSION_WINDOW) return false;
   return !session.results.has(sequence);
 }

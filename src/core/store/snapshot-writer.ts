@@ -19,6 +19,7 @@
 import { assert } from '../../base/assert.ts';
 import { concatBytes, putU32, putU64 } from '../../base/bytes.ts';
 import { Sum } from './digest.ts';
+import { TableIterator } from './iterator.ts';
 import { newRecordView, type RecordView, readRecord } from './record.ts';
 import type { Session, Sessions } from './sessions.ts';
 import {
@@ -30,13 +31,12 @@ import {
 } from './snapshot-format.ts';
 import { putRecord, putSession } from './snapshot-items.ts';
 import type { Table } from './table.ts';
-import { TableWalk } from './walk.ts';
 
 const BLOCK_TARGET_BYTES_MAX = 1024 * 1024;
 const BLOCK_TARGET_BYTES_MIN = 1024;
 const END_BYTES = 16;
 /** Records to prefetch at once. */
-const NEAR_RECORDS = 32;
+const PREFETCH_RECORDS = 32;
 
 export interface SnapshotSource {
   /** Number of this snapshot on this node, from 1. */
@@ -56,7 +56,7 @@ export class SnapshotWriter {
   readonly #sessionIds: Float64Array;
   readonly #pendingBytesMax: number;
   readonly #record: RecordView = newRecordView();
-  readonly #walk: TableWalk;
+  readonly #iterator: TableIterator;
   readonly #recordSink = new BlockSink(BLOCK_KIND.RECORDS);
   readonly #sessionSink = new BlockSink(BLOCK_KIND.SESSIONS);
   /** Sealed blocks. The caller has taken the first one up to `readyAt`. */
@@ -68,8 +68,8 @@ export class SnapshotWriter {
   /** The main scan has written every record below this hash. */
   #nextHigh = 0;
   #nextLow = 0;
-  #recordsOver = false;
-  #isOver = false;
+  #recordsDone = false;
+  #hasWrittenEnd = false;
   /** Stores the prefetched bytes so that the compiler cannot remove the reads. */
   touched = 0;
   readonly #written = new Sum();
@@ -83,7 +83,7 @@ export class SnapshotWriter {
     this.#sessions = sessions;
     this.#sessionIds = sessions.sortedIds();
     this.#pendingBytesMax = pendingBytesMax;
-    this.#walk = new TableWalk(table);
+    this.#iterator = new TableIterator(table);
     const body = encodeHead(head);
     const sink = new BlockSink(BLOCK_KIND.HEAD);
     const at = sink.reserve(body.length);
@@ -102,7 +102,7 @@ export class SnapshotWriter {
 
   /** All blocks have been taken. */
   get isDone(): boolean {
-    return this.#isOver && this.#ready.length === 0;
+    return this.#hasWrittenEnd && this.#ready.length === 0;
   }
 
   /** Saves a pre-image if needed. Call it before the located record, `record`, changes. */
@@ -117,11 +117,11 @@ export class SnapshotWriter {
 
   /** Saves a pre-image if needed. Call it before the session changes. */
   saveSession(session: Session): void {
-    if (session.handedTo === this.#serial) return;
+    if (session.savedInSnapshot === this.#serial) return;
     const reached = this.#sessionIds[this.#sessionsReached];
     if (reached === undefined || session.id < reached) return;
     this.#writeSession(session);
-    session.handedTo = this.#serial;
+    session.savedInSnapshot = this.#serial;
     if (this.#sessionSink.bodyBytes >= BLOCK_TARGET_BYTES_MAX) this.#seal(this.#sessionSink);
   }
 
@@ -162,7 +162,7 @@ export class SnapshotWriter {
       this.#seal(this.#sessionSink);
       return;
     }
-    if (this.#recordSink.bodyBytes === 0 && !this.#recordsOver) this.#writeRecords(target);
+    if (this.#recordSink.bodyBytes === 0 && !this.#recordsDone) this.#writeRecords(target);
     if (this.#recordSink.bodyBytes > 0) this.#seal(this.#recordSink);
     else this.#writeEnd();
   }
@@ -172,7 +172,7 @@ export class SnapshotWriter {
     while (this.#sessionsReached < ids.length && this.#sessionSink.bodyBytes < target) {
       const session = this.#sessions.find(ids[this.#sessionsReached]!);
       this.#sessionsReached++;
-      if (session !== null && session.handedTo !== this.#serial) this.#writeSession(session);
+      if (session !== null && session.savedInSnapshot !== this.#serial) this.#writeSession(session);
     }
   }
 
@@ -184,18 +184,18 @@ export class SnapshotWriter {
 
   #writeRecords(target: number): void {
     const { source } = this;
-    const walk = this.#walk;
-    walk.seek(this.#nextHigh, this.#nextLow);
-    let before = 0;
-    for (let n = 0; walk.address !== 0; walk.next(), n++) {
-      if (n % NEAR_RECORDS === 0) this.touched ^= walk.touch(NEAR_RECORDS);
-      if (this.#recordSink.bodyBytes >= target && walk.isAtNewHash(before)) break;
-      before = walk.address;
-      this.#writeRecord(walk.address);
+    const iterator = this.#iterator;
+    iterator.seek(this.#nextHigh, this.#nextLow);
+    let previous = 0;
+    for (let n = 0; iterator.address !== 0; iterator.next(), n++) {
+      if (n % PREFETCH_RECORDS === 0) this.touched ^= iterator.prefetch(PREFETCH_RECORDS);
+      if (this.#recordSink.bodyBytes >= target && iterator.isAtNewHash(previous)) break;
+      previous = iterator.address;
+      this.#writeRecord(iterator.address);
     }
-    this.#recordsOver = walk.address === 0;
-    if (this.#recordsOver) return;
-    source.hashRecord(walk.address);
+    this.#recordsDone = iterator.address === 0;
+    if (this.#recordsDone) return;
+    source.hashRecord(iterator.address);
     this.#nextHigh = source.hashHigh;
     this.#nextLow = source.hashLow;
   }
@@ -225,7 +225,7 @@ export class SnapshotWriter {
     putU32(sink.bytes, at + 8, this.#sessionsWritten);
     putU32(sink.bytes, at + 12, 0);
     this.#seal(sink);
-    this.#isOver = true;
+    this.#hasWrittenEnd = true;
   }
 
   #seal(sink: BlockSink): void {
@@ -237,8 +237,8 @@ export class SnapshotWriter {
 
   /** Whether the main scan is past this hash. */
   #hasPassedHash(high: number, low: number): boolean {
-    if (this.#recordsOver || high !== this.#nextHigh)
-      return this.#recordsOver || high < this.#nextHigh;
+    if (this.#recordsDone || high !== this.#nextHigh)
+      return this.#recordsDone || high < this.#nextHigh;
     return low < this.#nextLow;
   }
 }

@@ -17,7 +17,7 @@ import {
   scanCommand,
   scanned,
 } from './fixture.ts';
-import { PLAN_LIMIT, type PlanRow, planLog, settle } from './plan.ts';
+import { PLAN_LIMIT, type PlanRow, planLog, plannedCommands } from './plan.ts';
 import { SHARDS } from './shard.ts';
 import { sealBlock } from './snapshot-format.ts';
 import { contentDigest } from './state.ts';
@@ -34,7 +34,7 @@ function entriesOf(plan: readonly PlanRow[], settings: Settings): Uint8Array[] {
   let stamp = 0;
   return planLog(plan).map((planned) => {
     stamp += planned.advanceMs;
-    const commands = settle(planned, stamp, opened);
+    const commands = plannedCommands(planned, stamp, opened);
     const entry = commandsEntry(replica.state.appliedIndex + 1, stamp, commands);
     replica.apply(entry).forEach(({ revision }, row) => {
       if (commands[row]!.operation === OPERATION.OPEN_SESSION) opened.unshift(revision);

@@ -6,10 +6,10 @@
  */
 
 import { Wyhash } from '../../base/hash.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
 import { type CommandView, newCommandView } from '../command.ts';
-import { ResultLane, type Room } from '../results.ts';
+import { type Headroom, ResultLane } from '../results.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
 import { newRecordView, type RecordView } from './record.ts';
 import { Sessions } from './sessions.ts';
@@ -24,7 +24,7 @@ export interface StoreConfig {
   /** Allocates a zeroed region from the memory port. Throws if memory runs out. */
   readonly allocate: (bytes: number) => Uint8Array;
   /** Native key lookup from the memory port. It never affects a result. */
-  readonly scout: Scout | null;
+  readonly keyLookup: KeyLookup | null;
   /** A power of two, 64 KiB to 1 GiB. */
   readonly regionBytes: number;
   /**
@@ -102,7 +102,7 @@ export interface StoreState {
   /** The upper half of the hash at which the scrub resumes. */
   scrubHigh: number;
   /** Slices that the scrub still skips. */
-  scrubRest: number;
+  scrubPause: number;
   /** The next shard to consider for shrinking. */
   shrinkShard: number;
   readonly scratch: Scratch;
@@ -159,10 +159,10 @@ export interface StoreOut {
 }
 
 /** The first argument leaves space before each read result. `bytesMax` bounds a lane's values. */
-export function newStoreOut(room?: Room, bytesMax?: number): StoreOut {
+export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   return {
     writes: new ResultLane(undefined, bytesMax),
-    reads: new ResultLane(room, bytesMax),
+    reads: new ResultLane(headroom, bytesMax),
     snapshot: null,
     snapshotDone: false,
     snapshotAbandoned: false,
@@ -185,7 +185,7 @@ export function clearStoreOut(out: StoreOut): void {
 const NO_SEED = '0000000000000000';
 
 export function initStore(config: StoreConfig): StoreState {
-  const slab = new Slab(config.allocate, config.regionBytes, config.scout);
+  const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   return {
     config,
     settings: null,
@@ -205,7 +205,7 @@ export function initStore(config: StoreConfig): StoreState {
     snapshotAbandoned: false,
     loading: null,
     scrubHigh: 0,
-    scrubRest: 0,
+    scrubPause: 0,
     shrinkShard: 0,
     scratch: newScratch(),
   };

@@ -17,7 +17,7 @@ import {
   SETTINGS,
   textOf,
 } from './fixture.ts';
-import { PLAN_LIMIT, type PlannedEntry, planLog, settle } from './plan.ts';
+import { PLAN_LIMIT, type PlannedEntry, planLog, plannedCommands } from './plan.ts';
 
 const TIGHT: Settings = {
   ...SETTINGS,
@@ -57,7 +57,7 @@ function compareWithReference(log: readonly PlannedEntry[], settings: Settings):
   const opened: number[] = [];
   for (const planned of log) {
     const stamp = reference.time + planned.advanceMs;
-    const settled = settle(planned, stamp, opened);
+    const settled = plannedCommands(planned, stamp, opened);
     reference.beginEntry({ term: 1, stamp });
     const expected = settled.map((command) => reference.apply(textCommandOf(command)));
     const actual = replica.run(settled, stamp);

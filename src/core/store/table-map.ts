@@ -7,14 +7,19 @@
  * 2. A lookup result is valid until a slot of its shard shifts (`isUnshifted`).
  * 3. `findInMap` is the TypeScript equivalent of the native `find`, for one key.
  */
-import { type FoundKeys, NO_SLOT, type Scout, type ScoutedTable } from '../../base/scout.ts';
+import {
+  type FoundKeys,
+  type KeyLookup,
+  type LookupTable,
+  NO_SLOT,
+} from '../../base/key-lookup.ts';
 import { type Blocks, UNIT_BYTES } from './blocks.ts';
 import { recordKeyAt, recordKeyBytes } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
 
 const TWO_32 = 0x1_0000_0000;
 
-export class TableMap implements ScoutedTable {
+export class TableMap implements LookupTable {
   readonly slots: Uint32Array[] = [];
   readonly slotPlaces = new Float64Array(SHARDS);
   readonly capacities = new Float64Array(SHARDS);
@@ -40,32 +45,32 @@ export class TableMap implements ScoutedTable {
     return this.#blocks.unitShift;
   }
 
-  refresh(scout: Scout): void {
+  refresh(keyLookup: KeyLookup): void {
     for (let at = 0; at < SHARDS; at++) {
       const shard = this.#shards[at]!;
       this.#shifts[at] = shard.shifts;
       if (this.slots[at] === shard.slots) continue;
       this.slots[at] = shard.slots;
-      this.slotPlaces[at] = scout.placeOf(shard.slots);
+      this.slotPlaces[at] = keyLookup.placeOf(shard.slots);
       this.capacities[at] = shard.capacity;
       this.lengths[at] = shard.length;
     }
   }
 
   /** Whether no key of the shard has changed slots since `refresh`. */
-  isAsFound(shard: number): boolean {
+  isUnshifted(shard: number): boolean {
     return this.#shards[shard]!.shifts === this.#shifts[shard];
   }
 }
 
 /** Same as Shard.home. */
-function homeIn({ capacities }: ScoutedTable, high: number): number {
+function homeIn({ capacities }: LookupTable, high: number): number {
   return Math.floor((((high << 6) >>> 0) * capacities[shardOf(high)]!) / TWO_32);
 }
 
 /** Looks up a key and fills in row `row` of `found`, which already holds its hash. */
 export function findInMap(
-  table: ScoutedTable,
+  table: LookupTable,
   key: Uint8Array,
   found: FoundKeys,
   row: number,
@@ -85,10 +90,10 @@ export function findInMap(
   }
 }
 
-function isKeyOf(table: ScoutedTable, address: number, key: Uint8Array): boolean {
+function isKeyOf(table: LookupTable, address: number, key: Uint8Array): boolean {
   const region = table.regions[address >>> table.unitShift]!;
   const at = (address & (2 ** table.unitShift - 1)) * UNIT_BYTES;
   if (recordKeyBytes(region, at) !== key.length) return false;
   const keyAt = recordKeyAt(region, at);
-  return key.every((byte, place) => region[keyAt + place] === byte);
+  return key.every((byte, offset) => region[keyAt + offset] === byte);
 }

@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
 import { checkWholeStore } from './check.ts';
 import { bytesOf, Replica, textOf } from './fixture.ts';
+import { TableIterator } from './iterator.ts';
 import { NO_DEADLINE, newRecordView, readRecord, recordUnits, writeRecordHead } from './record.ts';
 import { Slab } from './slab.ts';
 import { type KeyHash, Table, tableHash } from './table.ts';
-import { TableWalk } from './walk.ts';
 
 /** Uses the key's first bytes as its hash, so a test can choose the slot. */
 class AimedHash implements KeyHash {
@@ -36,7 +36,7 @@ class Tabled {
     const view = newRecordView();
     const bytes = bytesOf(key);
     this.table.locate(bytes, 0, bytes.length);
-    const address = this.slab.take(recordUnits(bytes.length, 0, NO_DEADLINE));
+    const address = this.slab.allocate(recordUnits(bytes.length, 0, NO_DEADLINE));
     const region = this.slab.bytesAt(address);
     Object.assign(view, { keyBytes: bytes.length, revision, valueCrc: crc32c(bytes, 0, 0) });
     writeRecordHead(region, this.slab.offsetAt(address), view);
@@ -60,10 +60,10 @@ class Tabled {
 
   walked(high = 0, low = 0): string[] {
     const keys: string[] = [];
-    const walk = new TableWalk(this.table);
+    const iterator = new TableIterator(this.table);
     const record = newRecordView();
-    for (walk.seek(high, low); walk.address !== 0; walk.next()) {
-      readRecord(this.slab.bytesAt(walk.address), this.slab.offsetAt(walk.address), record);
+    for (iterator.seek(high, low); iterator.address !== 0; iterator.next()) {
+      readRecord(this.slab.bytesAt(iterator.address), this.slab.offsetAt(iterator.address), record);
       keys.push(textOf(record.bytes.subarray(record.keyAt, record.valueAt)));
     }
     return keys;

@@ -13,7 +13,7 @@
 import { assert } from '../../base/assert.ts';
 import { compareBytes, fromHex, getU32BE } from '../../base/bytes.ts';
 import { Wyhash } from '../../base/hash.ts';
-import { NO_SLOT, type Scout } from '../../base/scout.ts';
+import { type KeyLookup, NO_SLOT } from '../../base/key-lookup.ts';
 import { KEY_OVERHEAD_BYTES } from '../types.ts';
 import { Element, Sum } from './digest.ts';
 import { ExpiryHeap } from './expiry.ts';
@@ -47,7 +47,7 @@ export class Table {
   keys = 0;
   logicalBytes = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
-  mortal = 0;
+  expiringKeys = 0;
   /** The result of the last `locate`: hash, slot, and record address (0: absent). */
   hashHigh = 0;
   hashLow = 0;
@@ -89,18 +89,18 @@ export class Table {
     }
     this.hashHigh = this.ahead.high[row]!;
     this.hashLow = this.ahead.low[row]!;
-    return this.#isKnown(row) ? this.#take(row) : this.#find(bytes, from, to);
+    return this.#hasValidLookup(row) ? this.#useLookup(row) : this.#find(bytes, from, to);
   }
 
   /** Whether the native lookup result in this row of `ahead` is still valid. */
-  #isKnown(row: number): boolean {
+  #hasValidLookup(row: number): boolean {
     const { ahead } = this;
-    if (!ahead.isFound || ahead.slot[row] === NO_SLOT) return false;
-    return this.#map.isAsFound(shardOf(ahead.high[row]!));
+    if (!ahead.hasNativeResults || ahead.slot[row] === NO_SLOT) return false;
+    return this.#map.isUnshifted(shardOf(ahead.high[row]!));
   }
 
   /** Uses the prefetched slot. Reads the address again, because the record may have moved. */
-  #take(row: number): boolean {
+  #useLookup(row: number): boolean {
     this.slot = this.ahead.slot[row]!;
     this.address = 0;
     if (this.ahead.address[row] === 0) return false;
@@ -111,7 +111,7 @@ export class Table {
   /** Finds a prefetched key for a read. Only `address` is valid afterwards. */
   findRow(bytes: Uint8Array, row: number): boolean {
     const { ahead } = this;
-    if (!this.#isKnown(row)) return this.locate(bytes, ahead.from[row]!, ahead.to[row]!);
+    if (!this.#hasValidLookup(row)) return this.locate(bytes, ahead.from[row]!, ahead.to[row]!);
     this.address = ahead.address[row]!;
     return this.address !== 0;
   }
@@ -129,7 +129,7 @@ export class Table {
         this.address = slots[at + 1]!;
         return true;
       }
-      if (this.#isAfterPlace(slots[at + 1]!, bytes, from, to)) break;
+      if (this.#sortsAfterKey(slots[at + 1]!, bytes, from, to)) break;
     }
     this.slot = at >>> 1;
     this.address = 0;
@@ -141,26 +141,26 @@ export class Table {
    * also checksums their values.
    */
   lookAhead(bytes: Uint8Array, isStoring: boolean): void {
-    const { scout } = this.slab.blocks;
-    if (scout === null || !(this.#hash instanceof Wyhash)) this.#readAhead(bytes);
-    else this.#scoutAhead(bytes, isStoring, scout, this.#hash);
+    const { keyLookup } = this.slab.blocks;
+    if (keyLookup === null || !(this.#hash instanceof Wyhash)) this.#readAhead(bytes);
+    else this.#lookAheadNatively(bytes, isStoring, keyLookup, this.#hash);
   }
 
-  #scoutAhead(
+  #lookAheadNatively(
     bytes: Uint8Array,
     isStoring: boolean,
-    scout: Scout,
+    keyLookup: KeyLookup,
     { seedHigh, seedLow }: Wyhash,
   ): void {
     const { ahead } = this;
     const { count, from, to } = ahead;
     if (isStoring) {
-      scout.checksum(bytes, count, ahead.valueFrom, ahead.valueTo, ahead.valueCrc);
+      keyLookup.checksum(bytes, count, ahead.valueFrom, ahead.valueTo, ahead.valueCrc);
       ahead.hasCrcs = true;
     }
-    this.#map.refresh(scout);
-    scout.find(bytes, count, from, to, seedHigh, seedLow, this.#map, ahead);
-    ahead.isFound = true;
+    this.#map.refresh(keyLookup);
+    keyLookup.find(bytes, count, from, to, seedHigh, seedLow, this.#map, ahead);
+    ahead.hasNativeResults = true;
   }
 
   #readAhead(bytes: Uint8Array): void {
@@ -177,7 +177,7 @@ export class Table {
       touched ^= shard.slots[2 * shard.home(high[row]!)]!;
     }
     for (let row = 0; row < count; row++) address[row] = this.#addressNear(high[row]!);
-    for (let row = 0; row < count; row++) touched ^= this.slab.touch(address[row]!);
+    for (let row = 0; row < count; row++) touched ^= this.slab.prefetch(address[row]!);
     this.ahead.touched = touched;
   }
 
@@ -208,11 +208,11 @@ export class Table {
     const before = this.address;
     let shard = this.shards[shardOf(this.hashHigh)]!;
     if (before !== 0) {
-      this.#leave(shard, before);
-      this.slab.give(before);
+      this.#untrackRecord(shard, before);
+      this.slab.free(before);
       shard.slots[2 * this.slot + 1] = address;
     } else {
-      if (shard.isCrowded()) {
+      if (shard.shouldGrow()) {
         shard.grow();
         this.locateRecord(address);
         shard = this.shards[shardOf(this.hashHigh)]!;
@@ -221,24 +221,24 @@ export class Table {
       this.keys++;
     }
     this.address = address;
-    this.#enter(shard, address);
+    this.#trackRecord(shard, address);
   }
 
   /** Call before overwriting the located record in place with the same key. */
   beginRewrite(): void {
-    this.#leave(this.shards[shardOf(this.hashHigh)]!, this.address);
+    this.#untrackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
   }
 
   endRewrite(): void {
-    this.#enter(this.shards[shardOf(this.hashHigh)]!, this.address);
+    this.#trackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
   }
 
   /** Removes the located record. */
   remove(): void {
     assert(this.address !== 0, 'internal', 'removed a key that is absent');
     const shard = this.shards[shardOf(this.hashHigh)]!;
-    this.#leave(shard, this.address);
-    this.slab.give(this.address);
+    this.#untrackRecord(shard, this.address);
+    this.slab.free(this.address);
     shard.remove(this.slot);
     this.keys--;
     this.address = 0;
@@ -287,7 +287,7 @@ export class Table {
   /** The earliest deadline; Infinity when there is none. */
   earliestDeadline(): number {
     let earliest = Number.POSITIVE_INFINITY;
-    if (this.mortal === 0) return earliest;
+    if (this.expiringKeys === 0) return earliest;
     for (const shard of this.shards) earliest = Math.min(earliest, shard.expiry.deadline);
     return earliest;
   }
@@ -308,7 +308,7 @@ export class Table {
    */
   firstToExpire(): number {
     let first = 0;
-    if (this.mortal === 0) return first;
+    if (this.expiringKeys === 0) return first;
     let earliest = Number.POSITIVE_INFINITY;
     for (const shard of this.shards) {
       if (shard.expiry.deadline >= earliest) continue;
@@ -318,21 +318,21 @@ export class Table {
     return first;
   }
 
-  #enter(shard: Shard, address: number): void {
+  #trackRecord(shard: Shard, address: number): void {
     shard.digest.add(this.elementOf(address));
     this.logicalBytes += this.#logicalBytesOfRecord();
     if (this.#record.deadline !== NO_DEADLINE) {
       shard.expiry.add(address, this.#record.deadline);
-      this.mortal++;
+      this.expiringKeys++;
     }
   }
 
-  #leave(shard: Shard, address: number): void {
+  #untrackRecord(shard: Shard, address: number): void {
     shard.digest.subtract(this.elementOf(address));
     this.logicalBytes -= this.#logicalBytesOfRecord();
     if (this.#record.deadline === NO_DEADLINE) return;
     shard.expiry.remove(address);
-    this.mortal--;
+    this.expiringKeys--;
   }
 
   #logicalBytesOfRecord(): number {
@@ -359,7 +359,7 @@ export class Table {
   }
 
   /** Whether a record with the same upper hash half sorts after the key. Rarely called. */
-  #isAfterPlace(address: number, bytes: Uint8Array, from: number, to: number): boolean {
+  #sortsAfterKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {
     this.#hashOf(address);
     if (this.#hash.low !== this.hashLow) return this.#hash.low > this.hashLow;
     return compareBytes(this.#keyOf(address), bytes.subarray(from, to)) > 0;

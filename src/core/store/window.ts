@@ -50,7 +50,7 @@ export class ResultWindow {
   }
 
   /** Caches a result. `floor` is the lowest sequence that may still be cached. */
-  keep(floor: number, sequence: number, result: KeptResult): void {
+  set(floor: number, sequence: number, result: CachedResult): void {
     assert(sequence >= floor && sequence < floor + SESSION_WINDOW, 'sessions', 'beyond the window');
     while (sequence - floor >= this.size) this.#grow();
     const slot = sequence % this.size;
@@ -101,7 +101,7 @@ export class ResultWindow {
   }
 }
 
-export interface KeptResult {
+export interface CachedResult {
   readonly status: number;
   readonly revision: number;
   readonly value: Uint8Array | null;

@@ -36,8 +36,8 @@ function checkOurselves(state: SwimState): void {
 function checkRelays(state: SwimState): void {
   const tickedAtMs = state.tickedAtMs ?? 0;
   for (const { nackAtMs } of state.relays.values()) {
-    const isTold = nackAtMs === null || nackAtMs > tickedAtMs;
-    assert(isTold, 'swim-accuracy', 'a nack is overdue');
+    const isOnTime = nackAtMs === null || nackAtMs > tickedAtMs;
+    assert(isOnTime, 'swim-accuracy', 'a nack is overdue');
   }
 }
 
@@ -56,7 +56,7 @@ function checkBounds(state: SwimState): void {
   assert(state.members.size <= membersMax, 'swim-bounds', 'too many members');
   assert(state.peers.size <= membersMax, 'swim-bounds', 'too many addresses');
   assert(state.relays.size <= RELAYS_MAX, 'swim-bounds', 'too many relays');
-  for (const id of state.news.keys()) {
+  for (const id of state.broadcasts.keys()) {
     assert(state.members.has(id), 'swim-bounds', 'an update for a forgotten member');
   }
   for (const [id, suspicion] of state.suspicions) {

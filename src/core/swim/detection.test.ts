@@ -131,7 +131,7 @@ describe('probing', () => {
     const deadlineMs = lone.state.suspicions.get(nodeId(2))!.deadlineMs;
     const periods = suspicionMultiplier * suspicionStretch * 2;
     expect(deadlineMs - lone.now).toBe(periods * probePeriodMs);
-    expect(lone.state.news.has(nodeId(2))).toBe(true);
+    expect(lone.state.broadcasts.has(nodeId(2))).toBe(true);
   });
 
   test('G17: the target is not suspected while helpers still have time', () => {
@@ -209,12 +209,12 @@ describe('suspicion with a fixed timeout', () => {
   test('S05: a repeated suspicion neither restarts the timer nor spreads again', () => {
     const lone = suspecting();
     const { deadlineMs } = lone.state.suspicions.get(nodeId(2))!;
-    const { order } = lone.state.news.get(nodeId(2))!;
+    const { order } = lone.state.broadcasts.get(nodeId(2))!;
     lone.now += 500;
     say(lone, { from: 3, updates: [claim(2, 'suspect', 1)] });
     expect(lone.changes).toEqual([]);
     expect(lone.state.suspicions.get(nodeId(2))!.deadlineMs).toBe(deadlineMs);
-    expect(lone.state.news.get(nodeId(2))!.order).toBe(order);
+    expect(lone.state.broadcasts.get(nodeId(2))!.order).toBe(order);
   });
 
   test('G05: a stale alive does not stop the timer', () => {

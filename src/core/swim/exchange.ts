@@ -13,7 +13,7 @@
  */
 import { nextBelow } from '../../base/prng.ts';
 import { NOBODY } from '../../base/units.ts';
-import { roomBytes, send, sendRecords, transmissionsMax } from './gossip.ts';
+import { capacityBytes, send, sendRecords, transmissionsMax } from './gossip.ts';
 import { membersWhere } from './members.ts';
 import { type Message, recordBytes } from './message.ts';
 import { chooseAlive } from './probe.ts';
@@ -81,18 +81,18 @@ export function sendTable(
 
 /** At least one piece: an empty table is an answer too. */
 function tablePieces(state: SwimState, target: Peer): Update[][] {
-  const roomMax = roomBytes(state);
+  const capacity = capacityBytes(state);
   let piece: Update[] = [];
-  let room = roomMax;
+  let free = capacity;
   const pieces = [piece];
   for (const update of tableFor(state, target)) {
-    if (recordBytes(update) > room) {
+    if (recordBytes(update) > free) {
       piece = [];
-      room = roomMax;
+      free = capacity;
       pieces.push(piece);
     }
     piece.push(update);
-    room -= recordBytes(update);
+    free -= recordBytes(update);
   }
   return pieces;
 }
@@ -112,14 +112,14 @@ export function leave(state: SwimState, out: SwimOut): void {
   state.left = true;
   state.probe = null;
   state.relays.clear();
-  state.farewellsLeft = transmissionsMax(state);
+  state.leavePeriodsLeft = transmissionsMax(state);
   out.changes.push(changeOf(ownRecord(state)));
-  sayFarewell(state, out);
+  announceLeave(state, out);
 }
 
 /** Every datagram starts with our own record, so any datagram announces the leave. */
-export function sayFarewell(state: SwimState, out: SwimOut): void {
-  state.farewellsLeft--;
+export function announceLeave(state: SwimState, out: SwimOut): void {
+  state.leavePeriodsLeft--;
   for (const target of chooseAlive(state, state.config.helpersMax, NOBODY)) {
     send(state, target, { kind: 'gossip', sequence: 0, subject: NOBODY }, out);
   }
@@ -138,7 +138,7 @@ export function join(state: SwimState, peers: readonly Peer[], out: SwimOut): vo
   }
   if (!state.left) return;
   state.left = false;
-  state.farewellsLeft = 0;
+  state.leavePeriodsLeft = 0;
   state.incarnation++;
   out.changes.push(changeOf(ownRecord(state)));
 }

@@ -19,7 +19,7 @@ function listening(size: number, datagramBytesMax = 1400): Lone {
   feed(lone, { kind: 'tick' });
   say(lone, { from: 2, kind: 'table' });
   // "2 is alive" is an update too. Use up its transmissions.
-  while (lone.state.news.size > 0) ackOf(lone);
+  while (lone.state.broadcasts.size > 0) ackOf(lone);
   return lone;
 }
 

@@ -22,7 +22,7 @@ import {
   TRAILER_BYTES,
 } from './message.ts';
 import type { SwimOut, SwimState, Update } from './state.ts';
-import { liveCount, type News, ownRecord, type Peer, recordOf } from './state.ts';
+import { type Broadcast, liveCount, ownRecord, type Peer, recordOf } from './state.ts';
 
 /** ceil(log10(count + 1)), at least 1, from a table: engines may differ in a logarithm's last bit. */
 export function decimalDigits(count: number): number {
@@ -38,8 +38,8 @@ export const transmissionsMax = (state: SwimState): number =>
 
 /** Queues the record of `id` for broadcast, replacing any older one. */
 export function spread(state: SwimState, id: NodeId): void {
-  state.newsOrder++;
-  state.news.set(id, { id, order: state.newsOrder, transmissions: 0 });
+  state.broadcastOrder++;
+  state.broadcasts.set(id, { id, order: state.broadcastOrder, transmissions: 0 });
 }
 
 /** The fields of a datagram other than its updates. */
@@ -52,8 +52,13 @@ export interface Purpose {
 
 /** Sends one datagram with as many updates as fit. */
 export function send(state: SwimState, target: Peer, purpose: Purpose, out: SwimOut): void {
-  const told = mustSay(state, target, purpose);
-  sendRecords(state, target, { ...purpose, updates: [...told, ...takeNews(state, told)] }, out);
+  const required = requiredRecords(state, target, purpose);
+  sendRecords(
+    state,
+    target,
+    { ...purpose, updates: [...required, ...takeBroadcasts(state, required)] },
+    out,
+  );
 }
 
 /** Sends one datagram with exactly these records. */
@@ -74,47 +79,47 @@ export function sendRecords(
 }
 
 /** Bytes available in a datagram for records other than our own. */
-export function roomBytes(state: SwimState): number {
+export function capacityBytes(state: SwimState): number {
   const { datagramBytesMax } = state.config;
   return datagramBytesMax - HEADER_BYTES - TRAILER_BYTES - recordBytes(ownRecord(state));
 }
 
 /** The records that a datagram must carry (rules 4 and 5). */
-function mustSay(state: SwimState, target: Peer, purpose: Purpose): Update[] {
-  const told: Update[] = [];
+function requiredRecords(state: SwimState, target: Peer, purpose: Purpose): Update[] {
+  const required: Update[] = [];
   const held = state.members.get(target.id);
-  if (held !== undefined && held.state !== 'alive') told.push(recordOf(state, held, 0));
+  if (held !== undefined && held.state !== 'alive') required.push(recordOf(state, held, 0));
   if (purpose.kind === 'ping-request') {
     const subject = state.members.get(purpose.subject);
     assert(subject !== undefined, 'internal', 'a ping-request for an unknown member');
-    told.push(recordOf(state, subject, 0));
+    required.push(recordOf(state, subject, 0));
   }
-  return told;
+  return required;
 }
 
 /** Picks updates for one datagram and counts them as sent. Skips those already included. */
-function takeNews(state: SwimState, told: readonly Update[]): Update[] {
+function takeBroadcasts(state: SwimState, required: readonly Update[]): Update[] {
   const chosen: Update[] = [];
-  if (state.news.size === 0) return chosen;
-  let room = roomBytes(state);
-  for (const update of told) room -= recordBytes(update);
-  for (const news of [...state.news.values()].sort(leastSentThenFreshest)) {
-    const member = state.members.get(news.id);
+  if (state.broadcasts.size === 0) return chosen;
+  let free = capacityBytes(state);
+  for (const update of required) free -= recordBytes(update);
+  for (const broadcast of [...state.broadcasts.values()].sort(leastSentThenFreshest)) {
+    const member = state.members.get(broadcast.id);
     assert(member !== undefined, 'swim-bounds', 'an update for an unknown member');
-    if (told.some((update) => update.id === news.id)) continue;
-    const update = recordOf(state, member, news.transmissions);
-    if (recordBytes(update) > room) continue;
-    room -= recordBytes(update);
+    if (required.some((update) => update.id === broadcast.id)) continue;
+    const update = recordOf(state, member, broadcast.transmissions);
+    if (recordBytes(update) > free) continue;
+    free -= recordBytes(update);
     chosen.push(update);
-    countTransmission(state, news);
+    countTransmission(state, broadcast);
   }
   return chosen;
 }
 
-function countTransmission(state: SwimState, news: News): void {
-  news.transmissions++;
-  if (news.transmissions >= transmissionsMax(state)) state.news.delete(news.id);
+function countTransmission(state: SwimState, broadcast: Broadcast): void {
+  broadcast.transmissions++;
+  if (broadcast.transmissions >= transmissionsMax(state)) state.broadcasts.delete(broadcast.id);
 }
 
-const leastSentThenFreshest = (left: News, right: News): number =>
+const leastSentThenFreshest = (left: Broadcast, right: Broadcast): number =>
   left.transmissions - right.transmissions || right.order - left.order;

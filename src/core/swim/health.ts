@@ -24,5 +24,5 @@ export function improveHealth(state: SwimState): void {
 }
 
 /** Scales a timeout by local health (rule 4). */
-export const patient = (state: SwimState, timeoutMs: number): number =>
+export const scaledTimeout = (state: SwimState, timeoutMs: number): number =>
   timeoutMs * (state.health + 1);

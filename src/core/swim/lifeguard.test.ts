@@ -295,7 +295,7 @@ describe('the buddy system (S21)', () => {
   test('a ping to a suspect carries the suspicion, and its ack refutes it', () => {
     const accuser = settled(3);
     say(accuser, { from: 3, updates: [accused(2, 1, 3)] });
-    while (accuser.state.news.size > 0) say(accuser, { from: 3, kind: 'ping' });
+    while (accuser.state.broadcasts.size > 0) say(accuser, { from: 3, kind: 'ping' });
     do playPeriod(accuser, (target) => target === 3);
     while (accuser.state.probe?.target !== 2);
     const ping = accuser.sent.find(({ kind }) => kind === 'ping')!;

@@ -133,7 +133,7 @@ describe('tombstones (S27)', () => {
       for (const { id, state } of lone.changes) if (state === 'forgotten') forgotten.push(`${id}`);
     }
     expect([stateOf(lone, 3), stateOf(lone, 4)]).toEqual(['unknown', 'unknown']);
-    expect(lone.state.news.size).toBeLessThanOrEqual(1);
+    expect(lone.state.broadcasts.size).toBeLessThanOrEqual(1);
     expect(new Set(forgotten)).toEqual(new Set(['3', '4']));
   });
 });

@@ -157,7 +157,7 @@ export function forgetExpired(state: SwimState, now: number, out: SwimOut): void
 function forget(state: SwimState, member: Member, out: SwimOut): void {
   assert(!isLive(member.state), 'swim-accuracy', 'a live member is forgotten');
   state.members.delete(member.id);
-  state.news.delete(member.id);
+  state.broadcasts.delete(member.id);
   state.suspicions.delete(member.id);
   const { id, incarnation, address } = member;
   out.changes.push({ id, state: 'forgotten', incarnation, address });

@@ -22,7 +22,7 @@ import { assert } from '../../base/assert.ts';
 import { nextBelow, shuffle } from '../../base/prng.ts';
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { send } from './gossip.ts';
-import { improveHealth, patient, worsenHealth } from './health.ts';
+import { improveHealth, scaledTimeout, worsenHealth } from './health.ts';
 import { learn } from './members.ts';
 import type { Message } from './message.ts';
 import {
@@ -47,11 +47,11 @@ export function startProbe(state: SwimState, now: number, out: SwimOut): void {
     sequence,
     incarnation: member.incarnation,
     startedAtMs: now,
-    helpersAtMs: now + patient(state, state.config.probeTimeoutMs),
+    helpersAtMs: now + scaledTimeout(state, state.config.probeTimeoutMs),
     helpersAsked: 0,
     silentHelpers: [],
   };
-  state.periodEndsAtMs = now + patient(state, state.config.probePeriodMs);
+  state.periodEndsAtMs = now + scaledTimeout(state, state.config.probePeriodMs);
   send(state, member, { kind: 'ping', sequence, subject: NOBODY }, out);
 }
 
@@ -74,7 +74,7 @@ export function askHelpers(state: SwimState, now: number, out: SwimOut): void {
   const { sequence, target } = probe;
   // The target may have been removed from the table meanwhile.
   if (!state.members.has(target)) return;
-  const enoughMs = now + patient(state, 2 * state.config.probeTimeoutMs);
+  const enoughMs = now + scaledTimeout(state, 2 * state.config.probeTimeoutMs);
   state.periodEndsAtMs = Math.max(state.periodEndsAtMs, enoughMs);
   for (const helper of chooseAlive(state, state.config.helpersMax, target)) {
     probe.helpersAsked++;
@@ -100,7 +100,7 @@ export function chooseAlive(state: SwimState, count: number, except: NodeId): Pe
 }
 
 /** At the end of the period, suspects the target of an unanswered probe. */
-export function judgeProbe(state: SwimState, now: number, out: SwimOut): void {
+export function finishProbe(state: SwimState, now: number, out: SwimOut): void {
   const { probe } = state;
   if (probe === null) return;
   state.probe = null;

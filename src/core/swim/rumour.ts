@@ -18,12 +18,12 @@ import { learn } from './members.ts';
 import { INCARNATION_MAX, type Message } from './message.ts';
 import { changeOf, isLive, ownRecord, type SwimOut, type SwimState, type Update } from './state.ts';
 
-export function hear(state: SwimState, message: Message, now: number, out: SwimOut): void {
+export function receiveClaims(state: SwimState, message: Message, now: number, out: SwimOut): void {
   const isTable = message.kind === 'sync' || message.kind === 'table';
   learn(state, message.sender, now, out);
   for (const claim of message.updates) {
     if (claim.id === state.config.id) {
-      hearOfOurselves(state, claim, out);
+      receiveOwnClaim(state, claim, out);
     } else {
       learn(state, isTable ? asAccusation(state, claim, message) : claim, now, out);
     }
@@ -37,7 +37,7 @@ function asAccusation(state: SwimState, claim: Update, { sender }: Message): Upd
   return { ...claim, state: 'suspect', accuser: sender.id };
 }
 
-function hearOfOurselves(state: SwimState, claim: Update, out: SwimOut): void {
+function receiveOwnClaim(state: SwimState, claim: Update, out: SwimOut): void {
   if (state.left || !contradictsUs(state, claim)) return;
   // The maximum cannot be exceeded. Only a forged claim can reach it.
   if (claim.incarnation >= INCARNATION_MAX) return;

@@ -81,7 +81,7 @@ export interface Relay {
 }
 
 /** A queued broadcast about `id`. The record itself is read when the datagram is built. */
-export interface News {
+export interface Broadcast {
   readonly id: NodeId;
   /** Higher is newer. */
   readonly order: number;
@@ -180,7 +180,7 @@ export interface SwimState {
   /** The local health score: 0 is healthy, `healthMax` is worst (health.ts). */
   health: number;
   /** Remaining periods in which a member that left announces it. */
-  farewellsLeft: number;
+  leavePeriodsLeft: number;
   /** Whether a table has arrived since the last join. */
   joined: boolean;
   readonly members: Map<NodeId, Member>;
@@ -193,8 +193,8 @@ export interface SwimState {
   probe: Probe | null;
   readonly relays: Map<number, Relay>;
   readonly suspicions: Map<NodeId, Suspicion>;
-  readonly news: Map<NodeId, News>;
-  newsOrder: number;
+  readonly broadcasts: Map<NodeId, Broadcast>;
+  broadcastOrder: number;
   readonly counters: SwimCounters;
 }
 
@@ -283,7 +283,7 @@ export function initSwim(config: SwimConfig): SwimState {
     incarnation: FIRST_INCARNATION,
     left: false,
     health: 0,
-    farewellsLeft: 0,
+    leavePeriodsLeft: 0,
     joined: false,
     members: new Map(),
     peers: new Map(peers.map((peer) => [peer.id, peer.address])),
@@ -294,8 +294,8 @@ export function initSwim(config: SwimConfig): SwimState {
     probe: null,
     relays: new Map(),
     suspicions: new Map(),
-    news: new Map(),
-    newsOrder: 0,
+    broadcasts: new Map(),
+    broadcastOrder: 0,
     counters: {
       malformed: 0,
       foreignCluster: 0,

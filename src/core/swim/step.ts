@@ -12,15 +12,15 @@ import { nextBelow } from '../../base/prng.ts';
 import { type Millis, millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkSwim } from './check.ts';
-import { answerSync, exchangeTables, join, leave, sayFarewell, tellSender } from './exchange.ts';
+import { announceLeave, answerSync, exchangeTables, join, leave, tellSender } from './exchange.ts';
 import { forgetExpired, learn, mayHoldAddress } from './members.ts';
 import { decodeMessage, type Message } from './message.ts';
 import {
   answerPing,
   askHelpers,
   earliestNackMs,
+  finishProbe,
   forgetRelays,
-  judgeProbe,
   relayPing,
   sendFailed,
   sendNacks,
@@ -28,7 +28,7 @@ import {
   takeAck,
   takeNack,
 } from './probe.ts';
-import { hear } from './rumour.ts';
+import { receiveClaims } from './rumour.ts';
 import {
   initSwim,
   type SwimConfig,
@@ -69,7 +69,7 @@ function step(state: SwimState, event: SwimEvent, now: Millis, out: SwimOut): vo
 
 function deadline(state: SwimState): Millis {
   if (state.tickedAtMs === null) return millis(0);
-  if (state.left) return state.farewellsLeft > 0 ? millis(state.periodEndsAtMs) : NEVER;
+  if (state.left) return state.leavePeriodsLeft > 0 ? millis(state.periodEndsAtMs) : NEVER;
   const helpersAtMs = state.probe?.helpersAtMs ?? NEVER;
   const othersAtMs = Math.min(earliestSuspicionMs(state), earliestNackMs(state));
   return millis(Math.min(state.periodEndsAtMs, helpersAtMs, othersAtMs));
@@ -81,10 +81,10 @@ function tick(state: SwimState, now: Millis, out: SwimOut): void {
     state.periodEndsAtMs = now + nextBelow(state.prng, state.config.probePeriodMs);
     if (!state.left) exchangeTables(state, out);
   } else {
-    forgiveStall(state, now);
+    compensateStall(state, now);
   }
   forgetExpired(state, now, out);
-  if (state.left) farewellTick(state, now, out);
+  if (state.left) leavingTick(state, now, out);
   else detectionTick(state, now, out);
   state.tickedAtMs = now;
 }
@@ -93,7 +93,7 @@ function tick(state: SwimState, now: Millis, out: SwimOut): void {
  * A local stall must not count against peers: their acks may be unread in our queue. Postpones all
  * timers by the stall plus one probe timeout.
  */
-function forgiveStall(state: SwimState, now: Millis): void {
+function compensateStall(state: SwimState, now: Millis): void {
   const lateMs = now - deadline(state);
   const { probePeriodMs, probeTimeoutMs } = state.config;
   if (lateMs <= probePeriodMs) return;
@@ -109,7 +109,7 @@ function detectionTick(state: SwimState, now: Millis, out: SwimOut): void {
   sendNacks(state, now, out);
   for (const verdict of takeVerdicts(state, now)) learn(state, verdict, now, out);
   if (state.periodEndsAtMs > now) return;
-  judgeProbe(state, now, out);
+  finishProbe(state, now, out);
   state.period++;
   state.periodEndsAtMs = now + state.config.probePeriodMs;
   forgetRelays(state);
@@ -117,10 +117,10 @@ function detectionTick(state: SwimState, now: Millis, out: SwimOut): void {
   exchangeTables(state, out);
 }
 
-function farewellTick(state: SwimState, now: Millis, out: SwimOut): void {
-  if (state.periodEndsAtMs > now || state.farewellsLeft === 0) return;
+function leavingTick(state: SwimState, now: Millis, out: SwimOut): void {
+  if (state.periodEndsAtMs > now || state.leavePeriodsLeft === 0) return;
   state.periodEndsAtMs = now + state.config.probePeriodMs;
-  sayFarewell(state, out);
+  announceLeave(state, out);
 }
 
 function receive(state: SwimState, bytes: Uint8Array, now: Millis, out: SwimOut): void {
@@ -150,7 +150,7 @@ function isForUs(state: SwimState, message: Message, now: Millis): boolean {
 }
 
 function handle(state: SwimState, message: Message, now: Millis, out: SwimOut): void {
-  hear(state, message, now, out);
+  receiveClaims(state, message, now, out);
   switch (message.kind) {
     case 'ping':
       answerPing(state, message, out);

@@ -29,7 +29,7 @@ function checkPositions(state: WalState): void {
 }
 
 function checkSegments(state: WalState): void {
-  if (state.phase !== 'ready' && state.phase !== 'healing') return;
+  if (state.phase !== 'ready' && state.phase !== 'repairing') return;
   const counts = countLive(state);
   let sequence = 0;
   for (const segment of state.segments) {

@@ -27,7 +27,7 @@ const SEGMENT_BYTES = 64 * 4096;
 
 /** Ten live entries of group 0 that fill the given share of the first segment. */
 function pinned(percent: number): Bench {
-  const bench = new Bench(tinyConfig({ segmentBytes: SEGMENT_BYTES })).open().rest();
+  const bench = new Bench(tinyConfig({ segmentBytes: SEGMENT_BYTES })).open().runUntilIdle();
   const bytes = 8 * Math.floor(((SEGMENT_BYTES * percent) / 1000 - 64) / 8);
   for (let index = 1; index <= 10; index++) bench.append(entry(0, index, 1, bytes));
   bench.settle();
@@ -78,6 +78,6 @@ test('after a restart a hard state pins no segment, even without writes', () => 
   while (bench.durable < mark) bench.complete();
   bench.reopen(DROP_ALL);
   bench.release(0, 300);
-  bench.rest();
+  bench.runUntilIdle();
   expect(footprintBytes(bench.state)).toBeLessThanOrEqual(2 * SEGMENT_BYTES);
 });

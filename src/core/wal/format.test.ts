@@ -79,10 +79,10 @@ test('a header is valid only for its own position, segment and store', () => {
   const bytes = segment(RECORDS, 4096);
   const moved = new Uint8Array(12288);
   moved.set(bytes.subarray(4096), 8192);
-  const stranger = fromHex('f'.repeat(32) as StoreId);
+  const otherStore = fromHex('f'.repeat(32) as StoreId);
   expect(readFlushHeader(moved, 8192, STORE_BYTES, 5)).toBe(null);
   expect(readFlushHeader(bytes, 4096, STORE_BYTES, 6)).toBe(null);
-  expect(readFlushHeader(bytes, 4096, stranger, 5)).toBe(null);
+  expect(readFlushHeader(bytes, 4096, otherStore, 5)).toBe(null);
 });
 
 test('every flipped bit in the header or payload is detected', () => {

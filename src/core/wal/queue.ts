@@ -67,7 +67,7 @@ function noteAppended(row: GroupLedger, record: WalRecord): void {
       row.unsettledCount++;
       return;
     case 'hard-state':
-      assertSuccessor(row.appendedHardState, record.hardState);
+      assertHardStateFollows(row.appendedHardState, record.hardState);
       row.appendedHardState = record.hardState;
       row.unsettledCount++;
       return;
@@ -88,7 +88,7 @@ function assertEntryBytes(record: Extract<WalRecord, { kind: 'entry' }>): void {
   assert(isNamed && getU32(bytes, 4) === record.group, 'log-matching', 'entry header mismatch');
 }
 
-function assertSuccessor(before: HardState, after: HardState): void {
+function assertHardStateFollows(before: HardState, after: HardState): void {
   assert(after.term >= before.term, 'monotonic', 'term went back');
   if (after.term > before.term || before.votedFor === null) return;
   const isSameVote =
@@ -103,7 +103,7 @@ export function release(state: WalState, event: Extract<WalEvent, { kind: 'relea
   releaseSettled(state, event.group);
 }
 
-export function obeyDurability(state: WalState, durability: Durability): void {
+export function applyDurability(state: WalState, durability: Durability): void {
   if (state.durability === 'unsafe') state.unsafeEnd = state.end;
   state.durability = durability;
 }
@@ -112,6 +112,6 @@ export function obeyDurability(state: WalState, durability: Durability): void {
  * The durability that the log guarantees now. It stays `unsafe` until all unsafe flushes are
  * synced.
  */
-export function keptDurability({ durability, durableEnd, unsafeEnd }: WalState): Durability {
+export function guaranteedDurability({ durability, durableEnd, unsafeEnd }: WalState): Durability {
   return comparePositions(durableEnd, unsafeEnd) < 0 ? 'unsafe' : durability;
 }

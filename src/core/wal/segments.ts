@@ -21,8 +21,8 @@ import { NEVER } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../disk.ts';
 import { BLOCK_BYTES, flushBytes } from './flush.ts';
 import { newSegment } from './ledger.ts';
-import type { Making, WalOut, WalState } from './state.ts';
-import { fail, MAKING_FILE, segmentFile, submit, tailOf } from './state.ts';
+import type { Preallocation, WalOut, WalState } from './state.ts';
+import { fail, NEXT_SEGMENT_FILE, segmentFile, submit, tailOf } from './state.ts';
 
 const RETRY_MS = 1000;
 
@@ -35,20 +35,20 @@ export function firstLiveSequence(state: WalState): number {
 }
 
 /** Whether dead segments wait for a flush header to declare them dead. */
-export const hasUntoldDead = (state: WalState): boolean =>
+export const hasUndeclaredDead = (state: WalState): boolean =>
   state.segments.length > 0 && firstLiveSequence(state) > state.segments[0]!.sequence;
 
 /** Whether the next flushes will free segments, because these are dead or being copied. */
-export const isLettingGo = (state: WalState): boolean =>
-  state.copies.length > 0 || state.copiesInFlight > 0 || hasUntoldDead(state);
+export const isFreeingSegments = (state: WalState): boolean =>
+  state.copies.length > 0 || state.copiesInFlight > 0 || hasUndeclaredDead(state);
 
 /**
  * Free space in the tail. The last block is reserved for a sync marker, which can free segments.
  */
-export function tailRoomBytes(state: WalState, isMark: boolean): number {
+export function tailFreeBytes(state: WalState, isMarker: boolean): number {
   const tail = tailOf(state);
   if (tail === null || tail.sequence <= state.damagedThrough) return 0;
-  return tail.bytes - tail.usedBytes - (isMark ? 0 : BLOCK_BYTES);
+  return tail.bytes - tail.usedBytes - (isMarker ? 0 : BLOCK_BYTES);
 }
 
 /**
@@ -59,7 +59,7 @@ export function writableBytes(state: WalState): number {
   const spareBytes = state.spare === null ? 0 : state.spare.bytes - BLOCK_BYTES;
   // Each record may get a flush of its own, and each flush takes whole blocks.
   const waitingBytes = state.queuedBytes + (state.queue.length + 1) * BLOCK_BYTES;
-  return Math.max(tailRoomBytes(state, false), spareBytes) - waitingBytes;
+  return Math.max(tailFreeBytes(state, false), spareBytes) - waitingBytes;
 }
 
 /** The size of a segment that fits a flush with this payload. */
@@ -90,14 +90,14 @@ export function keepSpare(state: WalState, out: WalOut): void {
 }
 
 function makeSegment(state: WalState, bytes: number, out: WalOut): void {
-  if (state.making !== null || state.retryAt !== NEVER) return;
+  if (state.preallocation !== null || state.retryAt !== NEVER) return;
   const { spare } = state;
   state.spare = null;
   const source = spare?.file ?? takeRetired(state, bytes);
   const sequence = spare?.sequence ?? state.nextSequence++;
   const step = source === null ? 'create' : 'rename-source';
-  state.making = { step, sequence, bytes, source };
-  submit(state, out, makingOperation(state.making), { kind: 'making' });
+  state.preallocation = { step, sequence, bytes, source };
+  submit(state, out, preallocationOperation(state.preallocation), { kind: 'preallocation' });
 }
 
 /** Takes a dead file of at most `bytes` for recycling, or returns null. */
@@ -106,20 +106,28 @@ function takeRetired(state: WalState, bytes: number): string | null {
   return at < 0 ? null : state.retired.splice(at, 1)[0]!.file;
 }
 
-function makingOperation(making: Making): DiskOperation {
-  switch (making.step) {
+function preallocationOperation(preallocation: Preallocation): DiskOperation {
+  switch (preallocation.step) {
     case 'rename-source':
-      return { kind: 'rename', source: making.source ?? MAKING_FILE, target: MAKING_FILE };
+      return {
+        kind: 'rename',
+        source: preallocation.source ?? NEXT_SEGMENT_FILE,
+        target: NEXT_SEGMENT_FILE,
+      };
     case 'create':
-      return { kind: 'create', file: MAKING_FILE, bytes: making.bytes };
+      return { kind: 'create', file: NEXT_SEGMENT_FILE, bytes: preallocation.bytes };
     case 'sync':
-      return { kind: 'sync', file: MAKING_FILE };
+      return { kind: 'sync', file: NEXT_SEGMENT_FILE };
     case 'rename':
-      return { kind: 'rename', source: MAKING_FILE, target: segmentFile(making.sequence) };
+      return {
+        kind: 'rename',
+        source: NEXT_SEGMENT_FILE,
+        target: segmentFile(preallocation.sequence),
+      };
     case 'sync-directory':
       return { kind: 'sync-directory' };
     case 'remove':
-      return { kind: 'remove', file: MAKING_FILE };
+      return { kind: 'remove', file: NEXT_SEGMENT_FILE };
   }
 }
 
@@ -131,19 +139,19 @@ const NEXT_STEP = {
 } as const;
 
 /** Handles a completed preallocation step and submits the next. */
-export function onMakingStep(
+export function onPreallocationStep(
   state: WalState,
   completion: DiskCompletion,
   now: Millis,
   out: WalOut,
 ): void {
-  const { making } = state;
-  assert(making !== null, 'internal', 'no preallocation in progress');
-  const { step } = making;
+  const { preallocation } = state;
+  assert(preallocation !== null, 'internal', 'no preallocation in progress');
+  const { step } = preallocation;
   if (step === 'remove') {
-    state.making = null;
+    state.preallocation = null;
     state.retryAt = (now + RETRY_MS) as Millis;
-    state.nextSequence = Math.max(state.nextSequence, making.sequence + 1);
+    state.nextSequence = Math.max(state.nextSequence, preallocation.sequence + 1);
     return;
   }
   const isFull = completion.code === 'ENOSPC' && step === 'create';
@@ -152,16 +160,20 @@ export function onMakingStep(
     return;
   }
   if (step === 'sync-directory') {
-    finishMaking(state, making);
+    finishPreallocation(state, preallocation);
     return;
   }
-  making.step = isFull ? 'remove' : NEXT_STEP[step];
-  submit(state, out, makingOperation(making), { kind: 'making' });
+  preallocation.step = isFull ? 'remove' : NEXT_STEP[step];
+  submit(state, out, preallocationOperation(preallocation), { kind: 'preallocation' });
 }
 
-function finishMaking(state: WalState, making: Making): void {
-  state.spare = newSegment(making.sequence, segmentFile(making.sequence), making.bytes);
-  state.making = null;
+function finishPreallocation(state: WalState, preallocation: Preallocation): void {
+  state.spare = newSegment(
+    preallocation.sequence,
+    segmentFile(preallocation.sequence),
+    preallocation.bytes,
+  );
+  state.preallocation = null;
   state.stats.segmentsMade++;
 }
 

@@ -23,7 +23,7 @@ import { BLOCK_BYTES, LOG_START } from './flush.ts';
 import type { Ledger, Segment } from './ledger.ts';
 import { newLedger } from './ledger.ts';
 import type { LoggedRecord } from './record.ts';
-import type { Recovery } from './replay.ts';
+import type { Recovery } from './recovery/replay.ts';
 
 export interface WalConfig {
   readonly storeId: StoreId;
@@ -151,7 +151,7 @@ export interface Flush {
 }
 
 /** The progress of a segment's preallocation. */
-export interface Making {
+export interface Preallocation {
   step: 'rename-source' | 'create' | 'sync' | 'rename' | 'sync-directory' | 'remove';
   readonly sequence: number;
   readonly bytes: number;
@@ -163,7 +163,7 @@ export interface Making {
 export type Pending =
   | { readonly kind: 'flush'; readonly flush: Flush }
   | { readonly kind: 'barrier'; readonly end: Position }
-  | { readonly kind: 'making' }
+  | { readonly kind: 'preallocation' }
   | { readonly kind: 'removal' }
   | { readonly kind: 'recovery'; readonly operation: DiskOperation };
 
@@ -190,7 +190,7 @@ export const FLUSH_ENTRIES_EDGES: readonly number[] = [1, 2, 5, 10, 20, 50, 100,
 
 export interface WalState {
   readonly config: WalConfig;
-  phase: 'closed' | 'recovering' | 'damaged' | 'healing' | 'ready' | 'failed';
+  phase: 'closed' | 'recovering' | 'damaged' | 'repairing' | 'ready' | 'failed';
   failure: Failure | null;
   durability: Durability;
   recovery: Recovery | null;
@@ -203,7 +203,7 @@ export interface WalState {
   /** In log order. New flushes go to the last one. */
   readonly segments: Segment[];
   spare: Segment | null;
-  making: Making | null;
+  preallocation: Preallocation | null;
   /** When to retry the preallocation after the disk was full. */
   retryAt: Millis;
   /** Files of dead segments. */
@@ -267,7 +267,7 @@ export function initialState(config: WalConfig): WalState {
     damagedThrough: 0,
     segments: [],
     spare: null,
-    making: null,
+    preallocation: null,
     retryAt: NEVER,
     retired: [],
     nextSequence: 1,
@@ -334,7 +334,7 @@ export function fail(state: WalState, out: WalOut, why: string | Failure): void 
 
 const SEGMENT_NAME = /^wal-([0-9a-f]{16})\.segment$/;
 /** The temporary name of the segment being preallocated. */
-export const MAKING_FILE = 'wal-next.tmp';
+export const NEXT_SEGMENT_FILE = 'wal-next.tmp';
 
 export function segmentFile(sequence: number): string {
   return `wal-${sequence.toString(16).padStart(16, '0')}.segment`;
@@ -357,7 +357,7 @@ export const hasFlush = (state: WalState): boolean => state.claimedFirstLive > 0
  * Free queue capacity. Check it before appending entries, and subtract the bytes accepted since the
  * last append. Other kinds of records need no check.
  */
-export function queueRoomBytes(state: WalState): number {
+export function queueFreeBytes(state: WalState): number {
   return Math.max(0, state.config.queueBytesMax - state.queuedBytes);
 }
 
@@ -382,7 +382,7 @@ export function usedBytes(state: WalState): number {
 
 /** Bytes of disk the log takes. Bound it by snapshots and `release`. */
 export function footprintBytes(state: WalState): number {
-  let bytes = (state.spare?.bytes ?? 0) + (state.making?.bytes ?? 0);
+  let bytes = (state.spare?.bytes ?? 0) + (state.preallocation?.bytes ?? 0);
   for (const segment of state.segments) bytes += segment.bytes;
   for (const file of state.retired) bytes += file.bytes;
   return bytes;

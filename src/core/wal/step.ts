@@ -18,13 +18,13 @@ import type { Core } from '../core.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { check } from './check.ts';
 import { chooseCopies } from './copy-forward.ts';
-import { append, obeyDurability, release } from './queue.ts';
-import { onRecovery, openLog } from './recovery.ts';
-import { finishRepair, repair } from './repair.ts';
-import { keepSpare, onMakingStep, removeRetired, retireSegments } from './segments.ts';
+import { append, applyDurability, release } from './queue.ts';
+import { onRecovery, openLog } from './recovery/read.ts';
+import { finishRepair, repair } from './recovery/repair.ts';
+import { keepSpare, onPreallocationStep, removeRetired, retireSegments } from './segments.ts';
 import type { WalConfig, WalEvent, WalOut, WalState } from './state.ts';
 import { fail, hasFlush, initialState } from './state.ts';
-import { callMark, onBarrier, onFlush, startFlushes } from './writer.ts';
+import { onBarrier, onFlush, requestSyncMarker, startFlushes } from './writer.ts';
 
 export const wal: Core<WalConfig, WalState, WalEvent, WalOut> = {
   init: initialState,
@@ -38,7 +38,7 @@ export const wal: Core<WalConfig, WalState, WalEvent, WalOut> = {
 
 function step(state: WalState, event: WalEvent, now: Millis, out: WalOut): void {
   dispatch(state, event, now, out);
-  if (state.phase !== 'ready' && state.phase !== 'healing') return;
+  if (state.phase !== 'ready' && state.phase !== 'repairing') return;
   retireSegments(state);
   if (now >= state.retryAt || state.retired.length > 0) state.retryAt = NEVER;
   chooseCopies(state);
@@ -62,10 +62,10 @@ function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): v
     case 'tick':
       return;
     case 'begin':
-      if (!hasFlush(state)) callMark(state, now);
+      if (!hasFlush(state)) requestSyncMarker(state, now);
       return;
     case 'durability':
-      obeyDurability(state, event.durability);
+      applyDurability(state, event.durability);
       return;
     case 'release':
       release(state, event);
@@ -90,8 +90,8 @@ function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, 
     case 'barrier':
       onBarrier(state, pending, completion, out);
       return;
-    case 'making':
-      onMakingStep(state, completion, now, out);
+    case 'preallocation':
+      onPreallocationStep(state, completion, now, out);
       return;
     case 'removal':
       if (completion.code === 'EIO') fail(state, out, 'EIO while removing a dead segment');

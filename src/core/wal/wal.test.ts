@@ -1,8 +1,8 @@
 /** The guarantees of a running log. */
 import { describe, expect, test } from 'vitest';
 import { groupId, millis, NEVER, ticket } from '../../base/units.ts';
-import { keptDurability } from './queue.ts';
-import { footprintBytes, isWalReady, liveBytes, newWalOut, queueRoomBytes } from './state.ts';
+import { guaranteedDurability } from './queue.ts';
+import { footprintBytes, isWalReady, liveBytes, newWalOut, queueFreeBytes } from './state.ts';
 import { wal } from './step.ts';
 import {
   Bench,
@@ -28,7 +28,7 @@ describe('durable', () => {
   });
 
   test('records queued during a flush share the next flush', () => {
-    const bench = new Bench(tinyConfig()).open().rest();
+    const bench = new Bench(tinyConfig()).open().runUntilIdle();
     const before = bench.state.stats.flushes;
     for (let index = 1; index <= 9; index++) bench.append(entry(0, index, 1));
     bench.settle();
@@ -36,7 +36,7 @@ describe('durable', () => {
   });
 
   test('a flush that completes before an earlier one waits for it', () => {
-    const bench = new Bench(tinyConfig({ flushesInFlightMax: 3 })).open().rest();
+    const bench = new Bench(tinyConfig({ flushesInFlightMax: 3 })).open().runUntilIdle();
     for (let index = 1; index <= 3; index++) bench.append(entry(0, index, 1));
     bench.completeWrite(2);
     expect(bench.out.durable).toBe(0);
@@ -47,7 +47,7 @@ describe('durable', () => {
   });
 
   test('a ticket of many records is durable with its last one', () => {
-    const bench = new Bench(tinyConfig({ flushBytesMax: 200 })).open().rest();
+    const bench = new Bench(tinyConfig({ flushBytesMax: 200 })).open().runUntilIdle();
     bench.append(entry(0, 1, 1, 160), entry(0, 2, 1, 160), entry(0, 3, 1, 160));
     bench.completeWrite();
     expect(bench.durable).toBe(0);
@@ -58,7 +58,7 @@ describe('durable', () => {
   });
 
   test('strict: one entry per flush', () => {
-    const bench = new Bench(tinyConfig({ durability: 'strict' })).open().rest();
+    const bench = new Bench(tinyConfig({ durability: 'strict' })).open().runUntilIdle();
     const before = bench.state.stats.flushes;
     bench.append(hardState(0, 1), entry(0, 1, 1), entry(0, 2, 1), entry(0, 3, 1));
     bench.settle();
@@ -69,7 +69,7 @@ describe('durable', () => {
     ['strict', tinyConfig({ durability: 'strict' })],
     ['whatever its size', tinyConfig({ flushBytesMax: 100 })],
   ])('%s: an initial member writes the first entries of all groups in one flush', (_, config) => {
-    const bench = new Bench(config).open().rest();
+    const bench = new Bench(config).open().runUntilIdle();
     const before = bench.state.stats.flushes;
     bench.append(hardState(0, 1), entry(0, 1, 1), hardState(1, 1), entry(1, 1, 1));
     bench.append(entry(1, 2, 1));
@@ -78,7 +78,7 @@ describe('durable', () => {
   });
 
   test('unsafe skips the sync of entries, and of nothing else', () => {
-    const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().rest();
+    const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().runUntilIdle();
     const syncs = (): number => bench.state.stats.syncs;
     const before = syncs();
     bench.append(entry(0, 1, 1));
@@ -94,7 +94,7 @@ describe('durable', () => {
 
   test('unsafe: a vote survives although entries of older segments were never synced', () => {
     const config = tinyConfig({ durability: 'unsafe', segmentBytes: 8192 });
-    const bench = new Bench(config).open().rest();
+    const bench = new Bench(config).open().runUntilIdle();
     for (let index = 1; index <= 5; index++) {
       bench.append(entry(0, index, 1));
       bench.settle();
@@ -107,20 +107,20 @@ describe('durable', () => {
   });
 
   test('a durability change applies from the next flush', () => {
-    const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().rest();
+    const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().runUntilIdle();
     bench.append(entry(0, 1, 1));
     bench.settle();
     bench.step({ kind: 'durability', durability: 'durable' });
-    expect(keptDurability(bench.state)).toBe('unsafe');
+    expect(guaranteedDurability(bench.state)).toBe('unsafe');
     bench.append(entry(0, 2, 1));
     bench.settle();
-    expect(keptDurability(bench.state)).toBe('durable');
+    expect(guaranteedDurability(bench.state)).toBe('durable');
   });
 });
 
 describe('failure', () => {
   test('after a failed sync nothing is ever durable, and every append is refused', () => {
-    const bench = new Bench(tinyConfig({ flushesInFlightMax: 2 })).open().rest();
+    const bench = new Bench(tinyConfig({ flushesInFlightMax: 2 })).open().runUntilIdle();
     bench.disk.failNext = { kind: 'write', code: 'EIO' };
     bench.append(entry(0, 1, 1));
     bench.append(entry(0, 2, 1));
@@ -136,7 +136,7 @@ describe('failure', () => {
   });
 
   test('a failed write is not retried', () => {
-    const bench = new Bench(tinyConfig()).open().rest();
+    const bench = new Bench(tinyConfig()).open().runUntilIdle();
     bench.disk.failNext = { kind: 'write', code: 'ENOSPC' };
     bench.append(entry(0, 1, 1));
     bench.settle();
@@ -153,7 +153,7 @@ describe('failure', () => {
     expect([bench.durable, bench.failed]).toEqual([0, false]);
     expect(bench.disk.counts).toMatchObject({ remove: 1 });
     expect(wal.deadline(bench.state)).toBe(1000);
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.durable).toBe(1);
     bench.reopen(DROP_ALL);
   });
@@ -168,7 +168,7 @@ describe('failure', () => {
 
 describe('idle', () => {
   test('an idle log writes one sync marker within a second, then nothing', () => {
-    const bench = new Bench(tinyConfig()).open().rest();
+    const bench = new Bench(tinyConfig()).open().runUntilIdle();
     expect(wal.deadline(bench.state)).toBe(NEVER);
     bench.now = 5000;
     bench.append(entry(0, 1, 1));
@@ -185,16 +185,16 @@ describe('idle', () => {
   test('a sync marker that waits for a segment needs no tick', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
-    bench.rest();
+    bench.runUntilIdle();
     bench.append(snapshot(0, 1, 1));
-    bench.rest();
+    bench.runUntilIdle();
     bench.append(snapshot(0, 1, 1));
-    bench.rest();
+    bench.runUntilIdle();
     bench.release(0, 1);
     bench.now += 1000;
     bench.step({ kind: 'tick' });
     expect(bench.disk.inFlight.length > 0 || wal.deadline(bench.state) > bench.now).toBe(true);
-    bench.rest();
+    bench.runUntilIdle();
   });
 
   test('a log with no space for queued records still confirms its last flush', () => {
@@ -213,7 +213,7 @@ describe('idle', () => {
     expect(bench.state.queue).toHaveLength(1);
     bench.settle();
     expect(wal.deadline(bench.state)).toBeGreaterThan(bench.now);
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.durable).toBe(2);
     bench.reopen(DROP_ALL);
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
@@ -222,27 +222,27 @@ describe('idle', () => {
   test('a sync marker fits in a full segment', () => {
     const bench = new Bench(tinyConfig({ segmentBytes: 8192, zeroedAheadMax: 0 })).open();
     bench.append(entry(0, 1, 1));
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.state.segments.map((segment) => segment.usedBytes)).toEqual([8192]);
   });
 });
 
 describe('segments', () => {
   test('a record larger than a segment gets a segment of its own size', () => {
-    const bench = new Bench(tinyConfig({ segmentBytes: 8192 })).open().rest();
+    const bench = new Bench(tinyConfig({ segmentBytes: 8192 })).open().runUntilIdle();
     bench.append(entry(0, 1, 1, 30_000));
     bench.append(entry(0, 2, 1, 8));
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.durable).toBe(2);
     bench.reopen(DROP_ALL);
     expect(bench.recovered!.groups[0]!.entries.map((bytes) => bytes.length)).toEqual([30_048, 56]);
   });
 
   test('at most one segment is zeroed ahead', () => {
-    const bench = new Bench(tinyConfig()).open().rest();
+    const bench = new Bench(tinyConfig()).open().runUntilIdle();
     expect(bench.disk.list()).toHaveLength(1);
     bench.append(entry(0, 1, 1));
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.disk.list()).toHaveLength(2);
   });
 
@@ -263,7 +263,7 @@ describe('segments', () => {
     while (bench.state.spare === null) bench.complete(1);
     bench.append(entry(0, 2, 1));
     bench.completeWrite();
-    bench.rest();
+    bench.runUntilIdle();
     bench.reopen(DROP_ALL);
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
   });
@@ -283,7 +283,7 @@ describe('segments', () => {
       footprintMax = Math.max(footprintMax, footprintBytes(bench.state));
     }
     expect(footprintMax).toBeLessThanOrEqual(10 * 16384);
-    bench.rest();
+    bench.runUntilIdle();
     expect(liveBytes(bench.state)).toBeLessThan(16384);
     bench.reopen(DROP_ALL);
   });
@@ -298,7 +298,7 @@ describe('segments', () => {
       bench.settle();
       bench.release(0, index);
     }
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.state.segments[0]!.sequence).toBeGreaterThan(3);
     expect(bench.state.stats.copiedRecords).toBeGreaterThan(0);
     bench.reopen(DROP_ALL);
@@ -330,7 +330,7 @@ describe('segments', () => {
     bench.settle();
     expect(bench.durable).toBe(3);
     bench.release(0, 2);
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.durable).toBe(4);
   });
 });
@@ -360,7 +360,7 @@ describe('the caller', () => {
   test('may not overrun the queue', () => {
     const bench = new Bench(tinyConfig({ queueBytesMax: 1000, queueHeadroomBytes: 200 })).open();
     bench.append(entry(0, 1, 1, 400));
-    expect(queueRoomBytes(bench.state)).toBe(1000 - 464);
+    expect(queueFreeBytes(bench.state)).toBe(1000 - 464);
     expect(append(bench, entry(0, 2, 1, 800))).toThrow(/queue-bound/);
   });
 });
@@ -389,7 +389,7 @@ describe('record semantics', () => {
     const run = (): string => {
       const bench = new Bench(tinyConfig()).open();
       bench.append(hardState(2, 1), entry(2, 1, 1), entry(0, 1, 1));
-      bench.rest();
+      bench.runUntilIdle();
       return bench.disk
         .list()
         .map(({ name }) => `${name} ${bench.disk.bytes(name).join()}`)

@@ -21,38 +21,38 @@ import type { Segment } from './ledger.ts';
 import { applyRecord, groupOf, releaseEntries } from './ledger.ts';
 import { encodeFlush } from './payload.ts';
 import type { LoggedRecord } from './record.ts';
-import { firstLiveSequence, hasUntoldDead, rollOver, tailRoomBytes } from './segments.ts';
+import { firstLiveSequence, hasUndeclaredDead, rollOver, tailFreeBytes } from './segments.ts';
 import type { Flush, WalOut, WalState } from './state.ts';
 import { fail, submit, tailOf } from './state.ts';
 
 /** Starts flushes until nothing is left to write or the in-flight limit is reached. */
 export function startFlushes(state: WalState, now: Millis, out: WalOut): void {
-  if (state.phase !== 'ready' && state.phase !== 'healing') return;
+  if (state.phase !== 'ready' && state.phase !== 'repairing') return;
   const { flushesInFlightMax } = state.config;
   state.isMarkWaiting = false;
   while (state.flushes.length < flushesInFlightMax && startFlush(state, now, out)) {
     state.markAt = NEVER;
   }
-  armMark(state, now);
+  scheduleSyncMarker(state, now);
 }
 
 function startFlush(state: WalState, now: Millis, out: WalOut): boolean {
-  const firstBytes = state.queue.length > 0 ? leastBytes(state) : nextCopyBytes(state);
-  const isMark = firstBytes === 0;
-  if (isMark && now < state.markAt) return false;
-  if (tailRoomBytes(state, isMark) < flushBytes(firstBytes)) {
+  const firstBytes = state.queue.length > 0 ? minPayloadBytes(state) : nextCopyBytes(state);
+  const isMarker = firstBytes === 0;
+  if (isMarker && now < state.markAt) return false;
+  if (tailFreeBytes(state, isMarker) < flushBytes(firstBytes)) {
     if (!rollOver(state, firstBytes, out)) {
-      if (!isMark && startMark(state, now, out)) return true;
-      return waitToMark(state, now);
+      if (!isMarker && startSyncMarker(state, now, out)) return true;
+      return deferSyncMarker(state, now);
     }
   }
   const records = gatherRecords(state, firstBytes);
   const isSynced = needsSync(state, records);
-  if (!isOrderedBehind(state, isSynced, out)) return waitToMark(state, now);
+  if (!mayFollowUnsynced(state, isSynced, out)) return deferSyncMarker(state, now);
   const copiesFrom = records.length;
   state.queue.splice(0, copiesFrom);
   for (const logged of records) state.copyCreditBytes += logged.bytes;
-  appendCopies(state, records, payloadRoomBytes(state));
+  appendCopies(state, records, payloadFreeBytes(state));
   submitFlush(state, records, isSynced || records.length > copiesFrom, out);
   return true;
 }
@@ -61,28 +61,28 @@ function startFlush(state: WalState, now: Millis, out: WalOut): boolean {
  * Writes a sync marker to the reserved block while records wait for a segment. On a full disk that
  * wait can be long. The last flush still needs confirming, and only a marker can free segments.
  */
-function startMark(state: WalState, now: Millis, out: WalOut): boolean {
+function startSyncMarker(state: WalState, now: Millis, out: WalOut): boolean {
   if (state.flushes.length > 0 || now < state.markAt) return false;
-  if (tailRoomBytes(state, true) < flushBytes(0)) return false;
+  if (tailFreeBytes(state, true) < flushBytes(0)) return false;
   const isSynced = needsSync(state, []);
-  if (!isOrderedBehind(state, isSynced, out)) return false;
+  if (!mayFollowUnsynced(state, isSynced, out)) return false;
   submitFlush(state, [], isSynced, out);
   return true;
 }
 
 /** An event ends every wait of a sync marker, so the marker needs no tick meanwhile. */
-function waitToMark(state: WalState, now: Millis): false {
+function deferSyncMarker(state: WalState, now: Millis): false {
   state.isMarkWaiting = now >= state.markAt;
   return false;
 }
 
-function payloadRoomBytes(state: WalState): number {
-  const roomBytes = tailRoomBytes(state, false) - FLUSH_HEADER_BYTES;
-  return Math.min(roomBytes, state.config.flushBytesMax);
+function payloadFreeBytes(state: WalState): number {
+  const freeBytes = tailFreeBytes(state, false) - FLUSH_HEADER_BYTES;
+  return Math.min(freeBytes, state.config.flushBytesMax);
 }
 
 /** The next flush's minimum payload: one record, or all groups' first entries (rule 4). */
-function leastBytes({ queue }: WalState): number {
+function minPayloadBytes({ queue }: WalState): number {
   let least = queue[0]!.bytes;
   let bytes = 0;
   for (const logged of queue) {
@@ -95,19 +95,19 @@ function leastBytes({ queue }: WalState): number {
 
 /** Selects the next flush's records without dequeuing them: the minimum, plus all that fit. */
 function gatherRecords(state: WalState, firstBytes: number): LoggedRecord[] {
-  const bytesMax = Math.max(firstBytes, payloadRoomBytes(state));
+  const bytesMax = Math.max(firstBytes, payloadFreeBytes(state));
   const records: LoggedRecord[] = [];
   let bytes = 0;
   let entries = 0;
-  let isFounding = true;
+  let isBootstrap = true;
   for (const logged of state.queue) {
     const { record } = logged;
     if (record.kind === 'entry') {
       entries++;
-      if (record.index > 1) isFounding = false;
+      if (record.index > 1) isBootstrap = false;
     }
     bytes += logged.bytes;
-    const isAlone = state.durability === 'strict' && entries > 1 && !isFounding;
+    const isAlone = state.durability === 'strict' && entries > 1 && !isBootstrap;
     if (bytes > bytesMax || isAlone) break;
     records.push(logged);
   }
@@ -124,7 +124,7 @@ function needsSync(state: WalState, records: readonly LoggedRecord[]): boolean {
  * Whether a flush may follow the unsynced ones (rule 3). If not, the log waits for the flushes in
  * flight, or this submits a sync of their segment.
  */
-function isOrderedBehind(state: WalState, isSynced: boolean, out: WalOut): boolean {
+function mayFollowUnsynced(state: WalState, isSynced: boolean, out: WalOut): boolean {
   if (state.isBarrierInFlight) return false;
   const tail = tailOf(state);
   for (const flush of state.flushes) {
@@ -266,25 +266,25 @@ function reportDurable(state: WalState, ticket: Ticket, out: WalOut): void {
  * Schedules a sync marker, if needed, `idleMarkMs` after the last flush. With dead segments it is
  * due at once, because writes may be waiting for their space.
  */
-function armMark(state: WalState, now: Millis): void {
+function scheduleSyncMarker(state: WalState, now: Millis): void {
   if (state.flushes.length > 0) {
     state.markAt = NEVER;
-  } else if (!needsMark(state)) {
+  } else if (!needsSyncMarker(state)) {
     state.markAt = NEVER;
   } else if (state.markAt === NEVER) {
     state.markAt = (now + state.config.idleMarkMs) as Millis;
   }
-  if (state.markAt !== NEVER && (state.phase === 'healing' || hasUntoldDead(state))) {
+  if (state.markAt !== NEVER && (state.phase === 'repairing' || hasUndeclaredDead(state))) {
     state.markAt = Math.min(state.markAt, now) as Millis;
   }
 }
 
 /** Makes a sync marker due now, even if there is nothing to confirm. */
-export function callMark(state: WalState, now: Millis): void {
+export function requestSyncMarker(state: WalState, now: Millis): void {
   state.isLastFlushUncovered = true;
   state.markAt = now;
 }
 
-function needsMark(state: WalState): boolean {
+function needsSyncMarker(state: WalState): boolean {
   return state.isLastFlushUncovered || firstLiveSequence(state) > state.claimedFirstLive;
 }

@@ -44,7 +44,7 @@ export class PartialRequests {
 
   #refuse(connection: Connection, now: Millis): void {
     this.forget(connection);
-    protocol.step(connection.protocol, { kind: 'no-room' }, now, this.#out);
+    protocol.step(connection.protocol, { kind: 'buffer-full' }, now, this.#out);
   }
 
   #longestSilent(): Connection {

@@ -6,7 +6,7 @@ import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../../core/protocol/replies.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
-import { PLAIN_ROOM } from '../../core/protocol/writer.ts';
+import { PLAIN_HEADROOM } from '../../core/protocol/writer.ts';
 import { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import { Connections } from './connections.ts';
@@ -23,7 +23,7 @@ const limits = {
 
 class Fixture {
   readonly sent: Uint8Array[] = [];
-  readonly lane = new ResultLane(PLAIN_ROOM);
+  readonly lane = new ResultLane(PLAIN_HEADROOM);
   readonly connections: Connections;
   readonly #writer = new FrameWriter(0);
   readonly #view = newRequestView();

@@ -8,7 +8,7 @@ import { snapshots } from '../../core/snapshots/step.ts';
 import type { StoreState } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
-import { keptDurability } from '../../core/wal/queue.ts';
+import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
 import { type Group, newGroup } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -20,8 +20,15 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
   const { regionBytes, expiredPerEntryMax, preimageBytesMax } = node.config;
   const { memory } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
-  const { scout } = memory;
-  return store.init({ group, allocate, scout, regionBytes, expiredPerEntryMax, preimageBytesMax });
+  const { keyLookup } = memory;
+  return store.init({
+    group,
+    allocate,
+    keyLookup,
+    regionBytes,
+    expiredPerEntryMax,
+    preimageBytesMax,
+  });
 }
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */
@@ -86,7 +93,7 @@ export function addGroup(
     snapshotStamp: storeState.logTime,
     configuration: storeState.configuration ?? NO_CONFIGURATION,
     entries: recovered.entries,
-    durability: keptDurability(node.wal!),
+    durability: guaranteedDurability(node.wal!),
   });
   node.observer?.began(state);
   const group = newGroup({

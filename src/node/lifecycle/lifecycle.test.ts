@@ -204,7 +204,7 @@ function newNode() {
       resume: nothing,
       close: nothing,
     },
-    memory: { allocate: (bytes) => new Uint8Array(bytes), scout: null },
+    memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     entropy: { word: () => 5 },
   };
   const node = new Node(configOf(SELF, [SELF]), ports);

@@ -20,8 +20,8 @@ export function updateMembership(node: NodeState): void {
 
 /** Tells the formation machine whether every group's configuration includes this store. */
 export function checkOwnMembership(node: NodeState): void {
-  const isSeated = isMemberOfAllGroups(node);
-  if (isSeated === node.formation!.isSeeking) stepFormation(node, { kind: 'seat', isSeated });
+  const isMember = isMemberOfAllGroups(node);
+  if (isMember === node.formation!.isSeeking) stepFormation(node, { kind: 'membership', isMember });
 }
 
 function isMemberOfAllGroups(node: NodeState): boolean {

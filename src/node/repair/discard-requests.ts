@@ -8,13 +8,13 @@
  *    Raft meanwhile, so no later commit relies on its store.
  */
 import { ZERO_INDEX } from '../../base/units.ts';
-import { encodeLeave, REPAIR_TYPE } from '../../core/mending/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { matchOf } from '../../core/raft/commit.ts';
 import { isFormed } from '../../core/raft/configurations.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type LeaderState, type RaftState } from '../../core/raft/state.ts';
+import { encodeDiscard, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -66,8 +66,8 @@ export function answerDiscardRequests(node: NodeState): void {
 function approveDiscard(node: NodeState, group: Group, { from, nonce }: PendingDiscard): void {
   const groupCount = group.store.settings?.groupCount ?? 0;
   if (groupCount === 0) return;
-  const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.LEAVE, group: group.id };
-  node.peers!.send(from, head, [encodeLeave({ nonce, groupCount })]);
+  const head = { channel: CHANNEL.REPAIR, type: REPAIR_TYPE.DISCARD_APPROVAL, group: group.id };
+  node.peers!.send(from, head, [encodeDiscard({ nonce, groupCount })]);
 }
 
 function isSafeToDiscard(raft: RaftState, { from, leading, round }: PendingDiscard): boolean {

@@ -80,7 +80,7 @@ export function tickHashes(node: NodeState): void {
       if (node.now < group.hashes.askAt) continue;
       const configuration = currentConfiguration(group.raft);
       stepHashes(node, group, { kind: 'tick', applied: chainOf(group), configuration });
-    } else if (group.hashes.inquest !== null) stepHashes(node, group, { kind: 'deposed' });
+    } else if (group.hashes.hashCheck !== null) stepHashes(node, group, { kind: 'deposed' });
   }
 }
 

@@ -1,14 +1,19 @@
 /**
  * Repairs a damaged log: asks peers for the lost entries, or for approval to discard the store.
  *
- * The node does nothing else meanwhile. The rules are in core/repair and core/wal/repair.ts.
+ * The node does nothing else meanwhile. The rules are in core/repair and core/wal/recovery/repair.ts.
  * docs/protocol/repair.md explains why they are safe.
  */
 import { type GroupId, type Millis, millis, type NodeId } from '../../base/units.ts';
-import { encodeLeave, encodeWant, type Leave, REPAIR_TYPE } from '../../core/mending/codec.ts';
-import { type MendingEvent, newMendingOut } from '../../core/mending/state.ts';
-import { mending } from '../../core/mending/step.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
+import {
+  type DiscardMessage,
+  encodeDiscard,
+  encodeWant,
+  REPAIR_TYPE,
+} from '../../core/repair/codec.ts';
+import { newRepairOut, type RepairEvent } from '../../core/repair/state.ts';
+import { repair } from '../../core/repair/step.ts';
 import type { WalDamage } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import { stepIdentity } from '../lifecycle/identity.ts';
@@ -22,12 +27,12 @@ const TIMEOUT_MS = 60_000;
 export function beginRepair(node: NodeState, damage: WalDamage): void {
   const { id, ids, announceMs } = node.config;
   advance(node, 'damaged');
-  node.repair = mending.init({
+  node.repair = repair.init({
     peers: ids.filter((peer) => peer !== id).sort((left, right) => left - right),
     nonce: node.nonce,
     askMs: announceMs,
-    fruitlessRoundsMax: FAILED_ROUNDS_MAX,
-    patienceMs: TIMEOUT_MS,
+    failedRoundsMax: FAILED_ROUNDS_MAX,
+    timeoutMs: TIMEOUT_MS,
     missing: damage.missing,
     isRepairable: damage.isRepairable,
   });
@@ -43,17 +48,22 @@ export function supplyEntries(node: NodeState, entries: readonly Uint8Array[]): 
   stepRepair(node, { kind: 'supplied', missing });
 }
 
-export function receiveDiscardApproval(node: NodeState, group: GroupId, approval: Leave): void {
-  if (node.phase === 'repairing') stepRepair(node, { kind: 'leave', group, ...approval });
+export function receiveDiscardApproval(
+  node: NodeState,
+  group: GroupId,
+  approval: DiscardMessage,
+): void {
+  if (node.phase === 'repairing')
+    stepRepair(node, { kind: 'discard-approval', group, ...approval });
 }
 
-function stepRepair(node: NodeState, event: MendingEvent): void {
-  const out = newMendingOut();
-  mending.step(node.repair!, event, node.now, out);
+function stepRepair(node: NodeState, event: RepairEvent): void {
+  const out = newRepairOut();
+  repair.step(node.repair!, event, node.now, out);
   if (out.ask !== null) send(node, out.ask.peer, REPAIR_TYPE.WANT, encodeWant(out.ask.wanted));
-  const request = encodeLeave({ nonce: node.nonce, groupCount: 0 });
-  for (const peer of out.plead) send(node, peer, REPAIR_TYPE.PLEA, request);
-  if (out.isExpendable) discardStore(node);
+  const request = encodeDiscard({ nonce: node.nonce, groupCount: 0 });
+  for (const peer of out.discardRequests) send(node, peer, REPAIR_TYPE.DISCARD_REQUEST, request);
+  if (out.isDiscardApproved) discardStore(node);
   if (out.failed !== null) failNode(node, out.failed);
 }
 
@@ -71,12 +81,12 @@ function discardStore(node: NodeState): void {
 }
 
 export function tickRepair(node: NodeState): void {
-  if (node.now >= mending.deadline(node.repair!)) stepRepair(node, { kind: 'tick' });
+  if (node.now >= repair.deadline(node.repair!)) stepRepair(node, { kind: 'tick' });
   if (node.phase === 'repairing' && node.now >= wal.deadline(node.wal!)) {
     stepWal(node, { kind: 'tick' });
   }
 }
 
 export function repairDeadline(node: NodeState): Millis {
-  return millis(Math.min(mending.deadline(node.repair!), wal.deadline(node.wal!)));
+  return millis(Math.min(repair.deadline(node.repair!), wal.deadline(node.wal!)));
 }

@@ -5,16 +5,16 @@
  * 2. Only a leader approves discarding a store (discard-requests.ts).
  */
 import type { GroupId } from '../../base/units.ts';
+import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import {
+  decodeDiscard,
   decodeIndex,
-  decodeLeave,
   decodeShort,
   decodeWant,
   REPAIR_TYPE,
-} from '../../core/mending/codec.ts';
-import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
+} from '../../core/repair/codec.ts';
 import type { Member } from '../../core/types.ts';
-import { heldEntry } from '../../core/wal/repair.ts';
+import { heldEntry } from '../../core/wal/recovery/repair.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { noteLowSpace } from '../storage/disk-space.ts';
 import { noteDiscardRequest } from './discard-requests.ts';
@@ -34,11 +34,11 @@ export function receiveRepair(node: NodeState, view: PeerFrameView, from: Member
       // Copy, because the frame's buffer may be reused and should not be kept alive.
       supplyEntries(node, [body.slice()]);
       break;
-    case REPAIR_TYPE.PLEA:
+    case REPAIR_TYPE.DISCARD_REQUEST:
       receiveDiscardRequest(node, from, body);
       break;
-    case REPAIR_TYPE.LEAVE: {
-      const approval = decodeLeave(body);
+    case REPAIR_TYPE.DISCARD_APPROVAL: {
+      const approval = decodeDiscard(body);
       if (approval === null) node.counters.badFrames++;
       else receiveDiscardApproval(node, view.group as GroupId, approval);
       break;
@@ -77,7 +77,7 @@ function sendEntries(node: NodeState, from: Member, body: Uint8Array): void {
 }
 
 function receiveDiscardRequest(node: NodeState, from: Member, body: Uint8Array): void {
-  const request = decodeLeave(body);
+  const request = decodeDiscard(body);
   if (request === null) node.counters.badFrames++;
   else for (const group of node.groups) noteDiscardRequest(node, group, from, request.nonce);
 }

@@ -7,9 +7,9 @@
  * mark is durable.
  */
 import { type LogIndex, logIndex, millis } from '../../base/units.ts';
-import { encodeIndex, REPAIR_TYPE } from '../../core/mending/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
-import { newestInForce } from '../../core/snapshots/state.ts';
+import { encodeIndex, REPAIR_TYPE } from '../../core/repair/codec.ts';
+import { newestInstalled } from '../../core/snapshots/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading, type Rebuild } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
@@ -67,7 +67,7 @@ export function rebuildDeadline(node: NodeState): number {
 /** Sends our newest snapshot to a member that lost its state, or takes one if it is too old. */
 export function answerSnapshotRequest(group: Group, to: Member, minIndex: LogIndex): void {
   if (!isLeading(group)) return;
-  const newest = newestInForce(group.files);
+  const newest = newestInstalled(group.files);
   if (newest !== null && newest.index >= minIndex) group.install.targets.push(to);
   else group.saving.isWanted = true;
 }

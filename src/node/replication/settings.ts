@@ -11,7 +11,7 @@ import { groupId, NOBODY } from '../../base/units.ts';
 import { buildRing } from '../../core/router/ring.ts';
 import { DURABILITIES } from '../../core/settings.ts';
 import type { Durability } from '../../core/types.ts';
-import { keptDurability } from '../../core/wal/queue.ts';
+import { guaranteedDurability } from '../../core/wal/queue.ts';
 import type { WalState } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -45,7 +45,7 @@ function applyDurability(node: NodeState, wal: WalState, durability: Durability)
   let wanted = durability;
   for (const { raft } of node.groups) wanted = strongerOf(wanted, raft.demanded);
   if (wal.durability !== wanted) stepWal(node, { kind: 'durability', durability: wanted });
-  const kept = keptDurability(wal);
+  const kept = guaranteedDurability(wal);
   for (const group of node.groups) {
     if (group.raft.durability === durability && group.raft.kept === kept) continue;
     stepRaft(node, group, { kind: 'durability', durability, kept });

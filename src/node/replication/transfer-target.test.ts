@@ -11,7 +11,7 @@ const member = (id: number): Member => ({ id: nodeId(id), store: `${id}` as Stor
 /** Node 1 leads nodes 2 and 3, and by default has heard from both recently. */
 function targetOf(rows: readonly Partial<Progress>[]): number | undefined {
   const progress = rows.map((row, at) => ({
-    ...{ member: member(at + 2), lastContact: 1_000, timesAsked: 0 },
+    ...{ member: member(at + 2), lastContact: 1_000, transferAttempts: 0 },
     ...row,
   }));
   const voters = [1, 2, 3].map(member);
@@ -38,11 +38,11 @@ test('a silent voter comes last, whatever its match index', () => {
 });
 
 test('a voter with a failed transfer comes after one without', () => {
-  expect(targetOf([{ ...row(8, 9), timesAsked: 1 }, row(5, 9)])).toBe(3);
+  expect(targetOf([{ ...row(8, 9), transferAttempts: 1 }, row(5, 9)])).toBe(3);
   expect(
     targetOf([
-      { ...row(8, 9), timesAsked: 1 },
-      { ...row(5, 9), timesAsked: 1 },
+      { ...row(8, 9), transferAttempts: 1 },
+      { ...row(5, 9), transferAttempts: 1 },
     ]),
   ).toBe(2);
 });

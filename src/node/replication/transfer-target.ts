@@ -34,6 +34,6 @@ export function chooseTransferTarget(
 
 /** Fewer failed transfers win, because a voter that failed one may be unable to lead. */
 const isBetter = (one: Progress, other: Progress): boolean =>
-  one.timesAsked === other.timesAsked
+  one.transferAttempts === other.transferAttempts
     ? one.matchIndex > other.matchIndex
-    : one.timesAsked < other.timesAsked;
+    : one.transferAttempts < other.transferAttempts;

@@ -9,7 +9,7 @@ import type { ErrorCode } from '../../base/errors.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead } from '../../core/types.ts';
-import { queueRoomBytes } from '../../core/wal/state.ts';
+import { queueFreeBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -108,7 +108,7 @@ type Limit = 'overloaded' | 'no-room' | 'disk-full';
 /** The limit that an entry of this size would exceed, or null. */
 function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
   if (isBacklogged(node, group)) return 'overloaded';
-  const hasQueueSpace = queueRoomBytes(node.wal!) >= bytes + reservedBytes(node);
+  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
   if (!hasQueueSpace || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
 }

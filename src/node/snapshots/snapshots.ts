@@ -10,7 +10,7 @@ import { type GroupId, logIndex, type Millis, millis, ZERO_INDEX } from '../../b
 import type { DiskCompletion } from '../../core/disk.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { configurationAt } from '../../core/raft/configurations.ts';
-import { isDisowned, isJoined } from '../../core/raft/quarantine.ts';
+import { isFromAbandonedHistory, isJoined } from '../../core/raft/quarantine.ts';
 import { isSnapshotUseful } from '../../core/raft/snapshot.ts';
 import type { SnapshotsEvent } from '../../core/snapshots/event.ts';
 import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/snapshots/out.ts';
@@ -128,8 +128,8 @@ function stepFiles(node: NodeState, group: Group, event: SnapshotsEvent): void {
 
 function finishSave(node: NodeState, group: Group, meta: SnapshotMeta): void {
   const { index } = meta;
-  if (isDisowned(group.raft, meta)) {
-    stepFiles(node, group, { kind: 'disowned', index });
+  if (isFromAbandonedHistory(group.raft, meta)) {
+    stepFiles(node, group, { kind: 'discard', index });
     return;
   }
   stepRaft(node, group, { kind: 'snapshot-taken', index, keptMax: keptMax(node, group) });

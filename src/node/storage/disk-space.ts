@@ -21,11 +21,11 @@
  */
 import { type Millis, millis } from '../../base/units.ts';
 import { sameMember } from '../../core/members.ts';
-import { encodeShort, REPAIR_TYPE } from '../../core/mending/codec.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { findProgress } from '../../core/raft/progress.ts';
 import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
+import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';

@@ -28,7 +28,7 @@
 import { isFormed } from '../../core/raft/configurations.ts';
 import type { LogSize } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { isLettingGo } from '../../core/wal/segments.ts';
+import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { usedBytes } from '../../core/wal/state.ts';
 import { isForwardingPaused, paceFollowers } from '../forwarding/back-pressure.ts';
 import type { Group } from '../group.ts';
@@ -80,7 +80,7 @@ export const isSnapshotOutOfSpace = ({ groups }: NodeState): boolean =>
 
 /** Whether a snapshot that shortens the log is under way, or due, or has yet to take effect. */
 function canShorten(node: NodeState): boolean {
-  if (isLettingGo(node.wal!)) return true;
+  if (isFreeingSegments(node.wal!)) return true;
   // Deletes must continue until there is free space.
   if (isSnapshotOutOfSpace(node)) return false;
   return node.groups.some((group) => {

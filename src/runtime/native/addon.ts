@@ -3,7 +3,7 @@
  * trusts them, and aborts the process on a wrong type.
  */
 
-import type { FoundKeys, Scout, ScoutedTable } from '../../base/scout.ts';
+import type { FoundKeys, KeyLookup, LookupTable } from '../../base/key-lookup.ts';
 import type { NetBinding } from './net-binding.ts';
 
 declare const diskHandle: unique symbol;
@@ -16,7 +16,7 @@ export type LoadHandle = { readonly [loadHandle]: true };
 
 /** The arguments of the key lookup's `find` that describe the keys. */
 type SoughtKeys =
-  Parameters<Scout['find']> extends [...infer Keys, ScoutedTable, FoundKeys] ? Keys : never;
+  Parameters<KeyLookup['find']> extends [...infer Keys, LookupTable, FoundKeys] ? Keys : never;
 
 export interface Addon {
   readonly version: number;
@@ -24,8 +24,8 @@ export interface Addon {
   crc32c(bytes: Uint8Array, from: number, to: number, seed: number): number;
   /** Writes the hash, little-endian, into the eight bytes of `into`. */
   wyhash(bytes: Uint8Array, seedHigh: number, seedLow: number, into: Uint8Array): void;
-  readonly checksum: Scout['checksum'];
-  readonly placeOf: Scout['placeOf'];
+  readonly checksum: KeyLookup['checksum'];
+  readonly placeOf: KeyLookup['placeOf'];
   /** The key lookup's `find`, with the table and the results as flat arguments. */
   findKeys(
     ...args: [

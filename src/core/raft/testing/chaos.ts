@@ -13,9 +13,9 @@ import { isVoter, sameMember } from '../../members.ts';
 import type { Member } from '../../types.ts';
 import { configurationIndex, currentConfiguration } from '../state.ts';
 import { Cluster } from './cluster.ts';
+import { endFaults, hasConverged, restart } from './convergence.ts';
 import { TICK_MS } from './fixture.ts';
 import type { Machine } from './machine.ts';
-import { endFaults, hasConverged, restart } from './peace.ts';
 
 export interface ChaosOptions {
   readonly nodes: number;

@@ -12,7 +12,7 @@
  *   cut · isolate · heal · drop · discard · hold · release · deliver
  *   crash · restart · wipe · compact · sync (completes one flush)
  *
- * Inspection helpers are in look.ts. A cluster starts from a snapshot at index 2, as if already
+ * Inspection helpers are in inspect.ts. A cluster starts from a snapshot at index 2, as if already
  * formed, so a test's first entry is entry 3. With `isFormed: false` it starts with empty stores.
  */
 import { assert } from '../../../base/assert.ts';
@@ -45,7 +45,7 @@ import {
   stopMachine,
 } from './machine.ts';
 import { type Ends, filterOf, Network, type Packet } from './network.ts';
-import { SafetyChecker, type Store } from './witness.ts';
+import { SafetyChecker, type Store } from './safety.ts';
 
 const WALL = 1_000_000;
 
@@ -82,7 +82,7 @@ export interface Before {
 export class Cluster {
   readonly machines: Machine[] = [];
   readonly network = new Network();
-  readonly witness = new SafetyChecker();
+  readonly checker = new SafetyChecker();
   readonly reads = new Map<number, Read>();
   readonly options: ClusterOptions;
   /** All stores, including wiped ones. */
@@ -158,10 +158,10 @@ export class Cluster {
     const out = new RaftOut();
     raft.step(state, event, machine.now as Millis, out);
     raft.check(state);
-    this.witness.stepped(state, this.stores);
+    this.checker.stepped(state, this.stores);
     this.listener?.(machine, out, before);
     handleOutbox(this, machine, out);
-    this.witness.compares(state, machine.disk);
+    this.checker.compares(state, machine.disk);
     if (this.autoSync) this.syncAll(id);
     return out;
   }
@@ -286,7 +286,7 @@ export class Cluster {
   }
 
   read(id: number, readId: number, minIndex = 0): Read {
-    const floor = this.witness.highestCommit;
+    const floor = this.checker.highestCommit;
     const read: Read = { at: id, floor, status: 'waiting', index: 0 };
     this.reads.set(readId, read);
     this.step(id, { kind: 'read', id: readId, minIndex: minIndex as LogIndex });
@@ -354,7 +354,7 @@ export class Cluster {
   restart(id: number): void {
     const machine = this.machine(id);
     startMachine(machine, this.options.config ?? {});
-    this.witness.restarted(machine.state!);
+    this.checker.restarted(machine.state!);
     this.step(id, { kind: 'tick', wall: this.wall(machine) });
   }
 

@@ -14,20 +14,20 @@ import type { Snapshot } from './disk.ts';
 import { applyThrough, type Machine } from './machine.ts';
 
 export function handleOutbox(cluster: Cluster, machine: Machine, out: RaftOut): void {
-  const { witness, network } = cluster;
+  const { checker, network } = cluster;
   const state = machine.state!;
   for (const record of out.records) {
     if (record.kind !== 'entry') continue;
     const previous = termAt(state.log, (record.index - 1) as LogIndex);
-    if (previous !== null) witness.appended(record.bytes, previous);
+    if (previous !== null) checker.appended(record.bytes, previous);
   }
   if (out.records.length > 0) machine.disk.write(out.ticket, out.records);
   for (const message of out.sendNow) {
-    witness.sends(message, machine.disk);
+    checker.sends(message, machine.disk);
     network.send(message);
   }
   machine.held.push(...out.sendAfter);
-  if (out.applyThrough > 0) applyThrough(machine, witness, out.applyThrough);
+  if (out.applyThrough > 0) applyThrough(machine, checker, out.applyThrough);
   machine.safeReads.push(...out.readsSafe);
   answerReads(cluster, machine);
   for (const id of out.readsRefused) cluster.reads.get(id)!.status = 'refused';
@@ -47,11 +47,11 @@ function answerReads({ reads }: Cluster, machine: Machine): void {
 }
 
 /** Sends the messages that waited for flushes up to `through`. */
-export function releaseHeld({ witness, network }: Cluster, machine: Machine, through: number) {
+export function releaseHeld({ checker, network }: Cluster, machine: Machine, through: number) {
   const leaving = machine.held.filter(({ ticket }) => ticket <= through);
   machine.held = machine.held.filter(({ ticket }) => ticket > through);
   for (const { message } of leaving) {
-    witness.sends(message, machine.disk);
+    checker.sends(message, machine.disk);
     network.send(message);
   }
 }

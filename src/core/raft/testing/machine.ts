@@ -10,7 +10,7 @@ import type { RaftConfig, RaftState } from '../state.ts';
 import { raft } from '../step.ts';
 import { type Applied, Disk, emptySnapshot, type Snapshot } from './disk.ts';
 import { DEFAULTS, memberOf, NO_CONFIGURATION, textOf } from './fixture.ts';
-import type { SafetyChecker } from './witness.ts';
+import type { SafetyChecker } from './safety.ts';
 
 export interface Machine {
   readonly id: number;
@@ -79,13 +79,13 @@ export function emptyMachine(machine: Machine): void {
   machine.disk = new Disk({ hardState, snapshot, entries: [] });
 }
 
-export function applyThrough(machine: Machine, witness: SafetyChecker, through: LogIndex): void {
+export function applyThrough(machine: Machine, checker: SafetyChecker, through: LogIndex): void {
   const { log } = machine.state!;
   let applied = machine.applied.at(-1)?.index ?? machine.disk.snapshot.meta.index;
   while (applied < through) {
     const index = (applied + 1) as LogIndex;
     const entry = entryAt(log, index);
-    witness.applies(entry, applied);
+    checker.applies(entry, applied);
     machine.applied.push({ index, term: entryTerm(entry), text: textOf(entry) });
     applied = index;
   }

@@ -116,7 +116,7 @@ export class Bench {
   }
 
   /** Advances time until the log has no deadline. */
-  rest(): this {
+  runUntilIdle(): this {
     this.settle();
     for (let turn = 0; wal.deadline(this.state) !== Number.POSITIVE_INFINITY; turn++) {
       assert(turn < 100, 'liveness', 'the log never becomes idle');
@@ -142,7 +142,7 @@ export class Bench {
   reopen(choice: CrashChoice): this {
     this.disk.crash(choice);
     this.restart();
-    this.judge();
+    this.checkRecovered();
     return this;
   }
 
@@ -156,14 +156,14 @@ export class Bench {
 
   /** Restarts only the process. The page cache may still hold unsynced data. */
   reopenProcess(): this {
-    this.disk.dieProcess();
+    this.disk.killProcess();
     this.restart();
-    this.judge();
+    this.checkRecovered();
     return this;
   }
 
   /** Finds the recovered prefix, which counts as durable from now on. */
-  judge(): void {
+  checkRecovered(): void {
     assert(this.recovered !== null, 'availability', 'the log did not open');
     assert(this.recovered.verdict !== 'damaged', 'availability', 'damage reported after a crash');
     const found = describe(this.recovered.groups);

@@ -138,7 +138,7 @@ export class CrashDisk {
   }
 
   /** Kills the process. The page cache survives. */
-  dieProcess(): void {
+  killProcess(): void {
     this.inFlight = [];
     for (const inode of this.names.values()) {
       for (const versions of inode.pending.values()) {

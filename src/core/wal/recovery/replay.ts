@@ -4,16 +4,16 @@
  * A flush continues the log only if its `previousEnd` and `ordinal` match the replay so far. So
  * replay never skips a blank or bad flush between two valid ones.
  */
-import { fromHex } from '../../base/bytes.ts';
-import type { DiskOperation } from '../disk.ts';
-import type { FlushHeader, Position } from './flush.ts';
-import { comparePositions, flushBytes, LOG_START, readFlushHeader } from './flush.ts';
-import type { Segment } from './ledger.ts';
-import { applyRecord, groupOf } from './ledger.ts';
-import { readFlushRecords } from './payload.ts';
-import type { LoggedRecord } from './record.ts';
-import type { WalOut, WalState } from './state.ts';
-import { submit } from './state.ts';
+import { fromHex } from '../../../base/bytes.ts';
+import type { DiskOperation } from '../../disk.ts';
+import type { FlushHeader, Position } from '../flush.ts';
+import { comparePositions, flushBytes, LOG_START, readFlushHeader } from '../flush.ts';
+import type { Segment } from '../ledger.ts';
+import { applyRecord, groupOf } from '../ledger.ts';
+import { readFlushRecords } from '../payload.ts';
+import type { LoggedRecord } from '../record.ts';
+import type { WalOut, WalState } from '../state.ts';
+import { submit } from '../state.ts';
 
 export interface LoadedSegment {
   readonly segment: Segment;
@@ -22,7 +22,7 @@ export interface LoadedSegment {
 }
 
 /** The CRC of the bytes after `end` at the last read, and the number of reads. */
-export interface Suspicion {
+export interface Reread {
   readonly crc: number;
   readonly readings: number;
 }
@@ -39,7 +39,7 @@ export interface Recovery {
   /** The segment being read, and the next offset. */
   reading: { readonly target: LoadedSegment; at: number } | null;
   /** Set while recovery rereads the bytes after `end`. */
-  suspicion: Suspicion | null;
+  reread: Reread | null;
   /** No flush has been replayed yet. The first one may continue a removed segment. */
   isAtStart: boolean;
   /** End of the replay. */
@@ -68,7 +68,7 @@ export function newRecovery(state: WalState, files: Segment[], deadFiles: string
     loaded: [],
     nextFile: 0,
     reading: null,
-    suspicion: null,
+    reread: null,
     isAtStart: true,
     end: first === undefined ? LOG_START : { sequence: first.sequence, offset: 0 },
     ordinal: (first?.sequence ?? 1) === 1 ? 0 : -1,
@@ -98,23 +98,23 @@ export function replayNext(state: WalState, recovery: Recovery): boolean {
 function replayAt(state: WalState, recovery: Recovery, loaded: LoadedSegment, at: number): boolean {
   const { segment, bytes, salt } = loaded;
   const header = readFlushHeader(bytes, at, recovery.storeIdBytes, segment.sequence);
-  if (header === null || !goesOn(recovery, header)) return false;
+  if (header === null || !continuesLog(recovery, header)) return false;
   const records = readFlushRecords(bytes, header, salt);
   if (records === null) return false;
   replayRecords(state, recovery, records, segment);
-  passFlush(recovery, header);
+  advancePastFlush(recovery, header);
   return true;
 }
 
 /** Whether the flush is the next one of the log. */
-export function goesOn(recovery: Recovery, header: FlushHeader): boolean {
+export function continuesLog(recovery: Recovery, header: FlushHeader): boolean {
   if (recovery.isAtStart && comparePositions(header.position, recovery.end) === 0) return true;
   if (comparePositions(header.previousEnd, recovery.end) !== 0) return false;
   return recovery.ordinal < 0 || header.ordinal === recovery.ordinal;
 }
 
 /** Advances the end of the replay past the flush. */
-export function passFlush(recovery: Recovery, header: FlushHeader): void {
+export function advancePastFlush(recovery: Recovery, header: FlushHeader): void {
   const { sequence, offset } = header.position;
   recovery.isAtStart = false;
   recovery.end = { sequence, offset: offset + flushBytes(header.payloadBytes) };

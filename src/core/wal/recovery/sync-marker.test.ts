@@ -1,18 +1,18 @@
 /** Damage that one start has found is found by every later one, until it is repaired. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../base/prng.ts';
-import { segmentFile } from './state.ts';
-import { Bench, describe as describeGroups, entry, tinyConfig } from './testing/bench.ts';
-import { DROP_ALL, SECTOR_BYTES } from './testing/crash-disk.ts';
-import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from './testing/damage.ts';
-import { nextRecords, randomCrash, releaseSome } from './testing/script.ts';
+import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { segmentFile } from '../state.ts';
+import { Bench, describe as describeGroups, entry, tinyConfig } from '../testing/bench.ts';
+import { DROP_ALL, SECTOR_BYTES } from '../testing/crash-disk.ts';
+import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from '../testing/damage.ts';
+import { nextRecords, randomCrash, releaseSome } from '../testing/script.ts';
 
 /**
  * Three flushes were synced, and the third is corrupt. The fourth is larger than a block, and only
  * its first sector reached the disk. That header confirms the third flush.
  */
-function barelyVouched(spoiltSector: number): Bench {
+function confirmedByTornFlush(spoiltSector: number): Bench {
   const bench = oneEntryABlock(3);
   expect(bench.durable).toBe(3);
   bench.append(entry(0, 4, 1, 1200));
@@ -24,7 +24,7 @@ function barelyVouched(spoiltSector: number): Bench {
 
 for (const [part, spoiltSector] of Object.entries({ header: 0, body: 1 })) {
   test(`damage that only a torn flush confirms is found at each start: a ${part}`, () => {
-    const bench = barelyVouched(spoiltSector);
+    const bench = confirmedByTornFlush(spoiltSector);
     bench.restart();
     const { damage } = bench.recovered!;
     expect(damage).toMatchObject({ isRepairable: spoiltSector > 0 });
@@ -37,7 +37,7 @@ for (const [part, spoiltSector] of Object.entries({ header: 0, body: 1 })) {
 }
 
 test('a power loss while the sync marker overwrites that flush leaves the backup marker', () => {
-  const whole = barelyVouched(1);
+  const whole = confirmedByTornFlush(1);
   const bench = whole.fork();
   whole.restart();
   bench.step({ kind: 'open' });
@@ -53,7 +53,7 @@ test('a power loss while the sync marker overwrites that flush leaves the backup
 });
 
 /** A log with flushes in flight, one bad sector, and a power loss. */
-function struckBench(prng: Prng): Bench {
+function faultyBench(prng: Prng): Bench {
   const config = tinyConfig({
     segmentBytes: BLOCK * nextBetween(prng, 2, 12),
     flushesInFlightMax: nextBetween(prng, 1, 3),
@@ -80,7 +80,7 @@ function struckBench(prng: Prng): Bench {
 }
 
 /** Completes some of the log's writes, then cuts the power again. */
-function stumble(bench: Bench, prng: Prng): void {
+function interruptStart(bench: Bench, prng: Prng): void {
   const isReading = ({
     submission: { operation },
   }: (typeof bench.disk.inFlight)[number]): boolean =>
@@ -109,7 +109,7 @@ test('damage before a torn tail survives interrupted starts, and is repaired', (
   fc.assert(
     fc.property(fc.nat(), (seed) => {
       const prng = newPrng([seed, 4, 9, 4]);
-      const bench = struckBench(prng);
+      const bench = faultyBench(prng);
       const whole = bench.fork();
       whole.restart();
       if (whole.recovered!.damage === null) {
@@ -120,7 +120,7 @@ test('damage before a torn tail survives interrupted starts, and is repaired', (
       for (let starts = nextBelow(prng, 5); starts > 0; starts--) {
         const short = new Bench(bench.config, bench.disk);
         short.step({ kind: 'open' });
-        stumble(short, prng);
+        interruptStart(short, prng);
       }
       bench.restart();
       expect(bench.recovered!.damage).toMatchObject({ isRepairable });
@@ -129,10 +129,10 @@ test('damage before a torn tail survives interrupted starts, and is repaired', (
         return;
       }
       supplyAll(bench);
-      stumble(bench, prng);
+      interruptStart(bench, prng);
       bench.restart();
       supplyAll(bench);
-      bench.rest();
+      bench.runUntilIdle();
       const found = describeGroups(bench.repaired ?? bench.recovered!.groups);
       expect(isWhole(bench, found)).toBe(true);
       bench.disk.crash(DROP_ALL);

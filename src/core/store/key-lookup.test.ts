@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
 import { Wyhash } from '../../base/hash.ts';
-import type { Scout } from '../../base/scout.ts';
+import type { KeyLookup } from '../../base/key-lookup.ts';
 import { OPERATION } from '../types.ts';
 import { keyed, put, Replica } from './fixture.ts';
 import { findInMap } from './table-map.ts';
@@ -10,10 +10,10 @@ import { findInMap } from './table-map.ts';
 const KEYS = Array.from({ length: 700 }, (_, at) => `key ${at}`);
 
 /** A key lookup in TypeScript that counts its requests. */
-class TestScout implements Scout {
+class TestKeyLookup implements KeyLookup {
   found = 0;
 
-  find: Scout['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
+  find: KeyLookup['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
     const hash = new Wyhash(seedHigh, seedLow);
     this.found += count;
     for (let row = 0; row < count; row++) {
@@ -24,47 +24,53 @@ class TestScout implements Scout {
     }
   };
 
-  checksum: Scout['checksum'] = (bytes, count, from, to, crcs) => {
+  checksum: KeyLookup['checksum'] = (bytes, count, from, to, crcs) => {
     for (let row = 0; row < count; row++) crcs[row] = crc32c(bytes, from[row]!, to[row]!);
   };
 
-  placeOf: Scout['placeOf'] = () => 1;
+  placeOf: KeyLookup['placeOf'] = () => 1;
 }
 
 const gets = (keys: readonly string[]) => keys.map((key) => keyed(OPERATION.GET, key));
 
 test('native key lookup changes no result while tables and regions grow', () => {
-  const [plain, scouted] = [Replica.formed(), Replica.formed({}, { scout: new TestScout() })];
+  const [plain, withLookup] = [
+    Replica.formed(),
+    Replica.formed({}, { keyLookup: new TestKeyLookup() }),
+  ];
   for (const [round, value] of ['first', 'x'.repeat(900), ''].entries()) {
-    for (const replica of [plain, scouted]) {
+    for (const replica of [plain, withLookup]) {
       replica.run(KEYS.map((key, at) => put(key, `${value}${at}`)));
       replica.run(
         KEYS.filter((_, at) => at % 7 === round).map((key) => keyed(OPERATION.DELETE, key)),
       );
     }
-    expect(scouted.read(gets(KEYS))).toEqual(plain.read(gets(KEYS)));
-    expect(scouted.get('key 3')).toEqual(plain.get('key 3'));
+    expect(withLookup.read(gets(KEYS))).toEqual(plain.read(gets(KEYS)));
+    expect(withLookup.get('key 3')).toEqual(plain.get('key 3'));
   }
-  expect(scouted.snapshot()).toEqual(plain.snapshot());
-  expect(scouted.restored({ scout: new TestScout() }).read(gets(KEYS))).toEqual(
+  expect(withLookup.snapshot()).toEqual(plain.snapshot());
+  expect(withLookup.restored({ keyLookup: new TestKeyLookup() }).read(gets(KEYS))).toEqual(
     plain.read(gets(KEYS)),
   );
 });
 
 test('reads use the results of native key lookup', () => {
-  const scout = new TestScout();
-  const replica = Replica.formed({}, { scout });
+  const keyLookup = new TestKeyLookup();
+  const replica = Replica.formed({}, { keyLookup });
   replica.run(KEYS.map((key) => put(key, key)));
-  scout.found = 0;
+  keyLookup.found = 0;
   expect(replica.read(gets([...KEYS, 'none'])).map(({ value }) => value)).toEqual([...KEYS, '']);
-  expect(scout.found).toBe(KEYS.length + 1);
+  expect(keyLookup.found).toBe(KEYS.length + 1);
   expect(replica.read([keyed(OPERATION.TTL, 'key 3')])[0]!.value).toBe('-1');
 });
 
 test('a key that changes within a batch is found at its new address', () => {
-  const [plain, scouted] = [Replica.formed(), Replica.formed({}, { scout: new TestScout() })];
+  const [plain, withLookup] = [
+    Replica.formed(),
+    Replica.formed({}, { keyLookup: new TestKeyLookup() }),
+  ];
   const remove = (key: string) => keyed(OPERATION.DELETE, key);
-  for (const replica of [plain, scouted]) {
+  for (const replica of [plain, withLookup]) {
     replica.run(KEYS.map((key) => put(key, key)));
     // In one lookup batch: keys are removed and reinserted, inserted twice, and moved twice.
     replica.run([
@@ -75,9 +81,9 @@ test('a key that changes within a batch is found at its new address', () => {
     ]);
   }
   const asked = gets([...KEYS, 'new', ...KEYS.map((key) => `${key}'`)]);
-  expect(scouted.read(asked)).toEqual(plain.read(asked));
-  expect(scouted.get('key 1').value).toBe('at last');
-  expect(scouted.get('new').value).toBe('two');
-  expect(scouted.get('key 2').value).toBe('z'.repeat(5_000));
-  expect(scouted.snapshot()).toEqual(plain.snapshot());
+  expect(withLookup.read(asked)).toEqual(plain.read(asked));
+  expect(withLookup.get('key 1').value).toBe('at last');
+  expect(withLookup.get('new').value).toBe('two');
+  expect(withLookup.get('key 2').value).toBe('z'.repeat(5_000));
+  expect(withLookup.snapshot()).toEqual(plain.snapshot());
 });

@@ -8,25 +8,25 @@
  *    unreadable flush is not a torn one. All reads bypass the page cache: a failed sync leaves
  *    pages there that count as clean but never reach the disk.
  * 2. The end of the log also looks like a bad flush. Recovery rereads everything from there until
- *    two reads agree, then classifies it (judgement.ts). A misdirected read must neither truncate
+ *    two reads agree, then classifies it (classify.ts). A misdirected read must neither truncate
  *    the log nor mark it damaged.
  * 3. A flush of a later version is neither torn nor damaged. The node stops and changes nothing.
  * 4. Files below the `firstLive` of any flush header are dead, whatever a crash left in them. If a
  *    bad flush is in a dead file, replay restarts without the dead files.
  */
-import { assert } from '../../base/assert.ts';
-import { crc32c } from '../../base/crc32c.ts';
-import { failure } from '../../base/errors.ts';
-import type { DiskCompletion, DiskFile, DiskOperation } from '../disk.ts';
-import { BLOCK_BYTES, readFlushVersion, segmentSalt, WAL_VERSION } from './flush.ts';
-import { judge } from './judgement.ts';
-import type { Segment } from './ledger.ts';
-import { newLedger, newSegment } from './ledger.ts';
-import { planEnd, runPlan } from './recovery-end.ts';
+import { assert } from '../../../base/assert.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import { failure } from '../../../base/errors.ts';
+import type { DiskCompletion, DiskFile, DiskOperation } from '../../disk.ts';
+import { BLOCK_BYTES, readFlushVersion, segmentSalt, WAL_VERSION } from '../flush.ts';
+import type { Segment } from '../ledger.ts';
+import { newLedger, newSegment } from '../ledger.ts';
+import type { WalOut, WalState } from '../state.ts';
+import { fail, NEXT_SEGMENT_FILE, sequenceOf } from '../state.ts';
+import { classifyTail } from './classify.ts';
+import { planEnd, runPlan } from './finish.ts';
 import type { LoadedSegment, Recovery } from './replay.ts';
 import { newRecovery, replayNext, submitRecovery } from './replay.ts';
-import type { WalOut, WalState } from './state.ts';
-import { fail, MAKING_FILE, sequenceOf } from './state.ts';
 
 /** Recovery fails if no two consecutive reads agree within this many. */
 const READINGS_MAX = 16;
@@ -63,7 +63,7 @@ function onListed(state: WalState, listed: readonly DiskFile[], out: WalOut): vo
   for (const { name, bytes } of listed) {
     const sequence = sequenceOf(name);
     if (sequence > 0) files.push(newSegment(sequence, name, bytes));
-    else if (name === MAKING_FILE) deadFiles.push(name);
+    else if (name === NEXT_SEGMENT_FILE) deadFiles.push(name);
   }
   files.sort((left, right) => left.sequence - right.sequence);
   state.nextSequence = (files.at(-1)?.sequence ?? 0) + 1;
@@ -121,34 +121,34 @@ function onRead(state: WalState, recovery: Recovery, found: Uint8Array, out: Wal
 
 /** Continues once a segment, or its part after `end`, is in memory. */
 function onLoaded(state: WalState, recovery: Recovery, out: WalOut): void {
-  const { suspicion } = recovery;
+  const { reread } = recovery;
   const isNextUnread = recovery.nextFile < recovery.files.length;
-  if (suspicion !== null && isNextUnread) {
+  if (reread !== null && isNextUnread) {
     loadNext(state, recovery, out);
     return;
   }
-  const crc = suspicion === null ? 0 : crcBehindEnd(recovery);
+  const crc = reread === null ? 0 : crcAfterEnd(recovery);
   while (replayNext(state, recovery)) {
     // Each iteration replays one flush and advances `end`.
   }
-  if (suspicion !== null) {
-    if (crc === suspicion.crc) concludeReplay(state, recovery, out);
-    else suspect(state, recovery, out);
+  if (reread !== null) {
+    if (crc === reread.crc) concludeReplay(state, recovery, out);
+    else rereadTail(state, recovery, out);
   } else if (isNextUnread && recovery.loaded.length === 1) {
     loadNext(state, recovery, out);
   } else {
-    suspect(state, recovery, out);
+    rereadTail(state, recovery, out);
   }
 }
 
 /** Reads everything after `end` again (rule 2). */
-function suspect(state: WalState, recovery: Recovery, out: WalOut): void {
-  const readings = (recovery.suspicion?.readings ?? 0) + 1;
+function rereadTail(state: WalState, recovery: Recovery, out: WalOut): void {
+  const readings = (recovery.reread?.readings ?? 0) + 1;
   if (readings > READINGS_MAX) {
     fail(state, out, 'the disk returns different bytes on every read of the log');
     return;
   }
-  recovery.suspicion = { crc: crcBehindEnd(recovery), readings };
+  recovery.reread = { crc: crcAfterEnd(recovery), readings };
   const head = recovery.loaded[0]!;
   recovery.nextFile -= recovery.loaded.length - 1;
   recovery.loaded.length = 1;
@@ -156,7 +156,7 @@ function suspect(state: WalState, recovery: Recovery, out: WalOut): void {
 }
 
 /** The CRC of all loaded bytes that are not replayed yet. */
-function crcBehindEnd({ loaded, end }: Recovery): number {
+function crcAfterEnd({ loaded, end }: Recovery): number {
   let crc = 0;
   for (const [index, { bytes }] of loaded.entries()) {
     crc = crc32c(bytes, index === 0 ? end.offset : 0, bytes.length, crc);
@@ -179,7 +179,7 @@ function concludeReplay(state: WalState, recovery: Recovery, out: WalOut): void 
     fail(state, out, failure('DATA_DIR_TOO_NEW', 'the log continues in a newer format'));
     return;
   }
-  const liveFrom = judge(state, recovery);
+  const liveFrom = classifyTail(state, recovery);
   if (liveFrom === 0) {
     planEnd(state, recovery, out);
     return;

@@ -1,11 +1,11 @@
 /** A log that this store or this version cannot read is left as it is. */
 import { describe, expect, test } from 'vitest';
-import { getU32, putU32 } from '../../base/bytes.ts';
-import { crc32c } from '../../base/crc32c.ts';
-import type { StoreId } from '../../base/units.ts';
-import type { Bench } from './testing/bench.ts';
-import { DROP_ALL } from './testing/crash-disk.ts';
-import { BLOCK, FIRST, oneEntryABlock } from './testing/damage.ts';
+import { getU32, putU32 } from '../../../base/bytes.ts';
+import { crc32c } from '../../../base/crc32c.ts';
+import type { StoreId } from '../../../base/units.ts';
+import type { Bench } from '../testing/bench.ts';
+import { DROP_ALL } from '../testing/crash-disk.ts';
+import { BLOCK, FIRST, oneEntryABlock } from '../testing/damage.ts';
 
 const HEADER_CRC_AT = 108;
 
@@ -35,7 +35,7 @@ function isLeftAlone(bench: Bench): boolean {
 describe('a log of a later version', () => {
   for (const from of [0, 3]) {
     test(`stops the node at flush ${from}, and is not treated as a torn tail`, () => {
-      const bench = oneEntryABlock(5).rest();
+      const bench = oneEntryABlock(5).runUntilIdle();
       modernize(bench, from);
       expect(isLeftAlone(bench)).toBe(true);
       expect(bench.state.failure).toMatchObject({ code: 'DATA_DIR_TOO_NEW' });
@@ -45,12 +45,12 @@ describe('a log of a later version', () => {
 });
 
 describe('a log under the identity of another store', () => {
-  const STRANGER = 'f'.repeat(32) as StoreId;
+  const OTHER_STORE = 'f'.repeat(32) as StoreId;
 
   test('counts as damaged and stays unchanged if that store has written a log', () => {
-    const bench = oneEntryABlock(5).rest();
+    const bench = oneEntryABlock(5).runUntilIdle();
     const { config } = bench;
-    bench.config = { ...config, hasBegun: true, storeId: STRANGER };
+    bench.config = { ...config, hasBegun: true, storeId: OTHER_STORE };
     expect(isLeftAlone(bench)).toBe(true);
     expect(bench.recovered!.damage).toMatchObject({ isRepairable: false });
     bench.config = config;
@@ -59,9 +59,9 @@ describe('a log under the identity of another store', () => {
   });
 
   test('is cleared by a replacement store that has written no log', () => {
-    const bench = oneEntryABlock(5).rest();
+    const bench = oneEntryABlock(5).runUntilIdle();
     modernize(bench, 3);
-    bench.config = { ...bench.config, storeId: STRANGER };
+    bench.config = { ...bench.config, storeId: OTHER_STORE };
     bench.disk.crash(DROP_ALL);
     bench.restart();
     expect(bench.recovered!.groups).toEqual([]);

@@ -6,20 +6,20 @@
  * 2. Replayed data may come from the page cache of a process that died before its sync. So recovery
  *    syncs everything that no header confirms before it reports.
  * 3. Dead files and nonblank later segments are removed. A blank segment becomes the spare.
- * 4. The torn tail may hold the only proof of damage. A sync marker replaces it first (voucher.ts).
+ * 4. The torn tail may hold the only proof of damage. A sync marker replaces it first (sync-marker.ts).
  * 5. The operations run one at a time and end with a directory sync.
  */
-import type { GroupId } from '../../base/units.ts';
-import { logIndex } from '../../base/units.ts';
-import { readEntryHeader } from '../entry.ts';
-import type { MissingEntry, RecoveredGroup } from '../types.ts';
-import { BLOCK_BYTES, isBlank } from './flush.ts';
-import type { GroupLedger, Segment } from './ledger.ts';
-import { lastKnownIndex, noteUnknownLoss, releaseEntries, sortedGroups } from './ledger.ts';
+import type { GroupId } from '../../../base/units.ts';
+import { logIndex } from '../../../base/units.ts';
+import { readEntryHeader } from '../../entry.ts';
+import type { MissingEntry, RecoveredGroup } from '../../types.ts';
+import { BLOCK_BYTES, isBlank } from '../flush.ts';
+import type { GroupLedger, Segment } from '../ledger.ts';
+import { lastKnownIndex, noteUnknownLoss, releaseEntries, sortedGroups } from '../ledger.ts';
+import type { WalDamage, WalOut, WalRecovery, WalState } from '../state.ts';
 import type { Recovery } from './replay.ts';
 import { submitRecovery } from './replay.ts';
-import type { WalDamage, WalOut, WalRecovery, WalState } from './state.ts';
-import { planVoucher } from './voucher.ts';
+import { planSyncMarker } from './sync-marker.ts';
 
 const ZERO_BYTES_MAX = 1024 * 1024;
 
@@ -30,7 +30,7 @@ export function planEnd(state: WalState, recovery: Recovery, out: WalOut): void 
     finishRecovery(state, recovery, out);
     return;
   }
-  planVoucher(state, recovery);
+  planSyncMarker(state, recovery);
   for (const { segment, bytes } of recovery.loaded) {
     if (segment.sequence === recovery.end.sequence) planTail(state, recovery, segment, bytes);
     else if (segment.sequence > recovery.end.sequence) planLater(state, recovery, segment, bytes);
@@ -109,7 +109,7 @@ export function runPlan(state: WalState, recovery: Recovery, out: WalOut): void 
 }
 
 function finishRecovery(state: WalState, recovery: Recovery, out: WalOut): void {
-  const damage = resolve(state, recovery);
+  const damage = assessDamage(state, recovery);
   state.recovery = null;
   state.end = recovery.end;
   state.doneEnd = recovery.end;
@@ -128,7 +128,7 @@ function finishRecovery(state: WalState, recovery: Recovery, out: WalOut): void 
 }
 
 /** Drops the entries that snapshots cover, then lists what is missing. Null: no damage. */
-function resolve(state: WalState, recovery: Recovery): WalDamage | null {
+function assessDamage(state: WalState, recovery: Recovery): WalDamage | null {
   if (isLost(state, recovery)) {
     // All records are gone, and no header is left to identify them.
     const positions = [recovery.end];
@@ -144,12 +144,12 @@ function resolve(state: WalState, recovery: Recovery): WalDamage | null {
   const lostHardStates: GroupId[] = [];
   const lostLogs: GroupId[] = [];
   for (const row of sortedGroups(state.ledger)) {
-    resolveGroup(row, missing);
+    assessGroup(row, missing);
     if (row.isHardStateInDoubt) lostHardStates.push(row.group);
     if (row.isLogInDoubt) lostLogs.push(row.group);
   }
-  const isSound = missing.length === 0 && lostHardStates.length === 0 && lostLogs.length === 0;
-  if (isSound && recovery.damagedAt.length === 0) return null;
+  const isIntact = missing.length === 0 && lostHardStates.length === 0 && lostLogs.length === 0;
+  if (isIntact && recovery.damagedAt.length === 0) return null;
   // A group that lost all its records has no known id, but headers count the groups.
   const isGroupLost = state.ledger.hasUnknownLoss && recovery.groupCount > state.ledger.groups.size;
   const isRepairable = lostHardStates.length === 0 && lostLogs.length === 0 && !isGroupLost;
@@ -157,7 +157,7 @@ function resolve(state: WalState, recovery: Recovery): WalDamage | null {
   return { isRepairable, missing, lostHardStates, lostLogs, positions };
 }
 
-function resolveGroup(row: GroupLedger, missing: MissingEntry[]): void {
+function assessGroup(row: GroupLedger, missing: MissingEntry[]): void {
   releaseEntries(row, row.snapshotIndex);
   const lastIndex = lastKnownIndex(row);
   for (let at = row.snapshotIndex + 1; at <= lastIndex; at++) {

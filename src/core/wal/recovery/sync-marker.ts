@@ -8,27 +8,27 @@
  *   │ damage │ torn   │      │        │   the torn flush's header confirms the sync
  *   │ damage │ torn   │      │ backup │   1. write a backup marker to the reserved last block
  *   │ damage │ marker │      │ backup │   2. write the marker where the log continues
- *   │ damage │ marker │      │        │   3. clear the tail as usual (recovery-end.ts)
+ *   │ damage │ marker │      │        │   3. clear the tail as usual (finish.ts)
  *
  * A power loss can garble the block being written. The backup ensures that one confirming header
  * always survives. All writes go to allocated blocks, so they work on a full disk.
  */
-import type { FlushHeader, Position } from './flush.ts';
-import { BLOCK_BYTES, comparePositions, readFlushHeader } from './flush.ts';
-import { encodeFlush } from './payload.ts';
+import type { FlushHeader, Position } from '../flush.ts';
+import { BLOCK_BYTES, comparePositions, readFlushHeader } from '../flush.ts';
+import { encodeFlush } from '../payload.ts';
+import type { WalState } from '../state.ts';
 import type { LoadedSegment, Recovery } from './replay.ts';
-import { passFlush } from './replay.ts';
-import type { WalState } from './state.ts';
+import { advancePastFlush } from './replay.ts';
 
 /** Ensures that a surviving header confirms every damaged flush as synced. */
-export function planVoucher(state: WalState, recovery: Recovery): void {
+export function planSyncMarker(state: WalState, recovery: Recovery): void {
   const lastDamage = recovery.damagedAt.at(-1);
   if (lastDamage === undefined) return;
   if (comparePositions(recovery.durableThrough, lastDamage) > 0) return;
   const target = recovery.loaded.find((loaded) => {
     const { bytes, segment } = loaded;
-    const isBehind = segment.sequence >= recovery.end.sequence;
-    return isBehind && offsetIn(loaded, recovery.end) + BLOCK_BYTES <= bytes.length;
+    const isAtOrAfterEnd = segment.sequence >= recovery.end.sequence;
+    return isAtOrAfterEnd && offsetIn(loaded, recovery.end) + BLOCK_BYTES <= bytes.length;
   });
   if (target === undefined) return;
   planSyncs(recovery);
@@ -36,10 +36,10 @@ export function planVoucher(state: WalState, recovery: Recovery): void {
   const offset = offsetIn(target, recovery.end);
   const lastBlock = bytes.length - (bytes.length % BLOCK_BYTES) - BLOCK_BYTES;
   // A header there is the segment's last, so it already serves as the backup.
-  const isVouched =
+  const isConfirmed =
     readFlushHeader(bytes, lastBlock, recovery.storeIdBytes, segment.sequence) !== null;
-  if (lastBlock > offset && !isVouched) planMark(state, recovery, target, lastBlock);
-  passFlush(recovery, planMark(state, recovery, target, offset));
+  if (lastBlock > offset && !isConfirmed) planMarkerWrite(state, recovery, target, lastBlock);
+  advancePastFlush(recovery, planMarkerWrite(state, recovery, target, offset));
 }
 
 /** The offset at which the log can continue in a segment. */
@@ -54,7 +54,7 @@ function planSyncs({ files, durableThrough, end, plan }: Recovery): void {
   }
 }
 
-function planMark(
+function planMarkerWrite(
   state: WalState,
   recovery: Recovery,
   { bytes, segment }: LoadedSegment,

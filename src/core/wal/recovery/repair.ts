@@ -10,13 +10,13 @@
  *    damage again, with fewer missing entries.
  * 3. The log cannot request records that it cannot identify. The caller reformats such a store.
  */
-import type { GroupId } from '../../base/units.ts';
-import { isEntryBodyIntact, readEntryHeader } from '../entry.ts';
-import type { MissingEntry } from '../types.ts';
-import { listCopies } from './copy-forward.ts';
-import { isSameEntry, placeEntry } from './ledger.ts';
-import { recoveredGroups } from './recovery-end.ts';
-import type { WalOut, WalState } from './state.ts';
+import type { GroupId } from '../../../base/units.ts';
+import { isEntryBodyIntact, readEntryHeader } from '../../entry.ts';
+import type { MissingEntry } from '../../types.ts';
+import { listCopies } from '../copy-forward.ts';
+import { isSameEntry, placeEntry } from '../ledger.ts';
+import type { WalOut, WalState } from '../state.ts';
+import { recoveredGroups } from './finish.ts';
 
 /** Accepts entries from a peer. Once none is missing, starts to rewrite the log. */
 export function repair(state: WalState, entries: readonly Uint8Array[]): void {
@@ -26,7 +26,7 @@ export function repair(state: WalState, entries: readonly Uint8Array[]): void {
   const missing = damage.missing.filter((entry) => isStillMissing(state, entry));
   state.damage = { ...damage, missing };
   if (missing.length > 0) return;
-  state.phase = 'healing';
+  state.phase = 'repairing';
   listCopies(state, state.damagedThrough);
 }
 
@@ -49,13 +49,13 @@ export function heldEntry(state: WalState, wanted: MissingEntry): Uint8Array | n
   const entry = state.ledger.groups.get(wanted.group)?.entries.get(wanted.index);
   if (state.recovery !== null || entry === undefined || !entry.intact) return null;
   const header = readEntryHeader(entry.bytes, 0, entry.bytes.length);
-  const isIt = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;
-  return isIt ? entry.bytes : null;
+  const isMatch = header?.term === wanted.term && header.bodyCrc === wanted.bodyCrc;
+  return isMatch ? entry.bytes : null;
 }
 
 /** The repair ends once a durable header declares all damaged segments dead. */
 export function finishRepair(state: WalState, out: WalOut): void {
-  if (state.phase !== 'healing' || state.claimedFirstLive <= state.damagedThrough) return;
+  if (state.phase !== 'repairing' || state.claimedFirstLive <= state.damagedThrough) return;
   state.phase = 'ready';
   state.damage = null;
   state.damagedThrough = 0;

@@ -11,7 +11,7 @@
  *                        below one it has sent, or with an older snapshot
  * same log               the in-memory log equals an independent copy built from its records
  *
- * The liveness check is in peace.ts.
+ * The liveness check is in convergence.ts.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex } from '../../../base/units.ts';

@@ -16,7 +16,14 @@ import { getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import type { MissingEntry } from '../types.ts';
 
-export const REPAIR_TYPE = { WANT: 1, ENTRY: 2, PLEA: 3, LEAVE: 4, SNAPSHOT: 5, SHORT: 6 } as const;
+export const REPAIR_TYPE = {
+  WANT: 1,
+  ENTRY: 2,
+  DISCARD_REQUEST: 3,
+  DISCARD_APPROVAL: 4,
+  SNAPSHOT: 5,
+  SHORT: 6,
+} as const;
 /** Rows of one WANT. */
 export const WANTED_MAX = 512;
 const HEAD_BYTES = 8;
@@ -53,19 +60,19 @@ export function decodeWant(bytes: Uint8Array): MissingEntry[] | null {
 }
 
 /** A discard request or approval. In a request, `groupCount` is 0. */
-export interface Leave {
+export interface DiscardMessage {
   readonly nonce: number;
   readonly groupCount: number;
 }
 
-export function encodeLeave({ nonce, groupCount }: Leave): Uint8Array {
+export function encodeDiscard({ nonce, groupCount }: DiscardMessage): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES);
   putU32(bytes, 0, nonce);
   putU32(bytes, 4, groupCount);
   return bytes;
 }
 
-export function decodeLeave(bytes: Uint8Array): Leave | null {
+export function decodeDiscard(bytes: Uint8Array): DiscardMessage | null {
   if (bytes.length !== HEAD_BYTES) return null;
   return { nonce: getU32(bytes, 0), groupCount: getU32(bytes, 4) };
 }

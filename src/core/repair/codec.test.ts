@@ -3,11 +3,11 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { groupId, logIndex, term } from '../../base/units.ts';
 import {
+  decodeDiscard,
   decodeIndex,
-  decodeLeave,
   decodeWant,
+  encodeDiscard,
   encodeIndex,
-  encodeLeave,
   encodeWant,
   WANTED_MAX,
 } from './codec.ts';
@@ -22,7 +22,7 @@ describe('bodies on the REPAIR channel', () => {
     expect(decodeWant(encodeWant(wanted))).toEqual(wanted);
     expect(decodeWant(encodeWant([]))).toEqual([]);
     const approval = { nonce: 0xdead_beef, groupCount: 4 };
-    expect(decodeLeave(encodeLeave(approval))).toEqual(approval);
+    expect(decodeDiscard(encodeDiscard(approval))).toEqual(approval);
     expect(decodeIndex(encodeIndex(logIndex(99)))).toBe(99);
   });
 
@@ -31,7 +31,7 @@ describe('bodies on the REPAIR channel', () => {
     const shown = (name: string): string =>
       new RegExp(`\`\`\`${name}\n([^\`]*)\`\`\``).exec(page)![1]!.replaceAll(/\s/g, '');
     expect(toHex(encodeWant(wanted.slice(0, 1)))).toBe(shown('want'));
-    expect(toHex(encodeLeave({ nonce: 5, groupCount: 2 }))).toBe(shown('leave'));
+    expect(toHex(encodeDiscard({ nonce: 5, groupCount: 2 }))).toBe(shown('leave'));
     expect(toHex(encodeIndex(logIndex(300)))).toBe(shown('snapshot'));
   });
 
@@ -42,7 +42,7 @@ describe('bodies on the REPAIR channel', () => {
     }
     const many = encodeWant(new Array(WANTED_MAX + 1).fill(wanted[0]));
     expect(decodeWant(many)).toBe(null);
-    expect(decodeLeave(fromHex('00'.repeat(7)))).toBe(null);
+    expect(decodeDiscard(fromHex('00'.repeat(7)))).toBe(null);
     expect(decodeIndex(fromHex('ff'.repeat(8)))).toBe(null);
     const wild = encodeWant(wanted.slice(0, 1));
     wild.fill(0xff, 16, 24);

@@ -1,7 +1,7 @@
 /** Recovery distinguishes damage from a torn tail. It reports damage and never truncates it. */
 import { describe, expect, test } from 'vitest';
-import type { StoreId } from '../../base/units.ts';
-import { hasFlush, segmentFile } from './state.ts';
+import type { StoreId } from '../../../base/units.ts';
+import { hasFlush, segmentFile } from '../state.ts';
 import {
   Bench,
   describe as describeGroups,
@@ -11,9 +11,9 @@ import {
   snapshot,
   tinyConfig,
   truncate,
-} from './testing/bench.ts';
-import { DROP_ALL, KEEP_ALL, SECTOR_BYTES } from './testing/crash-disk.ts';
-import { BLOCK, FIRST, model, oneEntryABlock, zero } from './testing/damage.ts';
+} from '../testing/bench.ts';
+import { DROP_ALL, KEEP_ALL, SECTOR_BYTES } from '../testing/crash-disk.ts';
+import { BLOCK, FIRST, model, oneEntryABlock, zero } from '../testing/damage.ts';
 
 describe('a tail that was never synced', () => {
   test('with four bytes cut off the file, all but the last flush are recovered', () => {
@@ -25,7 +25,7 @@ describe('a tail that was never synced', () => {
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
     bench.nextTicket = 1;
     bench.append(entry(0, 3, 2));
-    bench.rest();
+    bench.runUntilIdle();
     expect(bench.durable).toBe(1);
   });
 
@@ -35,13 +35,13 @@ describe('a tail that was never synced', () => {
     bench.reopen({ sector: () => (bench.disk.writes++ % 2 === 0 ? 1 : 0), name: () => true });
     expect(bench.recovered!.verdict).toBe('torn');
     bench.append(entry(0, 4, 2));
-    bench.rest();
+    bench.runUntilIdle();
     bench.reopen(DROP_ALL);
     expect(bench.recovered!.verdict).toBe('clean');
   });
 
   test('valid flushes after a torn one are truncated too, and never return', () => {
-    const bench = new Bench(tinyConfig({ flushesInFlightMax: 3 })).open().rest();
+    const bench = new Bench(tinyConfig({ flushesInFlightMax: 3 })).open().runUntilIdle();
     for (const index of [1, 2, 3]) bench.append(entry(0, index, 1));
     let write = 0;
     bench.reopen({ sector: () => (write++ === 0 ? 0 : 1), name: () => true });
@@ -56,7 +56,7 @@ describe('a tail that was never synced', () => {
 
   test('an empty, zeroed, short or unknown file after the tail does not stop recovery', () => {
     for (const bytes of [0, 100, BLOCK, 4 * BLOCK]) {
-      const bench = oneEntryABlock(3).rest();
+      const bench = oneEntryABlock(3).runUntilIdle();
       bench.disk.submit({
         ticket: 0,
         operation: { kind: 'create', file: segmentFile(9), bytes },
@@ -67,7 +67,7 @@ describe('a tail that was never synced', () => {
       expect(bench.recovered!.verdict).toBe('clean');
       bench.append(entry(0, 4, 1, 200_000));
       bench.append(entry(0, 5, 1));
-      bench.rest();
+      bench.runUntilIdle();
       bench.reopen(DROP_ALL);
     }
   });
@@ -75,9 +75,9 @@ describe('a tail that was never synced', () => {
   test('bytes read from the cache are synced before they are reported', () => {
     const bench = oneEntryABlock(2);
     bench.append(entry(0, 3, 1));
-    bench.disk.dieProcess();
+    bench.disk.killProcess();
     bench.restart();
-    bench.judge();
+    bench.checkRecovered();
     expect(bench.appended).toHaveLength(3);
     bench.reopen(DROP_ALL);
     expect(bench.appended).toHaveLength(3);
@@ -136,7 +136,7 @@ describe('damage', () => {
     early.disk.crash(DROP_ALL);
     early.restart();
     expect(early.recovered!.verdict).toBe('torn');
-    const late = oneEntryABlock(3).rest();
+    const late = oneEntryABlock(3).runUntilIdle();
     late.disk.rot(FIRST, zero(2 * BLOCK));
     late.disk.crash(DROP_ALL);
     late.restart();
@@ -158,7 +158,7 @@ describe('damage', () => {
       damaged.append(entry(0, index, 1, 2 * BLOCK));
       damaged.settle();
     }
-    damaged.rest();
+    damaged.runUntilIdle();
     damaged.disk.cut(FIRST, 2 * BLOCK);
     damaged.disk.crash(DROP_ALL);
     damaged.restart();
@@ -172,7 +172,7 @@ describe('damage', () => {
         bench.append(entry(0, index, 1, 3200));
         bench.settle();
       }
-      bench.rest();
+      bench.runUntilIdle();
       bench.disk.durableNames.delete(segmentFile(gone));
       bench.disk.crash(DROP_ALL);
       bench.restart();
@@ -201,14 +201,14 @@ describe('damage', () => {
     bench.append(hardState(0, 2));
     bench.settle();
     bench.append(hardState(0, 3), snapshot(0, 3, 1));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.rot(FIRST, zero(1 * BLOCK, BLOCK));
     bench.disk.rot(FIRST, zero(3 * BLOCK, BLOCK));
     bench.disk.crash(DROP_ALL);
     bench.restart();
     expect(bench.recovered!.damage).toMatchObject({ isRepairable: true, missing: [] });
     bench.step({ kind: 'repair', entries: [] });
-    bench.rest();
+    bench.runUntilIdle();
     expect(describeGroups(bench.repaired!)).toBe(model(bench));
     bench.reopen(DROP_ALL);
   });
@@ -218,7 +218,7 @@ describe('unidentifiable losses', () => {
   test('a hard state lost after one that survived leaves the group in doubt', () => {
     const bench = oneEntryABlock(1);
     bench.append(hardState(0, 2), entry(0, 2, 2, 1200), hardState(0, 3, 2));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.rot(FIRST, zero(BLOCK + 2 * SECTOR_BYTES));
     bench.disk.crash(DROP_ALL);
     bench.restart();
@@ -230,7 +230,7 @@ describe('unidentifiable losses', () => {
     bench.append(hardState(7, 5, 2));
     bench.settle();
     bench.append(hardState(0, 3), snapshot(0, 3, 1));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.rot(FIRST, zero(3 * BLOCK, BLOCK));
     bench.disk.crash(DROP_ALL);
     bench.restart();
@@ -242,7 +242,7 @@ describe('unidentifiable losses', () => {
     bench.append(hardState(7, 5, 2));
     bench.settle();
     bench.append(entry(7, 1, 5));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.rot(FIRST, zero(0, BLOCK));
     bench.disk.crash(DROP_ALL);
     bench.restart();
@@ -254,7 +254,7 @@ describe('unidentifiable losses', () => {
     bench.append(hardState(7, 5, 2), entry(0, 1, 1, 6000));
     bench.settle();
     bench.append(entry(0, 2, 1), snapshot(0, 1, 1), hardState(0, 2));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.durableNames.delete(FIRST);
     bench.disk.crash(DROP_ALL);
     bench.restart();
@@ -270,7 +270,7 @@ describe('reading', () => {
       if (!fresh) bytes.fill(0);
     };
     bench.restart();
-    bench.judge();
+    bench.checkRecovered();
     expect(bench.recovered!.verdict).toBe('clean');
   });
 
@@ -282,7 +282,7 @@ describe('reading', () => {
       if (offset === 2 * BLOCK && misread++ === 0) bytes.fill(0);
     };
     bench.restart();
-    bench.judge();
+    bench.checkRecovered();
     expect(bench.recovered!.verdict).toBe('clean');
     expect(misread).toBeGreaterThan(1);
   });
@@ -297,7 +297,7 @@ describe('reading', () => {
       if ((block === 2 && reading === 0) || (block === 4 && reading === 1)) bytes.fill(0);
     };
     bench.restart();
-    bench.judge();
+    bench.checkRecovered();
     expect(bench.recovered).toMatchObject({ verdict: 'clean', damage: null });
     expect(bench.recovered!.groups[0]!.entries).toHaveLength(5);
   });
@@ -319,7 +319,7 @@ describe('reading', () => {
     bench.disk.crash(DROP_ALL);
     bench.disk.readBytesMax = 1000;
     bench.restart();
-    bench.judge();
+    bench.checkRecovered();
     expect(bench.recovered!.verdict).toBe('clean');
   });
 
@@ -338,7 +338,7 @@ test('a truncation that is lost with its flush is never read as an older log', (
   bench.append(truncate(0, 2, 2), entry(0, 2, 2));
   bench.settle();
   bench.append(entry(0, 3, 2));
-  bench.rest();
+  bench.runUntilIdle();
   bench.disk.rot(FIRST, zero(3 * BLOCK, BLOCK));
   bench.disk.crash(DROP_ALL);
   bench.restart();
@@ -353,7 +353,7 @@ describe('a log that is known to have been written', () => {
     bench.settle();
     expect([hasFlush(bench.state), bench.state.stats.marks]).toEqual([true, 1]);
     bench.step({ kind: 'begin' });
-    expect(bench.rest().state.stats.marks).toBe(1);
+    expect(bench.runUntilIdle().state.stats.marks).toBe(1);
     bench.config = tinyConfig({ hasBegun: true });
     bench.reopen(DROP_ALL);
     expect(bench.recovered).toMatchObject({ verdict: 'clean', groups: [] });
@@ -363,6 +363,6 @@ describe('a log that is known to have been written', () => {
   test('is lost beyond repair when no flush of it is left', () => {
     const bench = new Bench(tinyConfig({ hasBegun: true })).open();
     expect(bench.recovered).toMatchObject({ verdict: 'damaged', damage: { isRepairable: false } });
-    expect(bench.rest().disk.list()).toEqual([]);
+    expect(bench.runUntilIdle().disk.list()).toEqual([]);
   });
 });

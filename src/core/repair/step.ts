@@ -14,98 +14,98 @@ import { failure } from '../../base/errors.ts';
 import type { GroupId, Millis } from '../../base/units.ts';
 import { NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
-import { checkMending } from './check.ts';
+import { checkRepair } from './check.ts';
 import { WANTED_MAX } from './codec.ts';
-import type { MendingConfig, MendingEvent, MendingOut, MendingState } from './state.ts';
+import type { RepairConfig, RepairEvent, RepairOut, RepairState } from './state.ts';
 
 /** An approval expires after this many rounds and must be requested again. */
 const FRESH_ROUNDS = 8;
 
-export const mending: Core<MendingConfig, MendingState, MendingEvent, MendingOut> = {
+export const repair: Core<RepairConfig, RepairState, RepairEvent, RepairOut> = {
   init(config) {
     return {
       config,
       missing: config.missing,
       askAt: 0 as Millis,
       rounds: 0,
-      fruitlessRounds: 0,
-      leaves: new Map(),
+      failedRounds: 0,
+      approvals: new Map(),
       groupCount: 0,
-      giveUpAt: NEVER,
+      failAt: NEVER,
       isOver: false,
     };
   },
   step,
-  deadline: (state) => (isResting(state) ? NEVER : state.askAt),
-  check: checkMending,
+  deadline: (state) => (isIdle(state) ? NEVER : state.askAt),
+  check: checkRepair,
 };
 
 /** There is nothing to request: the log is being rewritten, or repair has ended. */
-function isResting({ config, missing, isOver }: MendingState): boolean {
+function isIdle({ config, missing, isOver }: RepairState): boolean {
   return isOver || (config.isRepairable && missing.length === 0);
 }
 
-function step(state: MendingState, event: MendingEvent, now: Millis, out: MendingOut): void {
+function step(state: RepairState, event: RepairEvent, now: Millis, out: RepairOut): void {
   if (state.isOver) return;
   switch (event.kind) {
     case 'tick':
-      if (!isResting(state) && now >= state.askAt) ask(state, now, out);
+      if (!isIdle(state) && now >= state.askAt) ask(state, now, out);
       break;
     case 'supplied':
       supplied(state, event.missing, now);
       break;
-    case 'leave':
-      if (event.nonce === state.config.nonce) takeLeave(state, event, now, out);
+    case 'discard-approval':
+      if (event.nonce === state.config.nonce) receiveApproval(state, event, now, out);
       break;
     default:
       unreachable(event);
   }
 }
 
-function ask(state: MendingState, now: Millis, out: MendingOut): void {
-  const { peers, askMs, patienceMs, isRepairable } = state.config;
-  if (state.giveUpAt === NEVER) state.giveUpAt = (now + patienceMs) as Millis;
-  if (peers.length === 0 || now >= state.giveUpAt) {
-    giveUp(state, out);
+function ask(state: RepairState, now: Millis, out: RepairOut): void {
+  const { peers, askMs, timeoutMs, isRepairable } = state.config;
+  if (state.failAt === NEVER) state.failAt = (now + timeoutMs) as Millis;
+  if (peers.length === 0 || now >= state.failAt) {
+    fail(state, out);
     return;
   }
   state.askAt = (now + askMs) as Millis;
   const peer = peers[state.rounds % peers.length]!;
   state.rounds++;
-  state.fruitlessRounds++;
+  state.failedRounds++;
   if (isRepairable) out.ask = { peer, wanted: state.missing.slice(0, WANTED_MAX) };
-  if (isPleading(state)) out.plead = peers;
+  if (isRequestingDiscard(state)) out.discardRequests = peers;
 }
 
-const isPleading = ({ config, fruitlessRounds }: MendingState): boolean =>
-  !config.isRepairable || fruitlessRounds > config.fruitlessRoundsMax;
+const isRequestingDiscard = ({ config, failedRounds }: RepairState): boolean =>
+  !config.isRepairable || failedRounds > config.failedRoundsMax;
 
-function supplied(state: MendingState, missing: MendingState['missing'], now: Millis): void {
+function supplied(state: RepairState, missing: RepairState['missing'], now: Millis): void {
   if (missing.length >= state.missing.length) return;
   state.missing = missing;
-  state.fruitlessRounds = 0;
+  state.failedRounds = 0;
   state.askAt = now;
-  state.giveUpAt = (now + state.config.patienceMs) as Millis;
+  state.failAt = (now + state.config.timeoutMs) as Millis;
 }
 
-function takeLeave(
-  state: MendingState,
+function receiveApproval(
+  state: RepairState,
   { group, groupCount }: { readonly group: GroupId; readonly groupCount: number },
   now: Millis,
-  out: MendingOut,
+  out: RepairOut,
 ): void {
-  if (isResting(state) || !isPleading(state)) return;
-  state.leaves.set(group, now);
+  if (isIdle(state) || !isRequestingDiscard(state)) return;
+  state.approvals.set(group, now);
   state.groupCount = Math.max(state.groupCount, groupCount);
   for (let id = 0; id < state.groupCount; id++) {
-    const at = state.leaves.get(id as GroupId);
+    const at = state.approvals.get(id as GroupId);
     if (at === undefined || now - at > FRESH_ROUNDS * state.config.askMs) return;
   }
   state.isOver = true;
-  out.isExpendable = true;
+  out.isDiscardApproved = true;
 }
 
-function giveUp(state: MendingState, out: MendingOut): void {
+function fail(state: RepairState, out: RepairOut): void {
   const { config, missing } = state;
   state.isOver = true;
   const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown amount of data';

@@ -25,7 +25,7 @@ let virtualNow: (() => number) | null = null;
 let isInstalled = false;
 
 /** Calls `run` with the guards active, and restores them even if it throws. */
-export function withWalls<Result>(nowMs: () => number, run: () => Result): Result {
+export function withPurityGuards<Result>(nowMs: () => number, run: () => Result): Result {
   if (!isInstalled) install();
   isInstalled = true;
   const before = virtualNow;

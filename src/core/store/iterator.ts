@@ -5,7 +5,7 @@
 import { SHARDS, shardOf } from './shard.ts';
 import type { Table } from './table.ts';
 
-export class TableWalk {
+export class TableIterator {
   /** The current record; 0 at the end. */
   address = 0;
   readonly #table: Table;
@@ -20,24 +20,24 @@ export class TableWalk {
   seek(high: number, low: number): void {
     this.#shard = shardOf(high);
     this.#slot = this.#table.shards[this.#shard]!.home(high);
-    this.#settle();
+    this.#skipEmptySlots();
     while (this.address !== 0 && this.#isBefore(high, low)) this.next();
   }
 
   next(): void {
     this.#slot++;
-    this.#settle();
+    this.#skipEmptySlots();
   }
 
   /**
    * Prefetches `count` records, starting with the current one, so that their cache misses overlap.
    * The return value has no meaning.
    */
-  touch(count: number): number {
+  prefetch(count: number): number {
     const [address, shard, slot] = [this.address, this.#shard, this.#slot];
     let touched = 0;
     for (let n = 0; n < count && this.address !== 0; n++) {
-      touched ^= this.#table.slab.touch(this.address);
+      touched ^= this.#table.slab.prefetch(this.address);
       this.next();
     }
     this.address = address;
@@ -61,7 +61,7 @@ export class TableWalk {
     return this.#table.hashLow < low;
   }
 
-  #settle(): void {
+  #skipEmptySlots(): void {
     const shards = this.#table.shards;
     while (this.#shard < SHARDS) {
       const shard = shards[this.#shard]!;

@@ -12,7 +12,7 @@
  * 4. Replay continues past damage and uses each record with a valid CRC. The ordinals in the
  *    headers show how many records are lost entirely.
  */
-import type { FlushHeader, Position } from './flush.ts';
+import type { FlushHeader, Position } from '../flush.ts';
 import {
   BLOCK_BYTES,
   comparePositions,
@@ -20,15 +20,15 @@ import {
   flushBytes,
   LOG_START,
   readFlushHeader,
-} from './flush.ts';
-import { noteUnknownLoss } from './ledger.ts';
-import { readFlushRecords, salvageRecords } from './payload.ts';
-import type { LoggedRecord } from './record.ts';
+} from '../flush.ts';
+import { noteUnknownLoss } from '../ledger.ts';
+import { readFlushRecords, salvageRecords } from '../payload.ts';
+import type { LoggedRecord } from '../record.ts';
+import type { WalState } from '../state.ts';
 import type { LoadedSegment, Recovery } from './replay.ts';
-import { goesOn, passFlush, replayRecords } from './replay.ts';
-import type { WalState } from './state.ts';
+import { advancePastFlush, continuesLog, replayRecords } from './replay.ts';
 
-interface Sighting {
+interface FoundHeader {
   readonly header: FlushHeader;
   readonly loaded: LoadedSegment;
 }
@@ -37,26 +37,26 @@ interface Sighting {
  * Replays the usable records after `recovery.end`, moves `end` to the end of the log and returns 0.
  * If the current segment turns out to be dead, returns the sequence to restart from.
  */
-export function judge(state: WalState, recovery: Recovery): number {
-  const sightings = listSightings(recovery);
-  const vouchedThrough = vouchedFrom(sightings);
-  const liveFrom = nextLiveSequence(recovery, sightings, vouchedThrough);
+export function classifyTail(state: WalState, recovery: Recovery): number {
+  const headers = findHeaders(recovery);
+  const confirmedThrough = confirmedFrom(headers);
+  const liveFrom = nextLiveSequence(recovery, headers, confirmedThrough);
   if (liveFrom > 0) return liveFrom;
-  for (const [at, sighting] of sightings.entries()) {
-    if (!goesOn(recovery, sighting.header)) {
-      if (comparePositions(vouchedThrough[at]!, recovery.end) <= 0) break;
-      salvageGap(state, recovery, sighting);
+  for (const [at, candidate] of headers.entries()) {
+    if (!continuesLog(recovery, candidate.header)) {
+      if (comparePositions(confirmedThrough[at]!, recovery.end) <= 0) break;
+      salvageGap(state, recovery, candidate);
     }
-    // A backup marker confirms the log but is not part of it (voucher.ts).
-    if (!isNextPlace(recovery.end, sighting.header.position)) break;
-    const isPassed = replaySighting(state, recovery, sighting, vouchedThrough[at + 1]!);
-    if (!isPassed) break;
+    // A backup marker confirms the log but is not part of it (sync-marker.ts).
+    if (!isNextPosition(recovery.end, candidate.header.position)) break;
+    const isReplayed = replayFoundFlush(state, recovery, candidate, confirmedThrough[at + 1]!);
+    if (!isReplayed) break;
   }
   return 0;
 }
 
 /** Whether the log can continue at `place`: at its end, or at the start of a later segment. */
-function isNextPlace(end: Position, place: Position): boolean {
+function isNextPosition(end: Position, place: Position): boolean {
   if (place.sequence > end.sequence) return place.offset === 0;
   return comparePositions(place, end) === 0;
 }
@@ -68,14 +68,14 @@ function isNextPlace(end: Position, place: Position): boolean {
  */
 function nextLiveSequence(
   recovery: Recovery,
-  sightings: readonly Sighting[],
-  vouchedThrough: readonly Position[],
+  headers: readonly FoundHeader[],
+  confirmedThrough: readonly Position[],
 ): number {
   const { sequence } = recovery.loaded[0]!.segment;
   let liveFrom = recovery.firstLive > sequence ? recovery.firstLive : 0;
-  for (const [at, { header, loaded }] of sightings.entries()) {
-    const isVouched = comparePositions(vouchedThrough[at + 1]!, header.position) > 0;
-    if (!isVouched && readFlushRecords(loaded.bytes, header, loaded.salt) === null) break;
+  for (const [at, { header, loaded }] of headers.entries()) {
+    const isConfirmed = comparePositions(confirmedThrough[at + 1]!, header.position) > 0;
+    if (!isConfirmed && readFlushRecords(loaded.bytes, header, loaded.salt) === null) break;
     if (header.firstLive <= sequence) continue;
     if (liveFrom === 0 || header.firstLive < liveFrom) liveFrom = header.firstLive;
   }
@@ -83,51 +83,51 @@ function nextLiveSequence(
 }
 
 /** All flush headers after the end of the replay, in order. */
-function listSightings(recovery: Recovery): Sighting[] {
-  const sightings: Sighting[] = [];
+function findHeaders(recovery: Recovery): FoundHeader[] {
+  const headers: FoundHeader[] = [];
   for (const [index, loaded] of recovery.loaded.entries()) {
     const { bytes, segment } = loaded;
     let at = index === 0 ? recovery.end.offset : 0;
     while (at < bytes.length) {
       const header = readFlushHeader(bytes, at, recovery.storeIdBytes, segment.sequence);
-      if (header !== null) sightings.push({ header, loaded });
+      if (header !== null) headers.push({ header, loaded });
       at += header === null ? BLOCK_BYTES : flushBytes(header.payloadBytes);
     }
   }
-  return sightings;
+  return headers;
 }
 
 /** Item i is the furthest position that headers i and later confirm. The last item is "none". */
-function vouchedFrom(sightings: readonly Sighting[]): Position[] {
-  const vouched: Position[] = new Array(sightings.length + 1).fill(LOG_START);
-  for (let at = sightings.length - 1; at >= 0; at--) {
-    const own = sightings[at]!.header.durableThrough;
-    const later = vouched[at + 1]!;
-    vouched[at] = comparePositions(own, later) > 0 ? own : later;
+function confirmedFrom(headers: readonly FoundHeader[]): Position[] {
+  const confirmed: Position[] = new Array(headers.length + 1).fill(LOG_START);
+  for (let at = headers.length - 1; at >= 0; at--) {
+    const own = headers[at]!.header.durableThrough;
+    const later = confirmed[at + 1]!;
+    confirmed[at] = comparePositions(own, later) > 0 ? own : later;
   }
-  return vouched;
+  return confirmed;
 }
 
 /** False: the flush is torn, and the log ends before it. */
-function replaySighting(
+function replayFoundFlush(
   state: WalState,
   recovery: Recovery,
-  sighting: Sighting,
-  vouchedThrough: Position,
+  candidate: FoundHeader,
+  confirmedThrough: Position,
 ): boolean {
-  const { header, loaded } = sighting;
+  const { header, loaded } = candidate;
   const records = readFlushRecords(loaded.bytes, header, loaded.salt);
   if (records !== null) {
     replayRecords(state, recovery, records, loaded.segment);
   } else {
-    if (comparePositions(vouchedThrough, header.position) <= 0) return false;
+    if (comparePositions(confirmedThrough, header.position) <= 0) return false;
     noteDamage(recovery, header.position, loaded.segment.sequence);
     const from = header.position.offset + FLUSH_HEADER_BYTES;
     const found = salvageRecords(loaded.bytes, from, from + header.payloadBytes, loaded.salt);
     const lostCount = header.count - found.length;
     replaySalvaged(state, recovery, [{ loaded, found }], lostCount);
   }
-  passFlush(recovery, header);
+  advancePastFlush(recovery, header);
   return true;
 }
 
@@ -142,8 +142,8 @@ interface Salvage {
 }
 
 /** Salvages records from `recovery.end`, whose header is lost, up to the next valid header. */
-function salvageGap(state: WalState, recovery: Recovery, sighting: Sighting): void {
-  const { position, previousEnd, ordinal, groupCount } = sighting.header;
+function salvageGap(state: WalState, recovery: Recovery, candidate: FoundHeader): void {
+  const { position, previousEnd, ordinal, groupCount } = candidate.header;
   const salvages: Salvage[] = [];
   let foundCount = 0;
   for (const loaded of recovery.loaded) {

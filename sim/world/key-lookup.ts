@@ -6,17 +6,17 @@
 import { assert } from '../../src/base/assert.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { Wyhash } from '../../src/base/hash.ts';
-import type { Scout } from '../../src/base/scout.ts';
+import type { KeyLookup } from '../../src/base/key-lookup.ts';
 import { shardOf } from '../../src/core/store/shard.ts';
 import { findInMap } from '../../src/core/store/table-map.ts';
 
 const BYTES_APART = 2 ** 31;
 
-export class SimulatedScout implements Scout {
+export class SimulatedKeyLookup implements KeyLookup {
   #hash = new Wyhash(0, 0);
   #places = 0;
 
-  find: Scout['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
+  find: KeyLookup['find'] = (bytes, count, from, to, seedHigh, seedLow, table, found) => {
     const isKnown = this.#hash.seedHigh === seedHigh && this.#hash.seedLow === seedLow;
     if (!isKnown) this.#hash = new Wyhash(seedHigh, seedLow);
     for (let row = 0; row < count; row++) {
@@ -28,11 +28,11 @@ export class SimulatedScout implements Scout {
     }
   };
 
-  checksum: Scout['checksum'] = (bytes, count, from, to, crcs) => {
+  checksum: KeyLookup['checksum'] = (bytes, count, from, to, crcs) => {
     for (let row = 0; row < count; row++) crcs[row] = crc32c(bytes, from[row]!, to[row]!);
   };
 
-  placeOf: Scout['placeOf'] = () => ++this.#places * BYTES_APART;
+  placeOf: KeyLookup['placeOf'] = () => ++this.#places * BYTES_APART;
 
   #check(place: number): void {
     const isKnown = place >= BYTES_APART && place < (this.#places + 1) * BYTES_APART;

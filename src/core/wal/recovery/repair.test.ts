@@ -1,23 +1,23 @@
 /** A damaged log is repaired with entries from peers, or reports that it cannot be. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { newPrng, nextBelow, nextBetween, type Prng } from '../../base/prng.ts';
+import { newPrng, nextBelow, nextBetween, type Prng } from '../../../base/prng.ts';
 import {
   Bench,
   describe as describeGroups,
   entry,
   hardState,
   tinyConfig,
-} from './testing/bench.ts';
-import { DROP_ALL, KEEP_ALL, SECTOR_BYTES } from './testing/crash-disk.ts';
-import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from './testing/damage.ts';
-import { nextRecords, releaseSome } from './testing/script.ts';
+} from '../testing/bench.ts';
+import { DROP_ALL, KEEP_ALL, SECTOR_BYTES } from '../testing/crash-disk.ts';
+import { BLOCK, FIRST, model, oneEntryABlock, supplyAll, zero } from '../testing/damage.ts';
+import { nextRecords, releaseSome } from '../testing/script.ts';
 
 describe('repair', () => {
   test('missing entries from a peer repair the log', () => {
     const bench = oneEntryABlock(5);
     bench.append(hardState(0, 9, 2));
-    bench.rest();
+    bench.runUntilIdle();
     bench.disk.rot(FIRST, zero(2 * BLOCK + SECTOR_BYTES));
     bench.disk.rot(FIRST, zero(4 * BLOCK + SECTOR_BYTES));
     bench.disk.crash(DROP_ALL);
@@ -32,17 +32,17 @@ describe('repair', () => {
     expect(bench.state.phase).toBe('damaged');
     const right = entry(0, 3, 1, 600);
     bench.step({ kind: 'repair', entries: ['bytes' in right ? right.bytes : never()] });
-    bench.rest();
+    bench.runUntilIdle();
     expect(describeGroups(bench.repaired!)).toBe(model(bench));
     bench.append(entry(0, 6, 9));
-    bench.rest();
+    bench.runUntilIdle();
     bench.reopen(DROP_ALL);
     expect(bench.recovered!.verdict).toBe('clean');
   });
 });
 
 test('a repaired log is not damaged at the next start', () => {
-  const bench = oneEntryABlock(3).rest();
+  const bench = oneEntryABlock(3).runUntilIdle();
   bench.disk.rot(FIRST, zero(BLOCK + SECTOR_BYTES));
   bench.disk.crash(DROP_ALL);
   bench.restart();
@@ -60,7 +60,7 @@ function never(): never {
 }
 
 /** An idle log after a random history. */
-function livedBench(prng: Prng): Bench {
+function benchWithHistory(prng: Prng): Bench {
   const config = tinyConfig({
     segmentBytes: BLOCK * nextBetween(prng, 2, 12),
     flushesInFlightMax: nextBetween(prng, 1, 2),
@@ -71,7 +71,7 @@ function livedBench(prng: Prng): Bench {
     if (nextBelow(prng, 3) > 0) bench.settle();
     if (nextBelow(prng, 6) === 0) releaseSome(bench, prng, 2);
   }
-  return bench.rest();
+  return bench.runUntilIdle();
 }
 
 function rotSomewhere(bench: Bench, prng: Prng): void {
@@ -91,7 +91,7 @@ describe('random damage in an idle log', () => {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 4, 4, 4]);
-        const bench = livedBench(prng);
+        const bench = benchWithHistory(prng);
         for (let spots = nextBetween(prng, 1, 2); spots > 0; spots--) rotSomewhere(bench, prng);
         bench.disk.crash(DROP_ALL);
         bench.restart();
@@ -109,7 +109,7 @@ describe('random damage in an idle log', () => {
           bench.disk.crash(nextBelow(prng, 2) === 0 ? DROP_ALL : KEEP_ALL);
           bench.restart();
           supplyAll(bench);
-          bench.rest();
+          bench.runUntilIdle();
           const repaired = bench.repaired ?? bench.recovered!.groups;
           expect(describeGroups(repaired)).toBe(model(bench));
           bench.reopen(DROP_ALL);

@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { groupId, logIndex, millis, nodeId, term } from '../../base/units.ts';
 import type { MissingEntry } from '../types.ts';
 import { WANTED_MAX } from './codec.ts';
-import type { MendingConfig, MendingEvent, MendingOut } from './state.ts';
-import { newMendingOut } from './state.ts';
-import { mending } from './step.ts';
+import type { RepairConfig, RepairEvent, RepairOut } from './state.ts';
+import { newRepairOut } from './state.ts';
+import { repair } from './step.ts';
 
 const missing = (count: number): MissingEntry[] =>
   Array.from({ length: count }, (_, at) => ({
@@ -18,34 +18,35 @@ class Bench {
   readonly state;
   now = 0;
 
-  constructor(config: Partial<MendingConfig> = {}) {
-    this.state = mending.init({
+  constructor(config: Partial<RepairConfig> = {}) {
+    this.state = repair.init({
       peers: [nodeId(2), nodeId(3)],
       nonce: 77,
       askMs: 100,
-      fruitlessRoundsMax: 3,
-      patienceMs: 10_000,
+      failedRoundsMax: 3,
+      timeoutMs: 10_000,
       missing: missing(2),
       isRepairable: true,
       ...config,
     });
   }
 
-  step(event: MendingEvent): MendingOut {
-    const out = newMendingOut();
-    mending.step(this.state, event, millis(this.now), out);
-    mending.check(this.state);
+  step(event: RepairEvent): RepairOut {
+    const out = newRepairOut();
+    repair.step(this.state, event, millis(this.now), out);
+    repair.check(this.state);
     return out;
   }
 
   /** Runs the next round of requests. */
-  round(): MendingOut {
-    this.now = Math.max(this.now, mending.deadline(this.state));
+  round(): RepairOut {
+    this.now = Math.max(this.now, repair.deadline(this.state));
     return this.step({ kind: 'tick' });
   }
 
   approve(group: number, groupCount: number, nonce = 77): boolean {
-    return this.step({ kind: 'leave', group: groupId(group), nonce, groupCount }).isExpendable;
+    return this.step({ kind: 'discard-approval', group: groupId(group), nonce, groupCount })
+      .isDiscardApproved;
   }
 }
 
@@ -66,13 +67,13 @@ describe('missing entries with known headers', () => {
     const bench = new Bench();
     bench.round();
     bench.step({ kind: 'supplied', missing: [] });
-    expect(mending.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
+    expect(repair.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
     expect(bench.approve(0, 1)).toBe(false);
   });
 
   test('that do not arrive for several rounds also trigger a discard request', () => {
     const bench = new Bench();
-    const requests = [1, 2, 3, 4].map(() => bench.round().plead.length);
+    const requests = [1, 2, 3, 4].map(() => bench.round().discardRequests.length);
     expect(requests).toEqual([0, 0, 0, 2]);
   });
 
@@ -80,7 +81,7 @@ describe('missing entries with known headers', () => {
     const bench = new Bench();
     for (let left = 3; left > 0; left--) bench.round();
     bench.step({ kind: 'supplied', missing: missing(1) });
-    expect(bench.round().plead).toEqual([]);
+    expect(bench.round().discardRequests).toEqual([]);
     expect(bench.approve(0, 1)).toBe(false);
   });
 });
@@ -88,9 +89,9 @@ describe('missing entries with known headers', () => {
 describe('a store that cannot identify all that it lost', () => {
   const requestingDiscard = (): Bench => {
     const bench = new Bench({ isRepairable: false, missing: [] });
-    const { ask, plead } = bench.round();
+    const { ask, discardRequests } = bench.round();
     expect(ask).toBe(null);
-    expect(plead).toEqual([2, 3]);
+    expect(discardRequests).toEqual([2, 3]);
     return bench;
   };
 
@@ -114,7 +115,7 @@ describe('a store that cannot identify all that it lost', () => {
     const bench = requestingDiscard();
     expect(bench.approve(0, 1)).toBe(true);
     expect(bench.approve(0, 1)).toBe(false);
-    expect(mending.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
+    expect(repair.deadline(bench.state)).toBe(Number.POSITIVE_INFINITY);
   });
 });
 
@@ -126,7 +127,7 @@ describe('a node that cannot be repaired', () => {
   });
 
   test('fails after its timeout, counted from the last entry received', () => {
-    const bench = new Bench({ patienceMs: 1_000 });
+    const bench = new Bench({ timeoutMs: 1_000 });
     bench.round();
     bench.now = 900;
     bench.step({ kind: 'supplied', missing: missing(1) });

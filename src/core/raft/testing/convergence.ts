@@ -14,16 +14,16 @@ const TIMEOUTS_MAX = 40;
 const STEP_MS = TICK_MS * 10;
 
 /** Creates the clusters of one test file, and checks after each test that they converge. */
-export interface Stories {
-  story(options: ClusterOptions): Cluster;
+export interface Scenarios {
+  scenario(options: ClusterOptions): Cluster;
   /** For `afterEach`. */
   end(): void;
 }
 
-export function newStories(): Stories {
+export function newScenarios(): Scenarios {
   let open: Cluster[] = [];
   return {
-    story(options) {
+    scenario(options) {
       const cluster = new Cluster(options);
       open.push(cluster);
       return cluster;
@@ -71,7 +71,7 @@ export function hasConverged(c: Cluster): boolean {
   const state = c.state(leader);
   const { voters, outgoing, learners } = currentConfiguration(state);
   if (outgoing.length > 0 || state.commitIndex < state.leading!.noopIndex) return false;
-  if (state.commitIndex < c.witness.highestCommit) return false;
+  if (state.commitIndex < c.checker.highestCommit) return false;
   return [...voters, ...learners].every((member) => {
     const { state: other } = c.machine(member.id);
     return other?.commitIndex === state.commitIndex && other.appliedIndex === state.appliedIndex;

@@ -12,10 +12,10 @@ import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from '../../../src/core/entry.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
+import { TableIterator } from '../../../src/core/store/iterator.ts';
 import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
 import type { Session } from '../../../src/core/store/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
-import { TableWalk } from '../../../src/core/store/walk.ts';
 import { STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { commandsOf, textIn } from './commands.ts';
@@ -33,7 +33,7 @@ interface Chain {
   readonly high: number;
 }
 
-export class Follower {
+export class ReferenceChecker {
   #index = 0;
   #store: ReferenceStore | null = null;
   #chain: Chain = { low: 0, high: 0 };
@@ -101,11 +101,11 @@ export class Follower {
     const comparedAt = this.#comparedAt.get(state) ?? 0;
     if (appliedIndex < this.#index || appliedIndex < comparedAt + ENTRIES_PER_COMPARISON) return;
     this.#comparedAt.set(state, appliedIndex);
-    this.look(state);
+    this.checkWholeState(state);
   }
 
   /** Compares the whole state, if the replica and the reference are at the same index. */
-  look(state: StoreState): void {
+  checkWholeState(state: StoreState): void {
     if (state.appliedIndex !== this.#index || this.#store === null) return;
     checkKeys(state, this.#store);
     checkSessions(state, this.#store);
@@ -115,7 +115,7 @@ export class Follower {
 
 function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
   const record = newRecordView();
-  const walk = new TableWalk(state.table);
+  const walk = new TableIterator(state.table);
   let count = 0;
   for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
     readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);

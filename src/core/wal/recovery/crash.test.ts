@@ -1,9 +1,9 @@
 /** The log recovers a prefix, no matter which unsynced sectors and names survive a crash. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../base/prng.ts';
-import { ENTRY_BODY_BYTES_MAX } from '../types.ts';
-import { defaultWalConfig } from './state.ts';
+import { newPrng, nextBelow, nextBetween, nextChance, type Prng } from '../../../base/prng.ts';
+import { ENTRY_BODY_BYTES_MAX } from '../../types.ts';
+import { defaultWalConfig } from '../state.ts';
 import {
   Bench,
   describe as describeGroups,
@@ -13,9 +13,9 @@ import {
   snapshot,
   tinyConfig,
   truncate,
-} from './testing/bench.ts';
-import { type CrashChoice, DROP_ALL, KEEP_ALL } from './testing/crash-disk.ts';
-import { nextRecords, randomCrash, releaseSome } from './testing/script.ts';
+} from '../testing/bench.ts';
+import { type CrashChoice, DROP_ALL, KEEP_ALL } from '../testing/crash-disk.ts';
+import { nextRecords, randomCrash, releaseSome } from '../testing/script.ts';
 
 const GROUPS = 3;
 
@@ -43,16 +43,16 @@ function randomStep(bench: Bench, prng: Prng): void {
 }
 
 /** Crashes while recovering, after a random number of its operations; then lets it finish. */
-function reopenShakily(bench: Bench, prng: Prng): void {
-  const stumbles = nextBelow(prng, 3);
-  for (let turn = 0; turn < stumbles; turn++) {
+function reopenWithCrashes(bench: Bench, prng: Prng): void {
+  const interruptions = nextBelow(prng, 3);
+  for (let turn = 0; turn < interruptions; turn++) {
     const fork = new Bench(bench.config, bench.disk);
     fork.disk.crash(randomCrash(prng));
     fork.step({ kind: 'open' });
     for (let left = nextBelow(prng, 60); left > 0 && fork.disk.inFlight.length > 0; left--) {
       fork.complete();
     }
-    if (nextChance(prng, 1, 3)) fork.disk.dieProcess();
+    if (nextChance(prng, 1, 3)) fork.disk.killProcess();
   }
   bench.reopen(randomCrash(prng));
 }
@@ -63,12 +63,12 @@ describe('random scripts', () => {
       fc.property(fc.nat(), (seed) => {
         const prng = newPrng([seed, 1, 2, 3]);
         const bench = randomBench(prng);
-        for (let life = 0; life < 5; life++) {
+        for (let run = 0; run < 5; run++) {
           for (let left = nextBelow(prng, 60); left > 0; left--) randomStep(bench, prng);
           if (nextChance(prng, 1, 4)) bench.reopenProcess();
-          else reopenShakily(bench, prng);
+          else reopenWithCrashes(bench, prng);
         }
-        bench.rest();
+        bench.runUntilIdle();
       }),
       // The example: a torn header declares segments dead, and their removal is half done.
       { seed: 20261122, numRuns: 120, examples: [[797547497]] },
@@ -135,7 +135,7 @@ describe('every crash point of a short script', () => {
           const { nameChanges } = bench.disk;
           const sectors = bench.disk.undecidedSectors();
           for (const choice of crashChoices(sectors, nameChanges.length, 30)) {
-            bench.fork().reopen(choice).reopen(KEEP_ALL).rest();
+            bench.fork().reopen(choice).reopen(KEEP_ALL).runUntilIdle();
           }
         };
         for (const step of script) {
@@ -146,7 +146,7 @@ describe('every crash point of a short script', () => {
           bench.complete();
           crashHere();
         }
-        bench.rest();
+        bench.runUntilIdle();
         crashHere();
         expect(bench.durable).toBe(bench.nextTicket - 1);
       });
@@ -155,17 +155,17 @@ describe('every crash point of a short script', () => {
 });
 
 test('unsafe: every idle period syncs the earlier writes', () => {
-  const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().rest();
+  const bench = new Bench(tinyConfig({ durability: 'unsafe' })).open().runUntilIdle();
   for (let index = 1; index <= 2; index++) {
     bench.append(entry(0, index, 1));
-    bench.rest();
+    bench.runUntilIdle();
   }
   bench.reopen(DROP_ALL);
   expect(bench.recovered!.groups[0]!.entries).toHaveLength(2);
 });
 
 test('an entry of the maximum size survives a power loss', () => {
-  const bench = new Bench(defaultWalConfig(STORE)).open().rest();
+  const bench = new Bench(defaultWalConfig(STORE)).open().runUntilIdle();
   bench.append(entry(0, 1, 1, ENTRY_BODY_BYTES_MAX));
   bench.settle();
   expect(bench.durable).toBe(1);

@@ -2,7 +2,7 @@
  * The table as the native key lookup sees it: shard slots, regions, and their addresses from
  * `placeOf`. The layouts are those of core/store/shard.ts and record.ts.
  */
-export interface ScoutedTable {
+export interface LookupTable {
   /** Per shard: its slots, the number of home slots, and the total number of slots. */
   readonly slots: readonly Uint32Array[];
   readonly slotPlaces: Float64Array;
@@ -34,7 +34,7 @@ export const NO_SLOT = 0xffff_ffff;
  * Looks up a batch of keys ahead of their use, and checksums the values to be stored under them. It
  * affects only speed, never results.
  */
-export interface Scout {
+export interface KeyLookup {
   /**
    * Looks up the first `count` keys in `table`. Each key is a range [from, to) of `bytes`. The
    * table's hash is wyhash64 with the given seed.
@@ -46,7 +46,7 @@ export interface Scout {
     to: Uint32Array,
     seedHigh: number,
     seedLow: number,
-    table: ScoutedTable,
+    table: LookupTable,
     found: FoundKeys,
   ): void;
   /** The CRC-32C of each of the first `count` ranges [from, to) of `bytes`. */

@@ -1,0 +1,256 @@
+/**
+ * Writes a snapshot to a temporary file and makes it durable, one disk operation at a time.
+ *
+ *   clear → create → write … → seal → sync → verify … → rename → sync-directory → durable
+ *
+ * 1. clear: removes the file of an earlier attempt, because `create` does not truncate.
+ * 2. seal: writes a local snapshot's header after its content. An incoming file includes its
+ *    header.
+ * 3. verify: reads the file back, bypassing the cache. The log below a snapshot gets discarded, so
+ *    a misdirected write must show now, not at the next start.
+ * 4. The rename follows the sync, and the report follows the directory sync. A crash keeps the old
+ *    files, and the new one is either complete or still under its temporary name.
+ * 5. A full disk abandons the file. A failed write or sync stops the node, because the disk's
+ *    content is then unknown.
+ */
+import { assert, unreachable } from '../../base/assert.ts';
+import { type Failure, failure } from '../../base/errors.ts';
+import type { LogIndex } from '../../base/units.ts';
+import type { DiskCompletion, DiskOperation } from '../disk.ts';
+import type { FileHeader } from './file-format.ts';
+import { identityOf, keepFile } from './files.ts';
+import { type FileIdentity, sameFile } from './message.ts';
+import { snapshotFile } from './names.ts';
+import type { SnapshotsOut } from './out.ts';
+import { newScan, nextRead, takeRead } from './scan.ts';
+import { fail, isRenaming, type SnapshotsState, submit } from './state.ts';
+import type { Lane, TempFile } from './work.ts';
+
+/** The result of a disk completion, for save.ts or receive.ts. */
+export type TempFileResult =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'written' }
+  | { readonly kind: 'durable'; readonly header: FileHeader }
+  | { readonly kind: 'abandoned'; readonly failure: Failure };
+
+const NO_RESULT: TempFileResult = { kind: 'none' };
+
+/** Starts a file in the lane. Any previous one must have been abandoned. */
+export function beginTempFile(
+  lane: Lane,
+  begin: {
+    readonly index: LogIndex;
+    /** Where the first queued byte goes. */
+    readonly offset: number;
+    readonly expected: FileIdentity | null;
+  },
+): void {
+  assert(lane.tempFile === null, 'internal', 'two files in one lane');
+  lane.tempFile = {
+    index: begin.index,
+    stage: 'clear',
+    queue: [],
+    queuedBytes: 0,
+    writingBytes: 0,
+    writtenBytes: begin.offset,
+    unsyncedBytes: 0,
+    isComplete: false,
+    isSynced: false,
+    expected: begin.expected,
+    header: null,
+    scan: null,
+  };
+}
+
+export function queueBytes(tempFile: TempFile, bytes: Uint8Array): void {
+  assert(!tempFile.isComplete, 'internal', 'bytes after the end');
+  if (bytes.length === 0) return;
+  tempFile.queue.push(bytes);
+  tempFile.queuedBytes += bytes.length;
+}
+
+/** Returns false if the rename has already started. */
+export function abandonTempFile(lane: Lane): boolean {
+  if (isRenaming(lane)) return false;
+  lane.tempFile = null;
+  return true;
+}
+
+/** Submits the next operation, unless one is in flight. */
+export function advanceLane(state: SnapshotsState, out: SnapshotsOut, lane: Lane): void {
+  if (lane.isBusy) return;
+  const { tempFile } = lane;
+  const operation = tempFile === null ? clear(lane) : nextOperation(state, lane, tempFile);
+  if (operation === null) return;
+  lane.isBusy = true;
+  submit(state, out, operation, { kind: 'lane', lane, tempFile });
+}
+
+function clear(lane: Lane): DiskOperation | null {
+  if (!lane.mayHaveFile) return null;
+  lane.mayHaveFile = false;
+  return { kind: 'remove', file: lane.file };
+}
+
+function nextOperation(
+  state: SnapshotsState,
+  lane: Lane,
+  tempFile: TempFile,
+): DiskOperation | null {
+  const { file } = lane;
+  switch (tempFile.stage) {
+    case 'clear':
+      if (lane.mayHaveFile) return clear(lane);
+      tempFile.stage = 'create';
+      lane.mayHaveFile = true;
+      return { kind: 'create', file, bytes: 0 };
+    case 'create':
+      assert(false, 'internal', 'a stage passed without its completion');
+      return null;
+    case 'write':
+      return nextWrite(state, lane, tempFile);
+    case 'seal':
+      return { kind: 'write', file, offset: 0, parts: [tempFile.header!.bytes], sync: false };
+    case 'sync':
+      return { kind: 'sync', file };
+    case 'verify':
+      return nextRead(tempFile.scan!, state.config.readBytesMax);
+    case 'rename':
+      return rename(state, lane, tempFile);
+    case 'sync-directory':
+      return { kind: 'sync-directory' };
+    default:
+      return unreachable(tempFile.stage);
+  }
+}
+
+function nextWrite(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskOperation | null {
+  if (tempFile.queue.length === 0) {
+    if (!tempFile.isComplete) return null;
+    tempFile.stage = tempFile.header === null ? 'sync' : 'seal';
+    return nextOperation(state, lane, tempFile);
+  }
+  const parts = takeParts(tempFile, state.config.writeBytesMax);
+  const sync = tempFile.unsyncedBytes + tempFile.writingBytes >= state.config.unsyncedBytesMax;
+  tempFile.unsyncedBytes = sync ? 0 : tempFile.unsyncedBytes + tempFile.writingBytes;
+  return { kind: 'write', file: lane.file, offset: tempFile.writtenBytes, parts, sync };
+}
+
+/** Dequeues as many parts as fit one write, and at least one. */
+function takeParts(tempFile: TempFile, bytesMax: number): Uint8Array[] {
+  assert(tempFile.writingBytes === 0, 'effect-order', 'two writes of one file');
+  let count = 0;
+  for (const part of tempFile.queue) {
+    if (count > 0 && tempFile.writingBytes + part.length > bytesMax) break;
+    tempFile.writingBytes += part.length;
+    count++;
+  }
+  return tempFile.queue.splice(0, count);
+}
+
+function rename(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskOperation | null {
+  assert(tempFile.isSynced, 'durable-quorum', 'snapshot renamed before its sync');
+  const target = snapshotFile(state.config.group, tempFile.index);
+  // The disk completes in any order, so a pending removal could delete the new file.
+  if (state.removals.includes(target)) return null;
+  // Two concurrent renames to one name would leave its content unknown.
+  const other = lane === state.own ? state.incoming : state.own;
+  if (other.tempFile?.index === tempFile.index && isRenaming(other)) return null;
+  return { kind: 'rename', source: lane.file, target };
+}
+
+/** Handles the completion of the lane's disk operation. */
+export function onLaneCompletion(
+  state: SnapshotsState,
+  lane: Lane,
+  tempFile: TempFile | null,
+  completion: DiskCompletion,
+): TempFileResult {
+  lane.isBusy = false;
+  const stage = tempFile?.stage ?? 'clear';
+  if (isFatal(stage, completion)) {
+    fail(state, `${completion.code} in ${stage} of ${lane.file}`);
+    return NO_RESULT;
+  }
+  if (tempFile === null || lane.tempFile !== tempFile) return NO_RESULT;
+  if (completion.code === 'ENOSPC') {
+    lane.tempFile = null;
+    return { kind: 'abandoned', failure: failure('DISK_FULL', `no space for ${lane.file}`) };
+  }
+  return nextStage(state, lane, tempFile, completion);
+}
+
+function isFatal(stage: TempFile['stage'], { code }: DiskCompletion): boolean {
+  if (code === 'OK' || stage === 'verify') return false;
+  if (stage === 'sync' || stage === 'sync-directory') return true;
+  if (stage === 'clear' && code === 'ENOENT') return false;
+  return code !== 'ENOSPC';
+}
+
+function nextStage(
+  state: SnapshotsState,
+  lane: Lane,
+  tempFile: TempFile,
+  completion: DiskCompletion,
+): TempFileResult {
+  switch (tempFile.stage) {
+    case 'clear':
+      return NO_RESULT;
+    case 'create':
+      tempFile.stage = 'write';
+      return NO_RESULT;
+    case 'write':
+      tempFile.writtenBytes += tempFile.writingBytes;
+      tempFile.queuedBytes -= tempFile.writingBytes;
+      tempFile.writingBytes = 0;
+      return { kind: 'written' };
+    case 'seal':
+      tempFile.stage = 'sync';
+      return NO_RESULT;
+    case 'sync':
+      beginVerify(state, lane, tempFile);
+      return NO_RESULT;
+    case 'verify':
+      return verified(lane, tempFile, completion);
+    case 'rename':
+      lane.mayHaveFile = false;
+      tempFile.stage = 'sync-directory';
+      return NO_RESULT;
+    case 'sync-directory':
+      return finishTempFile(state, lane, tempFile);
+    default:
+      return unreachable(tempFile.stage);
+  }
+}
+
+function beginVerify(state: SnapshotsState, lane: Lane, tempFile: TempFile): void {
+  const { group } = state.config;
+  tempFile.isSynced = true;
+  tempFile.stage = 'verify';
+  tempFile.scan = newScan(lane.file, { group, index: tempFile.index, isFresh: true });
+}
+
+function verified(lane: Lane, tempFile: TempFile, completion: DiskCompletion): TempFileResult {
+  const scan = tempFile.scan!;
+  const step = takeRead(scan, completion);
+  if (step.kind === 'content' && !step.isLast) return NO_RESULT;
+  const isValid = step.kind === 'content' && sameFile(identityOf(scan.header!), tempFile.expected!);
+  if (isValid) {
+    tempFile.stage = 'rename';
+    return NO_RESULT;
+  }
+  lane.tempFile = null;
+  const reason =
+    step.kind === 'failed'
+      ? step.failure
+      : failure('SNAPSHOT_DAMAGED', `${lane.file} is not the expected snapshot`);
+  return { kind: 'abandoned', failure: reason };
+}
+
+function finishTempFile(state: SnapshotsState, lane: Lane, tempFile: TempFile): TempFileResult {
+  const { header } = tempFile.scan!;
+  assert(header !== null, 'durable-quorum', 'a snapshot was not read back');
+  lane.tempFile = null;
+  keepFile(state, header, lane.kind === 'own' ? 'whole' : 'received');
+  return { kind: 'durable', header };
+}

@@ -62,9 +62,14 @@ function mayKill(mutant: Mutant, { report, trivial }: Death): boolean {
   return isExpected && (!trivial || mutant.expected.includes('availability'));
 }
 
+/** Most mutants die on the same few seeds, so each seed runs unchanged only once. */
+const unchangedRuns = new Map<string, Promise<SeedReport>>();
+
 async function passesUnchanged(seed: string, spec: RunSpec): Promise<boolean> {
-  const { verdict } = await runInThread({ seed, spec, view: 'none' }, null);
-  return verdict === 'pass';
+  const key = JSON.stringify([seed, spec]);
+  const run = unchangedRuns.get(key) ?? runInThread({ seed, spec, view: 'none' }, null);
+  unchangedRuns.set(key, run);
+  return (await run).verdict === 'pass';
 }
 
 const sourceOf = (file: string): string => readFileSync(new URL(file, ROOT), 'utf8');

@@ -61,24 +61,24 @@ function* slowRows(sizes: readonly number[]): Generator<Row> {
   for (const members of sizes) {
     for (const hasLifeguard of BOTH) {
       const options = { ...common, seed: '', members, hasLifeguard };
-      const trials = SLOW_SEEDS.map((seed) => measureDetector({ ...options, seed }));
-      yield rowOf(options, trials);
+      const runs = SLOW_SEEDS.map((seed) => measureDetector({ ...options, seed }));
+      yield rowOf(options, runs);
     }
   }
 }
 
-function rowOf(options: MeasurementOptions, trials: readonly Measurement[]): Row {
-  const detections = trials.flatMap((trial) => trial.detections);
-  const sum = (of: (trial: Measurement) => number): number =>
-    trials.reduce((total, trial) => total + of(trial), 0);
+function rowOf(options: MeasurementOptions, runs: readonly Measurement[]): Row {
+  const detections = runs.flatMap((run) => run.detections);
+  const sum = (of: (run: Measurement) => number): number =>
+    runs.reduce((total, run) => total + of(run), 0);
   return {
     members: options.members,
     lossPercent: options.lossPermille / 10,
     lifeguard: options.hasLifeguard,
-    periods: options.periods * trials.length,
-    suspicions: sum((trial) => trial.suspicions),
-    falseDeaths: sum((trial) => trial.falseDeathsByAll),
-    falseDeathsByHealthy: sum((trial) => trial.falseDeathsByHealthy),
+    periods: options.periods * runs.length,
+    suspicions: sum((run) => run.suspicions),
+    falseDeaths: sum((run) => run.falseDeathsByAll),
+    falseDeathsByHealthy: sum((run) => run.falseDeathsByHealthy),
     firstKnows: medianOf(detections.map(({ first }) => first)),
     lastKnows: medianOf(detections.map(({ last }) => last)),
   };

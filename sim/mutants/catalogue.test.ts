@@ -11,17 +11,17 @@ const sourceOf = (file: string): string => readFileSync(new URL(file, ROOT), 'ut
 describe.each(ALL_MUTANTS)('$id: $note', (mutant) => {
   const files = [...new Set(mutant.edits.map(({ file }) => file))];
 
-  test('its patterns stand in the sources exactly once', () => {
+  test('its patterns occur in the sources exactly once', () => {
     for (const file of files) expect(mutate(mutant, file, sourceOf(file))).not.toBe(sourceOf(file));
   });
 
-  test('what it makes of the sources still parses', () => {
+  test('the mutated sources still parse', () => {
     for (const file of files) {
       expect(() => stripTypeScriptTypes(mutate(mutant, file, sourceOf(file)))).not.toThrow();
     }
   });
 
-  test('it knows who should catch it, and in which functions it stands', () => {
+  test('it names its checkers, and its edits are inside functions', () => {
     expect(mutant.expected.length).toBeGreaterThan(0);
     for (const edit of mutant.edits) {
       const isImport = edit.find.startsWith('import ');
@@ -34,7 +34,7 @@ test('no two mutants have one id', () => {
   expect(new Set(ALL_MUTANTS.map(({ id }) => id)).size).toBe(ALL_MUTANTS.length);
 });
 
-test('a pattern that stands nowhere, or twice, is refused', () => {
+test('a pattern that is missing or occurs twice is refused', () => {
   const edit = { file: 'src/x.ts', find: 'once', replace: '' };
   const mutant: Mutant = { ...CANARY, edits: [edit] };
   expect(mutate(mutant, 'src/x.ts', 'once!')).toBe('!');
@@ -42,26 +42,26 @@ test('a pattern that stands nowhere, or twice, is refused', () => {
   expect(() => mutate(mutant, 'src/x.ts', 'once, once')).toThrow('2 times');
 });
 
-describe('a death is trivial', () => {
+describe('a failure is trivial', () => {
   const edit = { file: 'src/core/x.ts', find: 'return 2;', replace: 'return 3;' };
   const mutant: Mutant = { ...CANARY, edits: [edit] };
   const source = 'function before(): void {}\n\nfunction changed(): number {\n  return 2;\n}\n';
   const stack = (name: string, file: string): string =>
     `Error: x\n    at assert (file:///r/src/base/assert.ts:9:9)\n    at ${name} (file:///r/${file}:4:2)`;
 
-  test('when the assertion stands in the function that was changed', () => {
+  test('when the assertion is in the function that was changed', () => {
     expect(isTrivial(mutant, stack('changed', 'src/core/x.ts'), () => source)).toBe(true);
   });
 
-  test('and not when it stands in another one, or elsewhere', () => {
+  test('and not when it is in another one, or elsewhere', () => {
     expect(isTrivial(mutant, stack('before', 'src/core/x.ts'), () => source)).toBe(false);
     expect(isTrivial(mutant, stack('changed', 'src/core/y.ts'), () => source)).toBe(false);
     expect(isTrivial(mutant, '', () => source)).toBe(false);
   });
 
-  test('methods are told by their own names', () => {
-    const frame = stack('OnlineCheck.#scene', 'sim/check/online/check.ts');
-    expect(statedAt(frame)?.name).toBe('#scene');
+  test('methods are identified by their own names', () => {
+    const frame = stack('OnlineCheck.#inspect', 'sim/check/online/check.ts');
+    expect(statedAt(frame)?.name).toBe('#inspect');
   });
 });
 

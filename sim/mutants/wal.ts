@@ -177,8 +177,8 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/core/wal/writer.ts',
         find: '    if (logged.ticket !== ZERO_TICKET) reportDurable(state, logged.ticket, out);\n',
-        replace: `    const isVouched = logged.ticket !== ZERO_TICKET && flush.isFailed !== true;
-    if (isVouched) reportDurable(state, logged.ticket, out);
+        replace: `    const isConfirmed = logged.ticket !== ZERO_TICKET && flush.isFailed !== true;
+    if (isConfirmed) reportDurable(state, logged.ticket, out);
 `,
       },
       {

@@ -78,8 +78,8 @@ function formationStall(
   // If no node of the core knows of a cluster, forming one takes all nodes.
   const isNoneLost = initialMembers.length > 0 ? lost === undefined : core.length === config.nodes;
   if (isNoneLost) return null;
-  const who = lost === undefined ? 'some' : `node ${lost.id}`;
-  return { reason: 'formation', detail: `group ${group} is not formed, and ${who} is lost` };
+  const subject = lost === undefined ? 'some' : `node ${lost.id}`;
+  return { reason: 'formation', detail: `group ${group} is not formed, and ${subject} is lost` };
 }
 
 /** Whether the node votes in any configuration that it knows. Raft lets fewer nodes campaign. */

@@ -20,8 +20,9 @@ function changed(first: Durability, later: Durability): Scenario {
   const scenario = startScenario(3, { settings, trailingEntries: 0 }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.propose(scenario.awaitLeader(), toBe(later));
-  const obeys = (id: number): boolean => scenario.state(id).groups[0]?.raft.durability === later;
-  scenario.until(() => IDS.every(obeys) && scenario.hasConverged());
+  const hasApplied = (id: number): boolean =>
+    scenario.state(id).groups[0]?.raft.durability === later;
+  scenario.until(() => IDS.every(hasApplied) && scenario.hasConverged());
   for (const id of IDS) scenario.snapshot(id);
   scenario.until(() => IDS.every((id) => scenario.log(id).baseIndex > 0));
   return scenario;

@@ -61,7 +61,10 @@ export interface Readiness {
 /** Parses `/readyz?verbose`: `[+]` passed, `[-]` failed, `[!]` is a warning. */
 export function readReadiness({ status, body }: HttpResponse): Readiness {
   const notes = body.split('\n').flatMap((line) => /^\[[-!]\] (.*)$/.exec(line)?.[1] ?? []);
-  return { isReady: status === 200, notes };
+  // A node reports these two checks under an alias too. Released nodes have only the alias.
+  const plain = notes.map((note) => note.replace(/^seat:/, 'vote:').replace(/^room:/, 'space:'));
+  const isFirst = (_: string, at: number): boolean => plain.indexOf(plain[at]!) === at;
+  return { isReady: status === 200, notes: notes.filter(isFirst) };
 }
 
 /** Reads one sample of Prometheus text; NaN if it is missing. `label`: `role="leader"`. */

@@ -29,13 +29,17 @@ const REPLACED = configuration('1a 2a 3b');
 
 /** One event of the chart, as a leader would write it into the log. */
 function next({ voters, learners }: Configuration, event: MembershipEvent): Configuration {
-  const successor = member(`${voters[0]?.id ?? 1}z`);
+  const replacement = member(`${voters[0]?.id ?? 1}z`);
   const others = learners.filter(({ id }) => !voters.some((voter) => voter.id === id));
   switch (event.type) {
     case 'form':
       return INITIAL;
     case 'learners':
-      return { voters, outgoing: [], learners: event.isLearning ? [...others, successor] : others };
+      return {
+        voters,
+        outgoing: [],
+        learners: event.isLearning ? [...others, replacement] : others,
+      };
     case 'enter':
       return { voters: voters.slice(1), outgoing: voters, learners };
     case 'leave':

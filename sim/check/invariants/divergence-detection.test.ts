@@ -7,11 +7,15 @@ const RIGHT = { index: 7, high: 0, low: 5 };
 const OTHER = { index: 7, high: 0, low: 9 };
 const [ONE, TWO, THREE] = [1, 2, 3].map((id) => memberOf(id)) as [never, never, never];
 
-function runCheck(outgoing: readonly object[], isTold: boolean, chains: readonly object[]): void {
-  const testimonies = chains.map((chain, at) => ({ member: memberOf(at + 1), chain, isTold }));
+function runCheck(
+  outgoing: readonly object[],
+  isVerdictSent: boolean,
+  chains: readonly object[],
+): void {
+  const responses = chains.map((chain, at) => ({ member: memberOf(at + 1), chain, isVerdictSent }));
   const configuration = { voters: [ONE], outgoing, learners: [] };
   const raft = { configurations: [{ index: 1, configuration }] };
-  const groups = [{ raft, hashes: { inquest: { testimonies } } }];
+  const groups = [{ raft, hashes: { hashCheck: { responses } } }];
   new VerdictCheck().afterTurn({ config: { id: 1 }, groups } as unknown as NodeState);
 }
 

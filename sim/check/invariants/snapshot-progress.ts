@@ -99,18 +99,18 @@ function checkEnded(node: number, { files, raft }: Group, before: TempFile): voi
 export function checkSnapshotStatesAgree({ config, groups }: NodeState): void {
   for (const { id, raft, rebuild, files, install } of groups) {
     const { incoming } = install;
-    const who = `group ${id} of node ${config.id}`;
+    const subject = `group ${id} of node ${config.id}`;
     if (raft.isQuarantined !== (rebuild !== null)) {
       const what =
         rebuild === null ? 'is quarantined without a rebuild' : 'rebuilds without quarantine';
-      violate('liveness', `${who} ${what}`);
+      violate('liveness', `${subject} ${what}`);
     }
     for (const { tempFile, isBusy, mayHaveFile } of [files.own, files.incoming]) {
       if (tempFile !== null || isBusy || !mayHaveFile) continue;
-      violate('memory-bound', `${who} keeps the file of an abandoned snapshot`);
+      violate('memory-bound', `${subject} keeps the file of an abandoned snapshot`);
     }
     if (incoming !== null && files.load === null) {
-      violate('liveness', `${who} waits for a snapshot that is not being loaded`);
+      violate('liveness', `${subject} waits for a snapshot that is not being loaded`);
     }
   }
 }

@@ -20,11 +20,11 @@ import { violate } from '../online/violate.ts';
 import { agreedIn, bytesIn, type Mirror, type ProgressCopy, termOf } from './mirror.ts';
 import { type Step, sentTo } from './step.ts';
 
-const rowOf = ({ rows }: Mirror, who: Member): ProgressCopy | null =>
-  rows.find(({ member }) => sameMember(member, who)) ?? null;
+const rowOf = ({ rows }: Mirror, peer: Member): ProgressCopy | null =>
+  rows.find(({ member }) => sameMember(member, peer)) ?? null;
 
-const progressOf = ({ leading }: RaftState, who: Member): Progress | null =>
-  leading?.progress.find(({ member }) => sameMember(member, who)) ?? null;
+const progressOf = ({ leading }: RaftState, peer: Member): Progress | null =>
+  leading?.progress.find(({ member }) => sameMember(member, peer)) ?? null;
 
 export function checkAppendReply(step: Step, reply: AppendReply, before: Mirror): void {
   const { raft, now } = step;

@@ -75,8 +75,8 @@ export function checkTransfer({ raft, out }: Step, target: Member, before: Mirro
   violate('liveness', 'an accepted transfer does not start');
 }
 
-const matchOf = ({ leading }: RaftState, who: Member): number =>
-  leading?.progress.find(({ member }) => sameMember(member, who))?.matchIndex ?? 0;
+const matchOf = ({ leading }: RaftState, peer: Member): number =>
+  leading?.progress.find(({ member }) => sameMember(member, peer))?.matchIndex ?? 0;
 
 /** A leader sends TimeoutNow exactly when the target is a voter with the whole log. */
 export function checkTransferProgress({ raft, messages }: Step): void {
@@ -145,8 +145,8 @@ function checkReplacement({ raft, before, now }: Step, member: Member, votes: bo
   const lost = voters.find(({ id, store }) => id === member.id && store !== member.store);
   const isKnown = [...voters, ...(votes ? [] : learners)].some((one) => sameMember(one, member));
   if (lost === undefined || isKnown) return;
-  const rowOf = (who: Member): ProgressCopy | undefined =>
-    before.rows.find((row) => sameMember(row.member, who));
+  const rowOf = (peer: Member): ProgressCopy | undefined =>
+    before.rows.find((row) => sameMember(row.member, peer));
   const silenceMs = now - (rowOf(lost)?.contact ?? now);
   if (silenceMs < SILENT_TIMEOUTS * raft.config.electionTimeoutMs) {
     violate('durable-quorum', `a store of node ${lost.id} is replaced although it responds`);

@@ -203,7 +203,7 @@ describe('the quota', () => {
   });
 });
 
-describe('what makes no sense', () => {
+describe('an invalid command', () => {
   const refused = (command: Command): number => Replica.formed().one(command).status;
 
   test('is malformed: reads, unknown operations, flags and operands that do not belong', () => {

@@ -108,7 +108,7 @@ describe('SCAN', () => {
   });
 });
 
-test('a read that makes no sense is malformed, and so is what follows broken bytes', () => {
+test('an invalid read is malformed, and so is what follows broken bytes', () => {
   const replica = Replica.formed();
   const bad = [
     keyed(OPERATION.PUT, 'k', { value: bytesOf('v') }),

@@ -3,7 +3,7 @@
  *
  * `vitest run src/core/store/story.test.ts -u` rewrites testdata/; read the difference. A change of
  * story.txt is a change of what replicas answer; a change of snapshot.txt is a change of a format
- * that lies on disks.
+ * that exists on disks.
  */
 import { expect, test } from 'vitest';
 import { toHex } from '../../base/bytes.ts';

@@ -44,8 +44,8 @@ describe("a helper's lifecycle", () => {
     for (const state of STATES) {
       expect(isDrawn(supervisionChart, state, 'stop')).toBe(!hasHelperEnded(state));
     }
-    const givenUp = arrowsOf(supervisionChart).filter(({ target }) => target === 'down');
-    expect(givenUp.map(({ source }) => source)).toEqual(['starting', 'running', 'restarting']);
+    const intoDown = arrowsOf(supervisionChart).filter(({ target }) => target === 'down');
+    expect(intoDown.map(({ source }) => source)).toEqual(['starting', 'running', 'restarting']);
   });
 
   test('runs again only after a backoff and a restart', () => {

@@ -1,17 +1,16 @@
 /**
- * The one table of errors: what a peer, a user or the machine does wrong has a code here.
+ * The error table: every fault of a peer, a user or the host has a code here.
  *
- * 1. A code is a promise to scripts and clients: it is never renamed and never changes its outcome.
- * 2. `outcome` says what became of the command that was answered so: certainly not applied (a retry
- *    is safe), unknown (a blind retry may apply it twice), or applied. Where there was no command,
- *    nothing was applied.
- * 3. `exit` is the status with which the `kv` command ends on it.
- * 4. docs/errors.md has the same table for people; a test keeps the two equal.
+ * 1. Scripts and clients rely on the codes. A code is never renamed and never changes its outcome.
+ * 2. `outcome` says what happened to the command: not applied (a retry is safe), unknown (a blind
+ *    retry may apply it twice), or applied. An error without a command counts as not applied.
+ * 3. `exit` is the exit status of the `kv` command.
+ * 4. docs/errors.md has the same table. A test keeps the two equal.
  *
- * Our own bugs are not here: they are assertions (assert.ts).
+ * Our own bugs are assertions instead (assert.ts).
  */
 
-/** How a process of ours ends; more than 128 means by that signal. */
+/** Process exit statuses. A status above 128 means that a signal ended the process. */
 export const EXIT = {
   OK: 0,
   ERROR: 1,
@@ -65,37 +64,37 @@ const applied = (exit: ExitStatus, meaning: string, remedy: string): ErrorRow =>
   remedy,
 });
 
-/** Where a request finds no one to serve it, or its answer is lost. */
+/** No node can serve the request, or its reply is lost. */
 const AVAILABILITY = {
   NOT_LEADER: notApplied(
     EXIT.UNAVAILABLE,
-    'This node does not lead the group and was asked not to forward.',
+    'This node is not the leader of the group and was asked not to forward.',
     'Follow the redirect, or let the node forward.',
   ),
   NO_LEADER: notApplied(
     EXIT.UNAVAILABLE,
-    'The group has no leader that this node knows of: an election is under way or a quorum is gone.',
-    'Retry after a pause; if it stays, see how many nodes are up with `kv status`.',
+    'This node knows no leader of the group: an election is in progress or the quorum is lost.',
+    'Retry after a pause. If the error persists, check how many nodes are up with `kv status`.',
   ),
   QUORUM_LOST: notApplied(
     EXIT.UNAVAILABLE,
-    'A quorum of the stores that hold the data is gone, so nothing is served and nothing forgotten.',
-    'Start one of the missing stores that it names on the directory it had; no tool invents the rest.',
+    'A quorum of the stores that hold the data is missing. The cluster serves no requests and discards no data.',
+    'Start one of the nodes named in the message on its original directory. No tool can recreate the missing data.',
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
-    'The node does not serve now: it lost its leader or quorum, or is starting, joining or stopping.',
-    'Ask another node, or retry when `/readyz` answers 200.',
+    'The node is not serving: it lost its leader or quorum, or is starting, joining or stopping.',
+    'Try another node, or retry when `/readyz` returns 200.',
   ),
   UNCERTAIN: unknown(
     EXIT.OUTCOME_UNKNOWN,
-    'The request was on its way when its leader, its connection or its time was lost.',
-    'Read before you repeat it; a retry within a session is applied at most once.',
+    'The request timed out, or lost its leader or its connection while in flight.',
+    'Read the key before you retry. A retry within a session is applied at most once.',
   ),
   OVERLOADED: notApplied(
     EXIT.OVERLOADED,
-    'A queue on the way is full, or does not move.',
-    'Retry after the hinted pause and keep fewer requests in flight.',
+    'A queue on the request path is full or stalled.',
+    'Retry after the suggested pause and keep fewer requests in flight.',
   ),
   CLOCK_SKEW: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
@@ -104,23 +103,23 @@ const AVAILABILITY = {
   ),
   STATE_DIVERGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'Replicas differ at the same index: this one is in the minority and rebuilds itself, or there is no majority.',
-    'Ask another node; if all answer so, keep all data directories and compare the nodes at the index named.',
+    'Replicas differ at the same index. Either this one is in the minority and is rebuilding its state, or there is no majority.',
+    'Try another node. If all return this error, keep all data directories and compare the nodes at the reported index.',
   ),
 } as const;
 
-/** Where a request itself is at fault, or meets a limit. */
+/** The request is invalid or exceeds a limit. */
 const REQUESTS = {
-  NOT_FOUND: notApplied(EXIT.NOT_FOUND, 'The key does not exist.', 'None is needed.'),
+  NOT_FOUND: notApplied(EXIT.NOT_FOUND, 'The key does not exist.', 'No action is needed.'),
   CONDITION_FAILED: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'The value that was expected is not the current one, or the key exists, or it does not.',
-    'Read the current value, decide again, and repeat.',
+    'The current value is not the expected one, or the key unexpectedly exists or is missing.',
+    'Read the current value, then decide whether to retry.',
   ),
   NOT_AN_INTEGER: notApplied(
     EXIT.ERROR,
     'The value, or the amount to add, is not a decimal 64-bit integer.',
-    'Put an integer there first.',
+    'Set the key to an integer first.',
   ),
   OUT_OF_RANGE: notApplied(
     EXIT.ERROR,
@@ -144,8 +143,8 @@ const REQUESTS = {
   ),
   MALFORMED: notApplied(
     EXIT.ERROR,
-    'The arguments of a known command make no sense to this version.',
-    "Check them against the command's page; upgrade whichever side is older.",
+    'The command is known, but its arguments are not valid in this version.',
+    "Check them against the command's documentation, or upgrade the older side.",
   ),
   BAD_FRAME: notApplied(
     EXIT.ERROR,
@@ -164,7 +163,7 @@ const REQUESTS = {
   ),
   DISK_FULL: notApplied(
     EXIT.OVERLOADED,
-    'So many nodes that no quorum is left are short of room on their disks; or the leader alone, for the seconds until it has handed over.',
+    'Too few nodes have enough free disk space to form a quorum. If only the leader is low, this lasts a few seconds, until it transfers leadership.',
     'Free or add disk space on the nodes that `kv status` names; deletes still work.',
   ),
   BAD_SETTING: notApplied(
@@ -178,18 +177,18 @@ const REQUESTS = {
 const SESSIONS = {
   SESSION_EXPIRED: unknown(
     EXIT.OUTCOME_UNKNOWN,
-    'The session is not known, or has ended; an earlier try may have been applied.',
-    'Open a new session; read before you repeat what was in flight.',
+    'The session is unknown or has ended. An earlier attempt may have been applied.',
+    'Open a new session. Read the keys before you retry the commands that were in flight.',
   ),
   SEQUENCE_BELOW_FLOOR: unknown(
     EXIT.OUTCOME_UNKNOWN,
-    'The client has declared this sequence acknowledged; it is never applied again.',
-    'Do not reuse sequences; take the answer that came first.',
+    'The client already acknowledged this sequence number, so it is never applied again.',
+    'Do not reuse sequence numbers. Use the first reply.',
   ),
   SEQUENCE_BEYOND_WINDOW: notApplied(
     EXIT.ERROR,
     'More than 1,024 sequences of the session would be in flight.',
-    'Wait for answers, and raise the lowest unacknowledged sequence.',
+    'Wait for replies, and raise the lowest unacknowledged sequence.',
   ),
   SESSIONS_FULL: notApplied(
     EXIT.OVERLOADED,
@@ -198,26 +197,26 @@ const SESSIONS = {
   ),
   APPLIED_RESULT_DROPPED: applied(
     EXIT.ERROR,
-    'It was applied, now or by an earlier try, but its result was too large to keep or to pass on.',
+    'This attempt or an earlier one was applied, but the result was too large to keep or forward.',
     'Read the key; do not repeat the command.',
   ),
   CONDITION_FAILED_VALUE_DROPPED: notApplied(
     EXIT.PRECONDITION_FAILED,
-    'An earlier try met another value than it expected, which was too large to keep for this one.',
+    'An earlier attempt found an unexpected value, which was too large to keep for this retry.',
     'Read the current value, decide again, and send a new command.',
   ),
 } as const;
 
-/** Who belongs to the cluster, and how one is formed. */
+/** Cluster membership and bootstrap. */
 const MEMBERSHIP = {
   NOT_A_MEMBER: notApplied(
     EXIT.ERROR,
     "The node's id is not in the cluster's configuration, whose ids are fixed when it is formed.",
-    'Correct `--id`, or stop the node; `--peers` does not make members.',
+    'Correct `--id`, or stop the node. `--peers` does not add members.',
   ),
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,
-    'The peer belongs to another cluster; a store belongs to one for life.',
+    'The peer belongs to another cluster. A store never changes its cluster.',
     'Correct the addresses in `--peers`, or start the node on an empty directory.',
   ),
   WRONG_VERSION: notApplied(
@@ -227,36 +226,36 @@ const MEMBERSHIP = {
   ),
   STORE_IN_USE: notApplied(
     EXIT.ERROR,
-    'A node with this id but another store was heard from lately, so it cannot be replaced.',
-    'Stop the old node for good, or give the new one an id of its own.',
+    'A node with this id and another store was active recently, so it cannot be replaced.',
+    'Stop the old node permanently, or give the new one its own id.',
   ),
   FORMATION_LISTS_DIFFER: notApplied(
     EXIT.USAGE,
     'The empty nodes were not all started with the same set of ids in `--peers`.',
-    'Start every node with the same list, each leaving itself out or not.',
+    'Start every node with the same list. A node may omit itself.',
   ),
   FORMATION_INCOMPLETE: notApplied(
     EXIT.UNAVAILABLE,
-    'A new cluster forms only when every peer of the list answers; some have not.',
-    'Start the nodes that it names, with this one in their `--peers`, and check that they can be reached.',
+    'A new cluster forms only when every listed peer responds, and some have not.',
+    'Start the nodes named in the message with this one in their `--peers`, and check that they are reachable.',
   ),
   FORMATION_REFUSED: notApplied(
     EXIT.ERROR,
-    'A peer of the list is not empty, so this empty node forms no cluster with it.',
-    'None is needed: a leader takes it in for the store that was lost. To form a new cluster, use empty nodes.',
+    'A listed peer already has data, so this empty node does not form a new cluster with it.',
+    'No action is needed: a leader adds this node in place of the lost store. To form a new cluster, use empty nodes.',
   ),
   STORES_MISSING: notApplied(
     EXIT.UNAVAILABLE,
-    'The cluster was formed, but not every founding store holds its first entry yet.',
-    'Start the founding nodes on the directories they had; commands are taken once all have it.',
+    'The cluster was formed, but not every initial member has its first entry yet.',
+    'Start the initial members on their original directories. Commands are accepted once all have the entry.',
   ),
 } as const;
 
-/** What keeps a node from starting, or stops it. */
+/** Errors that stop a node or keep it from starting. */
 const NODES = {
   BAD_FLAG: notApplied(
     EXIT.USAGE,
-    'A flag is unknown, or its value is.',
+    'A flag is unknown or has an invalid value.',
     'See `kv serve --help`; the message suggests the nearest name.',
   ),
   PORT_TAKEN: notApplied(
@@ -267,11 +266,11 @@ const NODES = {
   DATA_DIR_LOCKED: notApplied(
     EXIT.ERROR,
     'Another process uses the data directory.',
-    'Stop it first; two nodes need two ids or two `--wal-dir`. Never remove `lock.sqlite` by hand: it would let in a second one.',
+    'Stop it first. Two nodes need different ids or a different `--wal-dir`. Never remove `lock.sqlite` by hand: a second process could then open the directory.',
   ),
   DATA_DIR_FOREIGN: notApplied(
     EXIT.ERROR,
-    'The directory holds files that are not ours, or the data of another node id.',
+    'The directory contains unrecognised files, or the data of another node id.',
     'Point `--wal-dir` at the right directory; nothing was changed in this one.',
   ),
   DATA_DIR_UNWRITABLE: notApplied(
@@ -281,52 +280,52 @@ const NODES = {
   ),
   DATA_DIR_TOO_NEW: notApplied(
     EXIT.ERROR,
-    'The data was written by a later version in a format, or by rules, that this one does not know.',
+    'A later version wrote the data, with a format or rules that this version does not support.',
     'Run the version that wrote it, or a later one.',
   ),
   WAL_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'A part of the log that had been synced cannot be read back, and no peer could supply or replace it.',
-    'Start the nodes that are down and then this one again; empty its directory only if the others serve.',
+    'A synced part of the log is unreadable, and no peer could supply or replace it.',
+    'Start the nodes that are down, then restart this one. Empty its directory only if the others are serving.',
   ),
   SNAPSHOT_DAMAGED: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
-    'A snapshot does not have the hash that it was written with.',
-    'A node with peers gets another from the leader by itself; a node alone needs a copy of its directory.',
+    'A snapshot does not match its recorded hash.',
+    'A node with peers fetches a new one from the leader. A single node needs a backup of its directory.',
   ),
   DISK_FAILED: unknown(
     EXIT.ERROR,
-    'A file operation failed: an I/O error, a failed sync, no space, or a system limit. What the disk holds is not known, so the node stops.',
+    'A file operation failed: an I/O error, a failed sync, no space, or a system limit. The state of the disk is unknown, so the node stops.',
     'Fix the cause that the message names, then restart the node; it catches up from its peers.',
   ),
   HELPER_DOWN: notApplied(
     EXIT.ERROR,
-    'A listener could not be kept open, or a thread of the native helper ended or did not start; the node handed over and stopped.',
-    'See what the log says at `helper.failed`: another process on the port, too few descriptors or threads; restart.',
+    'A listener failed, or a thread of the native helper ended or did not start. The node transferred leadership and stopped.',
+    'Find the cause at `helper.failed` in the log (port in use, too few descriptors or threads), then restart.',
   ),
   HTTP_FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
-    'A change over HTTP came without our header, with an Origin, or for a Host that is not ours.',
+    'An HTTP request to change something lacks the required header, has an Origin, or names an unknown Host.',
     'Use `kv config set`; web pages cannot change anything.',
   ),
   SETTING_IGNORED: notApplied(
     EXIT.OK,
-    "A flag differs from the cluster's replicated setting, which is obeyed instead.",
+    "A flag differs from the cluster's replicated setting, which applies instead.",
     'Change the setting with `kv config set`, or drop the flag.',
   ),
 } as const;
 
-/** What tools find. */
+/** Findings of diagnostic tools. */
 const TOOLS = {
   CLUSTER_UNHEALTHY: notApplied(
     EXIT.CLUSTER_UNHEALTHY,
     'A health check found a node or a group that does not make progress.',
-    'Read what it names; `/readyz?verbose` on that node says more.',
+    'See `/readyz?verbose` on the node named in the message.',
   ),
   VIOLATION_FOUND: notApplied(
     EXIT.VIOLATION_FOUND,
-    'A simulation or a verification found a broken promise.',
-    'Keep the seed or the history that it prints: it shows the same again.',
+    'A simulation or a verification found a violated guarantee.',
+    'Keep the printed seed or history: it reproduces the violation.',
   ),
 } as const;
 

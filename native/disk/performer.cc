@@ -14,7 +14,7 @@ namespace apex::disk {
 namespace {
 
 constexpr std::size_t kHandlesMax = 64;
-// Direct writes are faster up to this size (docs/performance.md). Above it buffered writes win,
+// Direct writes are faster up to this size. Above it buffered writes win,
 // because the kernel writes its cache in larger pieces.
 constexpr std::size_t kDirectBytesMax = std::size_t{64} << 10;
 // Zeros written to a new segment between two syncs. One sync for the whole segment would delay

@@ -91,7 +91,7 @@ describe('an accelerated implementation', () => {
 
   test('is rejected if its results differ, and the portable one stays in use', () => {
     const own = crc32c(bytes, 0, 2_000);
-    expect(() => accelerateCrc32c(() => 7)).toThrow('another CRC-32C');
+    expect(() => accelerateCrc32c(() => 7)).toThrow('gives a different result');
     expect(crc32c(bytes, 0, 2_000)).toBe(own);
   });
 });

@@ -14,7 +14,6 @@ import type { Node } from '../src/node/node.ts';
 import type { MemoryPort } from '../src/ports/memory.ts';
 import type { ConnectionId } from '../src/ports/net.ts';
 import { loadAddon } from '../src/runtime/native/load.ts';
-import { openMemory } from '../src/runtime/open-memory.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const FREE_BYTES = 1e12;
@@ -27,6 +26,8 @@ export interface Tree {
   readonly node: typeof import('../src/node/node.ts');
   readonly config: typeof import('../src/node/config.ts');
   readonly settings: typeof import('../src/core/settings.ts');
+  /** The tree's own: with another version's port it could silently lose the native key lookup. */
+  readonly memory: typeof import('../src/runtime/open-memory.ts');
 }
 
 export async function loadTree(folder: string): Promise<Tree> {
@@ -35,12 +36,13 @@ export async function loadTree(folder: string): Promise<Tree> {
     node: await load('src/node/node.ts'),
     config: await load('src/node/config.ts'),
     settings: await load('src/core/settings.ts'),
+    memory: await load('src/runtime/open-memory.ts'),
   };
 }
 
 /** Like the daemon, uses huge pages if the native helper is built. */
-function memoryOf(): MemoryPort {
-  return openMemory(loadAddon().addon);
+function memoryOf(tree: Tree): MemoryPort {
+  return tree.memory.openMemory(loadAddon().addon);
 }
 
 /** A data directory in memory. */
@@ -145,7 +147,7 @@ export class PathNode {
     const ports = {
       disk: this.disk,
       net: this.#net(),
-      memory: memoryOf(),
+      memory: memoryOf(tree),
       entropy: { word: () => (word = (Math.imul(word, 1_664_525) + 1_013_904_223) >>> 0) },
     };
     this.driver = new tree.node.Node(config, ports);

@@ -121,9 +121,14 @@ const REQUESTS = {
     'The value, or the amount to add, is not a decimal 64-bit integer.',
     'Set the key to an integer first.',
   ),
+  NOT_A_FLOAT: notApplied(
+    EXIT.ERROR,
+    'The value, or the amount to add, is not a decimal number.',
+    'Set the key to a number first.',
+  ),
   OUT_OF_RANGE: notApplied(
     EXIT.ERROR,
-    'The result would not fit a signed 64-bit integer, or a number in the request is out of range.',
+    'The result would not fit a signed 64-bit integer or would be infinite, or a number in the request is out of range.',
     'Use a smaller number.',
   ),
   KEY_TOO_LARGE: notApplied(
@@ -135,6 +140,16 @@ const REQUESTS = {
     EXIT.ERROR,
     'The value is, or would become, longer than 8 MiB.',
     'Split it over several keys.',
+  ),
+  TRANSACTION_TOO_LARGE: notApplied(
+    EXIT.ERROR,
+    'The request exceeds 16 MiB, its result 15 MiB, or the data that it writes or lists 128 MiB.',
+    'Split it into several requests.',
+  ),
+  FEATURE_LEVEL_TOO_LOW: notApplied(
+    EXIT.ERROR,
+    'Expiry, conditions, listing and transactions need feature level 3, and the cluster runs at a lower one.',
+    'Upgrade every node, then run `kv config set feature-level 3`.',
   ),
   CROSSSLOT: notApplied(
     EXIT.ERROR,

@@ -114,6 +114,7 @@ export const OPERATION = {
   EXPIRE: 6,
   PERSIST: 7,
   FLUSH_ALL: 8,
+  TRANSACTION: 9,
   OPEN_SESSION: 16,
   CLOSE_SESSION: 17,
   SETTINGS: 18,
@@ -121,6 +122,8 @@ export const OPERATION = {
   TTL: 65,
   SCAN: 66,
   SIZE: 67,
+  /** A transaction without writes. */
+  READ: 68,
 } as const;
 export type Operation = (typeof OPERATION)[keyof typeof OPERATION];
 
@@ -134,6 +137,8 @@ export const STATUS = {
   NOT_FOUND: 2,
   /** COMPARE_AND_SWAP, IF_ABSENT or IF_PRESENT did not hold; the value is the current one, if any. */
   CONDITION_FAILED: 3,
+  /** Only in a transaction's rows: an earlier CHECK failed. */
+  SKIPPED: 4,
   NOT_AN_INTEGER: 16,
   OUT_OF_RANGE: 17,
   QUOTA_EXCEEDED: 18,
@@ -150,6 +155,9 @@ export const STATUS = {
   MALFORMED: 25,
   /** CONDITION_FAILED, now or earlier; the current value was too large to keep. */
   CONDITION_FAILED_VALUE_DROPPED: 26,
+  /** Only in a transaction's rows. */
+  NOT_A_FLOAT: 27,
+  TRANSACTION_TOO_LARGE: 28,
 } as const;
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 

@@ -2,10 +2,13 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
+import { type Mix, parseMix } from '../src/cli/bench/plan.ts';
 import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
 import { compareJson, compareTable } from './compare/report.ts';
 import { runDisk } from './disk.ts';
 import { diskJson, diskTable } from './disk-report.ts';
+import { latencyJson, latencyTable } from './latency/report.ts';
+import { type LatencyPlan, runLatency } from './latency/run.ts';
 import { isPassed, runMemory } from './memory.ts';
 import { memoryJson, memoryTable } from './memory-report.ts';
 import { runNet } from './net.ts';
@@ -47,25 +50,72 @@ function peers(text: string): PeerName[] {
   throw new InvalidArgumentError(`Expected a list of ${PEER_NAMES.join(', ')}.`);
 }
 
+function rates(text: string): string[] {
+  const list = text.split(',');
+  if (list.every((rate) => /^[1-9](\d{0,6}|\d?%)$/.test(rate))) return [...new Set(list)];
+  throw new InvalidArgumentError('Expected a list such as 2000,20000 or 25%,50%.');
+}
+
+function clusterSizes(text: string): (1 | 3)[] {
+  if (/^(1|3|1,3)$/.test(text)) return text.split(',').map(Number) as (1 | 3)[];
+  throw new InvalidArgumentError('Expected 1, 3 or 1,3.');
+}
+
+function weights(text: string): Mix {
+  const parsed = parseMix(text);
+  if (typeof parsed === 'string') throw new InvalidArgumentError(`${parsed}.`);
+  return parsed;
+}
+
+const say = (line: string): void => void process.stderr.write(`${line}\n`);
+
+/** Returns whether enough rounds were undisturbed, or an error message. */
+async function compareThroughput(
+  asked: readonly PeerName[],
+  { rounds, ops, json }: { rounds: number; ops: number; json: boolean },
+): Promise<boolean | string> {
+  const shape = { connections: 8, pipeline: 64, keys: 100_000, valueBytes: 100 };
+  const finding = await compare(asked, { rounds, operations: ops, shape }, say);
+  if (typeof finding === 'string') return finding;
+  print(json, compareTable(finding), compareJson(finding));
+  return finding.verdict.isConclusive;
+}
+
+/** Returns whether every request succeeded, or an error message. */
+async function compareLatency(
+  asked: readonly PeerName[],
+  flags: Omit<LatencyPlan, 'shape' | 'rates'> & { rate: string[]; json: boolean },
+): Promise<boolean | string> {
+  if (asked.join() !== 'redis') return '--rate works only with --compare redis';
+  const shape = { connections: 50, pipeline: 64, keys: 200_000, valueBytes: 200 };
+  const finding = await runLatency({ ...flags, rates: flags.rate, shape }, say);
+  if (typeof finding === 'string') return finding;
+  print(flags.json, latencyTable(finding), latencyJson(finding));
+  return finding.failures.length === 0;
+}
+
 // A flag after a subcommand belongs to that subcommand.
 program
   .enablePositionalOptions()
   .option('--compare <peers>', 'compare with redis, etcd: ratios of interleaved runs', peers)
-  .option('--rounds <n>', 'undisturbed rounds required', integer(1, 1000), 3)
+  .option(
+    '--rounds <n>',
+    'rounds; without --rate, only undisturbed ones count',
+    integer(1, 1000),
+    3,
+  )
   .option('--ops <n>', 'requests in a run; etcd gets a tenth', integer(1000, 1e9), 1_000_000)
+  .option('--rate <list>', "measure latency at these requests per second, or % of Redis's", rates)
+  .option('--seconds <n>', 'with --rate: the length of a run', integer(1, 400), 120)
+  .option('--nodes <list>', 'with --rate: cluster sizes', clusterSizes, [1, 3])
+  .option('--mix <weights>', 'with --rate: get, put, del', weights, weights('get=50,put=50'))
   .option('--json', 'print one JSON object as the last line', false)
-  .action(async ({ compare: asked, rounds, ops: operations, json }) => {
+  .action(async ({ compare: asked, ...flags }) => {
     if (asked === undefined) program.help({ error: true });
-    const shape = { connections: 8, pipeline: 64, keys: 100_000, valueBytes: 100 };
-    const plan = { rounds, operations, shape };
-    const finding = await compare(asked, plan, (line) => process.stderr.write(`${line}\n`));
-    if (typeof finding === 'string') {
-      process.stderr.write(`${finding}\n`);
-      process.exitCode = 1;
-      return;
-    }
-    print(json, compareTable(finding), compareJson(finding));
-    process.exitCode = finding.verdict.isConclusive ? 0 : 1;
+    const run = flags.rate === undefined ? compareThroughput : compareLatency;
+    const outcome = await run(asked, flags);
+    if (typeof outcome === 'string') say(outcome);
+    process.exitCode = outcome === true ? 0 : 1;
   });
 
 program

@@ -51,6 +51,10 @@ export class Servers {
     return servers;
   }
 
+  get pids(): number[] {
+    return this.#children.map(({ pid }) => pid!);
+  }
+
   /** The client addresses, the leader's first. */
   async addresses(): Promise<string[]> {
     const leading = await Promise.all(this.ports.map(leads));
@@ -66,7 +70,7 @@ export class Servers {
 
   /** CPU that all nodes together have taken, user and system. Linux only. */
   cpuSeconds(): number {
-    return this.#children.reduce((sum, { pid }) => sum + cpuTicksOf(pid!), 0) / TICKS_PER_SECOND;
+    return this.pids.reduce((sum, pid) => sum + cpuTicksOf(pid), 0) / TICKS_PER_SECOND;
   }
 
   /** Sends SIGTERM, then SIGKILL after a timeout. */

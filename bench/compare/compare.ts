@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Addon } from '../../src/runtime/native/addon.ts';
 import { type Machine, machineAt } from '../machine.ts';
-import { type Contestant, nativeLoad } from './contestant.ts';
+import { type Contestant, NO_NATIVE_LOAD, nativeLoad } from './contestant.ts';
 import { etcdMissing, startEtcd } from './etcd.ts';
 import { startNodes } from './nodes.ts';
 import { redisMissing, startRedis } from './redis.ts';
@@ -37,7 +37,7 @@ export async function compare(
   say: (line: string) => void,
 ): Promise<Comparison | string> {
   const addon = nativeLoad();
-  if (addon === null) return 'the native helper generates the load, but it is not built';
+  if (addon === null) return NO_NATIVE_LOAD;
   const reasons = asked.map((name) => [name, MISSING[name]()] as const);
   const missing = reasons.flatMap(([, reason]) => reason ?? []);
   for (const reason of missing) say(`${reason}: skipping it`);

@@ -1,13 +1,15 @@
 /** A system under comparison, and the native load that all of them except etcd get. */
 
-import { runNativeShares } from '../../src/cli/bench/native-run.ts';
+import { type OnProgress, runNativeShares } from '../../src/cli/bench/native-run.ts';
 import {
   fillSharesOf,
+  type Mix,
   type Plan,
   type Share,
   sharesOf,
   type Wire,
 } from '../../src/cli/bench/plan.ts';
+import type { Finding } from '../../src/cli/bench/run.ts';
 import type { Addon } from '../../src/runtime/native/addon.ts';
 import { loadAddon } from '../../src/runtime/native/load.ts';
 import { HOST } from '../ports.ts';
@@ -39,6 +41,15 @@ export interface Contestant {
   stop(): Promise<void>;
 }
 
+/** A contestant that takes the native load, and whose files and processes can be watched. */
+export interface LocalContestant extends Contestant {
+  readonly folder: string;
+  readonly pids: readonly number[];
+  target(): Promise<Target>;
+}
+
+export const NO_NATIVE_LOAD = 'the native helper generates the load, but it is not built';
+
 /** Null without the addon. A JavaScript client cannot replace it: it would be the bottleneck. */
 export const nativeLoad = (): Addon | null => loadAddon().addon;
 
@@ -48,8 +59,8 @@ export interface Target {
 }
 
 export async function fillBy(addon: Addon, target: Target, shape: Shape): Promise<void> {
-  const plan = planFor(target, shape, { operation: 'put', operations: shape.keys });
-  await runShares(addon, plan, fillSharesOf(plan));
+  const plan = planFor(target, shape, { mix: only('put'), operations: shape.keys });
+  await runOrThrow(addon, plan, fillSharesOf(plan));
 }
 
 export async function loadBy(
@@ -58,16 +69,9 @@ export async function loadBy(
   shape: Shape,
   what: { readonly operation: Operation; readonly operations: number },
 ): Promise<Sample> {
-  const plan = planFor(target, shape, what);
-  return runShares(addon, plan, sharesOf(plan));
-}
-
-async function runShares(addon: Addon, plan: Plan, shares: readonly Share[]): Promise<Sample> {
-  const finding = await runNativeShares(addon, plan, shares);
-  if (typeof finding === 'string') throw new Error(finding);
-  const { latency, errors } = finding.tally.total();
-  const [reason] = finding.tally.reasons.keys();
-  if (errors > 0) throw new Error(`${errors} requests failed: ${reason}`);
+  const plan = planFor(target, shape, { mix: only(what.operation), operations: what.operations });
+  const finding = await runOrThrow(addon, plan, sharesOf(plan));
+  const { latency } = finding.tally.total();
   return {
     opsPerSecond: Math.round(latency.total / finding.seconds),
     p50us: latency.quantile(0.5),
@@ -77,12 +81,28 @@ async function runShares(addon: Addon, plan: Plan, shares: readonly Share[]): Pr
   };
 }
 
-function planFor(
+/** Rejects if any request fails. */
+export async function runOrThrow(
+  addon: Addon,
+  plan: Plan,
+  shares: readonly Share[],
+  onProgress?: OnProgress,
+): Promise<Finding> {
+  const finding = await runNativeShares(addon, plan, shares, onProgress);
+  if (typeof finding === 'string') throw new Error(finding);
+  const { errors } = finding.tally.total();
+  const [reason] = finding.tally.reasons.keys();
+  if (errors > 0) throw new Error(`${errors} requests failed: ${reason}`);
+  return finding;
+}
+
+const only = (operation: Operation): Mix => ({ get: 0, put: 0, del: 0, [operation]: 1 });
+
+export function planFor(
   { port, wire }: Target,
   { connections, pipeline, keys, valueBytes }: Shape,
-  { operation, operations }: { readonly operation: Operation; readonly operations: number },
+  { mix, operations }: { readonly mix: Mix; readonly operations: number },
 ): Plan {
-  const mix = { get: 0, put: 0, del: 0, [operation]: 1 };
   const address = { host: HOST, port };
   const load = { connections, pipeline, keys, valueBytes, operations, mix };
   return {

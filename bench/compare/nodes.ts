@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import type { Addon } from '../../src/runtime/native/addon.ts';
 import { HOST } from '../ports.ts';
 import { KV_MAIN, Servers } from '../servers.ts';
-import { type Contestant, fillBy, loadBy, type Shape, type Target } from './contestant.ts';
+import { fillBy, type LocalContestant, loadBy, type Shape, type Target } from './contestant.ts';
 import { TICKS_PER_SECOND } from './processes.ts';
 
 const run = promisify(execFile);
@@ -15,7 +15,7 @@ const HTTP_PORT_OFFSET = 2000;
 const SETTING_TRIES = 20;
 const SETTING_PAUSE_MS = 500;
 
-export interface OwnNodes extends Contestant {
+export interface OwnNodes extends LocalContestant {
   /** Changes the cluster's durability setting. */
   setDurability(durability: 'durable' | 'strict'): Promise<void>;
 }
@@ -51,6 +51,9 @@ export async function startNodes(
   const http = servers.ports.map((port) => `${HOST}:${port + HTTP_PORT_OFFSET}`).join(',');
   return {
     name,
+    folder: walDirectory,
+    pids: servers.pids,
+    target: leader,
     cpuTicks: () => servers.cpuSeconds() * TICKS_PER_SECOND,
     fill: async (shape: Shape) => fillBy(addon, await leader(), shape),
     run: async (operation, shape, operations) =>

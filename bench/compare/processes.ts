@@ -36,8 +36,13 @@ export class Daemon {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
+  get pid(): number {
+    return this.#child.pid!;
+  }
+
+  /** Includes its children that have ended: Redis forks to rewrite its log. */
   cpuTicks(): number {
-    return this.isRunning ? cpuTicksOf(this.#child.pid!) : 0;
+    return this.isRunning ? cpuTicksOf(this.pid, true) : 0;
   }
 
   /** Its last lines of output, to explain an exit. */
@@ -61,6 +66,11 @@ export function cpuTicksOf(pid: number | 'self', withChildren = false): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]!.split(' ').map(Number);
   const own = fields[11]! + fields[12]!;
   return withChildren ? own + fields[13]! + fields[14]! : own;
+}
+
+/** Bytes that a process and its ended children have sent to the disk. */
+export function writtenBytesOf(pid: number): number {
+  return Number(/^write_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))![1]);
 }
 
 /** Polls `isReady`. Rejects if a daemon exits first, or on timeout. */

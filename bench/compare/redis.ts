@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Addon } from '../../src/runtime/native/addon.ts';
 import { freePorts, HOST } from '../ports.ts';
-import { type Contestant, fillBy, loadBy } from './contestant.ts';
+import { fillBy, type LocalContestant, loadBy } from './contestant.ts';
 import { answers, Daemon, isInstalled, PEER_PORTS, untilReady } from './processes.ts';
 
 const PROGRAM = 'redis-server';
@@ -12,7 +12,7 @@ const PROGRAM = 'redis-server';
 export const redisMissing = (): string | null =>
   isInstalled(PROGRAM) ? null : `${PROGRAM} is not installed`;
 
-export async function startRedis(addon: Addon, folder: string): Promise<Contestant> {
+export async function startRedis(addon: Addon, folder: string): Promise<LocalContestant> {
   const directory = join(folder, 'redis');
   await mkdir(directory);
   const [port] = (await freePorts(1, PEER_PORTS)) as [number];
@@ -30,6 +30,9 @@ export async function startRedis(addon: Addon, folder: string): Promise<Contesta
   const target = { port, wire: 'resp' } as const;
   return {
     name: 'redis',
+    folder: directory,
+    pids: [daemon.pid],
+    target: async () => target,
     cpuTicks: () => daemon.cpuTicks(),
     fill: (shape) => fillBy(addon, target, shape),
     run: (operation, shape, operations) => loadBy(addon, target, shape, { operation, operations }),

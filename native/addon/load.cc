@@ -2,14 +2,15 @@
 //
 //   loadStart(plan, shares, hosts, onEnd)  → a handle, or an errno
 //   loadAnswered(handle)                   requests completed so far
+//   loadLatencies(handle, into)            the latency buckets of all requests so far
 //   loadRead(handle, into)                 → texts; call once, after `onEnd`
 //   loadClose(handle)                      stops the load; `onEnd` is no longer called
 //
 // 1. `plan` is a Float64Array of kPlanNumbers. `shares` has kShareNumbers per share, and `hosts`
 //    one IP address per share. See `plan_of` and `shares_of` for the layouts.
-// 2. `into` is a Float64Array: seconds, CPU seconds, threads, has begun; then for each operation
-//    misses, errors, total, maximum and the buckets. `texts` is flat: the fatal error, then each
-//    error reason with its count.
+// 2. `into` is a Float64Array. `loadRead` writes seconds, CPU seconds, threads, has begun; then for
+//    each operation misses, errors, total, maximum and the buckets. `texts` is flat: the fatal
+//    error, then each error reason with its count.
 // 3. A load that is still open is stopped when its environment ends.
 #include "load/load.h"
 
@@ -181,6 +182,15 @@ napi_value load_answered(napi_env env, napi_callback_info info) {
   return number(env, static_cast<double>(binding_of(env, arguments[0]).load->answered()));
 }
 
+napi_value load_latencies(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info, "loadLatencies");
+  Numbers into = numbers_of(env, arguments[1]);
+  if (into.count != load::kBuckets) die("loadLatencies", "wrong result length");
+  const load::Histogram latencies = binding_of(env, arguments[0]).load->latencies();
+  for (const std::uint64_t count : latencies.counts) *into.data++ = static_cast<double>(count);
+  return nullptr;
+}
+
 void fill(const load::Result& result, double* into) {
   *into++ = result.seconds;
   *into++ = result.cpu_seconds;
@@ -235,6 +245,7 @@ napi_value load_close(napi_env env, napi_callback_info info) {
 void register_load(napi_env env, napi_value exports) {
   set_function(env, exports, "loadStart", load_start);
   set_function(env, exports, "loadAnswered", load_answered);
+  set_function(env, exports, "loadLatencies", load_latencies);
   set_function(env, exports, "loadRead", load_read);
   set_function(env, exports, "loadClose", load_close);
 }

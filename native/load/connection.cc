@@ -147,8 +147,8 @@ void Connection::finish() {
 // ---- requests
 
 uint64_t Connection::due_at(uint64_t request) const {
-  const double offset = std::floor(static_cast<double>(request) * share_.interval_ns);
-  return started_at_ + static_cast<uint64_t>(offset);
+  const double offset = share_.offset_ns + static_cast<double>(request) * share_.interval_ns;
+  return started_at_ + static_cast<uint64_t>(std::floor(offset));
 }
 
 uint64_t Connection::next_due() const {

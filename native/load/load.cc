@@ -10,6 +10,8 @@ namespace apex::load {
 struct Load::Member {
   std::vector<Share> shares;
   std::atomic<uint64_t> answered{0};
+  // Guards `worker` and its tally against `latencies`.
+  std::mutex mutex;
   std::unique_ptr<Worker> worker;
   base::Thread thread;
 };
@@ -20,6 +22,8 @@ Load::Load(const Plan& plan, std::vector<Share> shares, size_t threads,
   const size_t count = std::max<size_t>(1, std::min(threads, shares.size()));
   for (size_t at = 0; at < count; at++) members_.push_back(std::make_unique<Member>());
   for (size_t at = 0; at < shares.size(); at++) {
+    const double turn = static_cast<double>(at) / static_cast<double>(shares.size());
+    shares[at].offset_ns = shares[at].interval_ns * turn;
     members_[at % count]->shares.push_back(shares[at]);
   }
 }
@@ -54,9 +58,23 @@ uint64_t Load::answered() const {
   return sum;
 }
 
+Histogram Load::latencies() const {
+  Histogram sum;
+  for (const auto& member : members_) {
+    const std::lock_guard lock(member->mutex);
+    if (member->worker == nullptr) continue;
+    for (const Histogram& each : member->worker->tally().latencies) sum.add(each);
+  }
+  return sum;
+}
+
 void Load::run(Member& member) {
-  // Made here, so that its memory is first touched by the thread that uses it.
-  member.worker = std::make_unique<Worker>(plan_, member.shares, &is_stopping_, &member.answered);
+  {
+    // Made here, so that its memory is first touched by the thread that uses it.
+    const std::lock_guard lock(member.mutex);
+    member.worker = std::make_unique<Worker>(plan_, member.shares, &is_stopping_, &member.answered,
+                                             &member.mutex);
+  }
   const bool is_connected = member.worker->connect();
   if (wait_for_all(is_connected)) member.worker->run();
   end_if_last();

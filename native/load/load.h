@@ -6,6 +6,7 @@
 // 2. `on_end` is called once, from a load thread. After that, `result` may be read.
 // 3. The owner's `stop` ends each thread at its next wake-up and joins it. `on_end` has been called
 //    by then.
+// 4. With a rate, the connections take turns: their due times are spread evenly over the interval.
 #pragma once
 
 #include <atomic>
@@ -49,6 +50,8 @@ class Load final {
 
   // Requests completed so far. Any thread may call this.
   uint64_t answered() const;
+  // The latencies of all operations so far. Any thread may call this.
+  Histogram latencies() const;
 
   const Result& result() const { return result_; }
 

@@ -297,6 +297,19 @@ TEST("with a rate, requests are sent when they are due") {
   CHECK(result.seconds >= 0.198);
 }
 
+TEST("with a rate, connections take turns, and the latencies can be read meanwhile") {
+  Server server;
+  const Plan plan = plan_of(4);
+  std::vector<Share> shares = shares_of(plan, server, 4);
+  for (Share& share : shares) share.interval_ns = 200'000'000;
+  const auto begun = std::chrono::steady_clock::now();
+  Load load(plan, shares, 2, [] {});
+  CHECK_EQUAL(load.start(), 0);
+  while (load.latencies().total < 4) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  // Each connection has one request. The last is due after three quarters of the interval.
+  CHECK(std::chrono::steady_clock::now() - begun >= std::chrono::milliseconds(150));
+}
+
 TEST("with a rate, requests held up by a stall are timed from when they were due") {
   Server server([](uint64_t request) { return request == 0 ? Fate::stall : Fate::answer; });
   Plan plan = plan_of(80);

@@ -41,6 +41,8 @@ struct Share {
   uint64_t operations;
   // Between two requests; 0: as fast as answers come.
   double interval_ns;
+  // When the first request is due. `Load` sets it.
+  double offset_ns;
   // Filling: the first of the keys that it writes, one after the other.
   bool is_filling;
   uint64_t fill_from;

@@ -23,14 +23,15 @@ constexpr int kTickMs = 20;
 }  // namespace
 
 Worker::Worker(const Plan& plan, const std::vector<Share>& shares, std::atomic<bool>* is_stopping,
-               std::atomic<uint64_t>* answered)
+               std::atomic<uint64_t>* answered, std::mutex* tally_mutex)
     : requests_(plan),
       input_(kInputBytes),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       timer_(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)),
       shared_{plan, requests_, tally_, input_, epoll_.get(), 0},
       is_stopping_(is_stopping),
-      answered_(answered) {
+      answered_(answered),
+      tally_mutex_(tally_mutex) {
   connections_.reserve(shares.size());
   for (const Share& share : shares) {
     connections_.push_back(std::make_unique<Connection>(shared_, share));
@@ -73,6 +74,7 @@ void Worker::wait() {
   arm(next_due());
   std::array<epoll_event, kEventsMax> events;
   const int count = epoll_wait(epoll_.get(), events.data(), kEventsMax, kTickMs);
+  const std::lock_guard lock(*tally_mutex_);
   bool is_due = false;
   for (int at = 0; at < count; at++) {
     const epoll_event& event = events[static_cast<size_t>(at)];

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -15,7 +16,7 @@ namespace apex::load {
 class Worker final {
  public:
   Worker(const Plan& plan, const std::vector<Share>& shares, std::atomic<bool>* is_stopping,
-         std::atomic<uint64_t>* answered);
+         std::atomic<uint64_t>* answered, std::mutex* tally_mutex);
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
@@ -50,6 +51,8 @@ class Worker final {
   std::vector<std::unique_ptr<Connection>> connections_;
   std::atomic<bool>* is_stopping_;
   std::atomic<uint64_t>* answered_;
+  // Held while replies are counted, so that another thread may read the latencies.
+  std::mutex* tally_mutex_;
   uint64_t ticked_at_ = 0;
   // What the timer is set to; `kNoneDue`: to nothing.
   uint64_t armed_for_ = Connection::kNoneDue;

@@ -6,7 +6,7 @@
  *    their chunk. An operation allocates no object.
  * 2. With a rate, a request is timed from when it was due, even if the pipeline was full or this
  *    process was late. This avoids coordinated omission. Latencies then include the timer's
- *    resolution of one millisecond.
+ *    resolution of one millisecond. The connections take turns: their due times are spread evenly.
  * 3. Refused requests, and those in flight on a lost connection, count as errors and are not timed.
  *    The number of reconnects is bounded.
  */
@@ -111,8 +111,9 @@ export class Load {
     const { pipeline } = this.#plan;
     const { operations, intervalMs } = this.#share;
     if (this.#sent === this.#answered) this.#heardAt = now;
+    const turn = this.#share.number / this.#plan.connections;
     while (this.#sent < operations && this.#sent - this.#answered < pipeline) {
-      const dueAt = intervalMs === null ? now : this.startedAt + this.#sent * intervalMs;
+      const dueAt = intervalMs === null ? now : this.startedAt + (this.#sent + turn) * intervalMs;
       if (dueAt > now) break;
       this.#append(dueAt);
     }

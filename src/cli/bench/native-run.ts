@@ -20,8 +20,8 @@ const SHARE_NUMBERS = 5;
 const NANOS_PER_MILLI = 1e6;
 const PROGRESS_EVERY_MS = 1000;
 
-/** Called periodically with the number of completed requests. */
-export type OnProgress = (answered: number) => void;
+/** Called each second with the number of completed requests. `latencies` reads their buckets. */
+export type OnProgress = (answered: number, latencies: () => Float64Array) => void;
 
 /** Runs the shares. Returns an error message if it cannot connect. */
 export async function runNativeShares(
@@ -44,7 +44,12 @@ export async function runNativeShares(
       resolve(`no threads for the load: ${getSystemErrorMessage(-handle)}`);
       return;
     }
-    timer = setInterval(() => onProgress(addon.loadAnswered(handle)), PROGRESS_EVERY_MS);
+    const latencies = (): Float64Array => {
+      const counts = new Float64Array(BUCKETS);
+      addon.loadLatencies(handle, counts);
+      return counts;
+    };
+    timer = setInterval(() => onProgress(addon.loadAnswered(handle), latencies), PROGRESS_EVERY_MS);
   });
 }
 

@@ -71,6 +71,8 @@ export interface Addon {
   ): LoadHandle | number;
   /** Requests completed so far. */
   loadAnswered(handle: LoadHandle): number;
+  /** Fills `into` with the latency buckets of all requests so far. */
+  loadLatencies(handle: LoadHandle, into: Float64Array): void;
   /** Call only after `onEnd`. */
   loadRead(handle: LoadHandle, into: Float64Array): readonly (string | number)[];
   /** Stops the load. The handle is invalid afterwards. */

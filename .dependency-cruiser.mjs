@@ -8,6 +8,8 @@ const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
 const CORE_SHARED = '^src/core/[^/]+\\.ts$';
 const PORTS = '^src/ports/';
+/** What puts the runtime together: the command line and the library. */
+const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
 
@@ -133,15 +135,15 @@ export default {
     ),
     mustNotImport(
       'runtime-behind-the-root',
-      'Only the composition root (src/main.ts, src/cli) and the conformance suite know the runtime.',
-      { pathNot: ['^src/runtime/', '^src/main\\.ts$', '^src/cli/', '^sim/conformance/', '^test/'] },
+      'Only the composition root and the conformance suite know the runtime.',
+      { pathNot: ['^src/runtime/', COMPOSITION_ROOT, '^sim/conformance/', '^test/'] },
       { path: '^src/runtime/' },
     ),
     mustNotImport(
       'root-is-the-top',
       'Only tests import the composition root.',
-      { pathNot: ['^src/main\\.ts$', '^src/cli/', '^test/'] },
-      { path: ['^src/main\\.ts$', '^src/cli/'] },
+      { pathNot: [COMPOSITION_ROOT, '^test/'] },
+      { path: COMPOSITION_ROOT },
     ),
     mustNotImport(
       'native-behind-the-runtime',

@@ -10,7 +10,7 @@ export default defineConfig({
   // MUTANT=id injects a known bug into the tests (docs/simulator.md).
   plugins: [mutantPlugin(MUTANT)],
   test: {
-    include: ['{src,sim,bench,test,deploy,ui,clients/js}/**/*.test.ts'],
+    include: ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'],
     pool: 'threads',
     maxWorkers: 2,
     // Only catches hangs: a shared machine may be ten times slower.

@@ -1,4 +1,4 @@
-// The first step of `npm start`, `npm test` and `npm run ci`, on the machine's own Node.
+// The first step of `npm start`, `npm test`, `npm run ci` and `npm pack`, on the machine's own Node.
 //
 // 1. Runs on Node 20 and imports nothing that has to be installed first.
 // 2. Runs `npm ci` if node_modules does not match the lockfile. A production install is enough to
@@ -11,7 +11,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { NODE_MAJOR_MIN, packagedNode, unlinkBrokenNode, writeLauncher } from './install.mjs';
+import { buildDashboardOrWarn } from './dashboard.mjs';
+import { isNewEnough, linkLauncher, NODE_MAJOR_MIN, newEnoughNode } from './install.mjs';
 import { buildNative } from './native.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -23,9 +24,10 @@ export function runScript(script, args, { needsDevPackages = false } = {}) {
   if (!isInstalled(needsDevPackages || !isNewEnough(process.execPath))) npm('ci', '--include=dev');
   const node = newEnoughNode() ?? rebuiltNode();
   if (node === null) fail(`no Node ${NODE_MAJOR_MIN} or newer here; ${remedy}`);
-  writeLauncher();
+  linkLauncher();
   // The code that loads the addon reports a failed build.
   buildNative();
+  buildDashboardOrWarn(node);
 
   const path = [binFolder, process.env.PATH ?? ''].join(delimiter);
   const child = spawn(node, [join(root, script), ...args], {
@@ -68,17 +70,6 @@ function packagesIn(file) {
     process.stderr.write(`${file}: ${error.message}\n`);
     return null;
   }
-}
-
-function newEnoughNode() {
-  unlinkBrokenNode();
-  return [packagedNode, process.execPath].find(isNewEnough) ?? null;
-}
-
-function isNewEnough(node) {
-  if (!existsSync(node)) return false;
-  const asked = spawnSync(node, ['--version'], { encoding: 'utf8' });
-  return asked.status === 0 && Number.parseInt(asked.stdout.slice(1), 10) >= NODE_MAJOR_MIN;
 }
 
 /** Reruns the install script of the package `node`, with output. It was skipped or failed. */

@@ -17,11 +17,15 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],
   ['test', () => import('./cli/test.ts')],
+  ['completion', () => import('./cli/completion.ts')],
+  ['man', () => import('./cli/man.ts')],
 ]);
+/** These describe the other commands. */
+const NEED_ALL: readonly string[] = ['completion', 'man'];
 
 const names = [...COMMANDS.keys()];
 const args = withCommand(process.argv.slice(2), names);
-const asked = names.filter((name) => name === args[0]);
+const asked = names.filter((name) => name === args[0] && !NEED_ALL.includes(name));
 const needed = asked.length > 0 ? asked : names;
 const files = await Promise.all(needed.map((name) => COMMANDS.get(name)!()));
 const exit = await runProgram(newProgram(files), args);

@@ -4,7 +4,6 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { launcher } from '../scripts/install.mjs';
 
 const BROKEN_NODE = '#!/bin/sh\nexit 127\n';
 const STARTED = { status: 0, stdout: expect.stringContaining('started') };
@@ -41,7 +40,8 @@ function writeProject(command: string, script: string): void {
 
 beforeEach(() => {
   root = fs.mkdtempSync(join(tmpdir(), 'apex-kv-bootstrap-'));
-  for (const file of fs.globSync('scripts/*.mjs')) write(file, fs.readFileSync(file, 'utf8'));
+  for (const file of fs.globSync('{scripts/*.mjs,bin/*}'))
+    write(file, fs.readFileSync(file, 'utf8'));
   for (const folder of ['src', 'scripts/cluster', 'scripts/checks']) {
     write(`${folder}/main.ts`, "console.log('started');");
   }
@@ -78,11 +78,10 @@ test("npm scripts use the machine's Node where the packaged one cannot run", () 
 });
 
 test("the launcher falls back on the machine's Node, or says that it is too old", () => {
-  write('build/kv', launcher);
   write('node_modules/.bin/node', BROKEN_NODE);
-  expect(run('build/kv')).toMatchObject(STARTED);
+  expect(run('bin/kv')).toMatchObject(STARTED);
   write('bin/node', '#!/bin/sh\necho v20.1.0\n');
-  expect(run('build/kv')).toMatchObject({
+  expect(run('bin/kv')).toMatchObject({
     status: 1,
     stderr: expect.stringContaining('needs Node 24 or newer, found v20.1.0'),
   });

@@ -1,13 +1,20 @@
-/** Tests ./build/kv with a fake Node that prints its arguments. */
+/** Tests bin/kv with a fake Node that prints its arguments. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { launcher } from '../scripts/install.mjs';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 
 const root = mkdtempSync(join(tmpdir(), 'apex-kv-launcher-'));
-const kv = join(root, 'build', 'kv');
+const kv = join(root, 'bin', 'kv');
 
 function write(folder: string, name: string, text: string): void {
   mkdirSync(join(root, folder), { recursive: true });
@@ -15,7 +22,7 @@ function write(folder: string, name: string, text: string): void {
   chmodSync(join(root, folder, name), 0o755);
 }
 
-write('build', 'kv', launcher);
+write('bin', 'kv', readFileSync('bin/kv', 'utf8'));
 write('node_modules/.bin', 'node', '#!/bin/sh\nfor word in "$@"; do echo "$word"; done\n');
 symlinkSync(kv, join(root, 'link'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -47,4 +54,12 @@ test.each([
 
 test('finds the sources through a symlink', () => {
   expect(given(join(root, 'link'), ['status'])).toEqual([main, 'status']);
+});
+
+test('a package runs its bundle, and a clone ignores a bundle that `npm pack` left', () => {
+  write('lib', 'kv.js', '');
+  onTestFinished(() => rmSync(join(root, 'lib'), { recursive: true }));
+  expect(given(kv, ['status'])).toEqual([join(root, 'lib/kv.js'), 'status']);
+  write('scripts', 'install.mjs', '');
+  expect(given(kv, ['status'])).toEqual([main, 'status']);
 });

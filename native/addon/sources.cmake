@@ -1,15 +1,22 @@
-# Only the addon depends on Node. The headers come from the npm package `node` or, without it,
-# from the installation of the `node` on the PATH. Nothing is downloaded.
+# Only the addon depends on Node. The headers come from the npm package `node`, or from the
+# installation of any `node` on the PATH: a second `npm install` removes the package's headers.
+# Nothing is downloaded.
 set(APEX_ROOT ${CMAKE_CURRENT_SOURCE_DIR}/..)
 file(GLOB APEX_NODE_PACKAGES
      ${APEX_ROOT}/node_modules/node/node_modules/node-*/include/node
      ${APEX_ROOT}/node_modules/node-*/include/node)
-execute_process(COMMAND node -p "require('path').resolve(process.execPath,'../../include/node')"
-                OUTPUT_VARIABLE APEX_NODE_BESIDE OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+string(REPLACE ":" ";" APEX_PATH "$ENV{PATH}")
+foreach(folder IN LISTS APEX_PATH)
+  if(EXISTS "${folder}/node")
+    execute_process(COMMAND "${folder}/node" -p "path.resolve(process.execPath,'../../include/node')"
+                    OUTPUT_VARIABLE beside OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+    list(APPEND APEX_NODE_BESIDE ${beside})
+  endif()
+endforeach()
 find_path(APEX_NODE_HEADERS NAMES node_api.h
           HINTS ${APEX_NODE_PACKAGES} ${APEX_NODE_BESIDE} NO_DEFAULT_PATH)
 if(NOT APEX_NODE_HEADERS OR NOT EXISTS ${APEX_NODE_HEADERS}/uv.h)
-  message(FATAL_ERROR "no headers of Node (node_api.h, uv.h): run `npm install`, "
+  message(FATAL_ERROR "no headers of Node (node_api.h, uv.h): run `npm ci`, "
                       "or say -DAPEX_NODE_HEADERS=FOLDER, or -DAPEX_ADDON=OFF")
 endif()
 

@@ -3,7 +3,8 @@
  *
  * A module loads only once, so call this before the thread imports any file that the mutant edits.
  */
-import { registerHooks } from 'node:module';
+import { readFileSync } from 'node:fs';
+import { registerHooks, stripTypeScriptTypes } from 'node:module';
 import { type Mutant, mutate } from '../mutants/mutant.ts';
 import { ROOT } from './core-hash.ts';
 
@@ -14,8 +15,10 @@ export function loadMutant(mutant: Mutant): void {
       const loaded = nextLoad(url, context);
       const file = files.get(url);
       if (file === undefined) return loaded;
-      const source = new TextDecoder().decode(loaded.source as Uint8Array);
-      return { ...loaded, source: mutate(mutant, file, source) };
+      const source = mutate(mutant, file, readFileSync(new URL(url), 'utf8'));
+      // In the npm package, Node expects the types to be gone (bin/strip-types.cjs).
+      const isStripped = loaded.format === 'module';
+      return { ...loaded, source: isStripped ? stripTypeScriptTypes(source) : source };
     },
   });
 }

@@ -12,7 +12,7 @@ const COMMAND_OF_FLAG: ReadonlyMap<string, string> = new Map([
   ['--bench', 'bench'],
   ['--test', 'test'],
 ]);
-const DEFAULT_COMMAND = 'serve';
+export const DEFAULT_COMMAND = 'serve';
 const ROOT_FLAGS: readonly string[] = ['-h', '--help', '-V', '--version'];
 
 /** Replaces a flag alias with its command. `commands` lists the registered commands. */

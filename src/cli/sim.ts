@@ -1,20 +1,12 @@
 /**
- * `kv sim …`: forwards its arguments to the simulator, like `npm run sim -- …`.
+ * `kv sim …`: hands this process to the simulator, like `npm run sim -- …`.
  *
- * It uses a separate process, because the simulator replaces clocks and randomness with traps.
+ * The simulator always loads from its sources, because a mutant changes their text. It is imported
+ * by URL so that a bundler leaves it out.
  */
-import { spawn } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 
-export const SIMULATOR = fileURLToPath(new URL('../../sim/cli/main.ts', import.meta.url));
-
-const SIGNAL_STATUS_OFFSET = 128;
-const SIGNAL_NUMBERS: ReadonlyMap<string, number> = new Map([
-  ['SIGINT', 2],
-  ['SIGKILL', 9],
-  ['SIGTERM', 15],
-]);
+export const SIMULATOR = new URL('../../sim/cli/main.ts', import.meta.url);
 
 export function register(program: Command): void {
   program
@@ -24,19 +16,7 @@ export function register(program: Command): void {
     .allowUnknownOption()
     .helpOption(false)
     .action(async (args: readonly string[]) => {
-      process.exitCode = await runSimulator(args);
+      process.argv = [...process.argv.slice(0, 2), ...args];
+      await import(SIMULATOR.href);
     });
-}
-
-function runSimulator(args: readonly string[]): Promise<number> {
-  const child = spawn(process.execPath, [SIMULATOR, ...args], { stdio: 'inherit' });
-  // The child gets Ctrl-C directly. The parent must not exit first.
-  process.on('SIGINT', () => {});
-  process.on('SIGTERM', () => child.kill('SIGTERM'));
-  return new Promise((resolve, reject) => {
-    child.on('error', reject);
-    child.on('exit', (code, signal) =>
-      resolve(code ?? SIGNAL_STATUS_OFFSET + (SIGNAL_NUMBERS.get(signal ?? '') ?? 1)),
-    );
-  });
 }

@@ -1,6 +1,8 @@
 /** Runs twenty simulator seeds: whole clusters of the production machines, with faults. */
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
+import { text } from 'node:stream/consumers';
+import { Worker } from 'node:worker_threads';
 import { SIMULATOR } from '../sim.ts';
 
 const SEEDS = '1..20';
@@ -14,16 +16,10 @@ export interface SeedCount {
 
 export async function runSeeds(): Promise<SeedCount> {
   const jobs = `${availableParallelism()}`;
-  const args = [SIMULATOR, '--seeds', SEEDS, '--jobs', jobs, '--keep-going', '--json'];
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-  let [stdout, stderr] = ['', ''];
-  child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    stdout += text;
-  });
-  child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    stderr += text;
-  });
-  await new Promise<void>((resolve, reject) => child.on('error', reject).on('close', resolve));
+  const argv = ['--seeds', SEEDS, '--jobs', jobs, '--keep-going', '--json'];
+  const worker = new Worker(SIMULATOR, { argv, stdout: true, stderr: true });
+  const ended = once(worker, 'exit');
+  const [stdout, stderr] = await Promise.all([text(worker.stdout), text(worker.stderr), ended]);
   return parseReport(stdout, stderr);
 }
 

@@ -1,8 +1,8 @@
 /**
  * Loads the native addon, if a matching one exists.
  *
- * 1. `npm install` or a manual build (docs/hacking.md) creates native/build/apex.node. APEX_ADDON
- *    names another build, such as one with a sanitizer.
+ * 1. In a clone, `npm install` or a manual build (docs/hacking.md) creates native/build/apex.node.
+ *    Packages have one for each platform in native/prebuilt. APEX_ADDON names another build.
  * 2. An addon of another version is not used: its functions may take other arguments.
  * 3. A missing addon is not an error here. A caller that requires it reports one.
  */
@@ -10,19 +10,27 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import type { Addon } from './addon.ts';
+import { platformName } from './platform.ts';
 
 /** native/addon/version.h has the same number. */
 const ADDON_VERSION = 12;
 
-const ADDON_FILE = fileURLToPath(new URL('../../../native/build/apex.node', import.meta.url));
+const inNative = (path: string): string =>
+  fileURLToPath(new URL(`../../../native/${path}`, import.meta.url));
 
 export type LoadedAddon =
   | { readonly addon: Addon; readonly reason: null }
   | { readonly addon: null; readonly reason: string };
 
 export function loadAddon(): LoadedAddon {
-  const { APEX_ADDON = ADDON_FILE } = process.env;
-  return loadAddonFrom(APEX_ADDON);
+  const { APEX_ADDON } = process.env;
+  if (APEX_ADDON !== undefined) return loadAddonFrom(APEX_ADDON);
+  const built = inNative('build/apex.node');
+  const isClone = existsSync(inNative('CMakeLists.txt'));
+  if (isClone || existsSync(built)) return loadAddonFrom(built);
+  const platform = platformName();
+  const prebuilt = inNative(`prebuilt/${platform}/apex.node`);
+  return existsSync(prebuilt) ? loadAddonFrom(prebuilt) : none(`it is not built for ${platform}`);
 }
 
 export function loadAddonFrom(file: string): LoadedAddon {

@@ -1,0 +1,29 @@
+/** Writes the library's types to lib/types: those of src/index.ts, and all that they refer to. */
+import { dirname, resolve } from 'node:path';
+import ts from 'typescript';
+
+export function writeDeclarations(): void {
+  const { config } = ts.readConfigFile('tsconfig.base.json', ts.sys.readFile);
+  const { options } = ts.convertCompilerOptionsFromJson(config.compilerOptions, '.');
+  const files = new Set([resolve('src/index.ts')]);
+  const program = ts.createProgram([...files], {
+    ...options,
+    types: ['node'],
+    noEmit: false,
+    noCheck: true,
+    declaration: true,
+    emitDeclarationOnly: true,
+    rootDir: '.',
+    outDir: 'lib/types',
+  });
+  // The set grows during the loop.
+  for (const file of files) {
+    const { emitSkipped } = program.emit(program.getSourceFile(file), (target, text) => {
+      ts.sys.writeFile(target, text);
+      for (const { fileName } of ts.preProcessFile(text).importedFiles) {
+        if (fileName.startsWith('.')) files.add(resolve(dirname(file), fileName));
+      }
+    });
+    if (emitSkipped) throw new Error(`cannot write the types of ${file}; run npm run types`);
+  }
+}

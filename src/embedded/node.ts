@@ -1,0 +1,125 @@
+/**
+ * A cluster of one node inside the caller's process, for tests (docs/library.md).
+ *
+ * It is the daemon of `kv serve` on the plain ports. It reads no environment variable, handles no
+ * signal and never exits the process.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { errorRow, type Failure } from '../base/errors.ts';
+import { nodeId } from '../base/units.ts';
+import { SERVICE, VERSION } from '../cli/version.ts';
+import { isFormed } from '../core/raft/configurations.ts';
+import { DEFAULT_SETTINGS } from '../core/settings.ts';
+import { NODE_DEFAULTS } from '../node/config.ts';
+import { SYSTEM_CLOCK } from '../runtime/clock.ts';
+import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
+import { openDataDirectory } from '../runtime/data-directory.ts';
+import { type Listeners, openListeners } from '../runtime/listeners.ts';
+import { DaemonLog } from '../runtime/log.ts';
+
+export interface NodeOptions {
+  /** The client port on 127.0.0.1. Default: a free one. */
+  readonly port?: number;
+  /** Keeps the data below this folder, like `--wal-dir`. Default: a folder that `stop` removes. */
+  readonly walDir?: string;
+  /** Receives each log line as JSON text. Default: no log. */
+  readonly log?: (line: string) => void;
+}
+
+export interface EmbeddedNode extends AsyncDisposable {
+  /** `127.0.0.1:PORT`, for clients. */
+  readonly address: string;
+  readonly port: number;
+  /** `http://127.0.0.1:PORT`, for metrics, health and the dashboard. */
+  readonly httpUrl: string;
+  /** Stops the node and frees its ports. Rejects if the node had failed. May be called again. */
+  stop(): Promise<void>;
+}
+
+const HOST = '127.0.0.1';
+const ID = nodeId(1);
+const POLL_MS = 5;
+
+/** Resolves when the node accepts writes. Rejects with an error whose `code` is in docs/errors.md. */
+export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode> {
+  await using cleanup = new AsyncDisposableStack();
+  const walDir = options.walDir ?? cleanup.adopt(mkdtempSync(join(tmpdir(), 'apex-kv-')), remove);
+  const directory = orThrow(openDataDirectory(walDir, ID));
+  cleanup.defer(() => directory.release());
+  const wanted = { port: options.port ?? 0, peerPort: null, gossipPort: 0, httpPort: 0 };
+  const listeners = orThrow(await openListeners(HOST, wanted));
+  const daemon = newDaemon(listeners, directory.path, options);
+  cleanup.defer(() => daemon.close());
+
+  const { port, httpPort } = listeners.ports;
+  const httpUrl = `http://${HOST}:${httpPort}`;
+  await untilReady(daemon);
+
+  const resources = cleanup.move();
+  const stopOnce = async (): Promise<void> => {
+    await using _ = resources;
+    daemon.stop();
+    throwIfFailed(await daemon.ended);
+  };
+  let stopped: Promise<void> | null = null;
+  const stop = (): Promise<void> => (stopped ??= stopOnce());
+  return { address: `${HOST}:${port}`, port, httpUrl, stop, [Symbol.asyncDispose]: stop };
+}
+
+function newDaemon(listeners: Listeners, directory: string, { log }: NodeOptions): Daemon {
+  const source = { service: SERVICE, version: VERSION, node: ID };
+  return new Daemon({
+    version: VERSION,
+    config: {
+      ...NODE_DEFAULTS,
+      id: ID,
+      ids: [ID],
+      addresses: new Map([[ID, `${HOST}:${listeners.ports.port}`]]),
+      server: `${SERVICE}/${VERSION}`,
+      settings: DEFAULT_SETTINGS,
+    },
+    listeners,
+    directory,
+    disk: { implementation: 'node', addon: null, reason: null },
+    peers: [],
+    log: DaemonLog.to({ write: log ?? (() => {}) }, { ...source, format: 'json', debug: false }),
+    clock: SYSTEM_CLOCK,
+    warnings: [],
+    asked: {},
+    journal: null,
+    raftTrace: null,
+  });
+}
+
+async function untilReady(daemon: Daemon): Promise<void> {
+  while (!isLeading(daemon)) {
+    const end = await Promise.race([daemon.ended, sleep(POLL_MS, null)]);
+    if (end !== null) throwIfFailed(end);
+  }
+}
+
+function isLeading({ node }: Daemon): boolean {
+  const raft = node.state.groups[0]?.raft;
+  return raft?.role === 'leader' && isFormed(raft) && raft.appliedIndex === raft.commitIndex;
+}
+
+function throwIfFailed(end: DaemonEnd): void {
+  if (end.kind === 'failed') throw errorOf(end.failure);
+  if (end.kind === 'violated') throw end.error;
+}
+
+function orThrow<Value extends object>(value: Value | Failure): Value {
+  if (isFailure(value)) throw errorOf(value);
+  return value;
+}
+
+const isFailure = (value: object): value is Failure => 'code' in value;
+
+function errorOf({ code, detail }: Failure): Error {
+  return Object.assign(new Error(`${code}: ${detail}. ${errorRow(code).remedy}`), { code });
+}
+
+const remove = (path: string): void => rmSync(path, { recursive: true, force: true });

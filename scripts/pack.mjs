@@ -1,4 +1,4 @@
 // `npm pack` runs this first (package.json, prepack).
 import { runScript } from './bootstrap.mjs';
 
-runScript('scripts/package/main.ts', [], { needsDevPackages: true });
+runScript('scripts/package/prepack.ts', [], { needsDevPackages: true });

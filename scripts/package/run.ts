@@ -1,5 +1,8 @@
 /** Runs the tools that packaging needs. */
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempDisposableSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 
 /** Returns the standard output. On failure, throws with all output. */
 export function run(program: string, args: readonly string[], options?: SpawnSyncOptions): string {
@@ -12,6 +15,22 @@ export function run(program: string, args: readonly string[], options?: SpawnSyn
 export function isInstalled(program: string): boolean {
   return spawnSync(program, ['--version']).error === undefined;
 }
+
+/** Runs `npm pack ARGS` and returns the tarball's path, which is in `folder`. */
+export function npmPack(args: readonly string[], folder: string): string {
+  const printed = run('npm', ['pack', ...args, '--pack-destination', folder]);
+  return join(folder, printed.trim().split('\n').at(-1)!);
+}
+
+/** Unpacks a package of the registry below `parent`, whatever its platform. Returns its folder. */
+export function download(spec: string, parent: string): string {
+  const folder = join(parent, spec);
+  mkdirSync(folder);
+  run('tar', ['-xzf', npmPack([spec], parent), '-C', folder, '--strip-components=1']);
+  return folder;
+}
+
+export const temporaryFolder = () => mkdtempDisposableSync(join(tmpdir(), 'apex-kv-package-'));
 
 /** Writes to standard error, because `npm pack` prints the tarball's name on standard output. */
 export function say(line: string): void {

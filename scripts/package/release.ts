@@ -1,0 +1,118 @@
+/**
+ * Builds a release into dist/ (docs/releasing.md).
+ *
+ * It works on a temporary copy of the files that git tracks and sets the version there. So the clone
+ * stays unchanged, and a failed run leaves no part of a release.
+ */
+import { createHash } from 'node:crypto';
+import fs from 'node:fs';
+import { join, resolve } from 'node:path';
+import { platformName } from '../../src/runtime/native/platform.ts';
+import { archive, presentClients, setVersion } from './clients.ts';
+import { buildContents } from './contents.ts';
+import { buildExecutable } from './executable.ts';
+import { PLATFORMS, toolsFor } from './helpers.ts';
+import { releaseNotes } from './notes.ts';
+import { billOfMaterials, licenceTexts, partsOf } from './parts.ts';
+import { download, isInstalled, npmPack, run, say, temporaryFolder } from './run.ts';
+
+const USAGE = `usage: scripts/release.sh vX.Y.Z   every file of a release, in dist/
+       scripts/release.sh --host   only this machine's executable, as dist/kv`;
+const TAG = /^v(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-(alpha|beta|rc)\.\d+)?$/;
+const ARCHIVED = ['README.md', 'CHANGELOG.md', 'LICENSE', 'docs', 'deploy'];
+const DIST = resolve('dist');
+
+async function buildHost(): Promise<void> {
+  requireTools(toolsFor(platformName()));
+  await buildContents([platformName()]);
+  fs.mkdirSync(DIST, { recursive: true });
+  buildExecutable({ platform: platformName(), node: process.execPath, output: join(DIST, 'kv') });
+  console.log('dist/kv');
+}
+
+async function buildRelease(version: string): Promise<void> {
+  const platforms = PLATFORMS.map(({ name }) => name);
+  const clients = presentClients();
+  requireTools(['git', 'tar', ...platforms.flatMap(toolsFor), ...clients.map(({ tool }) => tool)]);
+  const notes = releaseNotes(fs.readFileSync('CHANGELOG.md', 'utf8'), version);
+  if (notes === null)
+    throw new Error(`CHANGELOG.md has nothing under [${version}] or [Unreleased]`);
+
+  using work = temporaryFolder();
+  const output = join(work.path, 'output');
+  fs.mkdirSync(output);
+  enterCopy(join(work.path, 'source'));
+  setVersion('package.json', version);
+  for (const { folder, manifest } of clients) {
+    if (manifest !== null) setVersion(join(folder, manifest), version);
+  }
+
+  say('building the npm package');
+  await buildContents(platforms);
+  npmPack(['--ignore-scripts'], output);
+  say('building the executables and their archive');
+  buildBinaries(version, work.path, output);
+  for (const { folder, pack } of clients) {
+    say(`packing ${folder}`);
+    pack(version, output);
+  }
+  fs.writeFileSync(join(output, `apex-kv-v${version}-notes.md`), notes);
+  deliver(output);
+}
+
+function requireTools(tools: readonly string[]): void {
+  const missing = [...new Set(tools)].filter((tool) => !isInstalled(tool));
+  if (missing.length > 0) throw new Error(`install ${missing.join(', ')} (docs/releasing.md)`);
+}
+
+function enterCopy(folder: string): void {
+  const tracked = run('git', ['ls-files', '-z']).split('\0').filter(fs.existsSync);
+  for (const file of tracked) fs.cpSync(file, join(folder, file), { verbatimSymlinks: true });
+  fs.symlinkSync(resolve('node_modules'), join(folder, 'node_modules'));
+  process.chdir(folder);
+}
+
+function buildBinaries(version: string, work: string, output: string): void {
+  const name = `apex-kv-v${version}`;
+  const nodes = PLATFORMS.map(({ node }) => download(`${node}@${process.versions.node}`, work));
+  for (const [at, { name: platform, label }] of PLATFORMS.entries()) {
+    const node = join(nodes[at]!, 'bin/node');
+    buildExecutable({ platform, node, output: join(output, `${name}-${label}`) });
+  }
+  const parts = partsOf(nodes[0]!, run('c++', ['-dumpfullversion', '-dumpversion']).trim());
+  fs.writeFileSync(join(output, `${name}-licenses.txt`), licenceTexts(parts));
+  fs.writeFileSync(join(output, `${name}.cdx.json`), billOfMaterials(version, parts));
+
+  const folder = join(work, name);
+  for (const file of fs.globSync(`${name}*`, { cwd: output })) {
+    fs.cpSync(join(output, file), join(folder, file));
+  }
+  for (const path of ARCHIVED.filter(fs.existsSync)) {
+    fs.cpSync(path, join(folder, path), { recursive: true });
+  }
+  fs.cpSync('lib/kv.1', join(folder, 'kv.1'));
+  archive(work, name, join(output, `${name}.tar.gz`));
+}
+
+/** Adds the checksums and copies everything to dist/. */
+function deliver(output: string): void {
+  const sums = fs.readdirSync(output).map((file) => {
+    const bytes = fs.readFileSync(join(output, file));
+    console.log(`${(bytes.length / 1e6).toFixed(2).padStart(7)} MB  dist/${file}`);
+    return `${createHash('sha256').update(bytes).digest('hex')}  ${file}\n`;
+  });
+  fs.writeFileSync(join(output, 'SHA256SUMS'), sums.join(''));
+  fs.cpSync(output, DIST, { recursive: true });
+}
+
+const [what = '', ...rest] = process.argv.slice(2);
+if (rest.length > 0 || (what !== '--host' && !TAG.test(what))) {
+  say(USAGE);
+  process.exit(what === '--help' ? 0 : 2);
+}
+try {
+  await (what === '--host' ? buildHost() : buildRelease(what.slice(1)));
+} catch (error) {
+  say(`release.sh: ${error instanceof Error ? error.message : error}`);
+  process.exitCode = 1;
+}

@@ -1,0 +1,3 @@
+#!/bin/sh
+# Builds a release (vX.Y.Z) or this machine's executable (--host) into dist/. See docs/releasing.md.
+exec node "$(dirname "$0")/release.mjs" "$@"

@@ -101,6 +101,7 @@ export class Daemon {
   /** Set when a vital helper is down for good. */
   #loss: Failure | null = null;
   #isOver = false;
+  #closeApi: () => void = () => {};
   #resolveEnded: (end: DaemonEnd) => void = () => {};
 
   constructor(options: DaemonOptions) {
@@ -163,6 +164,7 @@ export class Daemon {
   async close(): Promise<void> {
     this.#end({ kind: 'stopped' });
     this.#supervisor.stopAll();
+    this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
     await this.#disk.close();
@@ -207,6 +209,7 @@ export class Daemon {
       log,
       watch: this.#watch,
       helpers: () => this.helpers(),
+      surroundings: () => this.#surroundings(),
       turns: () => this.#loop.turns,
       freeBytes: () => this.#disk.freeBytes(),
       implementations: {
@@ -215,10 +218,12 @@ export class Daemon {
       },
     });
     this.#disk.onSynced = (seconds) => metrics.synced(seconds);
-    serveHttp(listeners.http, {
+    this.#closeApi = serveHttp(listeners.http, {
       version,
       node,
       metrics,
+      lines: log.recent,
+      freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
       surroundings: () => this.#surroundings(),
       warnings: () => [

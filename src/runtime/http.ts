@@ -5,43 +5,45 @@
  *   /readyz           200 when the node makes progress, else 503; ?verbose lists all checks
  *   /health           the same as one JSON object, with roles and indices
  *   /metrics          Prometheus' text format
- *   /api/v1/config    the cluster's settings; the only route for a POST (config-endpoint.ts)
+ *   /api/v1/config    the cluster's settings (config-endpoint.ts)
+ *
+ * api/ has the dashboard and the rest of /api/v1.
  */
-import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import { NOBODY } from '../base/units.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
+import { type Answer, json, send, text } from './api/answer.ts';
+import { Api, type ApiSources } from './api/api.ts';
 import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
-import { type Check, checksOf, isReady, type Surroundings } from './health.ts';
+import { type Check, checksOf, isReady } from './health.ts';
 import type { Metrics } from './metrics.ts';
 import { phaseNames } from './phase-names.ts';
 
-export interface HttpSources extends ConfigEndpoint {
-  readonly version: string;
+export interface HttpSources extends ConfigEndpoint, ApiSources {
   readonly metrics: Metrics;
-  readonly surroundings: () => Surroundings;
-  /** Warnings for the operator that do not affect readiness. */
-  readonly warnings: () => readonly string[];
-}
-
-interface Answer {
-  readonly status: number;
-  readonly type: string;
-  readonly body: string;
 }
 
 const CONFIG_PATH = '/api/v1/config';
-const TEXT = 'text/plain; charset=utf-8';
-const JSON_TYPE = 'application/json; charset=utf-8';
 
-export function serveHttp(server: Server, sources: HttpSources): void {
+/** Returns a function that closes the API's own connections. */
+export function serveHttp(server: Server, sources: HttpSources): () => void {
+  const api = new Api(sources);
   server.on('request', (request, response) => {
-    respond(sources, request).then(
-      (answer) => send(response, answer, request.method === 'HEAD'),
-      (error: unknown) => send(response, text(500, `error: ${String(error)}\n`), false),
+    const [, path = '', search] = /^([^?]*)(.*)$/s.exec(request.url ?? '/')!;
+    const route = api.find(path);
+    const query = new URLSearchParams(search);
+    const answering =
+      route === null
+        ? respond(sources, request)
+        : api.answer(route, { request, response, query, rest: path.slice(route.path.length - 1) });
+    answering.then(
+      (answer) => answer !== null && send(response, answer),
+      (error: unknown) => send(response, text(500, `error: ${String(error)}\n`)),
     );
   });
+  return () => api.close();
 }
 
 async function respond(sources: HttpSources, request: IncomingMessage): Promise<Answer> {
@@ -60,18 +62,16 @@ async function respond(sources: HttpSources, request: IncomingMessage): Promise<
       return health(sources);
     case CONFIG_PATH: {
       const { status, body } = await answerConfig(sources, request);
-      return { status, type: JSON_TYPE, body: `${JSON.stringify(body)}\n` };
+      return json(status, body);
     }
     case '/metrics': {
       const { registry } = sources.metrics;
       return { status: 200, type: registry.contentType, body: await registry.metrics() };
     }
     default:
-      return text(404, `not found; try /livez /readyz /health /metrics ${CONFIG_PATH}\n`);
+      return text(404, `not found; try /ui/ /livez /readyz /health /metrics ${CONFIG_PATH}\n`);
   }
 }
-
-const text = (status: number, body: string): Answer => ({ status, type: TEXT, body });
 
 function live({ failure }: NodeState): Answer {
   return failure === null ? text(200, 'ok\n') : text(503, `${failure.code}: ${failure.detail}\n`);
@@ -108,7 +108,7 @@ function health({ node, version, surroundings, warnings }: HttpSources): Answer 
     checks: checks.map(({ name, isGood: ok, detail }) => ({ name, ok, detail })),
     warnings: warnings(),
   };
-  return { status: isGood ? 200 : 503, type: JSON_TYPE, body: `${JSON.stringify(body)}\n` };
+  return json(isGood ? 200 : 503, body);
 }
 
 /** `stateHash` is that of the state at `appliedIndex`: replicas agree on the pair. */
@@ -127,13 +127,3 @@ function groupHealth({ id, raft, store }: Group): object {
 }
 
 const hex = (word: number): string => word.toString(16).padStart(8, '0');
-
-function send(response: ServerResponse, { status, type, body }: Answer, isHead: boolean): void {
-  response.writeHead(status, {
-    'content-type': type,
-    'content-length': Buffer.byteLength(body),
-    'cache-control': 'no-store',
-    'x-content-type-options': 'nosniff',
-  });
-  response.end(isHead ? undefined : body);
-}

@@ -13,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pino, { type Logger } from 'pino';
 import pretty from 'pino-pretty';
 import { formatOptions, type LogFormat, type LogSource } from './log-formats.ts';
+import { type LogLevel, RecentLines } from './recent-lines.ts';
 
 /** Characters that may wait for stdout. */
 const BUFFER_LENGTH_MAX = 1024 * 1024;
@@ -43,6 +44,7 @@ export class DaemonLog {
   readonly #logger: Logger;
   readonly #source: LogSource;
   readonly #close: () => Promise<void>;
+  readonly recent = new RecentLines();
   linesDropped = 0;
 
   private constructor(logger: Logger, source: LogSource, close: () => Promise<void>) {
@@ -112,23 +114,29 @@ export class DaemonLog {
   }
 
   debug(line: LogLine, message: string): void {
-    this.#logger.debug(line, message);
+    this.#write('debug', line, message);
   }
 
   info(line: LogLine, message: string): void {
-    this.#logger.info(line, message);
+    this.#write('info', line, message);
   }
 
   warn(line: LogLine, message: string): void {
-    this.#logger.warn(line, message);
+    this.#write('warn', line, message);
   }
 
   error(line: LogLine, message: string): void {
-    this.#logger.error(line, message);
+    this.#write('error', line, message);
   }
 
   fatal(line: LogLine, message: string): void {
-    this.#logger.fatal(line, message);
+    this.#write('fatal', line, message);
+  }
+
+  #write(level: LogLevel, line: LogLine, message: string): void {
+    if (!this.#logger.isLevelEnabled(level)) return;
+    this.recent.add(level, line, message);
+    this.#logger[level](line, message);
   }
 
   /** Resolves when all lines are written (rule 4). Later lines are dropped. */

@@ -15,6 +15,7 @@ import type { Durability } from '../core/types.ts';
 import { reservedBytes } from '../core/wal/state.ts';
 import type { NodeState } from '../node/state.ts';
 import type { DaemonNet } from './daemon-net.ts';
+import type { Surroundings } from './health.ts';
 import { registerHelperMetrics } from './helper-metrics.ts';
 import type { DaemonLog } from './log.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
@@ -34,6 +35,7 @@ export interface MetricSources {
   readonly log: DaemonLog;
   readonly watch: Watch;
   readonly helpers: () => readonly HelperStatus[];
+  readonly surroundings: () => Surroundings;
   readonly turns: () => number;
   readonly freeBytes: () => number;
   /** What serves each port that has a native implementation: `native` or `node`. */

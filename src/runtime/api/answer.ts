@@ -1,0 +1,49 @@
+/** An HTTP response as a value, and sending it. */
+import type { ServerResponse } from 'node:http';
+import { type ErrorCode, errorRow } from '../../base/errors.ts';
+import type { ErrorBody } from './types.ts';
+
+export type Headers = Readonly<Record<string, string>>;
+
+export interface Answer {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string | Uint8Array;
+  readonly headers?: Headers;
+}
+
+export const COMMON_HEADERS: Headers = {
+  'cache-control': 'no-store',
+  'x-content-type-options': 'nosniff',
+};
+
+export function text(status: number, body: string): Answer {
+  return { status, type: 'text/plain; charset=utf-8', body };
+}
+
+export function json(status: number, body: object): Answer {
+  return { status, type: 'application/json; charset=utf-8', body: `${JSON.stringify(body)}\n` };
+}
+
+export function errorBody(code: ErrorCode, detail: string): ErrorBody {
+  return { code, detail, remedy: errorRow(code).remedy };
+}
+
+export function refusal(status: number, code: ErrorCode, detail: string): Answer {
+  return json(status, errorBody(code, detail));
+}
+
+export function withHeaders(answer: Answer, headers: Headers): Answer {
+  return { ...answer, headers: { ...answer.headers, ...headers } };
+}
+
+/** Node omits the body of a response to HEAD. */
+export function send(response: ServerResponse, { status, type, body, headers }: Answer): void {
+  response.writeHead(status, {
+    'content-type': type,
+    'content-length': Buffer.byteLength(body),
+    ...COMMON_HEADERS,
+    ...headers,
+  });
+  response.end(body);
+}

@@ -1,0 +1,51 @@
+/** /api/v1/cluster: the statuses of all nodes, merged into one view. */
+import { DURATION_EDGES } from '../../node/metrics/stages.ts';
+import { clusterProblems } from './problems.ts';
+import { sum } from './status.ts';
+import type { ClusterView, GroupStatus, NodeAddress, NodeStatus, NodeView } from './types.ts';
+
+/** `others` are the statuses that peers gave. Those from another cluster are ignored. */
+export function clusterView(
+  members: readonly NodeAddress[],
+  own: NodeStatus,
+  others: readonly NodeStatus[],
+): ClusterView {
+  const isOurs = ({ cluster }: NodeStatus): boolean =>
+    cluster === own.cluster || cluster === null || own.cluster === null;
+  const statuses = [own, ...others.filter(isOurs)].sort((left, right) => left.node - right.node);
+  const groups = newestGroups(statuses);
+  const settings = own.settings ?? statuses.find((each) => each.settings)?.settings ?? null;
+  const nodes = members.map((member): NodeView => {
+    const status = statuses.find(({ node }) => node === member.node);
+    const lags = groups.map((group) => group.lags[member.node] ?? Number.NaN);
+    const lag = lags.length === 0 || lags.some(Number.isNaN) ? null : sum(lags);
+    if (status !== undefined) return { ...member, state: 'up', lag, ...describe(status) };
+    const state = own.peersDown.includes(member.node) ? 'down' : 'silent';
+    return { ...member, state, lag, role: null, term: null, figures: null };
+  });
+  const reported = statuses.flatMap(({ problems }) => problems);
+  return {
+    self: own.node,
+    cluster: own.cluster,
+    settings,
+    edgesMicros: DURATION_EDGES,
+    groups: groups.map(({ role, appliedIndex, lags, ...group }) => group),
+    nodes,
+    problems: clusterProblems(nodes, settings, reported),
+  };
+}
+
+/** Each group as the node with the highest term sees it; the leader, if that one answers. */
+function newestGroups(statuses: readonly NodeStatus[]): GroupStatus[] {
+  const rank = ({ role, leader }: GroupStatus): number =>
+    Number(role === 'leader') + Number(leader !== null);
+  const all = statuses.flatMap(({ groups }) => groups);
+  return [...Map.groupBy(all, ({ group }) => group).values()]
+    .map((views) => views.sort((a, b) => b.term - a.term || rank(b) - rank(a))[0]!)
+    .sort((left, right) => left.group - right.group);
+}
+
+function describe(status: NodeStatus): Pick<NodeView, 'role' | 'term' | 'figures'> {
+  const { node, cluster, settings, groups, problems, ...figures } = status;
+  return { role: groups[0]?.role ?? null, term: groups[0]?.term ?? null, figures };
+}

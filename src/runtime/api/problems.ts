@@ -1,0 +1,121 @@
+/** Turns health checks and warnings into problems: what is wrong, and what to do about it. */
+import { errorRow, isErrorCode } from '../../base/errors.ts';
+import type { Check } from '../health.ts';
+import type { NodeView, Problem, SettingsStatus } from './types.ts';
+
+const PROBLEMS_MAX = 12;
+const DETAIL_LENGTH_MAX = 600;
+const QUOTA_WARNING = 0.9;
+const LAG_WARNING_ENTRIES = 10_000;
+
+/** Aliases of `vote` and `space`. */
+const ALIASES = ['seat', 'room'];
+/** Without a leader these fail too, and add nothing. */
+const AFTER_LEADER = ['formed', 'vote', 'quorum', 'peers'];
+
+/** The words for failed checks that have no error code. */
+const CHECK_WORDS: Readonly<Record<string, readonly [detail: string, remedy: string]>> = {
+  serving: [
+    'the node does not serve',
+    'Wait while it starts or stops. Its log shows the progress.',
+  ],
+  vote: ['the node is still joining', 'Wait until it votes before you stop another node.'],
+  quorum: ['the node has lost contact with its leader or quorum', 'Check the other nodes.'],
+  apply: ['the node is catching up', 'If the lag does not shrink, check its disk and CPU.'],
+  peers: ['the node is cut off', 'Check the network, firewalls and --peers.'],
+  helpers: ['a part of the node has failed', 'The node restarts it. Its log names the cause.'],
+};
+
+/** The advice for warnings that have no error code, by a word in their text. */
+const WARNING_REMEDIES: readonly (readonly [word: string, remedy: string])[] = [
+  ['authentication', 'Let only trusted machines reach the ports of this node.'],
+  ['durability', 'Run `kv config set durability durable`, unless you can afford to lose writes.'],
+];
+
+export function nodeProblems(
+  node: number,
+  checks: readonly Check[],
+  warnings: readonly string[],
+): Problem[] {
+  const failed = checks.filter(({ name, isGood }) => !isGood && !ALIASES.includes(name));
+  const hasLeader = !failed.some(({ name }) => name === 'leader');
+  const errors = failed.filter(({ name }) => hasLeader || !AFTER_LEADER.includes(name));
+  const foreign = checks.filter(({ name, detail }) => name === 'cluster' && coded(detail) !== null);
+  const notes = [...warnings, ...foreign.map(({ detail }) => detail)];
+  return [
+    ...errors.map((check) => problem('error', [node], coded(check.detail) ?? checkWords(check))),
+    ...notes.map((note) => problem('warning', [node], coded(note) ?? warningWords(note))),
+  ];
+}
+
+type Words = Pick<Problem, 'code' | 'detail' | 'remedy'>;
+
+function problem(severity: Problem['severity'], nodes: number[], words: Words): Problem {
+  return { severity, nodes, ...words, detail: words.detail.slice(0, DETAIL_LENGTH_MAX) };
+}
+
+/** Reads `CODE: detail`. */
+function coded(text: string): Words | null {
+  const [, code = '', detail = ''] = /\b([A-Z_]{4,}): (.*)$/s.exec(text) ?? [];
+  return isErrorCode(code) ? { code, detail, remedy: errorRow(code).remedy } : null;
+}
+
+function checkWords({ name, detail }: Check): Words {
+  const [lead, remedy] = CHECK_WORDS[name] ?? [name, errorRow('CLUSTER_UNHEALTHY').remedy];
+  return { code: 'NOT_READY', detail: `${lead} (${detail})`, remedy };
+}
+
+function warningWords(detail: string): Words {
+  const known = WARNING_REMEDIES.find(([word]) => detail.includes(word));
+  return { code: 'WARNING', detail, remedy: known?.[1] ?? "The node's log has the details." };
+}
+
+/** Adds what only a view of all nodes shows, merges equal problems and puts errors first. */
+export function clusterProblems(
+  nodes: readonly NodeView[],
+  settings: SettingsStatus | null,
+  reported: readonly Problem[],
+): Problem[] {
+  const found = nodes.flatMap((node) =>
+    findings(node, settings).map((words) => problem('warning', [node.node], words)),
+  );
+  const merged = Map.groupBy([...reported, ...found], ({ code, detail }) => `${code} ${detail}`);
+  return [...merged.values()]
+    .map((same) => ({ ...same[0]!, nodes: same.flatMap((each) => each.nodes) }))
+    .sort((left, right) => left.severity.localeCompare(right.severity))
+    .slice(0, PROBLEMS_MAX);
+}
+
+function findings({ state, lag, figures }: NodeView, settings: SettingsStatus | null): Words[] {
+  if (state === 'down') return [DOWN];
+  if (figures === null) return [SILENT];
+  const quota = settings === null ? Number.POSITIVE_INFINITY : settings.quota * settings.groups;
+  return [
+    ...(figures.bytes > QUOTA_WARNING * quota ? [NEARLY_FULL] : []),
+    ...((lag ?? 0) > LAG_WARNING_ENTRIES ? [LAGGING] : []),
+  ];
+}
+
+const DOWN: Words = {
+  code: 'NODE_DOWN',
+  detail: 'the node is down or cut off, so the cluster survives fewer failures',
+  remedy: 'Start it on its data directory. If the disk is lost, start it empty with the same id.',
+};
+
+const SILENT: Words = {
+  code: 'NO_STATUS',
+  detail: 'the node is connected, but its HTTP port gives no status',
+  remedy: 'Check that it is not paused or an older version, and that nodes reach port + 2000.',
+};
+
+const NEARLY_FULL: Words = {
+  code: 'QUOTA_NEARLY_FULL',
+  detail: `the data takes more than ${QUOTA_WARNING * 100} % of the quota; writes fail at 100 %`,
+  remedy: errorRow('QUOTA_EXCEEDED').remedy,
+};
+
+const LAGGING: Words = {
+  code: 'NODE_LAGS',
+  detail: `the node is more than ${LAG_WARNING_ENTRIES} entries behind the leader`,
+  remedy: 'If the lag does not shrink, check its disk and its network.',
+};

@@ -1,0 +1,101 @@
+/** /api/v1/status: one node's state, read from its counters when someone asks. */
+import type { Distribution } from '../../base/distribution.ts';
+import { NOBODY } from '../../base/units.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { liveKeys, logicalBytes } from '../../core/store/state.ts';
+import type { Member } from '../../core/types.ts';
+import type { Group } from '../../node/group.ts';
+import { STAGES } from '../../node/metrics/stages.ts';
+import type { NodeState } from '../../node/state.ts';
+import { checksOf, isReady, type Surroundings } from '../health.ts';
+import { phaseNames } from '../phase-names.ts';
+import { nodeProblems } from './problems.ts';
+import type { GroupStatus, Histogram, Latency, NodeStatus, SettingsStatus } from './types.ts';
+
+export const STARTED_AT = Math.floor(performance.timeOrigin);
+
+export interface StatusSources {
+  readonly version: string;
+  readonly node: NodeState;
+  readonly surroundings: () => Surroundings;
+  /** Warnings for the operator that do not affect readiness. */
+  readonly warnings: () => readonly string[];
+  readonly freeBytes: () => number;
+}
+
+export function statusOf(sources: StatusSources): NodeStatus {
+  const { node } = sources;
+  const around = sources.surroundings();
+  const checks = checksOf(node, around);
+  const dead = [...(node.swim?.members.values() ?? [])].filter(({ state }) => state === 'dead');
+  return {
+    node: node.config.id,
+    cluster: node.cluster,
+    version: sources.version,
+    ready: isReady(checks),
+    phase: phaseNames(node.phase).phaseName,
+    startedAt: STARTED_AT,
+    uptimeMs: Math.floor(performance.now()),
+    keys: sum(node.groups.map(({ store }) => liveKeys(store))),
+    bytes: sum(node.groups.map(({ store }) => logicalBytes(store))),
+    connections: node.connections.count,
+    memoryBytes: process.memoryUsage.rss(),
+    diskFreeBytes: sources.freeBytes(),
+    peersDown: [...new Set([...around.linksDown, ...dead.map(({ id }) => id)])],
+    settings: settingsOf(node),
+    groups: node.groups.map(groupStatus),
+    problems: nodeProblems(node.config.id, checks, sources.warnings()),
+    latency: latencyOf(node),
+  };
+}
+
+function settingsOf(node: NodeState): SettingsStatus | null {
+  const settings = node.groups[0]?.store.settings ?? null;
+  if (settings === null) return null;
+  const { quotaBytes: quota, durability, groupCount: groups } = settings;
+  return { quota, durability, groups };
+}
+
+function groupStatus({ id, raft, store }: Group): GroupStatus {
+  const { voters, learners } = currentConfiguration(raft);
+  const lags = (raft.leading?.progress ?? []).map(({ member, matchIndex }) => {
+    const isSelf = member.id === raft.config.self.id;
+    return [member.id, isSelf ? 0 : Math.max(0, raft.commitIndex - matchIndex)];
+  });
+  return {
+    group: id,
+    role: raft.role,
+    leader: raft.leader === NOBODY ? null : raft.leader,
+    term: raft.currentTerm,
+    commitIndex: raft.commitIndex,
+    appliedIndex: store.appliedIndex,
+    voters: idsOf(voters),
+    learners: idsOf(learners),
+    lags: Object.fromEntries(lags),
+  };
+}
+
+const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
+
+function latencyOf({ connections, timings }: NodeState): Latency {
+  const { requests } = connections.latencies;
+  // Only reads have a stale variant.
+  const reads = new Set(requests.filter(({ isStale }) => isStale).map(({ op }) => op));
+  const of = (isRead: boolean): Histogram =>
+    histogramOf(requests.filter(({ op }) => reads.has(op) === isRead).map((row) => row.durations));
+  const stages = STAGES.map((stage) => [stage, histogramOf([timings.stages[stage]])]);
+  return { reads: of(true), writes: of(false), stages: Object.fromEntries(stages) };
+}
+
+function histogramOf(parts: readonly Distribution[]): Histogram {
+  const counts = Array.from(parts[0]?.counts ?? [], (_, at) =>
+    sum(parts.map((part) => part.counts[at]!)),
+  );
+  return {
+    counts: counts.slice(0, counts.findLastIndex((count) => count > 0) + 1),
+    sumMicros: sum(parts.map((part) => part.sum)),
+  };
+}
+
+export const sum = (values: readonly number[]): number =>
+  values.reduce((total, value) => total + value, 0);

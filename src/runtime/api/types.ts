@@ -1,0 +1,118 @@
+/** The JSON of /api/v1, shared with the dashboard. docs/api.md describes the fields. */
+import type { Role } from '../../core/raft/state.ts';
+import type { Durability } from '../../core/types.ts';
+import type { Stage } from '../../node/metrics/stages.ts';
+import type { RecentLine } from '../recent-lines.ts';
+
+export interface ErrorBody {
+  readonly code: string;
+  readonly detail: string;
+  readonly remedy: string;
+}
+
+export interface Problem extends ErrorBody {
+  readonly severity: 'error' | 'warning';
+  /** The nodes that have it. */
+  readonly nodes: readonly number[];
+}
+
+/** Durations since the node started, by the buckets of `DURATION_EDGES`, without trailing zeros. */
+export interface Histogram {
+  readonly counts: readonly number[];
+  readonly sumMicros: number;
+}
+
+export interface Latency {
+  readonly reads: Histogram;
+  readonly writes: Histogram;
+  readonly stages: Readonly<Record<Stage, Histogram>>;
+}
+
+export interface SettingsStatus {
+  readonly quota: number;
+  readonly durability: Durability;
+  readonly groups: number;
+}
+
+export interface GroupStatus {
+  readonly group: number;
+  readonly role: Role;
+  readonly leader: number | null;
+  readonly term: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly voters: readonly number[];
+  readonly learners: readonly number[];
+  /** Committed entries that each member lacks. Only the leader knows them. */
+  readonly lags: Readonly<Record<number, number>>;
+}
+
+/** What both /api/v1/status and /api/v1/cluster say about a node that answers. */
+export interface NodeFigures {
+  readonly version: string;
+  readonly ready: boolean;
+  readonly phase: string;
+  /** Milliseconds since 1970. It changes with each restart. */
+  readonly startedAt: number;
+  readonly uptimeMs: number;
+  readonly keys: number;
+  readonly bytes: number;
+  readonly connections: number;
+  readonly memoryBytes: number;
+  readonly diskFreeBytes: number;
+  /** Peers that this node cannot reach, or that gossip has declared dead. */
+  readonly peersDown: readonly number[];
+  /** Null only in an event that would otherwise be too large. */
+  readonly latency: Latency | null;
+}
+
+export interface NodeStatus extends NodeFigures {
+  readonly node: number;
+  readonly cluster: string | null;
+  readonly settings: SettingsStatus | null;
+  readonly groups: readonly GroupStatus[];
+  readonly problems: readonly Problem[];
+}
+
+export interface NodeAddress {
+  readonly node: number;
+  /** `host:port` for clients. */
+  readonly address: string;
+  /** `http://host:port`. */
+  readonly url: string;
+}
+
+export interface NodeView extends NodeAddress {
+  /** silent: it is connected to its peers, but its HTTP port gave no status. */
+  readonly state: 'up' | 'silent' | 'down';
+  /** Role and term are those of group 0. */
+  readonly role: Role | null;
+  readonly term: number | null;
+  /** Committed entries that it lacks, over all groups. Null without a leader. */
+  readonly lag: number | null;
+  readonly figures: NodeFigures | null;
+}
+
+export type GroupView = Omit<GroupStatus, 'role' | 'appliedIndex' | 'lags'>;
+
+export interface ClusterView {
+  /** The node that gathered this view. */
+  readonly self: number;
+  readonly cluster: string | null;
+  readonly settings: SettingsStatus | null;
+  readonly edgesMicros: readonly number[];
+  readonly groups: readonly GroupView[];
+  readonly nodes: readonly NodeView[];
+  readonly problems: readonly Problem[];
+}
+
+export interface LogPage {
+  readonly node: number;
+  /** Pass it as `after` to get the next lines. */
+  readonly cursor: string;
+  readonly lines: readonly RecentLine[];
+}
+
+export interface ClusterLogs {
+  readonly nodes: readonly (LogPage | { readonly node: number; readonly error: ErrorBody })[];
+}

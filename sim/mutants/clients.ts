@@ -95,11 +95,9 @@ const rows: readonly MutantRow[] = [
     note: 'a scan skips the key between two pages',
     edits: [
       {
-        file: 'src/core/store/reads.ts',
-        find: '  const isAtEnd = iterator.address === 0;\n  if (!isAtEnd) table',
-        replace: `  if (iterator.address !== 0) iterator.next();
-  const isAtEnd = iterator.address === 0;
-  if (!isAtEnd) table`,
+        file: 'src/core/store/transactions/listing.ts',
+        find: '  if (rows.isTooLarge) return;\n',
+        replace: '  if (!walk.isAtEnd) walk.next();\n',
       },
     ],
   },

@@ -320,8 +320,8 @@ const NODES = {
   ),
   HTTP_FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
-    'An HTTP request to change something lacks the required header, has an Origin, or names an unknown Host.',
-    'Use `kv config set`; web pages cannot change anything.',
+    'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks for keys, the console or logs from another machine.',
+    'Use `kv`, or send the request from the same machine; docs/api.md has the rules.',
   ),
   SETTING_IGNORED: notApplied(
     EXIT.OK,

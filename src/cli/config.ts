@@ -1,5 +1,5 @@
 /**
- * `kv config get`, `kv config set quota|durability VALUE`: the cluster's replicated settings.
+ * `kv config get`, `kv config set quota|durability|feature-level VALUE`: the replicated settings.
  *
  * Tries each node's HTTP endpoint until the leader accepts the change, then prints the settings in
  * effect. An unanswered change may still take effect, so it is not sent to another node.
@@ -10,7 +10,7 @@ import http from 'node:http';
 import { type Command, Option } from 'commander';
 import { type ErrorCode, errorRow, isErrorCode } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { DURABILITIES } from '../core/settings.ts';
+import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
 import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { HTTP_HINT, type HttpResponse, httpGet, readMetric, reasonOf } from './http-client.ts';
@@ -44,7 +44,10 @@ export function register(program: Command): void {
     },
   );
   withFlags(command.command('set').description('change one setting'))
-    .argument('<setting>', 'quota (a size, like 2GiB) or durability (unsafe, durable, strict)')
+    .argument(
+      '<setting>',
+      'quota (a size, like 2GiB), durability (unsafe, durable, strict) or feature-level (a number; it cannot go back)',
+    )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size')
     .action(async (name: string, text: string, flags: SetFlags) => {
@@ -54,7 +57,7 @@ export function register(program: Command): void {
         const stored = await storedBytes(flags);
         if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
       }
-      const body = JSON.stringify({ [name]: value });
+      const body = JSON.stringify({ [name === 'feature-level' ? 'featureLevel' : name]: value });
       await requestAndPrint(flags, (address) => post(address, body, flags.timeout));
     });
 }
@@ -73,6 +76,7 @@ function withFlags(command: Command): Command {
 /** Null: no such setting, or no such value. */
 function settingOf(name: string, text: string): number | string | null {
   if (name === 'quota') return parseSize(text);
+  if (name === 'feature-level') return /^\d{1,5}$/.test(text) ? Number(text) : null;
   return name === 'durability' && DURABILITIES.includes(text as Durability) ? text : null;
 }
 
@@ -82,8 +86,10 @@ function helpFor(name: string): string {
       return 'a quota is a size, like 1.5GiB, or a whole number of bytes';
     case 'durability':
       return `durability is one of ${DURABILITIES.join(', ')}`;
+    case 'feature-level':
+      return `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`;
     default:
-      return 'the settings are quota and durability';
+      return 'the settings are quota, durability and feature-level';
   }
 }
 

@@ -83,8 +83,11 @@ export interface Formation {
  */
 export const SESSIONS_LEVEL = 2;
 
+/** From this level on, the store runs transactions (transaction.ts). */
+export const TRANSACTIONS_LEVEL = 3;
+
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 2;
+export const FEATURE_LEVEL_MAX = 3;
 
 /**
  * Initial values unless a flag overrides them. Formation generates the cluster id and table seed.

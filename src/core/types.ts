@@ -119,15 +119,15 @@ export const OPERATION = {
   CLOSE_SESSION: 17,
   SETTINGS: 18,
   GET: 64,
-  TTL: 65,
-  SCAN: 66,
-  SIZE: 67,
   /** A transaction without writes. */
   READ: 68,
 } as const;
 export type Operation = (typeof OPERATION)[keyof typeof OPERATION];
 
 export const isRead = (operation: number): boolean => operation >= 64;
+
+export const isTransaction = (operation: number): boolean =>
+  operation === OPERATION.TRANSACTION || operation === OPERATION.READ;
 
 /** The outcome byte of a command or read: the same on every replica, part of the state hash. */
 export const STATUS = {

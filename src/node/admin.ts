@@ -5,7 +5,7 @@ import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
 import { type Group, isLeading } from './group.ts';
 import { beginStopping } from './lifecycle/stopping.ts';
-import { isTooNew } from './replication/feature-level.ts';
+import { checkLevel, levelSetBy } from './replication/feature-level.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { findGroup, type NodeState } from './state.ts';
 
@@ -44,7 +44,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
 function propose(node: NodeState, group: Group, command: Uint8Array): void {
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + command.length);
   bytes.set(command, ENTRY_HEADER_BYTES);
-  if (isTooNew(bytes)) return;
+  if (checkLevel(node, group, levelSetBy(bytes)) !== null) return;
   const entryKind = ENTRY_KIND.COMMANDS;
   stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });
 }

@@ -22,6 +22,7 @@ import {
   type PeerFrameView,
   peerFrameCluster,
   peerFrameFromStore,
+  peerFrameLevel,
   peerFrameToStore,
   readPeerFrame,
 } from '../core/protocol/peer-frame.ts';
@@ -134,6 +135,7 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   const toStore = peerFrameToStore(view);
   const from: Member = { id: view.from as NodeId, store: peerFrameFromStore(view) as StoreId };
   noteCluster(node, from.id, cluster as ClusterId);
+  node.levels.note(from, peerFrameLevel(view));
   if (from.store === NO_ID) node.counters.badFrames++;
   else if (node.phase === 'repairing') {
     const isForUs = toStore === NO_ID || toStore === node.self!.store;

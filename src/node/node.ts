@@ -21,6 +21,7 @@ import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.
 import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
 import { newTimings } from './metrics/stages.ts';
+import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';
@@ -83,6 +84,7 @@ export class Node implements NodeDriver {
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),
+      levels: new PeerLevels(),
       swim: null,
       peers: null,
       groups: [],

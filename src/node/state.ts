@@ -22,6 +22,7 @@ import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
 import type { Stopping } from './lifecycle/stopping.ts';
 import type { Timings } from './metrics/stages.ts';
+import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
@@ -112,6 +113,8 @@ export interface NodeState {
   swim: SwimState | null;
   /** Peers whose last frame came from another cluster, with that cluster's id. */
   readonly foreign: Map<NodeId, ClusterId>;
+  /** The highest feature level that each peer knows, by its last frame. */
+  readonly levels: PeerLevels;
   readonly connections: Connections;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */

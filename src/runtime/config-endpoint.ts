@@ -2,8 +2,8 @@
  * /api/v1/config: the cluster's settings, the only thing that HTTP may change.
  *
  * 1. GET returns the settings in force on this node.
- * 2. POST {"quota": bytes, "durability": "…"}, either or both, proposes a change at the leader and
- *    replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
+ * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n}, any of them, proposes a change
+ *    at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
  *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
  *    must be applied in the term in which it was made.
@@ -31,6 +31,7 @@ import {
 import { type Durability, OPERATION, type Settings } from '../core/types.ts';
 import type { AdminRequest } from '../node/contract.ts';
 import { type Group, isLeading } from '../node/group.ts';
+import { checkLevel } from '../node/replication/feature-level.ts';
 import type { NodeState } from '../node/state.ts';
 import { unformedFailure } from './health.ts';
 
@@ -121,6 +122,7 @@ function parsed(body: string | null): object | null {
 
 function changeOf(name: string, value: unknown): SettingChange | null {
   if (name === 'quota' && typeof value === 'number') return { name: 'quotaBytes', value };
+  if (name === 'featureLevel' && typeof value === 'number') return { name, value };
   const place = DURABILITIES.indexOf(value as Durability);
   return name === 'durability' && place >= 0 ? { name, value: place } : null;
 }
@@ -138,7 +140,11 @@ async function change(
     return refusal(503, code, detail);
   }
   const quota = changes.find(({ name }) => name === 'quotaBytes');
-  const problem = checkChanges(settings, changes) ?? checkQuota(quota?.value ?? 0);
+  const level = changes.find(({ name }) => name === 'featureLevel');
+  const problem =
+    checkChanges(settings, changes) ??
+    checkQuota(quota?.value ?? 0) ??
+    checkLevel(node, group, level?.value ?? 0);
   if (problem !== null) return refusal(400, problem.code, problem.detail);
   const value = encodeChanges(changes);
   const command = encodeCommand({ operation: OPERATION.SETTINGS, key: new Uint8Array(0), value });

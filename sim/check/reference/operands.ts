@@ -33,6 +33,7 @@ const RULES = new Map<number, Rule>([
   [OPERATION.FLUSH_ALL, { flags: [SESSION], ...none }],
   [OPERATION.OPEN_SESSION, { flags: [], ...none }],
   [OPERATION.CLOSE_SESSION, { flags: [SESSION], ...none }],
+  [OPERATION.TRANSACTION, { flags: [SESSION], hasKey: false, hasValue: true }],
   [OPERATION.SETTINGS, { flags: [SESSION], hasKey: false, hasValue: true }],
 ]);
 

@@ -14,6 +14,8 @@ import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { OPERATION, type Settings, STATUS, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
+import { runReference } from './transaction.ts';
+import { transactionOf } from './transaction-payload.ts';
 
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD, SESSION } = COMMAND_FLAG;
 
@@ -45,12 +47,13 @@ const answer = (status: number, revision = 0, value: string | null = ''): Answer
 // Repeated here on purpose: a change to the real store's constants must fail the comparison.
 const KEY_OVERHEAD = 64;
 const SESSIONS_LEVEL = 2;
+const TRANSACTIONS_LEVEL = 3;
 const SESSION_WINDOW = 1024;
 const SESSION_RESULT_BYTES_MAX = 4096;
 const ABSENT = 0xffff_ffff;
 
 export class ReferenceStore {
-  readonly keys = new Map<string, StoredKey>();
+  keys = new Map<string, StoredKey>();
   /** In the order of last use. */
   readonly sessions = new Map<number, StoredSession>();
   revision = 0;
@@ -73,9 +76,7 @@ export class ReferenceStore {
   }
 
   get logicalBytes(): number {
-    let sum = 0;
-    for (const [key, { value }] of this.keys) sum += sizeOf(key, value);
-    return sum;
+    return sizeOfAll(this.keys);
   }
 
   /** Advances log time. Removes a bounded number of expired keys and sessions, oldest first. */
@@ -105,6 +106,17 @@ export class ReferenceStore {
     const stored = this.keys.get(key);
     if (stored === undefined || this.#isExpired(stored.deadline)) return answer(STATUS.NOT_FOUND);
     return answer(STATUS.VALUE, stored.revision, stored.value);
+  }
+
+  /** The result of a READ. `now`: the time that TTL counts from. */
+  read(payload: string, now = this.time): Answer {
+    const transaction = transactionOf(payload);
+    const isRead = transaction?.commands.every(({ operation }) => operation < 16) === true;
+    return isRead ? runReference(this, transaction!, now).answer : answer(STATUS.MALFORMED);
+  }
+
+  hashOf(key: string): bigint {
+    return this.#hashOf(bytesOf(key));
   }
 
   apply(command: TextCommand): Answer {
@@ -156,8 +168,7 @@ export class ReferenceStore {
   }
 
   #inOrder(left: string, right: string): number {
-    const a = this.#hashOf(bytesOf(left));
-    const b = this.#hashOf(bytesOf(right));
+    const [a, b] = [this.hashOf(left), this.hashOf(right)];
     return a < b ? -1 : a > b ? 1 : left < right ? -1 : 1;
   }
 
@@ -173,6 +184,8 @@ export class ReferenceStore {
         if (this.keys.size === 0) return answer(STATUS.OK);
         this.keys.clear();
         return answer(STATUS.OK, ++this.revision);
+      case OPERATION.TRANSACTION:
+        return this.#transact(command.value);
       case OPERATION.OPEN_SESSION:
         return this.#open();
       case OPERATION.SETTINGS:
@@ -182,6 +195,19 @@ export class ReferenceStore {
       default:
         return this.#executeOnKey(command, command.key);
     }
+  }
+
+  #transact(payload: string): Answer {
+    const isKnown = this.#settings.featureLevel >= TRANSACTIONS_LEVEL;
+    const transaction = isKnown ? transactionOf(payload) : null;
+    if (transaction === null) return answer(STATUS.MALFORMED);
+    const { answer: result, keys } = runReference(this, transaction);
+    if (keys === null) return result;
+    const allowed = Math.max(this.logicalBytes, this.#settings.quotaBytes);
+    if (sizeOfAll(keys) > allowed) return answer(STATUS.QUOTA_EXCEEDED);
+    this.keys = keys;
+    this.revision++;
+    return result;
   }
 
   #open(): Answer {
@@ -309,6 +335,12 @@ export class ReferenceStore {
 }
 
 const sizeOf = (key: string, value: string): number => key.length + value.length + KEY_OVERHEAD;
+
+function sizeOfAll(keys: ReadonlyMap<string, StoredKey>): number {
+  let sum = 0;
+  for (const [key, { value }] of keys) sum += sizeOf(key, value);
+  return sum;
+}
 
 /** The response to a retry, given the cached result. */
 function retryAnswer(kept: Answer): Answer {

@@ -22,7 +22,7 @@ export interface RequestView {
   key: Uint8Array;
   /** For COMPARE_AND_SWAP; null: the key must not exist. */
   expected: Uint8Array | null;
-  /** For INCREMENT: the delta in decimal ASCII. */
+  /** For INCREMENT: the delta in decimal ASCII. For TRANSACTION and READ: the payload. */
   value: Uint8Array;
 }
 
@@ -56,6 +56,7 @@ export function writeRequest(writer: FrameWriter, request: RequestView): void {
   if ((fields & FIELD.KEY) !== 0) at = writer.string(at, key, 0, key.length);
   if ((fields & FIELD.EXPECTED) !== 0) at = writeExpected(writer, at, request.expected);
   if ((fields & FIELD.VALUE) !== 0) writer.string(at, value, 0, value.length);
+  if ((fields & FIELD.TRANSACTION) !== 0) writer.bytes.set(value, at);
 }
 
 function payloadBytes(request: RequestView, fields: number): number {
@@ -64,7 +65,8 @@ function payloadBytes(request: RequestView, fields: number): number {
     ((request.flags & FLAG.SESSION) !== 0 ? SESSION_PREFIX_BYTES : 0) +
     ((fields & FIELD.KEY) !== 0 ? 4 + request.key.length : 0) +
     ((fields & FIELD.EXPECTED) !== 0 ? 4 + expectedBytes : 0) +
-    ((fields & FIELD.VALUE) !== 0 ? 4 + request.value.length : 0)
+    ((fields & FIELD.VALUE) !== 0 ? 4 + request.value.length : 0) +
+    ((fields & FIELD.TRANSACTION) !== 0 ? request.value.length : 0)
   );
 }
 

@@ -8,6 +8,8 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
+import { CONDITION, EXPIRY, TX } from '../transaction.ts';
+import { encodeTransaction } from '../transaction-objects.ts';
 import { STATUS } from '../types.ts';
 import { newRequestView, type RequestView, writeHello, writeRequest } from './client.ts';
 import { feed, splitEvery } from './fixture.ts';
@@ -37,6 +39,14 @@ const AT_THE_EDGE = {
   sequence: Number.MAX_SAFE_INTEGER,
   lowestUnacknowledged: 2 ** 32,
 };
+
+const GUARDED_SET = encodeTransaction(
+  [{ operation: TX.SET, key: text('k'), value: text('v'), expiry: EXPIRY.AFTER, number: 1500 }],
+  [{ operation: TX.CHECK, key: text('lock'), condition: CONDITION.REVISION, second: 7 }],
+);
+const SCAN = encodeTransaction([
+  { operation: TX.SCAN, number: 2n ** 64n - 2n, second: 10, value: text('*'), expected: text('a') },
+]);
 
 const REQUESTS: readonly [string, Partial<RequestView>][] = [
   ['GET', { command: REQUEST.GET, key: text('greeting') }],
@@ -91,6 +101,12 @@ const REQUESTS: readonly [string, Partial<RequestView>][] = [
     { command: REQUEST.INCREMENT, key: text('n'), value: text('-9223372036854775808') },
   ],
   ['APPEND', { command: REQUEST.APPEND, key: text('log'), value: text('line\n') }],
+  ['TRANSACTION', { command: REQUEST.TRANSACTION, value: GUARDED_SET }],
+  [
+    'TRANSACTION, in a session',
+    { command: REQUEST.TRANSACTION, flags: FLAG.SESSION, ...IN_SESSION, value: GUARDED_SET },
+  ],
+  ['READ, stale', { command: REQUEST.READ, flags: FLAG.STALE, value: SCAN }],
 ];
 
 function requestVector([name, parts]: readonly [string, Partial<RequestView>], n: number) {
@@ -111,6 +127,7 @@ function requestVector([name, parts]: readonly [string, Partial<RequestView>], n
       ? { expected: request.expected === null ? null : toHex(request.expected) }
       : {}),
     ...((row.fields & FIELD.VALUE) !== 0 ? { value: toHex(request.value) } : {}),
+    ...((row.fields & FIELD.TRANSACTION) !== 0 ? { payload: toHex(request.value) } : {}),
     frame: toHex(writer.take()),
   };
 }

@@ -9,7 +9,8 @@
 import { getU32BE } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { ABSENT } from '../command.ts';
-import { ENTRY_BODY_BYTES_MAX, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
+import { TX_BYTES_MAX, TxReader } from '../transaction.ts';
+import { ENTRY_BODY_BYTES_MAX, isRead, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import {
   type CommandRow,
   commandRow,
@@ -47,6 +48,7 @@ export interface Frame {
   valueBytes: number;
   /** The next offset to decode. */
   cursor: number;
+  readonly transaction: TxReader;
 }
 
 export function newFrame(): Frame {
@@ -66,6 +68,7 @@ export function newFrame(): Frame {
     valueAt: 0,
     valueBytes: 0,
     cursor: 0,
+    transaction: new TxReader(),
   };
 }
 
@@ -104,6 +107,7 @@ function readFields(frame: Frame, row: CommandRow): Verdict {
   if (verdict === null && (fields & FIELD.EXPECTED) !== 0) verdict = readExpected(frame);
   if (verdict === null && (fields & FIELD.VALUE) !== 0) verdict = readValue(frame, row);
   if (verdict === null && (fields & FIELD.RAW) !== 0) verdict = readRaw(frame);
+  if (verdict === null && (fields & FIELD.TRANSACTION) !== 0) verdict = readTransaction(frame, row);
   return verdict;
 }
 
@@ -169,6 +173,17 @@ function readRaw(frame: Frame): Verdict {
   frame.valueBytes = payloadEnd(frame) - frame.cursor;
   frame.cursor = payloadEnd(frame);
   return null;
+}
+
+/** A transaction is validated only when it is complete, so that a large one is read once. */
+function readTransaction(frame: Frame, row: CommandRow): Verdict {
+  const end = payloadEnd(frame);
+  if (end - frame.cursor > TX_BYTES_MAX) return 'TRANSACTION_TOO_LARGE';
+  if (end > frame.to) return 'MORE';
+  frame.valueAt = frame.cursor;
+  frame.valueBytes = end - frame.cursor;
+  frame.cursor = end;
+  return frame.transaction.validate(frame.source, frame.valueAt, end, !isRead(row.operation));
 }
 
 function payloadEnd(frame: Frame): number {

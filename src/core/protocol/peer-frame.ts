@@ -10,7 +10,7 @@
  *  12  u32 message count              80  messages, back to back
  *  16  u16 from node
  *  18  u16 to node                    a message:
- *  20  u32 zero                         0 u32 size, this head included, a multiple of 8
+ *  20  u32 sender's highest level       0 u32 size, this head included, a multiple of 8
  *                                       4 u8 channel · 5 u8 type · 6 u16 zero
  *                                       8 u32 group · 12 u32 zero · 16 body, zero-padded to 8
  *
@@ -27,6 +27,7 @@ import { align8, getU16, getU32, putU16, putU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { ID_BYTES, IdTexts } from '../../base/id-texts.ts';
+import { FEATURE_LEVEL_MAX } from '../settings.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../types.ts';
 import { Arena } from './arena.ts';
 
@@ -48,6 +49,9 @@ export const CHANNEL = {
   REPAIR: 6,
 } as const;
 
+const LEVEL_AT = 20;
+/** The versions that write 0 for their highest feature level know this one. */
+const UNNAMED_LEVEL = 2;
 const CLUSTER_AT = 24;
 const FROM_STORE_AT = 40;
 const TO_STORE_AT = 56;
@@ -93,6 +97,7 @@ export class PeerFrameWriter {
     bytes[at + 5] = PEER_KIND.MESSAGES;
     putU16(bytes, at + 16, address.from);
     putU16(bytes, at + 18, address.to);
+    putU32(bytes, at + LEVEL_AT, FEATURE_LEVEL_MAX);
     putId(bytes, at + CLUSTER_AT, address.cluster);
     putId(bytes, at + FROM_STORE_AT, address.fromStore);
     putId(bytes, at + TO_STORE_AT, address.toStore);
@@ -235,6 +240,10 @@ export function nextMessage(view: PeerFrameView): boolean {
   view.cursor = cursor + size;
   return true;
 }
+
+/** The highest feature level that the sender knows. */
+export const peerFrameLevel = ({ bytes }: PeerFrameView): number =>
+  Math.max(UNNAMED_LEVEL, getU32(bytes, LEVEL_AT));
 
 /** Ids as hex strings; all zeros if the sender did not know the id. */
 export const peerFrameCluster = (view: PeerFrameView): string => idAt(view, CLUSTER_AT);

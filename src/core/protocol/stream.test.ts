@@ -3,6 +3,8 @@ import { concatBytes, fromHex, toHex } from '../../base/bytes.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { millis } from '../../base/units.ts';
 import { encodeCommand, encodeSwap } from '../command.ts';
+import { TX } from '../transaction.ts';
+import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION } from '../types.ts';
 import { newRequestView, writeHello, writeRequest } from './client.ts';
 import {
@@ -23,7 +25,7 @@ import { FrameWriter } from './frame-writer.ts';
 import { PeerFrameWriter } from './peer-frame.ts';
 import { ProtocolOut } from './requests.ts';
 import { protocol } from './step.ts';
-import { COMMAND_ROWS, FEATURE, FLAG, REQUEST, ROLE } from './wire.ts';
+import { COMMAND_ROWS, FEATURE, FIELD, FLAG, REQUEST, ROLE } from './wire.ts';
 
 function hello(role: number, features = 0): Uint8Array {
   const writer = new FrameWriter(0);
@@ -251,7 +253,9 @@ describe('splits', () => {
     const row = COMMAND_ROWS[seq % COMMAND_ROWS.length]!;
     const flags = row.flagsNeeded | (seq % 3 === 0 ? row.flagsAllowed : 0);
     const key = new Uint8Array(seq % 7).fill(seq);
-    const value = new Uint8Array((seq * 5) % 23).fill(seq);
+    const bytes = new Uint8Array((seq * 5) % 23).fill(seq);
+    const isTransaction = row.fields === FIELD.TRANSACTION;
+    const value = isTransaction ? encodeTransaction([{ operation: TX.GET, key }]) : bytes;
     const expected = seq % 2 === 0 ? null : value;
     const session = { session: seq, sequence: seq * 2, lowestUnacknowledged: seq };
     if (row.command === REQUEST.HELLO) continue;

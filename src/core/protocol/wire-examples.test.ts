@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
+import { Replica } from '../store/fixture.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { partsOf } from './fixture.ts';
 import { FrameWriter } from './frame-writer.ts';
@@ -54,6 +55,8 @@ class ToyStore {
   readonly #values = new Map<string, string>();
   readonly #results = new Map<string, ToyResult>();
   #revision = 0;
+  /** Transactions run on the real store. */
+  readonly #replica = Replica.formed();
 
   apply(command: NonNullable<ReturnType<typeof partsOf>>): ToyResult {
     const name = `${command.session}/${command.sequence}`;
@@ -85,6 +88,10 @@ class ToyStore {
       }
       case OPERATION.COMPARE_AND_SWAP:
         return this.#swap(key, current, command.value);
+      case OPERATION.TRANSACTION:
+        return this.#replica.one({ operation: command.operation, value: command.value });
+      case OPERATION.READ:
+        return this.#replica.read([{ operation: command.operation, value: command.value }])[0]!;
       default:
         return this.#changed();
     }

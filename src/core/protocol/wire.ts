@@ -26,6 +26,8 @@ export const REQUEST = {
   COMPARE_AND_SWAP: 0x23,
   INCREMENT: 0x24,
   APPEND: 0x25,
+  TRANSACTION: 0x26,
+  READ: 0x27,
 } as const;
 
 export const REPLY = {
@@ -82,6 +84,8 @@ export const FIELD = {
   VALUE: 4,
   /** The node gets the payload undecoded. */
   RAW: 8,
+  /** The rest of the payload is a transaction (core/transaction.ts). */
+  TRANSACTION: 16,
 } as const;
 
 export interface CommandRow {
@@ -126,6 +130,8 @@ export const COMMAND_ROWS: readonly CommandRow[] = [
   row('COMPARE_AND_SWAP', OPERATION.COMPARE_AND_SWAP, PAIR | FIELD.EXPECTED, WRITE),
   row('INCREMENT', OPERATION.INCREMENT, PAIR, WRITE),
   row('APPEND', OPERATION.APPEND, PAIR, WRITE),
+  row('TRANSACTION', OPERATION.TRANSACTION, FIELD.TRANSACTION, WRITE),
+  row('READ', OPERATION.READ, FIELD.TRANSACTION, READ),
 ];
 
 /** COMMAND_ROWS by command byte; null: unknown. Filled while the module loads. */

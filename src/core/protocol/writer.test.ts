@@ -81,7 +81,7 @@ describe('plain replies match the original protocol byte for byte', () => {
 });
 
 describe('every status', () => {
-  const statuses = Object.entries(STATUS);
+  const statuses = Object.entries(STATUS).filter(([name]) => name !== 'SKIPPED');
 
   test.each(statuses)('%s has a plain reply', (name, status) => {
     const reader = read(result({ status }, status === STATUS.VALUE ? 'v' : ''));

@@ -56,6 +56,11 @@ export class Ring {
     return this.#group.length;
   }
 
+  /** Whether there are several groups. */
+  get isSplit(): boolean {
+    return this.#only === null;
+  }
+
   /** The group that owns the key in bytes [from, to). Allocates nothing. */
   ownerOf(bytes: Uint8Array, from: number, to: number): GroupId {
     if (this.#only !== null) return this.#only;

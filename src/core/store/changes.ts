@@ -6,6 +6,7 @@
  * directly.
  */
 
+import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { readRecord, recordKeyAt, recordUnits, unitsOfRecord, writeRecordHead } from './record.ts';
@@ -89,6 +90,12 @@ export function retireTable(state: StoreState, table: Table): void {
 
 export function newTable(state: StoreState, seed: string): Table {
   return new Table(state.slab, tableHash(seed));
+}
+
+export function nextRevision(state: StoreState): number {
+  state.revision++;
+  assert(Number.isSafeInteger(state.revision), 'internal', 'out of revisions');
+  return state.revision;
 }
 
 /** Records a use of the session, with the floor from its command. */

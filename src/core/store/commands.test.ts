@@ -37,9 +37,9 @@ describe('PUT', () => {
     const replica = Replica.formed();
     replica.one(put('k', 'v', { deadline: 100 }));
     replica.one(put('k', 'w', { flags: COMMAND_FLAG.KEEP_DEADLINE }));
-    expect(replica.read([keyed(OPERATION.TTL, 'k')])[0]!.value).toBe('100');
+    expect(replica.ttl('k')).toBe('100');
     replica.one(put('k', 'x'));
-    expect(replica.read([keyed(OPERATION.TTL, 'k')])[0]!.value).toBe('-1');
+    expect(replica.ttl('k')).toBe('-1');
   });
 
   test('with a deadline that has passed removes the key', () => {
@@ -93,7 +93,7 @@ describe('INCREMENT', () => {
     expect(increment(replica, '-5').value).toBe('-5');
     replica.one(keyed(EXPIRE, 'n', { deadline: 70 }));
     expect(increment(replica, '7').value).toBe('2');
-    expect(replica.read([keyed(OPERATION.TTL, 'n')])[0]!.value).toBe('70');
+    expect(replica.ttl('n')).toBe('70');
   });
 
   test('reaches both ends of 64 bits and stops there', () => {

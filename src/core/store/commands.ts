@@ -20,13 +20,21 @@ import { getU32 } from '../../base/bytes.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
 import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
-import { changeSettings, checkChanges, decodeChanges } from '../settings.ts';
+import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
-import { endSession, newTable, removeRecord, storeRecord, swapTable } from './changes.ts';
+import {
+  endSession,
+  newTable,
+  nextRevision,
+  removeRecord,
+  storeRecord,
+  swapTable,
+} from './changes.ts';
 import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
 import { newSessionId } from './session-ids.ts';
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
+import { runTransaction } from './transactions/run.ts';
 import { isWellFormed } from './well-formed.ts';
 
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
@@ -67,6 +75,9 @@ export function execute(
       return;
     case OPERATION.FLUSH_ALL:
       flushAll(state, lane);
+      return;
+    case OPERATION.TRANSACTION:
+      transact(state, bytes, view, lane);
       return;
     case OPERATION.OPEN_SESSION:
       openSession(state, lane);
@@ -206,6 +217,16 @@ function flushAll(state: StoreState, lane: ResultLane): void {
   }
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
   swapTable(state, newTable(state, state.settings!.tableSeed));
+}
+
+/** Below its level the operation is unknown, as it is to the versions that run at that level. */
+function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
+  if (state.settings!.featureLevel < TRANSACTIONS_LEVEL) {
+    pushStatus(lane, STATUS.MALFORMED);
+    return;
+  }
+  state.scratch.transaction.now = state.logTime;
+  runTransaction(state, bytes, view, lane);
 }
 
 /** At the session limit, evicts the least recently used session. */
@@ -358,10 +379,4 @@ function setTail(state: StoreState, bytes: Uint8Array, at: number, count: number
   write.tail = bytes;
   write.tailAt = at;
   write.tailBytes = count;
-}
-
-function nextRevision(state: StoreState): number {
-  state.revision++;
-  assert(Number.isSafeInteger(state.revision), 'internal', 'out of revisions');
-  return state.revision;
 }

@@ -2,9 +2,10 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../base/bytes.ts';
 import { COMMAND_FLAG } from '../command.ts';
+import { TX } from '../transaction.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { dump, keyed, put, Replica, scanCommand, scanned, textOf } from './fixture.ts';
+import { dump, keyed, put, Replica, textOf } from './fixture.ts';
 import { compareHashes } from './fixture-hash.ts';
 import { earliestDeadline } from './state.ts';
 
@@ -56,12 +57,12 @@ test('a scan goes on behind a page on which all keys are due', () => {
   const last = [...KEYS].sort(compareHashes).at(-1)!;
   replica.run([put(last, 'new')], 51);
   const found: string[] = [];
-  let cursor = { low: 0, high: 0 };
+  let cursor = 0n;
   do {
-    const page = scanned(replica.read([scanCommand(cursor, 3)])[0]!);
+    const page = replica.scan(cursor, 3);
     found.push(...page.keys);
     cursor = page.next;
-  } while (cursor.low + cursor.high > 0);
+  } while (cursor !== 0n);
   expect(found).toEqual([last]);
 });
 
@@ -79,8 +80,8 @@ test('a due key that is not removed yet counts as absent to every read and write
   );
   const statuses = rows.map(({ status }) => status);
   expect(statuses).toEqual([STATUS.CONDITION_FAILED, STATUS.NOT_FOUND, STATUS.OK]);
-  expect(replica.read([keyed(OPERATION.TTL, last)])[0]!.value).toBe('-1');
-  expect(replica.read([{ operation: OPERATION.SIZE }])[0]!.value).toBe('1');
+  expect(replica.ttl(last)).toBe('-1');
+  expect(replica.query({ operation: TX.COUNT }).value).toBe('1');
   expect(replica.state.table.keys).toBe(KEYS.length - 1);
 });
 
@@ -90,7 +91,7 @@ test('a read of a due key changes nothing', () => {
   replica.run([], 51);
   const before = dump(replica.state);
   for (const key of KEYS) expect(replica.get(key).status).toBe(STATUS.NOT_FOUND);
-  expect(replica.read([{ operation: OPERATION.SIZE }])[0]!.value).toBe('0');
+  expect(replica.query({ operation: TX.COUNT }).value).toBe('0');
   expect(dump(replica.state)).toEqual(before);
 });
 

@@ -2,7 +2,7 @@
  * Test helpers: a store with small regions, builders for entries and reads, and a dump of the
  * replicated state.
  */
-import { concatBytes, getU32, toHex } from '../../base/bytes.ts';
+import { concatBytes, toHex } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import type {
   ClusterId,
@@ -17,6 +17,13 @@ import { encodeCommand } from '../command.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../entry.ts';
 import { encodeConfiguration } from '../members.ts';
 import { DEFAULT_SETTINGS, encodeFormation } from '../settings.ts';
+import { TX } from '../transaction.ts';
+import {
+  decodePage,
+  decodeRows,
+  encodeTransaction,
+  type TxCommand,
+} from '../transaction-objects.ts';
 import { type Configuration, OPERATION, type Settings, type SnapshotMeta } from '../types.ts';
 import { TableIterator } from './iterator.ts';
 import { newRecordView, readRecord } from './record.ts';
@@ -105,6 +112,26 @@ export class Replica {
 
   get(key: string): Row {
     return this.read([{ operation: OPERATION.GET, key: bytesOf(key) }])[0]!;
+  }
+
+  /** Applies one transaction and returns its commands' rows. */
+  transact(commands: readonly TxCommand[], stamp = this.state.logTime): Row[] {
+    return rowsIn(this.one(transaction(commands), stamp));
+  }
+
+  /** The row of a READ with one command. */
+  query(command: TxCommand, stampNow = 0): Row {
+    const value = encodeTransaction([command]);
+    return rowsIn(this.read([{ operation: OPERATION.READ, value }], stampNow)[0]!)[0]!;
+  }
+
+  ttl(key: string, stampNow = 0): string {
+    return this.query(onKey(TX.TTL, key), stampNow).value;
+  }
+
+  scan(cursor: bigint, count: number, pattern = '*', prefix = ''): Page {
+    const filter = { value: bytesOf(pattern), expected: bytesOf(prefix) };
+    return pageIn(this.query({ operation: TX.SCAN, number: cursor, second: count, ...filter }));
   }
 
   meta(): SnapshotMeta {
@@ -214,28 +241,35 @@ export const keyed = (operation: number, key: string, more: Partial<Command> = {
   ...more,
 });
 
-export function scanCommand(cursor: Cursor, count: number): Command {
-  const value = new Uint8Array(12);
-  new DataView(value.buffer).setUint32(0, cursor.low, true);
-  new DataView(value.buffer).setUint32(4, cursor.high, true);
-  new DataView(value.buffer).setUint32(8, count, true);
-  return { operation: OPERATION.SCAN, value };
+export const transaction = (
+  commands: readonly TxCommand[],
+  conditions: readonly TxCommand[] = [],
+): Command => ({
+  operation: OPERATION.TRANSACTION,
+  value: encodeTransaction(commands, conditions),
+});
+
+/** A transaction's command on one key. */
+export function onKey(
+  operation: number,
+  key: string,
+  value = '',
+  more: Partial<TxCommand> = {},
+): TxCommand {
+  return { operation, key: bytesOf(key), value: bytesOf(value), ...more };
 }
 
-export interface Cursor {
-  readonly low: number;
-  readonly high: number;
+export const rowsIn = (result: Row): Row[] =>
+  decodeRows(bytesOf(result.value)).map((row) => ({ ...row, value: textOf(row.value) }));
+
+export interface Page {
+  readonly next: bigint;
+  readonly keys: string[];
 }
 
-export function scanned(row: Row): { readonly next: Cursor; readonly keys: string[] } {
-  const bytes = bytesOf(row.value);
-  const keys: string[] = [];
-  for (let at = 16; at < bytes.length; ) {
-    const end = at + 4 + getU32(bytes, at);
-    keys.push(row.value.slice(at + 4, end));
-    at = end;
-  }
-  return { next: { low: getU32(bytes, 0), high: getU32(bytes, 4) }, keys };
+export function pageIn(row: Row): Page {
+  const { cursor, keys } = decodePage(bytesOf(row.value));
+  return { next: cursor, keys: keys.map(textOf) };
 }
 
 /** Everything replicas must agree on, as lines, in the order of iteration. */

@@ -61,7 +61,7 @@ test('reads use the results of native key lookup', () => {
   keyLookup.found = 0;
   expect(replica.read(gets([...KEYS, 'none'])).map(({ value }) => value)).toEqual([...KEYS, '']);
   expect(keyLookup.found).toBe(KEYS.length + 1);
-  expect(replica.read([keyed(OPERATION.TTL, 'key 3')])[0]!.value).toBe('-1');
+  expect(replica.ttl('key 3')).toBe('-1');
 });
 
 test('a key that changes within a batch is found at its new address', () => {

@@ -1,31 +1,19 @@
 /** Reads, and scans above all. */
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../../base/prng.ts';
-import { COMMAND_FLAG } from '../command.ts';
+import { TX } from '../transaction.ts';
+import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import {
-  bytesOf,
-  type Cursor,
-  keyed,
-  put,
-  Replica,
-  readBatch,
-  scanCommand,
-  scanned,
-} from './fixture.ts';
+import { bytesOf, keyed, onKey, put, Replica, readBatch } from './fixture.ts';
 import { compareHashes, hashOf } from './fixture-hash.ts';
 
-const START: Cursor = { low: 0, high: 0 };
-
-function scan(replica: Replica, cursor: Cursor, count: number): ReturnType<typeof scanned> {
-  return scanned(replica.read([scanCommand(cursor, count)])[0]!);
-}
+const START = 0n;
 
 describe('TTL', () => {
   const replica = Replica.formed();
   replica.one(put('k', 'v', { deadline: 1000 }), 400);
-  const ttl = (stampNow: number, key = 'k', flags = 0) =>
-    replica.read([keyed(OPERATION.TTL, key, { flags })], stampNow)[0]!;
+  const ttl = (stampNow: number, key = 'k', operation: number = TX.TTL) =>
+    replica.query(onKey(operation, key), stampNow);
 
   test('counts from log time or from the stamp that would be written, whichever is later', () => {
     expect(ttl(0).value).toBe('600');
@@ -38,15 +26,15 @@ describe('TTL', () => {
     expect(ttl(5000).value).toBe('1');
   });
 
-  test('is -1 without a deadline and -2 for an absent key', () => {
+  test('is -1 without a deadline, and NOT_FOUND for an absent key', () => {
     replica.one(put('forever', 'v'));
     expect(ttl(0, 'forever')).toMatchObject({ status: STATUS.VALUE, value: '-1' });
-    expect(ttl(0, 'absent')).toMatchObject({ status: STATUS.NOT_FOUND, value: '-2' });
+    expect(ttl(0, 'absent')).toMatchObject({ status: STATUS.NOT_FOUND, value: '' });
   });
 
-  test('under KEEP_DEADLINE is the deadline itself', () => {
-    expect(ttl(700, 'k', COMMAND_FLAG.KEEP_DEADLINE).value).toBe('1000');
-    expect(ttl(700, 'forever', COMMAND_FLAG.KEEP_DEADLINE).value).toBe('-1');
+  test('as EXPIRE_TIME is the deadline itself', () => {
+    expect(ttl(700, 'k', TX.EXPIRE_TIME).value).toBe('1000');
+    expect(ttl(700, 'forever', TX.EXPIRE_TIME).value).toBe('-1');
   });
 });
 
@@ -58,20 +46,20 @@ describe('SCAN', () => {
     const found: string[] = [];
     let cursor = START;
     do {
-      const page = scan(replica, cursor, 7);
+      const page = replica.scan(cursor, 7);
       expect(page.keys.length).toBeLessThanOrEqual(7);
       found.push(...page.keys);
       cursor = page.next;
-    } while (cursor.low !== 0 || cursor.high !== 0);
+    } while (cursor !== START);
     expect(found).toEqual([...keys].sort(compareHashes));
   });
 
   test('names the h of the next key as its cursor, and begins with that key', () => {
     const replica = Replica.formed();
     for (let n = 0; n < 10; n++) replica.one(put(`k${n}`, 'v'));
-    const { next } = scan(replica, START, 4);
-    const first = scan(replica, next, 1).keys[0]!;
-    expect((BigInt(next.high) << 32n) | BigInt(next.low)).toBe(hashOf(first));
+    const { next } = replica.scan(START, 4);
+    const first = replica.scan(next, 1).keys[0]!;
+    expect(next).toBe(hashOf(first));
   });
 
   test('returns every key that is there throughout exactly once, whatever else changes', () => {
@@ -83,7 +71,7 @@ describe('SCAN', () => {
       const found: string[] = [];
       let cursor = START;
       do {
-        const page = scan(replica, cursor, 1 + nextBelow(prng, 9));
+        const page = replica.scan(cursor, 1 + nextBelow(prng, 9));
         found.push(...page.keys.filter((key) => key.startsWith('stable')));
         cursor = page.next;
         // Enough comes and goes that shards grow and shrink in between.
@@ -94,17 +82,34 @@ describe('SCAN', () => {
           }),
         );
         replica.step({ kind: 'background', budget: 50 });
-      } while (cursor.low !== 0 || cursor.high !== 0);
+      } while (cursor !== START);
       expect([...found].sort()).toEqual([...stable].sort());
     }
   });
 
-  test('leaves out what is due, and visits at least one key whatever the count', () => {
+  test('leaves out what is due', () => {
     const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
     replica.run([put('a', '1', { deadline: 5 }), put('b', '1', { deadline: 5 }), put('c', '1')]);
     replica.run([], 6);
-    expect(scan(replica, START, 100)).toEqual({ next: START, keys: ['c'] });
-    expect(scan(replica, START, 0).keys.length).toBeLessThanOrEqual(1);
+    expect(replica.scan(START, 100)).toEqual({ next: START, keys: ['c'] });
+  });
+
+  test('returns the keys that have the prefix and match the pattern', () => {
+    const replica = Replica.formed();
+    replica.run(['user:1', 'user:22', 'use', 'job:1'].map((key) => put(key, 'v')));
+    expect(replica.scan(START, 100, '*', 'user:').keys.sort()).toEqual(['user:1', 'user:22']);
+    expect(replica.scan(START, 100, '*:?').keys.sort()).toEqual(['job:1', 'user:1']);
+    expect(replica.scan(START, 100, '*:?', 'u').keys).toEqual(['user:1']);
+  });
+
+  test('ends a page after 1 MiB of keys, even if none of them matches', () => {
+    const replica = Replica.formed({}, { regionBytes: 4 * 1024 * 1024 });
+    replica.run(Array.from({ length: 20 }, (_, n) => put(`${n}`.padEnd(65_536, '.'), '')));
+    expect(replica.scan(START, 100).keys).toHaveLength(16);
+    expect(replica.scan(START, 100, 'none')).toEqual({
+      next: replica.scan(START, 16).next,
+      keys: [],
+    });
   });
 });
 
@@ -114,8 +119,8 @@ test('an invalid read is malformed, and so is what follows broken bytes', () => 
     keyed(OPERATION.PUT, 'k', { value: bytesOf('v') }),
     keyed(OPERATION.GET, 'k', { value: bytesOf('v') }),
     keyed(OPERATION.GET, 'k', { session: 1 }),
-    { operation: OPERATION.SCAN },
-    { operation: OPERATION.SIZE, key: bytesOf('k') },
+    { operation: OPERATION.READ },
+    { operation: OPERATION.READ, value: encodeTransaction([onKey(TX.DELETE, 'k')]) },
     { operation: 99 },
   ];
   const rows = replica.read(bad);

@@ -3,34 +3,18 @@
  *
  * 1. A key that has expired in log time is absent, even before its removal.
  * 2. GET returns VALUE with the record's revision, or NOT_FOUND.
- * 3. TTL returns VALUE with the remaining time in decimal ASCII, at least 1 ms. It counts from
- *    max(log time, the stamp a new entry would get). It returns -1 without a deadline, and
- *    NOT_FOUND with -2 for an absent key. With KEEP_DEADLINE it returns the deadline itself.
- * 4. SIZE returns VALUE with the number of keys in decimal ASCII.
- * 5. SCAN iterates in hash order. Command: no key; value = u64 cursor, u32 count. Result: u64 next
- *    cursor, u32 keys, u32 zero, then a u32 length and the bytes of each key. The scan resumes at
- *    the first key with hash ≥ cursor. Cursor 0 marks the start and the end. A cursor stays valid
- *    across deletes, resizes, restarts and nodes. A key that exists throughout appears exactly
- *    once. Keys with equal hashes stay together, so a result may exceed `count`.
+ * 3. READ is a transaction without writes (transactions/run.ts).
  *
  * An invalid read is MALFORMED.
  */
-import { assert } from '../../base/assert.ts';
-import { getU32, putU32 } from '../../base/bytes.ts';
-import { asciiBytes } from '../../base/text.ts';
-import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
+import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
-import { TableIterator } from './iterator.ts';
-import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
+import { hasPassed, readRecord } from './record.ts';
 import type { ReadBatch, StoreState } from './state.ts';
+import { runTransaction } from './transactions/run.ts';
 
 const NONE = new Uint8Array(0);
-const SCAN_COMMAND_BYTES = 12;
-const SCAN_HEAD_BYTES = 16;
-/** A scan stops here even if fewer keys than asked for were visited. */
-const SCAN_BYTES_MAX = 1024 * 1024;
-const SCAN_KEYS_MAX = 65_536;
 
 /** Goes through a batch once, in order. */
 export class ReadCursor {
@@ -107,52 +91,19 @@ export class ReadCursor {
 
 /** Answers the read in `scratch.read`. */
 function answer(state: StoreState, bytes: Uint8Array, time: number, lane: ResultLane): void {
-  const { read } = state.scratch;
-  if (!isValidRead(read)) {
+  const { read, transaction } = state.scratch;
+  if (isValidGet(read)) {
+    get(state, bytes, lane);
+  } else if (read.operation === OPERATION.READ && read.flags === 0 && read.keyBytes === 0) {
+    transaction.now = time;
+    runTransaction(state, bytes, read, lane);
+  } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
-    return;
-  }
-  const rows = lane.count;
-  switch (read.operation) {
-    case OPERATION.GET:
-      get(state, bytes, lane);
-      break;
-    case OPERATION.TTL:
-      timeToLive(state, bytes, time, lane);
-      break;
-    case OPERATION.SCAN:
-      scan(state, bytes, lane);
-      break;
-    default:
-      size(state, lane);
-  }
-  assert(lane.count === rows + 1, 'internal', 'a read without exactly one row');
-}
-
-const isValidGet = (read: CommandView): boolean =>
-  read.operation === OPERATION.GET && isValidRead(read);
-
-function isValidRead({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
-  const allowed = operation === OPERATION.TTL ? COMMAND_FLAG.KEEP_DEADLINE : 0;
-  if ((flags & ~allowed) !== 0 || keyBytes > KEY_BYTES_MAX) return false;
-  switch (operation) {
-    case OPERATION.GET:
-    case OPERATION.TTL:
-      return valueBytes === 0;
-    case OPERATION.SCAN:
-      return keyBytes === 0 && valueBytes === SCAN_COMMAND_BYTES;
-    case OPERATION.SIZE:
-      return keyBytes === 0 && valueBytes === 0;
-    default:
-      return false;
   }
 }
 
-/** Whether the key of `scratch.read` is present; its record is then in `scratch.record`. */
-function isPresent(state: StoreState, bytes: Uint8Array): boolean {
-  const { keyAt, keyBytes } = state.scratch.read;
-  return readIfLive(state, state.table.locate(bytes, keyAt, keyAt + keyBytes));
-}
+const isValidGet = ({ operation, flags, keyBytes, valueBytes }: CommandView): boolean =>
+  operation === OPERATION.GET && flags === 0 && keyBytes <= KEY_BYTES_MAX && valueBytes === 0;
 
 /** Whether a record was located and has not expired. Decodes it into `scratch.record`. */
 function readIfLive({ table, slab, scratch, logTime }: StoreState, isLocated: boolean): boolean {
@@ -173,75 +124,4 @@ function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): vo
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
   }
-}
-
-function timeToLive(state: StoreState, bytes: Uint8Array, time: number, lane: ResultLane): void {
-  const { read, record } = state.scratch;
-  if (!isPresent(state, bytes)) {
-    pushNumber(lane, STATUS.NOT_FOUND, 0, -2);
-  } else if (record.deadline === NO_DEADLINE) {
-    pushNumber(lane, STATUS.VALUE, record.revision, -1);
-  } else if ((read.flags & COMMAND_FLAG.KEEP_DEADLINE) !== 0) {
-    pushNumber(lane, STATUS.VALUE, record.revision, record.deadline);
-  } else {
-    pushNumber(lane, STATUS.VALUE, record.revision, Math.max(1, record.deadline - time));
-  }
-}
-
-/** Counts the keys, except expired ones that are still in the table. */
-function size(state: StoreState, lane: ResultLane): void {
-  let keys = state.table.keys;
-  for (const shard of state.table.shards) keys -= shard.expiry.countExpired(state.logTime);
-  pushNumber(lane, STATUS.VALUE, 0, keys);
-}
-
-function scan(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
-  const { table, scratch } = state;
-  const { valueAt } = scratch.read;
-  const count = Math.min(Math.max(1, getU32(bytes, valueAt + 8)), SCAN_KEYS_MAX);
-  const iterator = new TableIterator(table);
-  iterator.seek(getU32(bytes, valueAt + 4), getU32(bytes, valueAt));
-  let visited = 0;
-  let keys = 0;
-  let used = SCAN_HEAD_BYTES;
-  let previous = 0;
-  for (; iterator.address !== 0; iterator.next()) {
-    const isFull = visited >= count || used >= SCAN_BYTES_MAX;
-    if (isFull && iterator.isAtNewHash(previous)) break;
-    previous = iterator.address;
-    visited++;
-    const end = appendKey(state, iterator.address, used);
-    keys += end === used ? 0 : 1;
-    used = end;
-  }
-  const isAtEnd = iterator.address === 0;
-  if (!isAtEnd) table.hashRecord(iterator.address);
-  putU32(scratch.scanBytes, 0, isAtEnd ? 0 : table.hashLow);
-  putU32(scratch.scanBytes, 4, isAtEnd ? 0 : table.hashHigh);
-  putU32(scratch.scanBytes, 8, keys);
-  putU32(scratch.scanBytes, 12, 0);
-  lane.push(STATUS.VALUE, 0, scratch.scanBytes, 0, used);
-}
-
-/** Appends the record's key to the scan result unless it has expired. Returns the new end. */
-function appendKey(state: StoreState, address: number, at: number): number {
-  const { scratch, slab } = state;
-  const { record } = scratch;
-  readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-  if (hasPassed(record.deadline, state.logTime)) return at;
-  const end = at + 4 + record.keyBytes;
-  if (end > scratch.scanBytes.length) {
-    const larger = new Uint8Array(end * 2);
-    larger.set(scratch.scanBytes.subarray(0, at));
-    scratch.scanBytes = larger;
-  }
-  putU32(scratch.scanBytes, at, record.keyBytes);
-  const key = record.bytes.subarray(record.keyAt, record.keyAt + record.keyBytes);
-  scratch.scanBytes.set(key, at + 4);
-  return end;
-}
-
-function pushNumber(lane: ResultLane, status: number, revision: number, value: number): void {
-  const text = asciiBytes(`${value}`);
-  lane.push(status, revision, text, 0, text.length);
 }

@@ -5,18 +5,7 @@ import { concatBytes, putU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { OPERATION, type Settings } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import {
-  bytesOf,
-  commandsEntry,
-  dump,
-  GROUP,
-  keyed,
-  put,
-  Replica,
-  SETTINGS,
-  scanCommand,
-  scanned,
-} from './fixture.ts';
+import { bytesOf, commandsEntry, dump, GROUP, keyed, put, Replica, SETTINGS } from './fixture.ts';
 import { PLAN_LIMIT, type PlanRow, planLog, plannedCommands } from './plan.ts';
 import { SHARDS } from './shard.ts';
 import { sealBlock } from './snapshot-format.ts';
@@ -283,10 +272,10 @@ test('a scan continues across a restore and returns every key exactly once', () 
   const replica = Replica.formed();
   const keys = Array.from({ length: 300 }, (_, n) => `key ${n}`);
   for (const key of keys) replica.one(put(key, 'v'));
-  const first = scanned(replica.read([scanCommand({ low: 0, high: 0 }, 100)])[0]!);
+  const first = replica.scan(0n, 100);
   const copy = replica.restored();
-  const rest = scanned(copy.read([scanCommand(first.next, 1000)])[0]!);
-  expect(rest.next).toEqual({ low: 0, high: 0 });
+  const rest = copy.scan(first.next, 1000);
+  expect(rest.next).toBe(0n);
   expect([...first.keys, ...rest.keys].sort()).toEqual([...keys].sort());
 });
 

@@ -18,6 +18,7 @@ import type { SnapshotFault } from './snapshot-format.ts';
 import type { SnapshotReader } from './snapshot-reader.ts';
 import type { SnapshotWriter } from './snapshot-writer.ts';
 import { Table, tableHash } from './table.ts';
+import { newTxContext, type TxContext } from './transactions/context.ts';
 
 export interface StoreConfig {
   readonly group: number;
@@ -123,7 +124,7 @@ export interface Scratch {
   readonly write: RecordWrite;
   readonly chainHash: Wyhash;
   chainBytes: Uint8Array;
-  scanBytes: Uint8Array;
+  readonly transaction: TxContext;
 }
 
 /** A record to be written: the value is `head` followed by `tail`. */
@@ -232,7 +233,7 @@ function newScratch(): Scratch {
     },
     chainHash: new Wyhash(0, 0),
     chainBytes: new Uint8Array(256),
-    scanBytes: new Uint8Array(1024),
+    transaction: newTxContext(),
   };
 }
 

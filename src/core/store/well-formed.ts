@@ -22,6 +22,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.EXPIRE] = SESSION | DEADLINE;
   table[OPERATION.PERSIST] = SESSION;
   table[OPERATION.FLUSH_ALL] = SESSION;
+  table[OPERATION.TRANSACTION] = SESSION;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
   table[OPERATION.SETTINGS] = SESSION;
@@ -44,6 +45,7 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.OPEN_SESSION:
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
+    case OPERATION.TRANSACTION:
     case OPERATION.SETTINGS:
       return keyBytes === 0;
     default:

@@ -33,6 +33,7 @@ import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
 import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
@@ -118,6 +119,10 @@ export function forward(node: NodeState, group: Group, request: RoutedRequest): 
   const leader = group.raft.leaderMember;
   if (leader === null) {
     refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
+    return;
+  }
+  if (isUnknownTo(node, leader, request.operation)) {
+    refuseOne(node, request.requester, request.slot, 'FEATURE_LEVEL_TOO_LOW');
     return;
   }
   const stream = openStream(node, group, leader);

@@ -15,11 +15,12 @@ import { allMembers } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { encodeFormation } from '../../core/settings.ts';
+import { encodeFormation, SESSIONS_LEVEL } from '../../core/settings.ts';
 import type { Configuration, Member, Settings } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import { ensureGroup } from '../lifecycle/create-group.ts';
 import { stepIdentity } from '../lifecycle/identity.ts';
+import { levelKnownBy } from '../replication/feature-level.ts';
 import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
@@ -110,7 +111,9 @@ export function continueBootstrap(node: NodeState): void {
 function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly Member[]): void {
   const configuration: Configuration = { voters, outgoing: [], learners: [] };
   const tableSeed = randomHex(node, 2);
-  const settings: Settings = { ...node.config.settings, clusterId, tableSeed };
+  const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
+  const featureLevel = Math.min(node.config.settings.featureLevel, ...levels);
+  const settings: Settings = { ...node.config.settings, clusterId, tableSeed, featureLevel };
   for (let id = 0; id < settings.groupCount; id++) {
     const group = ensureGroup(node, id as GroupId);
     const body = encodeFormation({ settings, configuration });

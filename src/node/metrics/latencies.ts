@@ -94,7 +94,9 @@ export class Latencies {
     const count = this.#count;
     if (count === 0) return;
     this.#count = 0;
-    (this.#row >> 1 === REQUEST.GET ? this.#gets : this.#puts).note(this.#micros, count);
+    const command = this.#row >> 1;
+    const isGet = command === REQUEST.GET || command === REQUEST.READ;
+    (isGet ? this.#gets : this.#puts).note(this.#micros, count);
     this.#requests[this.#row]?.durations.note(Math.max(0, this.#micros), count);
   }
 }

@@ -1,17 +1,26 @@
 /**
- * Stops the node at a feature level that this version does not know, before it applies the log by
- * the wrong rules.
+ * Feature levels keep replicas of different versions in agreement (ADR 0018).
  *
  * 1. A level arrives in a formation entry, a settings change (which has its own entry) or a
- *    snapshot. The node does not apply or load it. The disk stays unchanged, so a later version can
- *    continue.
- * 2. A node never proposes a level that it does not know.
+ *    snapshot. A node that does not know it stops, before it applies the log by the wrong rules.
+ *    The disk stays unchanged, so a later version can continue.
+ * 2. A leader proposes a level only if every member has named it in its frames.
+ * 3. An operation of a higher level than the cluster's is refused before it is proposed.
  */
-import type { Failure } from '../../base/errors.ts';
+import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
-import { decodeChanges, decodeFormation, FEATURE_LEVEL_MAX } from '../../core/settings.ts';
-import { OPERATION } from '../../core/types.ts';
+import { allMembers, sameMember } from '../../core/members.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import {
+  decodeChanges,
+  decodeFormation,
+  FEATURE_LEVEL_MAX,
+  TRANSACTIONS_LEVEL,
+} from '../../core/settings.ts';
+import { isTransaction, type Member, OPERATION } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
 
 const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
 
@@ -20,16 +29,54 @@ export const TOO_NEW: Failure = {
   detail: `the cluster runs above feature level ${FEATURE_LEVEL_MAX}, the highest that this version supports`,
 };
 
-export function isTooNew(entry: Uint8Array): boolean {
+export const isTooNew = (entry: Uint8Array): boolean => levelSetBy(entry) > FEATURE_LEVEL_MAX;
+
+/** The feature level that an entry sets, or 0. */
+export function levelSetBy(entry: Uint8Array): number {
   if (entryKind(entry) === ENTRY_KIND.FORMATION) {
-    const formation = decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length);
-    return formation !== null && formation.settings.featureLevel > FEATURE_LEVEL_MAX;
+    return decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length)?.settings.featureLevel ?? 0;
   }
   if (entryKind(entry) !== ENTRY_KIND.COMMANDS || entry[OPERATION_AT] !== OPERATION.SETTINGS) {
-    return false;
+    return 0;
   }
   const view = newCommandView();
-  if (!readCommand(entry, ENTRY_HEADER_BYTES, entry.length, view)) return false;
+  if (!readCommand(entry, ENTRY_HEADER_BYTES, entry.length, view)) return 0;
   const changes = decodeChanges(entry, view.valueAt, view.valueAt + view.valueBytes) ?? [];
-  return changes.some(({ name, value }) => name === 'featureLevel' && value > FEATURE_LEVEL_MAX);
+  return changes.find(({ name }) => name === 'featureLevel')?.value ?? 0;
+}
+
+/** Null: the member has sent no frame since this node started. */
+export function levelKnownBy(node: NodeState, member: Member): number | null {
+  return sameMember(member, node.self!) ? FEATURE_LEVEL_MAX : node.levels.of(member);
+}
+
+/** Why the group may not go to `level` now, or null. */
+export function checkLevel(node: NodeState, group: Group, level: number): Failure | null {
+  if (level <= (group.store.settings?.featureLevel ?? 0)) return null;
+  for (const member of allMembers(currentConfiguration(group.raft))) {
+    const known = levelKnownBy(node, member);
+    if (known !== null && known >= level) continue;
+    const cause =
+      known === null
+        ? 'has not said which levels it knows; start it first'
+        : `knows levels up to ${known}; upgrade it first`;
+    return failure('BAD_SETTING', `feature level ${level}: node ${member.id} ${cause}`);
+  }
+  return null;
+}
+
+/** Why this node may not run or propose the operation at the level that it has applied, or null. */
+export function levelRefusal({ store, raft }: Group, operation: number): ErrorCode | null {
+  if (!isTransaction(operation)) return null;
+  if ((store.settings?.featureLevel ?? 0) >= TRANSACTIONS_LEVEL) return null;
+  // The entry that raised the level may be among those that a new leader has yet to apply.
+  const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
+  return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
+}
+
+/** A leader of an older version would propose the operation without a check. */
+export function isUnknownTo(node: NodeState, leader: Member, operation: number): boolean {
+  return (
+    isTransaction(operation) && (node.levels.of(leader) ?? TRANSACTIONS_LEVEL) < TRANSACTIONS_LEVEL
+  );
 }

@@ -13,6 +13,7 @@ import { queueFreeBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
+import { levelRefusal } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
@@ -21,11 +22,12 @@ import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
 import { evaluate } from './reads.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
+import { spaceOperation } from './transactions.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
   const { source, at, bytes, requester, slot } = request;
-  const code = refusalOf(node, group, request.operation);
+  const code = refusalOf(node, group, request);
   if (code !== null) {
     refuseOne(node, requester, slot, code);
     return;
@@ -42,8 +44,14 @@ export function addToBatch(node: NodeState, group: Group, request: RoutedRequest
 }
 
 /** Why the leader must refuse the command now, or null. */
-function refusalOf(node: NodeState, group: Group, operation: number): ErrorCode | null {
+function refusalOf(node: NodeState, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
+  const { operation } = request;
+  if (spaceRefusal(node, group, operation) === null) return levelRefusal(group, operation);
+  return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, operation);
+}
+
+function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {
   if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
   return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
 }

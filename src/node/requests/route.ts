@@ -8,12 +8,13 @@
 import type { Failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { isRead } from '../../core/types.ts';
+import { isRead, isTransaction } from '../../core/types.ts';
 import type { Connection } from '../clients/connections.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { type Group, isLeading } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
+import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { isThrottling } from '../storage/log-limits.ts';
 import type { RoutedRequest } from './batch.ts';
@@ -21,6 +22,7 @@ import { ageOf } from './freshness.ts';
 import { park } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
+import { ownerOfTransaction } from './transactions.ts';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
@@ -69,7 +71,11 @@ function routeCommand(
   request: RoutedRequest,
 ): void {
   const { slot, operation } = request;
-  const group = groupOf(node, row);
+  const group = groupOf(node, row, request);
+  if (group === 'CROSSSLOT') {
+    refuseOne(node, request.requester, slot, group);
+    return;
+  }
   if (group === null || node.phase !== 'serving' || isClosing(node.stopping)) {
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
     return;
@@ -89,8 +95,12 @@ function count(node: NodeState, operation: number): void {
   else node.counters.puts++;
 }
 
-function groupOf(node: NodeState, row: number): Group | null {
+function groupOf(node: NodeState, row: number, request: RoutedRequest): Group | 'CROSSSLOT' | null {
   if (node.ring === null) return null;
+  if (isTransaction(request.operation) && node.ring.isSplit) {
+    const owner = ownerOfTransaction(node.ring, request);
+    return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
+  }
   const { commands, keyAt, keyBytes } = node.connections.out.requests;
   const from = keyAt[row]!;
   return findGroup(node, node.ring.ownerOf(commands, from, from + keyBytes[row]!));
@@ -121,7 +131,8 @@ function readStale(
   request: RoutedRequest,
 ): void {
   const { slots } = connection;
-  const fault = faultOf(group);
+  const code = levelRefusal(group, request.operation);
+  const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
   if (fault !== null) {
     node.connections.refuse(connection.id, request.slot, fault);
     return;

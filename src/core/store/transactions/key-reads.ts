@@ -1,0 +1,43 @@
+/** The commands of a transaction that read one key. Each pushes one row. */
+import { TX } from '../../transaction.ts';
+import { STATUS } from '../../types.ts';
+import { NO_DEADLINE } from '../record.ts';
+import type { TxContext } from './context.ts';
+import type { DraftKey } from './draft.ts';
+
+export function readKey(context: TxContext, key: DraftKey): void {
+  const { command, rows, now } = context;
+  if (!key.exists) {
+    rows.push(STATUS.NOT_FOUND, 0);
+    return;
+  }
+  const { revision, deadline } = key;
+  switch (command.operation) {
+    case TX.GET:
+      rows.push(STATUS.VALUE, revision);
+      rows.append(key.value, key.valueAt, key.valueBytes);
+      break;
+    case TX.LENGTH:
+      rows.pushNumber(revision, key.valueBytes);
+      break;
+    case TX.GET_RANGE:
+      getRange(context, key);
+      break;
+    case TX.TTL:
+      rows.pushNumber(revision, deadline === NO_DEADLINE ? -1 : Math.max(1, deadline - now));
+      break;
+    default:
+      rows.pushNumber(revision, deadline === NO_DEADLINE ? -1 : deadline);
+  }
+}
+
+/** As in Redis 7, an end before the start of the value counts as its first byte. */
+function getRange({ command, rows }: TxContext, key: DraftKey): void {
+  const { number: first, second: last } = command;
+  const { valueBytes } = key;
+  rows.push(STATUS.VALUE, key.revision);
+  if (last < first && first < 0) return;
+  const from = Math.max(0, first < 0 ? valueBytes + first : first);
+  const through = Math.min(valueBytes - 1, Math.max(0, last < 0 ? valueBytes + last : last));
+  if (from <= through) rows.append(key.value, key.valueAt + from, through - from + 1);
+}

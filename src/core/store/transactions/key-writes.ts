@@ -1,0 +1,178 @@
+/** The commands of a transaction that change one key, or two. Each pushes one row. */
+import {
+  addLongDoubles,
+  formatLongDouble,
+  LONG_DOUBLE_ZERO,
+  parseLongDouble,
+} from '../../../base/long-double.ts';
+import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
+import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
+import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
+import { NO_DEADLINE } from '../record.ts';
+import type { TxContext } from './context.ts';
+import type { DraftKey } from './draft.ts';
+
+/** The command's condition has held. */
+export function writeKey(context: TxContext, key: DraftKey): void {
+  const { command } = context;
+  switch (command.operation) {
+    case TX.SET:
+      set(context, key);
+      break;
+    case TX.INCREMENT:
+      increment(context, key);
+      break;
+    case TX.INCREMENT_FLOAT:
+      incrementFloat(context, key);
+      break;
+    case TX.APPEND:
+      writeRange(context, key, lengthOf(key));
+      break;
+    case TX.SET_RANGE:
+      if (command.valueBytes > 0) writeRange(context, key, command.number);
+      else context.rows.pushNumber(key.revision, lengthOf(key));
+      break;
+    default:
+      if (key.exists) changeExisting(context, key);
+      else context.rows.push(STATUS.NOT_FOUND, 0);
+  }
+}
+
+function changeExisting(context: TxContext, key: DraftKey): void {
+  const { command, draft, rows } = context;
+  switch (command.operation) {
+    case TX.DELETE:
+      draft.remove(key);
+      rows.push(STATUS.OK, draft.revision);
+      break;
+    case TX.EXPIRE:
+      expireIf(context, key, mayExpire(context, key), deadlineOf(context));
+      break;
+    case TX.PERSIST:
+      expireIf(context, key, key.deadline !== NO_DEADLINE, NO_DEADLINE);
+      break;
+    default:
+      renameOrCopy(context, key);
+  }
+}
+
+const lengthOf = (key: DraftKey): number => (key.exists ? key.valueBytes : 0);
+
+function set(context: TxContext, key: DraftKey): void {
+  const { command, draft, rows } = context;
+  const isKept = command.expiry === EXPIRY.KEEP;
+  const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
+  if (deadline > draft.logTime) {
+    draft.setValue(key, command.bytes, command.valueAt, command.valueBytes);
+    if (!isKept) key.deadline = deadline;
+    rows.push(STATUS.OK, draft.revision);
+  } else if (key.exists) {
+    draft.remove(key);
+    rows.push(STATUS.OK, draft.revision);
+  } else {
+    rows.push(STATUS.OK, 0);
+  }
+}
+
+/** A relative time counts from the entry's stamp, which is the same on every replica. */
+function deadlineOf({ command, draft }: TxContext): number {
+  const { expiry, number } = command;
+  if (expiry === EXPIRY.NONE) return NO_DEADLINE;
+  if (expiry === EXPIRY.AT) return number;
+  return draft.logTime + Math.min(number, Number.MAX_SAFE_INTEGER - draft.logTime);
+}
+
+function expireIf(context: TxContext, key: DraftKey, isAllowed: boolean, deadline: number): void {
+  const { draft, rows } = context;
+  if (!isAllowed) {
+    rows.push(STATUS.CONDITION_FAILED, key.revision);
+    return;
+  }
+  if (deadline > draft.logTime) draft.setDeadline(key, deadline);
+  else draft.remove(key);
+  rows.push(STATUS.OK, draft.revision);
+}
+
+/** Whether the flags of an EXPIRE allow it. */
+function mayExpire(context: TxContext, key: DraftKey): boolean {
+  const { flags } = context.command;
+  if (key.deadline === NO_DEADLINE) return (flags & (TX_FLAG.IF_EXPIRY | TX_FLAG.IF_LATER)) === 0;
+  const before = comparable(context, key.deadline);
+  const after = comparable(context, deadlineOf(context));
+  const unmet =
+    TX_FLAG.IF_NO_EXPIRY |
+    (after > before ? 0 : TX_FLAG.IF_LATER) |
+    (after < before ? 0 : TX_FLAG.IF_EARLIER);
+  return (flags & unmet) === 0;
+}
+
+/** The remaining time in ms, or rounded to seconds with IN_SECONDS. -1 if it is up. */
+function comparable({ command, draft }: TxContext, deadline: number): number {
+  if (deadline <= draft.logTime) return -1;
+  const left = deadline - draft.logTime;
+  if ((command.flags & TX_FLAG.IN_SECONDS) === 0) return left;
+  const rest = left % 1000;
+  return (left - rest) / 1000 + (rest < 500 ? 0 : 1);
+}
+
+function renameOrCopy({ command, draft, rows }: TxContext, key: DraftKey): void {
+  const target = draft.find(command.valueAt, command.valueBytes);
+  if (target.exists && (command.flags & TX_FLAG.IF_NEW) !== 0) {
+    rows.push(STATUS.CONDITION_FAILED, key.revision);
+    return;
+  }
+  if (target !== key) {
+    draft.copy(key, target);
+    if (command.operation === TX.RENAME) draft.remove(key);
+  }
+  rows.push(STATUS.OK, target.revision);
+}
+
+function increment(context: TxContext, key: DraftKey): void {
+  const { command, rows } = context;
+  const delta = parseI64(command.bytes, command.valueAt, command.valueAt + command.valueBytes);
+  const current = key.exists ? parseI64(key.value, key.valueAt, key.valueAt + key.valueBytes) : 0n;
+  if (delta === null || current === null) {
+    rows.push(STATUS.NOT_AN_INTEGER, key.revision);
+    return;
+  }
+  const sum = current + delta;
+  if (sum < I64_MIN || sum > I64_MAX) rows.push(STATUS.OUT_OF_RANGE, key.revision);
+  else setSum(context, key, formatI64(sum));
+}
+
+function incrementFloat(context: TxContext, key: DraftKey): void {
+  const { command, rows } = context;
+  const { bytes, valueAt, valueBytes } = command;
+  const delta = parseLongDouble(bytes, valueAt, valueAt + valueBytes);
+  const current = key.exists
+    ? parseLongDouble(key.value, key.valueAt, key.valueAt + key.valueBytes)
+    : LONG_DOUBLE_ZERO;
+  if (delta === null || current === null) {
+    rows.push(STATUS.NOT_A_FLOAT, key.revision);
+    return;
+  }
+  const sum = addLongDoubles(current, delta);
+  if (sum === 'infinite') rows.push(STATUS.OUT_OF_RANGE, key.revision);
+  else setSum(context, key, asciiBytes(formatLongDouble(sum)));
+}
+
+function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): void {
+  draft.setValue(key, text, 0, text.length);
+  rows.push(STATUS.VALUE, draft.revision);
+  rows.append(text, 0, text.length);
+}
+
+/** Writes the command's value at `offset` of the key's value. */
+function writeRange({ command, draft, rows }: TxContext, key: DraftKey, offset: number): void {
+  const { bytes, valueAt, valueBytes } = command;
+  if (offset > VALUE_BYTES_MAX - valueBytes) {
+    rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
+    return;
+  }
+  const value = new Uint8Array(Math.max(lengthOf(key), offset + valueBytes));
+  if (key.exists) value.set(key.value.subarray(key.valueAt, key.valueAt + key.valueBytes));
+  value.set(bytes.subarray(valueAt, valueAt + valueBytes), offset);
+  draft.setValue(key, value, 0, value.length);
+  rows.pushNumber(draft.revision, value.length);
+}

@@ -1,0 +1,74 @@
+/**
+ * The result of a transaction: one row for each command, as the client reads them.
+ *
+ *   0 u8 status · 3 zero bytes · 4 u64 revision · 12 u32 value bytes · value       big-endian
+ */
+import { putU32BE, putU64BE } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import { asciiBytes } from '../../../base/text.ts';
+import { TX_RESULT_BYTES_MAX, TX_ROW_BYTES } from '../../transaction.ts';
+import { STATUS } from '../../types.ts';
+
+const BYTES_FIRST = 1024;
+/** A larger buffer is freed after its transaction. */
+const BYTES_KEPT = 256 * 1024;
+
+export class TxRows {
+  bytes = new Uint8Array(BYTES_FIRST);
+  used = 0;
+  #lengthAt = 0;
+
+  /** The rows exceed their limit. `bytes` is incomplete then. */
+  get isTooLarge(): boolean {
+    return this.used > TX_RESULT_BYTES_MAX;
+  }
+
+  clear(): void {
+    this.used = 0;
+    if (this.bytes.length > BYTES_KEPT) this.bytes = new Uint8Array(BYTES_FIRST);
+  }
+
+  /** Adds a row with an empty value. `append` extends that value. */
+  push(status: number, revision: number): void {
+    const at = this.used;
+    if (!this.#reserve(TX_ROW_BYTES)) return;
+    putU32BE(this.bytes, at, status << 24);
+    putU64BE(this.bytes, at + 4, revision);
+    this.#lengthAt = at + 12;
+    putU32BE(this.bytes, this.#lengthAt, 0);
+  }
+
+  pushNumber(revision: number, value: number): void {
+    const text = asciiBytes(`${value}`);
+    this.push(STATUS.VALUE, revision);
+    this.append(text, 0, text.length);
+  }
+
+  append(source: Uint8Array, from: number, count: number): void {
+    const at = this.used;
+    if (this.#extend(count)) copyBytes(this.bytes, at, source, from, count);
+  }
+
+  appendU32(value: number): void {
+    const at = this.used;
+    if (this.#extend(4)) putU32BE(this.bytes, at, value);
+  }
+
+  #extend(count: number): boolean {
+    if (!this.#reserve(count)) return false;
+    putU32BE(this.bytes, this.#lengthAt, this.used - this.#lengthAt - 4);
+    return true;
+  }
+
+  #reserve(count: number): boolean {
+    const before = this.used;
+    this.used += count;
+    if (this.isTooLarge) return false;
+    if (this.used > this.bytes.length) {
+      const larger = new Uint8Array(Math.min(2 * this.used, TX_RESULT_BYTES_MAX));
+      larger.set(this.bytes.subarray(0, before));
+      this.bytes = larger;
+    }
+    return true;
+  }
+}

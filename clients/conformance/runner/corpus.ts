@@ -1,0 +1,75 @@
+/** Runs the scripts with each driver, against the fake and against a real cluster. */
+import assert from 'node:assert/strict';
+import type { Cluster } from '../../../scripts/integration/cluster.ts';
+import { CALLS } from '../scripts/calls.ts';
+import { FAULTS } from '../scripts/faults.ts';
+import { LIMITS } from '../scripts/limits.ts';
+import { RETRIES } from '../scripts/retries.ts';
+import type { Backend } from './backend.ts';
+import type { Driver } from './driver.ts';
+import { FakeBackend } from './fake-backend.ts';
+import { RealBackend } from './real-backend.ts';
+import { PATIENCE_MS, type Script } from './script.ts';
+import { ScriptedServer } from './server.ts';
+
+export const SCRIPTS: readonly Script[] = [...CALLS, ...FAULTS, ...RETRIES, ...LIMITS];
+
+const PATIENT = { timeoutMs: PATIENCE_MS, connectTimeoutMs: PATIENCE_MS, stallTimeoutMs: PATIENCE_MS };
+
+export interface Verdict {
+  readonly script: string;
+  readonly driver: string;
+  readonly on: 'fake' | 'real';
+  readonly state: 'passed' | 'absent' | 'failed';
+  readonly detail: string;
+}
+
+/** One script at a time, with all drivers at once. */
+export async function* runOnFake(
+  scripts: readonly Script[],
+  drivers: readonly Driver[],
+): AsyncGenerator<Verdict> {
+  for (const script of scripts.filter(({ on }) => on !== 'real')) {
+    yield* await Promise.all(drivers.map((driver) => runScript(script, driver, new FakeBackend())));
+  }
+}
+
+export async function* runOnReal(
+  scripts: readonly Script[],
+  drivers: readonly Driver[],
+  cluster: Cluster,
+): AsyncGenerator<Verdict> {
+  for (const script of scripts.filter(({ on }) => on !== 'fake')) {
+    const backend = new RealBackend(cluster, drivers.length);
+    yield* await Promise.all(
+      drivers.map((driver) => runScript(script, driver, backend).finally(() => backend.leave())),
+    );
+    await backend.repair();
+  }
+}
+
+export async function runScript(script: Script, driver: Driver, backend: Backend): Promise<Verdict> {
+  const on = backend instanceof FakeBackend ? 'fake' : 'real';
+  const names = { script: script.name, driver: driver.name, on } as const;
+  const server = await ScriptedServer.open(backend);
+  const hung = Promise.withResolvers<never>();
+  const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000);
+  try {
+    const run = script.run({
+      server,
+      backend,
+      key: `${driver.name}/${script.name}:`,
+      open: (options, addresses = server.addresses) => driver.open(addresses, { ...PATIENT, ...options }),
+    });
+    const state = (await Promise.race([run, hung.promise])) ?? 'passed';
+    assert.deepEqual([...new Set(server.violations)], []);
+    return { ...names, state, detail: '' };
+  } catch (error) {
+    const { message, stack = '' } = error as Error;
+    const place = /conformance\/(scripts\/\S+?:\d+)/.exec(stack)?.[1] ?? '';
+    return { ...names, state: 'failed', detail: `${place} ${message.slice(0, 1500)}` };
+  } finally {
+    clearTimeout(timer);
+    server.close();
+  }
+}

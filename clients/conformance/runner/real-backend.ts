@@ -1,0 +1,79 @@
+/**
+ * A real cluster behind the scripts. All drivers run a script at the same time, so a node is killed
+ * only when all of them have asked for it.
+ */
+import net from 'node:net';
+import type { Cluster } from '../../../scripts/integration/cluster.ts';
+import type { Backend, Link } from './backend.ts';
+import { frameCutter, redirect, redirectOf } from './frames.ts';
+
+export class RealBackend implements Backend {
+  readonly #cluster: Cluster;
+  #running: number;
+  #asking = 0;
+  readonly #allAsk = Promise.withResolvers<void>();
+  #fault: Promise<void> | null = null;
+
+  /** For one script, which `runs` drivers run. */
+  constructor(cluster: Cluster, runs: number) {
+    this.#cluster = cluster;
+    this.#running = runs;
+  }
+
+  connect(node: number, addresses: readonly string[], onDown: () => void): Link {
+    const waiting: ((frame: Buffer) => void)[] = [];
+    const deliver = (frame: Buffer) => {
+      const to = redirectOf(frame);
+      const leader = this.#cluster.members.findIndex(({ port }) => to?.endsWith(`:${port}`));
+      waiting.shift()?.(to === null ? frame : redirect(frame.readUInt32BE(12), addresses[leader]!));
+    };
+    const socket = net.connect({ ...this.#cluster.address(node + 1), noDelay: true });
+    socket.on('data', frameCutter(deliver)).on('error', onDown).on('close', onDown);
+    return {
+      serve: ({ frame }) =>
+        new Promise((resolve) => {
+          waiting.push(resolve);
+          socket.write(frame);
+        }),
+      close: () => socket.destroy(),
+    };
+  }
+
+  async leader(): Promise<number> {
+    return (await this.#cluster.untilLeader()) - 1;
+  }
+
+  killLeader(): Promise<void> {
+    return this.#together(async (cluster) => {
+      await cluster.end(await cluster.untilLeader(), 'SIGKILL');
+    });
+  }
+
+  restartWithAnotherLeader(): Promise<void> {
+    return this.#together(async (cluster) => {
+      const old = await cluster.untilLeader();
+      await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
+      for (const id of cluster.others(old)) cluster.start(id);
+    });
+  }
+
+  /** One driver has finished the script. */
+  leave(): void {
+    if (--this.#running <= this.#asking) this.#allAsk.resolve();
+  }
+
+  /** Starts the nodes that the script killed. */
+  async repair(): Promise<void> {
+    await this.#fault;
+    for (const { id, process } of this.#cluster.members) {
+      if (!process?.isRunning) this.#cluster.start(id);
+    }
+    await this.#cluster.untilReady();
+  }
+
+  #together(fault: (cluster: Cluster) => Promise<void>): Promise<void> {
+    if (++this.#asking >= this.#running) this.#allAsk.resolve();
+    this.#fault ??= this.#allAsk.promise.then(() => fault(this.#cluster));
+    return this.#fault;
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * The scripted server: three ports in front of a backend. The script's rule decides what becomes of
+ * each request. The server also checks what every client must do in every script.
+ */
+import { once } from 'node:events';
+import net from 'node:net';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { FRAME_MAGIC } from '../../../src/core/protocol/wire.ts';
+import { SESSION_WINDOW } from '../../../src/core/types.ts';
+import { type Backend, NODES } from './backend.ts';
+import { frameCutter, type Request, readRequest } from './frames.ts';
+
+const HOST = '127.0.0.1';
+const TYPED_REPLIES = 4;
+
+export interface Seen extends Request {
+  readonly node: number;
+  /** Counts the connections to all nodes, from 1. */
+  readonly connection: number;
+  /** Earlier requests of the connection that have no reply yet. */
+  readonly behind: number;
+}
+
+export interface Fate {
+  /** The backend gets the request. */
+  readonly isServed: boolean;
+  /** Absent: the backend's reply. */
+  readonly reply?: 'close' | 'none' | ((seq: number) => Buffer);
+  /** The reply, and all after it, wait for this. */
+  readonly after?: Promise<unknown>;
+  readonly isByteByByte?: boolean;
+}
+
+/** Undefined: serve the request. */
+export type Rule = (request: Seen) => Fate | undefined;
+
+export class ScriptedServer {
+  readonly addresses: string[] = [];
+  readonly seen: Seen[] = [];
+  readonly violations: string[] = [];
+  rule: Rule = () => undefined;
+  connections = 0;
+  readonly sockets = new Set<net.Socket>();
+  readonly #backend: Backend;
+  readonly #listeners: net.Server[] = [];
+  readonly #payloads = new Map<string, Buffer>();
+
+  private constructor(backend: Backend) {
+    this.#backend = backend;
+  }
+
+  static async open(backend: Backend): Promise<ScriptedServer> {
+    const server = new ScriptedServer(backend);
+    for (const node of NODES) {
+      const listener = net.createServer({ noDelay: true }, (socket) => server.#accept(node, socket));
+      await once(listener.listen(0, HOST), 'listening');
+      server.#listeners.push(listener);
+      server.addresses.push(`${HOST}:${(listener.address() as net.AddressInfo).port}`);
+    }
+    return server;
+  }
+
+  /**
+   * An address that refuses connections: the port of one of these listeners, on a loopback address
+   * that it is not bound to. A port that was merely closed could go to another test.
+   */
+  get deadAddress(): string {
+    return this.addresses[0]!.replace(HOST, '127.0.0.2');
+  }
+
+  all(command: string): Seen[] {
+    return this.seen.filter((request) => request.command === command);
+  }
+
+  cutConnections(): void {
+    for (const socket of this.sockets) socket.destroy();
+  }
+
+  close(): void {
+    this.cutConnections();
+    for (const listener of this.#listeners) listener.close();
+  }
+
+  #accept(node: number, socket: net.Socket): void {
+    const connection = ++this.connections;
+    const link = this.#backend.connect(node, this.addresses, () => socket.destroy());
+    let replies = Promise.resolve();
+    let last: Seen | null = null;
+    let behind = 0;
+    const receive = (frame: Buffer) => {
+      if (!socket.writable) return;
+      const request = { ...readRequest(frame), node, connection, behind: behind++ };
+      this.#check(request, last);
+      last = request;
+      this.seen.push(request);
+      const fate = this.rule(request) ?? { isServed: true };
+      const served = fate.isServed ? link.serve(request) : null;
+      replies = replies.then(async () => {
+        const [bytes] = await Promise.all([served, fate.after]);
+        await answer(socket, fate, typeof fate.reply === 'function' ? fate.reply(request.seq) : bytes);
+        behind--;
+      });
+    };
+    this.sockets.add(socket);
+    socket.on('data', frameCutter(receive)).on('error', () => {});
+    socket.on('close', () => {
+      this.sockets.delete(socket);
+      link.close();
+    });
+  }
+
+  #check(request: Seen, last: Seen | null): void {
+    const { frame, command, payload, session, sequence, floor } = request;
+    const demand = (holds: boolean, what: string) => holds || this.violations.push(what);
+    demand(frame.readUInt32BE(0) === FRAME_MAGIC, 'a frame has a wrong magic');
+    demand((command === 'HELLO') === (last === null), 'HELLO must come first, and only once');
+    demand(last?.command !== 'HELLO' || request.behind === 0, 'a request did not wait for WELCOME');
+    if (command === 'HELLO') demand(payload.readUInt32BE(4) === TYPED_REPLIES, 'wrong features');
+    if (session === 0) return;
+    const isInWindow = floor >= 1 && sequence >= floor && sequence < floor + SESSION_WINDOW;
+    demand(isInWindow, `sequence ${sequence} is outside the window from ${floor}`);
+    demand(last?.session !== session || floor >= last.floor, 'the floor fell');
+    const name = `${session}/${sequence}`;
+    demand(this.#payloads.get(name)?.equals(payload) ?? true, `two writes share sequence ${name}`);
+    this.#payloads.set(name, payload);
+  }
+}
+
+async function answer(socket: net.Socket, fate: Fate, bytes: Buffer | null): Promise<void> {
+  if (fate.reply === 'none') await new Promise(() => {});
+  else if (!socket.writable) return;
+  else if (fate.reply === 'close') socket.end();
+  else if (!fate.isByteByByte) socket.write(bytes!);
+  else {
+    for (const byte of bytes!) {
+      socket.write(Buffer.of(byte));
+      await nextTurn();
+    }
+  }
+}

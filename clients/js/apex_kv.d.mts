@@ -1,0 +1,1 @@
+export * from './apex_kv.js';

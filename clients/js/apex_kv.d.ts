@@ -1,0 +1,264 @@
+/// <reference types="node" />
+
+/** A key or a value. Text is sent as UTF-8. */
+export type Bytes = string | Uint8Array;
+
+/** `HOST:PORT`, several with commas, or a list. An IPv6 host stands in brackets. */
+export type Addresses =
+  | string
+  | readonly (string | { readonly host: string; readonly port: number })[];
+
+export interface ClientOptions {
+  /** The deadline of a call, over all its attempts. Default: 15,000. */
+  timeoutMs?: number | undefined;
+  /** For connecting to one node and its greeting. Default: 2,000. */
+  connectTimeoutMs?: number | undefined;
+  /** A node that owes a reply and is silent this long counts as lost. Default: 3,000. */
+  stallTimeoutMs?: number | undefined;
+  /** A call ends after this many failed attempts or connects. Default: 0, no limit. */
+  attempts?: number | undefined;
+  /** The bounds of the pause between attempts. Defaults: 10 and 500. */
+  backoffMinMs?: number | undefined;
+  backoffMaxMs?: number | undefined;
+  /** Retry writes exactly once. If false, a write whose reply is lost fails. Default: true. */
+  sessions?: boolean | undefined;
+  /** Connect to the leader. If false, the connected node forwards. Default: true. */
+  redirects?: boolean | undefined;
+  /** Fail a call instead of retrying it behind a later write. Default: false. */
+  ordered?: boolean | undefined;
+  /** The number of connections, 1 to 64. Calls on one key use the same one. Default: 1. */
+  poolSize?: number | undefined;
+  /** Unfinished calls per connection. One more fails with OVERLOADED. Default: 100,000. */
+  pendingMax?: number | undefined;
+  /** For logs and metrics. It must not call the client. Its exceptions are ignored. */
+  onEvent?: ((event: ClientEvent) => void) | undefined;
+}
+
+export type ClientEvent =
+  | { kind: 'connect' | 'redirect'; address: string }
+  | { kind: 'disconnect'; address: string; reason: string }
+  | { kind: 'retry'; code: string; pauseMs: number }
+  | { kind: 'session'; id: number }
+  | { kind: 'call'; operation: string; durationMs: number; attempts: number; code: string | null };
+
+export interface CallOptions {
+  /** Replaces the client's `timeoutMs`. */
+  timeoutMs?: number | undefined;
+  /** Ends the call with CANCELLED, or with UNCERTAIN if it is a write that was sent. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** The connected node answers from its own copy, which may be behind. */
+  stale?: boolean | undefined;
+}
+
+/** At most one of these. */
+export interface Expiry {
+  ttlMs?: number | bigint | undefined;
+  /** Unix time, by the cluster's clock. */
+  expiresAtMs?: number | bigint | undefined;
+}
+
+export interface PutExpiry extends Expiry {
+  /** Keeps the key's expiry. Otherwise a put without an expiry removes it. */
+  keepTtl?: boolean | undefined;
+}
+
+export interface ExpireFlags {
+  ifNoExpiry?: boolean | undefined;
+  ifExpiry?: boolean | undefined;
+  ifLater?: boolean | undefined;
+  ifEarlier?: boolean | undefined;
+  /** `ifLater` and `ifEarlier` compare whole seconds. */
+  inSeconds?: boolean | undefined;
+}
+
+export interface ScanFilter {
+  prefix?: Bytes | undefined;
+  /** As in Redis: `*`, `?`, `[a-z]`. */
+  pattern?: Bytes | undefined;
+  /** Keys that one page visits, before the filter. Default: 1,000. */
+  count?: number | undefined;
+}
+
+/** About one key. A missing key has revision 0, and is `notValue` of any value. */
+export type Condition =
+  | { is: 'absent' | 'present' }
+  | { is: 'value' | 'notValue'; value: Bytes }
+  | { is: 'revision'; revision: number | bigint };
+
+export type KeyCondition = Condition & { key: Bytes };
+
+/** A number, or its decimal text. */
+export type Amount = number | bigint | Bytes;
+
+/** A command of a transaction. Numbers in results are decimal text. */
+export type Command =
+  | { op: 'get' | 'length' | 'ttl' | 'expireTime'; key: Bytes }
+  | { op: 'getRange'; key: Bytes; start: number | bigint; end: number | bigint }
+  | { op: 'count' | 'randomKey' | 'flush' }
+  | ({ op: 'scan'; cursor?: bigint | undefined } & ScanFilter)
+  /** If the condition fails, the next `skip` commands are skipped. */
+  | { op: 'check'; key: Bytes; if: Condition; skip?: number | undefined }
+  | ({ key: Bytes; if?: Condition | undefined } & (
+      | ({ op: 'put'; value: Bytes } & PutExpiry)
+      | { op: 'delete' | 'persist' }
+      | { op: 'increment' | 'incrementFloat'; by: Amount }
+      | { op: 'append'; value: Bytes }
+      | { op: 'setRange'; offset: number | bigint; value: Bytes }
+      | ({ op: 'expire' } & Expiry & ExpireFlags)
+      | { op: 'rename' | 'copy'; to: Bytes; ifNew?: boolean | undefined }
+    ));
+
+export type Status = 'OK' | 'VALUE' | 'NOT_FOUND' | 'CONDITION_FAILED';
+
+export interface CommandResult {
+  status:
+    | Status
+    | 'SKIPPED'
+    | 'NOT_AN_INTEGER'
+    | 'NOT_A_FLOAT'
+    | 'OUT_OF_RANGE'
+    | 'VALUE_TOO_LARGE';
+  /** The transaction's if the command changed something, otherwise the key's. */
+  revision: number;
+  /** Null unless the status is VALUE. */
+  value: Buffer | null;
+  /** Only for `scan`. */
+  page?: Page;
+}
+
+export interface Page {
+  /** Pass it to the next page. 0n: the scan is complete. */
+  cursor: bigint;
+  keys: Buffer[];
+}
+
+export interface TransactionResult {
+  /** The conditions held, and the commands ran. A single command may still have failed. */
+  succeeded: boolean;
+  /** The position of the first failed condition, if it is known. */
+  failedCondition: number | null;
+  /** 0 if nothing changed. If a condition failed, the revision of its key. */
+  revision: number;
+  /** One for each command; empty if a condition failed. */
+  results: CommandResult[];
+}
+
+export interface Entry {
+  value: Buffer;
+  /** Rises with every change of the key. */
+  revision: number;
+  /** A stale read was current at most this long ago; Infinity if unknown. */
+  staleMs: number;
+}
+
+export interface Result extends Entry {
+  status: Status;
+}
+
+/** A request that has a frame of its own, and needs no feature level. */
+export type SingleRequest =
+  | { op: 'get' | 'delete'; key: Bytes }
+  | { op: 'put' | 'append'; key: Bytes; value: Bytes }
+  | { op: 'increment'; key: Bytes; by: Amount }
+  | { op: 'compareAndSwap'; key: Bytes; expected: Bytes | null; value: Bytes };
+
+export interface Metrics {
+  ops_get: number;
+  ops_put: number;
+  p99_get_us: number;
+  p99_put_us: number;
+}
+
+/**
+ * A client of one cluster. It connects at the first call. Calls that are not awaited one by one
+ * share a connection and are sent in their order.
+ */
+export declare class ApexClient {
+  constructor(addresses: Addresses, options?: ClientOptions);
+  constructor(host: string, port: number, options?: ClientOptions);
+
+  /** The node that the next call goes to. With a pool, that of the first connection. */
+  readonly address: string;
+
+  /** Null if the key is missing. Fails with NOT_TEXT if the value is not UTF-8. */
+  get(key: Bytes, options?: ReadOptions): Promise<string | null>;
+  getBytes(key: Bytes, options?: ReadOptions): Promise<Buffer | null>;
+  getEntry(key: Bytes, options?: ReadOptions): Promise<Entry | null>;
+  /** Reads all keys at one instant. */
+  getMany(keys: readonly Bytes[], options?: ReadOptions): Promise<(string | null)[]>;
+  /** Returns the revision. */
+  put(key: Bytes, value: Bytes, options?: CallOptions & PutExpiry): Promise<number>;
+  /** Returns the revision, or null if the condition failed. */
+  putIf(
+    key: Bytes,
+    value: Bytes,
+    condition: Condition,
+    options?: CallOptions & PutExpiry,
+  ): Promise<number | null>;
+  /** False if the key was missing. */
+  delete(key: Bytes, options?: CallOptions): Promise<boolean>;
+  deleteIf(key: Bytes, condition: Condition, options?: CallOptions): Promise<boolean>;
+  /** `expected` null: the key must not exist. */
+  compareAndSwap(
+    key: Bytes,
+    expected: Bytes | null,
+    value: Bytes,
+    options?: CallOptions,
+  ): Promise<boolean>;
+  /** Returns the sum. Pass a bigint if it may exceed 2^53; a number would end in ResultLostError. */
+  increment<N extends number | bigint = number>(
+    key: Bytes,
+    by?: N,
+    options?: CallOptions,
+  ): Promise<N extends bigint ? bigint : number>;
+  incrementFloat(key: Bytes, by: number, options?: CallOptions): Promise<number>;
+  /** Returns the new length. */
+  append(key: Bytes, tail: Bytes, options?: CallOptions): Promise<number>;
+  /** False if the key is missing, or a flag's condition failed. */
+  expire(key: Bytes, ttlMs: number, options?: CallOptions & ExpireFlags): Promise<boolean>;
+  /** Removes the expiry. False if the key is missing or has none. */
+  persist(key: Bytes, options?: CallOptions): Promise<boolean>;
+  /** The milliseconds left: Infinity without an expiry, null for a missing key. */
+  ttl(key: Bytes, options?: ReadOptions): Promise<number | null>;
+  count(options?: ReadOptions): Promise<number>;
+  /** Keys in no order. One that exists throughout appears once. The deadline is for each page. */
+  scan(options?: ReadOptions & ScanFilter): AsyncGenerator<string, void>;
+  scanBytes(options?: ReadOptions & ScanFilter): AsyncGenerator<Buffer, void>;
+  /** One page, which may be empty before the end. Start with 0n. */
+  scanPage(cursor: bigint, options?: ReadOptions & ScanFilter): Promise<Page>;
+  /** If all conditions hold, runs all commands atomically. `stale` needs commands that only read. */
+  transaction(
+    conditions: readonly KeyCondition[],
+    commands: readonly Command[],
+    options?: ReadOptions,
+  ): Promise<TransactionResult>;
+  /** Sends one request, with the usual retries, and returns the node's result as it is. */
+  send(request: SingleRequest, options?: ReadOptions): Promise<Result>;
+  ping(options?: CallOptions): Promise<void>;
+  /** Of the connected node. */
+  metrics(options?: CallOptions): Promise<Metrics>;
+  /** Refuses new calls, waits for the unfinished ones, and closes sessions and connections. */
+  close(): Promise<void>;
+}
+
+export type Outcome = 'not-applied' | 'unknown' | 'applied';
+
+/** Every call rejects with one of the three subclasses. The message is `code` and `detail`. */
+export declare class ApexError extends Error {
+  /** Stable, such as NO_LEADER. */
+  readonly code: string;
+  readonly detail: string;
+  readonly outcome: Outcome;
+  /** The node's advice, or 0. */
+  readonly retryAfterMs: number;
+}
+
+/** The call had no effect and never will. Repeating it is safe. */
+export declare class NotAppliedError extends ApexError {}
+/** The write may or may not have been applied. */
+export declare class UnknownOutcomeError extends ApexError {}
+/** The write was applied, but its result is not available. Do not repeat it. */
+export declare class ResultLostError extends ApexError {}

@@ -1,0 +1,7 @@
+export {
+  ApexClient,
+  ApexError,
+  NotAppliedError,
+  ResultLostError,
+  UnknownOutcomeError,
+} from './apex_kv.js';

@@ -1,0 +1,278 @@
+/** The calls of a client: arguments to requests, and results to values. apex_kv.d.ts documents them. */
+const { isUtf8 } = require('node:buffer');
+const { ApexError, badArgument, errorOf, failure } = require('./errors.js');
+const { Pool, split } = require('./pool.js');
+const { bare, COMMAND, swap, withKey, withValue } = require('./requests.js');
+const {
+  amountText,
+  decodeTransaction,
+  EXPIRE_FLAGS,
+  encodeTransaction,
+  int64,
+  PUT_EXPIRY,
+  SCAN_FILTER,
+} = require('./transactions.js');
+
+/** @import * as Api from '../apex_kv.js' */
+/** @import { Request } from './requests.js' */
+/** @typedef {Api.ApexClient} Client */
+
+/** Row statuses that are errors when the command runs alone. @type {Record<string, string>} */
+const ROW_ERRORS = {
+  NOT_A_FLOAT: 'the value, or the amount to add, is not a decimal number',
+  OUT_OF_RANGE: 'the sum would be infinite',
+};
+
+/** @implements {Client} */
+class ApexClient {
+  #pool;
+
+  /**
+   * @param {Api.Addresses} addresses or a host, if a port follows
+   * @param {number | Api.ClientOptions} [port] @param {Api.ClientOptions} [options]
+   */
+  constructor(addresses, port, options) {
+    this.#pool =
+      port === undefined || typeof port === 'object'
+        ? new Pool(addresses, port)
+        : new Pool([{ host: addresses, port }], options);
+  }
+
+  get address() {
+    return this.#pool.laneOf(null).address;
+  }
+
+  /** @type {Client['get']} */
+  async get(key, options) {
+    const { status, value } = await this.#call('get', withKey(COMMAND.GET, key), options);
+    return status === 'VALUE' ? textOf(value) : null;
+  }
+
+  /** @type {Client['getBytes']} */
+  async getBytes(key, options) {
+    return (await this.getEntry(key, options))?.value ?? null;
+  }
+
+  /** @type {Client['getEntry']} */
+  async getEntry(key, options) {
+    const { status, ...entry } = await this.send({ op: 'get', key }, options);
+    return status === 'VALUE' ? entry : null;
+  }
+
+  /** @type {Client['getMany']} */
+  async getMany(keys, options) {
+    if (!Array.isArray(keys)) throw badArgument('getMany takes a list of keys');
+    if (keys.length === 0) return [];
+    const gets = keys.map((key) => /** @type {Api.Command} */ ({ op: 'get', key }));
+    const { results } = await this.#transact('getMany', [], gets, options);
+    return results.map(({ value }) => value && textOf(value));
+  }
+
+  /** @type {Client['put']} */
+  async put(key, value, options) {
+    const [expiry, call] = split(options, PUT_EXPIRY);
+    // A plain PUT also works below feature level 3.
+    if (expiry === undefined || Object.values(expiry).every((given) => given === undefined)) {
+      return (await this.#call('put', withValue(COMMAND.PUT, key, value), call)).revision;
+    }
+    return (await this.#run({ op: 'put', key, value, ...expiry }, call)).revision;
+  }
+
+  /** @type {Client['putIf']} */
+  async putIf(key, value, condition, options) {
+    const [expiry, call] = split(options, PUT_EXPIRY);
+    const row = await this.#run({ op: 'put', key, value, if: needed(condition), ...expiry }, call);
+    return row.status === 'OK' ? row.revision : null;
+  }
+
+  /** @type {Client['delete']} */
+  async delete(key, options) {
+    return (await this.#call('delete', withKey(COMMAND.DEL, key), options)).status === 'OK';
+  }
+
+  /** @type {Client['deleteIf']} */
+  async deleteIf(key, condition, options) {
+    return (await this.#run({ op: 'delete', key, if: needed(condition) }, options)).status === 'OK';
+  }
+
+  /** @type {Client['compareAndSwap']} */
+  async compareAndSwap(key, expected, value, options) {
+    const request = swap(key, expected, value);
+    const result = await this.#call('compareAndSwap', request, options).catch(asFailedCondition);
+    return result.status === 'OK';
+  }
+
+  /**
+   * @template {number | bigint} [N=number]
+   * @param {Api.Bytes} key @param {N} [by] @param {Api.CallOptions} [options]
+   * @returns {Promise<N extends bigint ? bigint : number>}
+   */
+  async increment(key, by, options) {
+    const request = withValue(COMMAND.INCREMENT, key, String(int64('the amount', by ?? 1)));
+    const text = (await this.#call('increment', request, options)).value.toString('latin1');
+    const sum = typeof by === 'bigint' ? BigInt(text) : Number(text);
+    if (typeof sum === 'number' && !Number.isSafeInteger(sum)) {
+      const message = `the sum ${text} does not fit a number; pass a bigint to get a bigint`;
+      throw errorOf(failure('APPLIED_RESULT_DROPPED', message, 'applied'));
+    }
+    return /** @type {N extends bigint ? bigint : number} */ (sum);
+  }
+
+  /** @type {Client['incrementFloat']} */
+  async incrementFloat(key, by, options) {
+    return Number((await this.#run({ op: 'incrementFloat', key, by }, options)).value);
+  }
+
+  /** @type {Client['append']} */
+  async append(key, tail, options) {
+    return Number(
+      (await this.#call('append', withValue(COMMAND.APPEND, key, tail), options)).value,
+    );
+  }
+
+  /** @type {Client['expire']} */
+  async expire(key, ttlMs, options) {
+    const [flags, call] = split(options, EXPIRE_FLAGS);
+    return (await this.#run({ op: 'expire', key, ttlMs, ...flags }, call)).status === 'OK';
+  }
+
+  /** @type {Client['persist']} */
+  async persist(key, options) {
+    return (await this.#run({ op: 'persist', key }, options)).status === 'OK';
+  }
+
+  /** @type {Client['ttl']} */
+  async ttl(key, options) {
+    const { value } = await this.#run({ op: 'ttl', key }, options);
+    if (value === null) return null;
+    return Number(value) < 0 ? Number.POSITIVE_INFINITY : Number(value);
+  }
+
+  /** @type {Client['count']} */
+  async count(options) {
+    return Number((await this.#run({ op: 'count' }, options)).value);
+  }
+
+  /** @param {Api.ReadOptions & Api.ScanFilter} [options] */
+  async *scan(options) {
+    for await (const key of this.scanBytes(options)) yield textOf(key);
+  }
+
+  /** @param {Api.ReadOptions & Api.ScanFilter} [options] */
+  async *scanBytes(options) {
+    let cursor = 0n;
+    do {
+      const page = await this.scanPage(cursor, options);
+      yield* page.keys;
+      cursor = page.cursor;
+    } while (cursor !== 0n);
+  }
+
+  /** @type {Client['scanPage']} */
+  async scanPage(cursor, options) {
+    const [filter, call] = split(options, SCAN_FILTER);
+    const { page } = await this.#run({ op: 'scan', cursor, ...filter }, call);
+    return /** @type {Api.Page} */ (page);
+  }
+
+  /** @type {Client['transaction']} */
+  transaction(conditions, commands, options) {
+    return this.#transact('transaction', conditions, commands, options);
+  }
+
+  /** @type {Client['send']} */
+  async send(request, options) {
+    const result = await this.#call(request.op, encode(request), options);
+    const { status, revision, staleMs, value } = result;
+    // A view would keep the whole chunk of replies in memory.
+    return { status, revision, staleMs, value: Buffer.from(value) };
+  }
+
+  /** @type {Client['ping']} */
+  async ping(options) {
+    await this.#pool.call('ping', bare(COMMAND.PING), options);
+  }
+
+  /** @type {Client['metrics']} */
+  async metrics(options) {
+    const reply = await this.#pool.call('metrics', bare(COMMAND.METRICS), options);
+    return /** @type {{ metrics: Api.Metrics }} */ (reply).metrics;
+  }
+
+  close() {
+    return this.#pool.close();
+  }
+
+  /** @param {string} operation @param {Request} request @param {Api.ReadOptions} [options] */
+  #call(operation, request, options) {
+    return /** @type {Promise<Api.Result>} */ (this.#pool.call(operation, request, options));
+  }
+
+  /** Runs one command as a transaction. @param {Api.Command} command @param {Api.ReadOptions} [options] */
+  async #run(command, options) {
+    const operation = 'if' in command ? `${command.op}If` : command.op;
+    const { results } = await this.#transact(operation, [], [command], options);
+    const row = /** @type {Api.CommandResult} */ (results[0]);
+    const message = ROW_ERRORS[row.status];
+    if (message !== undefined) throw errorOf(failure(row.status, message));
+    return row;
+  }
+
+  /**
+   * @param {string} operation @param {readonly Api.KeyCondition[]} conditions
+   * @param {readonly Api.Command[]} commands @param {Api.ReadOptions} [options]
+   */
+  async #transact(operation, conditions, commands, options) {
+    const request = encodeTransaction(conditions, commands);
+    const ops = commands.map(({ op }) => op);
+    const result = await this.#call(operation, request, options).catch(asFailedCondition);
+    try {
+      return decodeTransaction({ ...result, value: Buffer.from(result.value) }, ops);
+    } catch (cause) {
+      const message = 'the result cannot be read; upgrade this client';
+      const lost = failure('APPLIED_RESULT_DROPPED', message, 'applied');
+      throw errorOf(request.isWrite ? lost : failure('MALFORMED', message), { cause });
+    }
+  }
+}
+
+/** @param {Api.SingleRequest} request */
+function encode(request) {
+  switch (request.op) {
+    case 'get':
+      return withKey(COMMAND.GET, request.key);
+    case 'delete':
+      return withKey(COMMAND.DEL, request.key);
+    case 'put':
+      return withValue(COMMAND.PUT, request.key, request.value);
+    case 'append':
+      return withValue(COMMAND.APPEND, request.key, request.value);
+    case 'increment':
+      return withValue(COMMAND.INCREMENT, request.key, amountText(request.by));
+    case 'compareAndSwap':
+      return swap(request.key, request.expected, request.value);
+    default:
+      throw badArgument('send takes get, put, delete, append, increment or compareAndSwap');
+  }
+}
+
+/** A forgotten condition must not become an unconditional write. @param {Api.Condition} condition */
+function needed(condition) {
+  if (condition === undefined) throw badArgument("give a condition, such as { is: 'absent' }");
+  return condition;
+}
+
+/** A retry learns that its condition failed, but not the value. @param {unknown} error @returns {Api.Result} */
+function asFailedCondition(error) {
+  if (!(error instanceof ApexError) || error.code !== 'CONDITION_FAILED_VALUE_DROPPED') throw error;
+  return { status: 'CONDITION_FAILED', revision: 0, staleMs: 0, value: Buffer.alloc(0) };
+}
+
+/** @param {Buffer} bytes */
+function textOf(bytes) {
+  const text = bytes.toString();
+  if (!text.includes('\ufffd') || isUtf8(bytes)) return text;
+  throw errorOf(failure('NOT_TEXT', 'the bytes are not UTF-8; use getBytes or scanBytes'));
+}
+
+module.exports = { ApexClient };

@@ -1,0 +1,186 @@
+/**
+ * One TCP connection to a node. It greets the node, matches replies to requests and notices
+ * silence. It never retries or reopens.
+ */
+const net = require('node:net');
+const { parseAddress } = require('./options.js');
+const { Queue } = require('./queue.js');
+const { ReplyParser } = require('./replies.js');
+const { COMMAND, encodeFrames, hello } = require('./requests.js');
+
+/** @import { Address, Options } from './options.js' */
+/** @import { Reply } from './replies.js' */
+/** @import { Frame } from './requests.js' */
+
+const TYPED_REPLIES = 4;
+const HELLO = encodeFrames([
+  { ...hello(TYPED_REPLIES, 'apex-kv-js'), flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 },
+]);
+/** Large writes go in pieces, so that a slow link shows progress. */
+const PIECE_BYTES = 256 * 1024;
+/** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */
+const ANSWER = { [COMMAND.PING]: 'pong', [COMMAND.METRICS]: 'metrics' };
+
+/**
+ * @template T
+ * @typedef {object} Listener
+ * @property {() => void} opened
+ * @property {(sent: T, reply: Reply) => void} replied
+ * @property {() => void} idled after a batch of replies
+ * @property {(reason: string, unanswered: T[]) => void} lost not called after `close`
+ */
+
+/** @template {Frame} T */
+class Connection {
+  /** WELCOME has arrived. */
+  isOpen = false;
+  /** @type {Queue<T>} */
+  inFlight = new Queue();
+  inFlightBytes = 0;
+  #socket;
+  #options;
+  #listener;
+  #parser = new ReplyParser();
+  /** @type {T[]} */
+  #unflushed = [];
+  /** @type {Queue<Buffer>} */
+  #pieces = new Queue();
+  #seq = 1;
+  #heardAt = performance.now();
+  /** @type {NodeJS.Timeout | null} */
+  #watchdog = null;
+
+  /** @param {string} address @param {Options} options @param {Listener<T>} listener */
+  constructor(address, options, listener) {
+    this.address = address;
+    this.#options = options;
+    this.#listener = listener;
+    // The deadline timer of the unfinished calls keeps the process alive, not the socket.
+    this.#socket = net
+      .connect({ .../** @type {Address} */ (parseAddress(address)), noDelay: true })
+      .unref()
+      .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
+      .on('drain', () => this.#drained())
+      .on('error', (error) => this.#lose(reasonOf(error)))
+      .on('close', () => this.#lose('the node closed the connection'));
+    this.#socket.write(HELLO);
+    this.#watch();
+  }
+
+  /** Sets the frame's seq. Nothing leaves before `flush`. @param {T} frame */
+  send(frame) {
+    this.#seq = this.#seq === 0xffff_ffff ? 1 : this.#seq + 1;
+    frame.seq = this.#seq;
+    if (this.inFlight.length === 0) this.#heardAt = performance.now();
+    this.inFlight.push(frame);
+    this.inFlightBytes += frame.payload.length;
+    this.#unflushed.push(frame);
+  }
+
+  flush() {
+    if (this.#unflushed.length === 0) return;
+    const bytes = encodeFrames(this.#unflushed);
+    this.#unflushed = [];
+    if (bytes.length <= PIECE_BYTES) this.#pieces.push(bytes);
+    else {
+      for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+        this.#pieces.push(bytes.subarray(at, at + PIECE_BYTES));
+      }
+    }
+    this.#write();
+    if (this.#watchdog === null) this.#watch();
+  }
+
+  close() {
+    this.#listener = { opened() {}, replied() {}, idled() {}, lost() {} };
+    this.isOpen = false;
+    if (this.#watchdog !== null) clearTimeout(this.#watchdog);
+    this.#socket.destroy();
+  }
+
+  #write() {
+    while (this.#pieces.length > 0 && !this.#socket.writableNeedDrain) {
+      this.#socket.write(/** @type {Buffer} */ (this.#pieces.shift()));
+    }
+  }
+
+  #drained() {
+    this.#heardAt = performance.now();
+    this.#write();
+  }
+
+  /** @param {Buffer} chunk */
+  #receive(chunk) {
+    if (this.isOpen) this.#heardAt = performance.now();
+    /** @type {Reply[]} */
+    const replies = [];
+    let fault = null;
+    try {
+      this.#parser.receive(chunk, replies);
+    } catch (error) {
+      fault = /** @type {Error} */ (error).message;
+    }
+    for (const reply of replies) {
+      const mismatch = this.isOpen ? this.#deliver(reply) : this.#greeted(reply);
+      if (mismatch === null) continue;
+      fault = mismatch;
+      break;
+    }
+    if (fault === null) this.#listener.idled();
+    else this.#lose(fault);
+  }
+
+  /** Returns why the reply does not fit, or null. @param {Reply} reply */
+  #greeted(reply) {
+    if (reply.kind !== 'welcome') return unexpected(reply);
+    this.isOpen = true;
+    if (this.#watchdog !== null) clearTimeout(this.#watchdog);
+    this.#watchdog = null;
+    this.#listener.opened();
+    return null;
+  }
+
+  /** Returns why the reply does not fit, or null. @param {Reply} reply */
+  #deliver(reply) {
+    const sent = this.inFlight.peek();
+    if (sent?.seq !== reply.seq) return unexpected(reply);
+    const isRefusal = reply.kind === 'failure' || reply.kind === 'redirect';
+    if (!isRefusal && reply.kind !== (ANSWER[sent.command] ?? 'result')) return unexpected(reply);
+    this.inFlight.shift();
+    this.inFlightBytes -= sent.payload.length;
+    this.#listener.replied(sent, reply);
+    return null;
+  }
+
+  /** @param {boolean} [isConfirmed] the socket was polled after the time ran out */
+  #watch(isConfirmed = false) {
+    this.#watchdog = null;
+    if (this.#socket.destroyed || (this.isOpen && this.inFlight.length === 0)) return;
+    const limitMs = this.isOpen ? this.#options.stallTimeoutMs : this.#options.connectTimeoutMs;
+    const leftMs = this.#heardAt + limitMs - performance.now();
+    if (leftMs <= 0 && isConfirmed) this.#lose(`no answer within ${limitMs} ms`);
+    // If this process was busy, the reply may be waiting in the socket.
+    else this.#watchdog = setTimeout(() => this.#watch(leftMs <= 0), Math.max(1, leftMs)).unref();
+  }
+
+  /** @param {string} reason */
+  #lose(reason) {
+    const listener = this.#listener;
+    this.close();
+    listener.lost(reason, this.inFlight.toArray());
+  }
+}
+
+/** @param {Reply} reply */
+function unexpected(reply) {
+  if (reply.kind === 'failure') return `the node answered ${reply.code} ${reply.message}`;
+  return `the node sent a reply that fits no request (${reply.kind}, seq ${reply.seq})`;
+}
+
+/** A name with several addresses fails with a list, which has no message. @param {Error} error */
+function reasonOf(error) {
+  const [first] = error instanceof AggregateError ? error.errors : [];
+  return first instanceof Error ? first.message : error.message;
+}
+
+module.exports = { Connection };

@@ -1,0 +1,75 @@
+/** The errors of a call. The outcome selects the class. */
+
+/** @import * as Api from '../apex_kv.js' */
+
+/** @implements {Api.ApexError} */
+class ApexError extends Error {
+  /** @param {Failure} failure @param {ErrorOptions} [options] */
+  constructor({ code, message, outcome, retryAfterMs }, options) {
+    super(`${code} ${message}`, options);
+    this.code = code;
+    this.detail = message;
+    this.outcome = outcome;
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+class NotAppliedError extends ApexError {
+  /** @override */
+  name = 'NotAppliedError';
+}
+
+class UnknownOutcomeError extends ApexError {
+  /** @override */
+  name = 'UnknownOutcomeError';
+}
+
+class ResultLostError extends ApexError {
+  /** @override */
+  name = 'ResultLostError';
+}
+
+const CLASS_OF = {
+  'not-applied': NotAppliedError,
+  unknown: UnknownOutcomeError,
+  applied: ResultLostError,
+};
+
+/**
+ * Why an attempt failed. Most failures are retried, so they are not yet errors with a stack.
+ * @typedef {object} Failure
+ * @property {string} code
+ * @property {string} message
+ * @property {Api.Outcome} outcome
+ * @property {number} retryAfterMs
+ */
+
+/**
+ * @param {string} code
+ * @param {string} message
+ * @param {Api.Outcome} [outcome]
+ * @returns {Failure}
+ */
+function failure(code, message, outcome = 'not-applied') {
+  return { code, message, outcome, retryAfterMs: 0 };
+}
+
+/** @param {Failure} cause @param {ErrorOptions} [options] @returns {ApexError} */
+function errorOf(cause, options) {
+  return new CLASS_OF[cause.outcome](cause, options);
+}
+
+/** @param {string} message */
+function badArgument(message) {
+  return errorOf(failure('BAD_ARGUMENT', message));
+}
+
+module.exports = {
+  ApexError,
+  NotAppliedError,
+  UnknownOutcomeError,
+  ResultLostError,
+  failure,
+  errorOf,
+  badArgument,
+};

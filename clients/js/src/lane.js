@@ -1,0 +1,384 @@
+/**
+ * A lane: one connection, one session and one queue of calls. It sends, retries and fails over as
+ * clients/conformance/README.md specifies.
+ *
+ * After a refusal the lane drains: it sends nothing until every request in flight has its reply.
+ * Then it sends the held calls again, ahead of the others. So retries keep the order of the calls.
+ */
+const { Calls } = require('./calls.js');
+const { Connection } = require('./connection.js');
+const { errorOf, failure } = require('./errors.js');
+const { parseAddress } = require('./options.js');
+const { Queue } = require('./queue.js');
+const { actionOf } = require('./refusals.js');
+const { bare, COMMAND, FLAG } = require('./requests.js');
+const { Route } = require('./route.js');
+const { Session } = require('./session.js');
+
+/** @import { ClientEvent } from '../apex_kv.js' */
+/** @import { Call } from './calls.js' */
+/** @import { Failure } from './errors.js' */
+/** @import { Options } from './options.js' */
+/** @import { Reply } from './replies.js' */
+/** @import { Frame, Request } from './requests.js' */
+
+/**
+ * @typedef {Frame & { call: Call | null }} Attempt `call` is null for a session's own requests
+ *
+ * @typedef {object} Drain what the refusals since the last pause ask for
+ * @property {Failure} cause the first refusal
+ * @property {Call[]} held
+ * @property {string | null} leader
+ * @property {boolean} mustMove
+ * @property {boolean} mustRenew
+ * @property {number} retryAfterMs
+ */
+
+const IN_FLIGHT_MAX = 1024;
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+
+class Lane {
+  #options;
+  #emit;
+  #route;
+  #calls;
+  /** @type {Queue<Call>} */
+  #waiting = new Queue();
+  /** @type {Connection<Attempt> | null} */
+  #connection = null;
+  /** The connection has ended a call. */
+  #isProven = false;
+  /** @type {Session | null} */
+  #session = null;
+  /** @type {Drain | null} */
+  #drain = null;
+  /** @type {NodeJS.Timeout | null} */
+  #pause = null;
+  #isAdvanceDue = false;
+  #failures = 0;
+  /** The order of the latest write that was applied or is in doubt. */
+  #lastWritten = 0;
+  /** The latest refusal since a node ended a call. @type {Failure | null} */
+  #refusal = null;
+  /** Why addresses could not be reached since then. @type {Map<string, string>} */
+  #unreachable = new Map();
+  /** Set by `close`. @type {(() => void) | null} */
+  #onIdle = null;
+
+  /**
+   * @param {readonly string[]} addresses
+   * @param {Options} options
+   * @param {((event: ClientEvent) => void) | null} emit
+   */
+  constructor(addresses, options, emit) {
+    this.#options = options;
+    this.#emit = emit;
+    this.#route = new Route(addresses, options);
+    this.#calls = new Calls({
+      emit,
+      trouble: () => this.#trouble(),
+      abandoned: () => this.#abandoned(),
+    });
+  }
+
+  get address() {
+    return this.#route.target;
+  }
+
+  /** @param {Call} call @param {AbortSignal | undefined} signal */
+  submit(call, signal) {
+    const { pendingMax } = this.#options;
+    if (this.#calls.count >= pendingMax) {
+      const message = `${pendingMax} calls are unfinished; await some, or raise pendingMax`;
+      throw errorOf(failure('OVERLOADED', message));
+    }
+    call.failuresBefore = this.#failures;
+    this.#calls.add(call, signal);
+    this.#waiting.push(call);
+    this.#advanceSoon();
+  }
+
+  async close() {
+    await this.#untilIdle();
+    const connection = this.#connection;
+    const session = this.#session;
+    if (session !== null && connection?.isOpen && connection.inFlight.length === 0) {
+      this.#send(connection, bare(COMMAND.CLOSE_SESSION), null, session.next);
+      connection.flush();
+      await new Promise((resolve) => {
+        const timer = setTimeout(resolve, this.#options.connectTimeoutMs);
+        this.#onIdle = () => {
+          if (!this.#connection?.inFlight.length) resolve(clearTimeout(timer));
+        };
+      });
+    }
+    this.#disconnect('the client was closed');
+    this.#calls.stop();
+    if (this.#pause !== null) clearTimeout(this.#pause);
+  }
+
+  /** @returns {Promise<void>} */
+  #untilIdle() {
+    return new Promise((resolve) => {
+      this.#onIdle = resolve;
+      this.#advance();
+    });
+  }
+
+  /** The calls of one turn of the event loop share one write. */
+  #advanceSoon() {
+    if (this.#isAdvanceDue) return;
+    this.#isAdvanceDue = true;
+    process.nextTick(() => {
+      this.#isAdvanceDue = false;
+      this.#advance();
+    });
+  }
+
+  #advance() {
+    if (this.#drain !== null && !this.#connection?.inFlight.length) this.#endDrain(this.#drain);
+    if (this.#calls.count === 0) this.#onIdle?.();
+    if (this.#drain !== null || this.#pause !== null || this.#head() === undefined) return;
+    if (this.#connection === null) this.#connect();
+    else if (this.#connection.isOpen) {
+      while (this.#sendHead(this.#connection)) this.#waiting.shift();
+      this.#connection.flush();
+    }
+  }
+
+  #head() {
+    while (this.#waiting.peek()?.isEnded) this.#waiting.shift();
+    return this.#waiting.peek();
+  }
+
+  #abandoned() {
+    // Ended calls behind one that waits would otherwise pile up.
+    if (this.#waiting.length > 2 * this.#calls.count) this.#requeue([]);
+    this.#advanceSoon();
+  }
+
+  /** @param {Call[]} held */
+  #requeue(held) {
+    const calls = held.concat(this.#waiting.toArray());
+    this.#waiting = new Queue(calls.filter((call) => !call.isEnded));
+  }
+
+  #connect() {
+    const address = this.#route.target;
+    let wasOpen = false;
+    this.#isProven = false;
+    this.#connection = new Connection(address, this.#options, {
+      opened: () => {
+        wasOpen = true;
+        this.#route.connected();
+        this.#unreachable.delete(address);
+        this.#emit?.({ kind: 'connect', address });
+      },
+      replied: (attempt, reply) => this.#replied(attempt, reply),
+      idled: () => this.#advanceSoon(),
+      lost: (reason, unanswered) => {
+        this.#disconnect(reason);
+        if (!wasOpen) {
+          this.#unreachable.set(address, reason);
+          this.#hold(null, this.#trouble() ?? failure('UNAVAILABLE', reason)).mustMove = true;
+        }
+        const lost = failure('UNCERTAIN', `${address}: ${reason}`, 'unknown');
+        for (const { call } of unanswered) this.#refused(call, lost);
+        this.#advance();
+      },
+    });
+  }
+
+  /** @param {string} reason */
+  #disconnect(reason) {
+    if (this.#connection === null) return;
+    const { address } = this.#connection;
+    this.#connection.close();
+    this.#connection = null;
+    this.#emit?.({ kind: 'disconnect', address, reason });
+  }
+
+  /** False if the first waiting call must go on waiting. @param {Connection<Attempt>} connection */
+  #sendHead(connection) {
+    const call = this.#head();
+    if (call === undefined) return false;
+    const { length } = connection.inFlight;
+    const bytes = connection.inFlightBytes + call.request.payload.length;
+    const isFull = !this.#isProven || length >= IN_FLIGHT_MAX || bytes > IN_FLIGHT_BYTES_MAX;
+    if (length > 0 && isFull) return false;
+    if (call.request.isWrite && this.#options.sessions && !call.isSessionless) {
+      if (this.#session === null && length === 0) {
+        this.#send(connection, bare(COMMAND.OPEN_SESSION), null, 0);
+      }
+      if (!this.#session?.admit(call)) return false;
+    }
+    call.attempts++;
+    call.isInFlight = true;
+    this.#send(connection, call.request, call, call.sequence);
+    return true;
+  }
+
+  /**
+   * @param {Connection<Attempt>} connection @param {Request} request
+   * @param {Call | null} call @param {number} sequence
+   */
+  #send(connection, { command, payload }, call, sequence) {
+    const inSession = sequence === 0 ? null : this.#session;
+    const flags =
+      (inSession === null ? 0 : FLAG.SESSION) |
+      (call?.isStale ? FLAG.STALE : 0) |
+      (this.#route.asksForRedirects ? FLAG.REDIRECT : 0);
+    const session = inSession?.id ?? 0;
+    const floor = inSession?.floor ?? 0;
+    connection.send({ command, flags, seq: 0, payload, session, sequence, floor, call });
+  }
+
+  /** @param {Attempt} attempt @param {Reply} reply */
+  #replied({ call, command, flags }, reply) {
+    if (call !== null) call.isInFlight = false;
+    if (reply.kind === 'failure') {
+      this.#refusal = asNotApplied(reply);
+      this.#refused(call, reply);
+    } else if (reply.kind === 'redirect') this.#redirected(call, reply.address);
+    else if (call === null) {
+      if (command !== COMMAND.OPEN_SESSION || reply.kind !== 'result') return;
+      this.#session = new Session(reply.revision);
+      this.#emit?.({ kind: 'session', id: reply.revision });
+    } else if (!call.request.isWrite && this.#drain?.held.length) this.#drain.held.push(call);
+    else {
+      if (call.request.isWrite) this.#lastWritten = Math.max(this.#lastWritten, call.order);
+      this.#served(reply.kind === 'result' && (flags & ~FLAG.SESSION) === FLAG.REDIRECT);
+      this.#calls.succeed(call, reply);
+    }
+  }
+
+  /** @param {boolean} isLeader */
+  #served(isLeader) {
+    this.#isProven = true;
+    this.#refusal = null;
+    if (this.#unreachable.size > 0) this.#unreachable.clear();
+    this.#route.served(isLeader);
+  }
+
+  /** @param {Call | null} call @param {string} address */
+  #redirected(call, address) {
+    const drain = this.#hold(call, failure('NOT_LEADER', `the leader is at ${address}`));
+    if (parseAddress(address) === null) drain.mustMove = true;
+    else drain.leader = address;
+  }
+
+  /** @param {Call | null} call @param {Failure} refusal */
+  #refused(call, refusal) {
+    if (call !== null) call.isInFlight = false;
+    const action = actionOf(refusal, call?.isInDoubt ?? false);
+    if (action === 'settle' || action === 'refuse') {
+      this.#endRefused(call, refusal, action);
+      return;
+    }
+    const cause = asNotApplied(refusal);
+    if (action === 'doubt' && call?.request.isWrite) {
+      call.isInDoubt = true;
+      this.#lastWritten = Math.max(this.#lastWritten, call.order);
+      if (call.sequence === 0) this.#calls.giveUp(call, cause);
+    }
+    const drain = this.#hold(call, cause);
+    if (action === 'renew') drain.mustRenew = true;
+    else if (action !== 'wait') drain.mustMove = true;
+  }
+
+  /** @param {Call | null} call @param {Failure} refusal @param {'settle' | 'refuse'} action */
+  #endRefused(call, refusal, action) {
+    if (call === null) {
+      // Deletes must still work when a full disk admits no new session.
+      const head = this.#head();
+      if (head !== undefined) head.isSessionless = true;
+      return;
+    }
+    if (refusal.outcome !== 'not-applied') {
+      this.#lastWritten = Math.max(this.#lastWritten, call.order);
+    }
+    this.#served(false);
+    if (action === 'settle') this.#calls.fail(call, refusal);
+    else this.#calls.giveUp(call, refusal);
+  }
+
+  /** Begins to drain, if the lane does not yet. @param {Call | null} call @param {Failure} cause */
+  #hold(call, cause) {
+    this.#drain ??= {
+      cause,
+      held: [],
+      leader: null,
+      mustMove: false,
+      mustRenew: false,
+      retryAfterMs: 0,
+    };
+    this.#drain.retryAfterMs = Math.max(this.#drain.retryAfterMs, cause.retryAfterMs);
+    if (call !== null && !call.isEnded) {
+      call.lastFailure = cause;
+      this.#drain.held.push(call);
+    }
+    return this.#drain;
+  }
+
+  /** @param {Drain} drain */
+  #endDrain({ cause, held, leader, mustMove, mustRenew, retryAfterMs }) {
+    this.#drain = null;
+    if (mustRenew) this.#dropSession();
+    for (const call of this.#options.ordered ? held : []) {
+      const isOvertaken = !call.isInDoubt && call.order < this.#lastWritten;
+      if (isOvertaken) this.#calls.giveUp(call, call.lastFailure ?? cause);
+    }
+    this.#requeue(held);
+    if (leader !== null) {
+      this.#disconnect('the node is not the leader');
+      this.#route.redirect(leader);
+      this.#emit?.({ kind: 'redirect', address: leader });
+    } else {
+      if (mustMove) {
+        this.#disconnect(`the node answered ${cause.code}`);
+        this.#route.moveOn();
+      }
+      this.#countFailure(cause);
+    }
+    const pauseMs = Math.max(this.#route.nextPauseMs(), retryAfterMs);
+    this.#emit?.({ kind: 'retry', code: cause.code, pauseMs });
+    if (pauseMs === 0) return;
+    this.#pause = setTimeout(() => {
+      this.#pause = null;
+      this.#advance();
+    }, pauseMs).unref();
+  }
+
+  #dropSession() {
+    this.#session = null;
+    const message = 'the session ended; the command may or may not have been applied';
+    for (const call of this.#calls.all()) {
+      if (call.isInDoubt) this.#calls.fail(call, failure('SESSION_EXPIRED', message, 'unknown'));
+      call.sequence = 0;
+    }
+  }
+
+  /** @param {Failure} cause */
+  #countFailure(cause) {
+    const { attempts } = this.#options;
+    this.#failures++;
+    for (const call of attempts === 0 ? [] : this.#calls.all()) {
+      if (this.#failures - call.failuresBefore < attempts) break;
+      this.#calls.giveUp(call, call.lastFailure ?? this.#refusal ?? cause);
+    }
+  }
+
+  /** Prefers a node's answer, which says more than a failed connect. */
+  #trouble() {
+    if (this.#refusal !== null || this.#unreachable.size === 0) return this.#refusal;
+    const reasons = Array.from(this.#unreachable, (entry) => entry.join(': '));
+    return failure('UNAVAILABLE', `no node can be reached (${reasons.join('; ')})`);
+  }
+}
+
+/** The failure as it holds for a call that is not in doubt. @param {Failure} refusal */
+function asNotApplied(refusal) {
+  return refusal.outcome === 'not-applied' ? refusal : failure('UNAVAILABLE', refusal.message);
+}
+
+module.exports = { Lane };

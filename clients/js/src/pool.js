@@ -1,0 +1,105 @@
+/** The lanes of a client. It starts each call on the lane of its key. */
+const { Call, CANCELLED } = require('./calls.js');
+const { badArgument, errorOf, failure } = require('./errors.js');
+const { Lane } = require('./lane.js');
+const { checkAddresses, checkDuration, checkNames, checkOptions } = require('./options.js');
+
+/** @import * as Api from '../apex_kv.js' */
+/** @import { Reply } from './replies.js' */
+/** @import { Request } from './requests.js' */
+
+const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale'];
+
+class Pool {
+  #lanes;
+  #timeoutMs;
+  /** @type {Promise<void> | null} */
+  #closed = null;
+
+  /** @param {unknown} addresses @param {Api.ClientOptions | undefined} given */
+  constructor(addresses, given) {
+    const targets = checkAddresses(addresses);
+    const options = checkOptions(given);
+    const emit = given?.onEvent === undefined ? null : guarded(given.onEvent);
+    this.#timeoutMs = options.timeoutMs;
+    this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(targets, options, emit));
+  }
+
+  /** @param {Api.Bytes | null} key */
+  laneOf(key) {
+    const { length } = this.#lanes;
+    return /** @type {Lane} */ (
+      this.#lanes[key === null || length === 1 ? 0 : fnv1a(key) % length]
+    );
+  }
+
+  /**
+   * @param {string} operation @param {Request} request @param {Api.ReadOptions | undefined} options
+   * @returns {Promise<Reply>}
+   */
+  call(operation, request, options) {
+    return new Promise((resolve, reject) => {
+      if (this.#closed !== null) throw errorOf(failure('CLOSED', 'the client is closed'));
+      if (options !== undefined) checkCall(request, options);
+      const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
+      const what = { operation, request, isStale: options?.stale === true, timeoutMs };
+      this.laneOf(request.key).submit(new Call(what, resolve, reject), options?.signal);
+    });
+  }
+
+  close() {
+    this.#closed ??= Promise.all(this.#lanes.map((lane) => lane.close())).then(() => {});
+    return this.#closed;
+  }
+}
+
+/** @param {Request} request @param {Api.ReadOptions} options */
+function checkCall(request, options) {
+  checkNames(options, CALL_OPTIONS);
+  const { timeoutMs, signal, stale } = options;
+  if (timeoutMs !== undefined) checkDuration('timeoutMs', timeoutMs);
+  if (stale && (request.isWrite || request.key === null)) {
+    throw badArgument('only a read of the store can be stale');
+  }
+  if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
+    throw badArgument('signal must be an AbortSignal');
+  }
+  if (signal?.aborted) throw errorOf(CANCELLED, { cause: signal.reason });
+}
+
+/**
+ * Separates a command's own options from those of the call.
+ * @template {Api.ReadOptions} T
+ * @param {T | undefined} options @param {readonly string[]} names
+ * @returns {[own: Omit<T, keyof Api.ReadOptions> | undefined, call: Api.ReadOptions | undefined]}
+ */
+function split(options, names) {
+  if (options === undefined) return [undefined, undefined];
+  checkNames(options, [...names, ...CALL_OPTIONS]);
+  const { timeoutMs, signal, stale, ...own } = options;
+  return [own, { timeoutMs, signal, stale }];
+}
+
+/** @typedef {(event: Api.ClientEvent) => void} Hook */
+
+/** @param {Hook} hook @returns {Hook} */
+function guarded(hook) {
+  return (event) => {
+    try {
+      hook(event);
+    } catch {
+      // A broken logger must not decide the outcome of a call.
+    }
+  };
+}
+
+/** @param {Api.Bytes} key */
+function fnv1a(key) {
+  let hash = 0x811c9dc5;
+  for (const byte of typeof key === 'string' ? Buffer.from(key) : key) {
+    hash = Math.imul(hash ^ byte, 0x01000193);
+  }
+  return hash >>> 0;
+}
+
+module.exports = { Pool, split };

@@ -1,0 +1,132 @@
+/** Runs the calls that the conformance runner sends as JSON lines (clients/conformance/README.md). */
+const { createInterface } = require('node:readline');
+const {
+  ApexClient,
+  NotAppliedError,
+  ResultLostError,
+  UnknownOutcomeError,
+} = require('../apex_kv.js');
+
+/** @import * as Api from '../apex_kv.js' */
+
+/**
+ * Each op uses some of these fields.
+ * @typedef {{ id: number, op: string, client: string, target: number, addresses: string[],
+ *   options: Api.ClientOptions, timeoutMs?: number, stale?: boolean, ttlMs: number, key: Buffer,
+ *   keys: Buffer[], value: Buffer, expected: Buffer | null, by: string, prefix?: Buffer,
+ *   pattern?: Buffer, condition: Api.Condition, conditions: Api.KeyCondition[],
+ *   commands: Api.Command[], calls: Line[] }} Line
+ */
+
+const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern'];
+
+/** @type {Map<string, { client: ApexClient, events: Api.ClientEvent[] }>} */
+const clients = new Map();
+/** @type {Map<number, AbortController>} */
+const running = new Map();
+
+/** @param {Buffer | null} bytes */
+const hex = (bytes) => bytes?.toString('hex') ?? null;
+/** @param {string} text */
+const unhex = (text) => Buffer.from(text, 'hex');
+
+/** @type {Record<string, (client: ApexClient, line: Line, options: Api.ReadOptions) => Promise<unknown>>} */
+const CALLS = {
+  get: (client, { key }, options) => client.get(key, options),
+  getBytes: (client, { key }, options) => client.getBytes(key, options).then(hex),
+  getEntry: async (client, { key }, options) => {
+    const entry = await client.getEntry(key, options);
+    return entry && { value: hex(entry.value), revision: entry.revision };
+  },
+  put: async (client, { key, value, ttlMs }, options) => {
+    await client.put(key, value, { ...options, ttlMs });
+  },
+  delete: (client, { key }, options) => client.delete(key, options),
+  compareAndSwap: (client, { key, expected, value }, options) =>
+    client.compareAndSwap(key, expected, value, options),
+  increment: (client, { key, by }, options) =>
+    client.increment(key, BigInt(by), options).then(String),
+  append: (client, { key, value }, options) => client.append(key, value, options),
+  ping: (client, _, options) => client.ping(options),
+  metrics: (client, _, options) => client.metrics(options),
+  putIf: (client, { key, value, condition, ttlMs }, options) =>
+    client.putIf(key, value, condition, { ...options, ttlMs }),
+  deleteIf: (client, { key, condition }, options) => client.deleteIf(key, condition, options),
+  incrementFloat: (client, { key, by }, options) => client.incrementFloat(key, Number(by), options),
+  expire: (client, { key, ttlMs }, options) => client.expire(key, ttlMs, options),
+  persist: (client, { key }, options) => client.persist(key, options),
+  ttl: async (client, { key }, options) => {
+    const leftMs = await client.ttl(key, options);
+    return leftMs === Number.POSITIVE_INFINITY ? -1 : leftMs;
+  },
+  getMany: (client, { keys }, options) => client.getMany(keys, options),
+  scan: async (client, { prefix, pattern }, options) => {
+    const keys = [];
+    for await (const key of client.scanBytes({ ...options, prefix, pattern })) keys.push(hex(key));
+    return keys;
+  },
+  count: (client, _, options) => client.count(options),
+  transaction: async (client, { conditions, commands }, options) => {
+    const { succeeded, results } = await client.transaction(conditions, commands, options);
+    return { succeeded, values: results.map(({ value }) => hex(value)) };
+  },
+  pipeline: (client, { calls }, options) =>
+    Promise.all(calls.map((call) => settle(start(client, call, options)))),
+  close: (client) => client.close(),
+};
+
+/** @param {ApexClient} client @param {Line} line @param {Api.ReadOptions} options */
+function start(client, line, options) {
+  const call = CALLS[line.op];
+  if (call === undefined) throw new Error(`unknown op ${line.op}`);
+  return call(client, line, { ...options, stale: line.stale });
+}
+
+/** @param {Line} line @param {AbortSignal} signal */
+async function run(line, signal) {
+  if (line.op === 'cancel') {
+    running.get(line.target)?.abort();
+    return true;
+  }
+  if (line.op === 'open') {
+    /** @type {Api.ClientEvent[]} */
+    const events = [];
+    const options = { ...line.options, onEvent: events.push.bind(events) };
+    clients.set(line.client, { client: new ApexClient(line.addresses, options), events });
+    return null;
+  }
+  const known = clients.get(line.client);
+  if (known === undefined) throw new Error(`unknown client ${line.client}`);
+  if (line.op === 'events') return known.events;
+  return await start(known.client, line, { timeoutMs: line.timeoutMs, signal });
+}
+
+/** @param {Promise<unknown>} call */
+async function settle(call) {
+  try {
+    return { result: (await call) ?? null };
+  } catch (error) {
+    for (const [outcome, type] of Object.entries({
+      'not-applied': NotAppliedError,
+      unknown: UnknownOutcomeError,
+      applied: ResultLostError,
+    })) {
+      if (error instanceof type)
+        return { error: { code: error.code, outcome, message: error.message } };
+    }
+    throw error;
+  }
+}
+
+createInterface({ input: process.stdin }).on('line', async (text) => {
+  /** @type {Line} */
+  const line = JSON.parse(text, (name, value) => {
+    if (name === 'keys') return value.map(unhex);
+    return HEX_FIELDS.includes(name) && value !== null ? unhex(value) : value;
+  });
+  const controller = new AbortController();
+  running.set(line.id, controller);
+  const answer = await settle(run(line, controller.signal));
+  running.delete(line.id);
+  console.log(JSON.stringify({ id: line.id, ...answer }));
+});

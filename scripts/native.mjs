@@ -25,7 +25,8 @@ export function buildNative() {
     ['cmake', ['-S', source, '-B', build]],
     ['cmake', ['--build', build, '--target', 'apex', '--parallel', '2']],
   ];
-  if (existsSync(join(build, 'CMakeCache.txt'))) steps.shift();
+  // A failed configure step leaves CMakeCache.txt, but not this file.
+  if (existsSync(join(build, 'cmake_install.cmake'))) steps.shift();
   for (const [program, args] of steps) {
     const { status, stdout, stderr } = run(program, args);
     if (status === 0) continue;

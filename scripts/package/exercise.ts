@@ -68,5 +68,5 @@ export function exerciseSimulator(installation: Installation): void {
   const inClone = run(process.execPath, ['sim/cli/main.ts', ...seed]).trim();
   assert.equal(kv(installation, 'sim', ...seed), inClone);
   // Ends with 0 only if the changed source was loaded and a checker caught it.
-  kv(installation, 'sim', '--mutant', 'MUTANT', '--recorded', '--seeds', '1..20');
+  kv(installation, 'sim', '--mutant', 'A02', '--recorded', '--seeds', '1..20');
 }

@@ -35,6 +35,8 @@ export interface EmbeddedNode extends AsyncDisposable {
   readonly port: number;
   /** `http://127.0.0.1:PORT`, for metrics, health and the dashboard. */
   readonly httpUrl: string;
+  /** The node's data directory. */
+  readonly dataDir: string;
   /** Stops the node and frees its ports. Rejects if the node had failed. May be called again. */
   stop(): Promise<void>;
 }
@@ -54,8 +56,6 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   const daemon = newDaemon(listeners, directory.path, options);
   cleanup.defer(() => daemon.close());
 
-  const { port, httpPort } = listeners.ports;
-  const httpUrl = `http://${HOST}:${httpPort}`;
   await untilReady(daemon);
 
   const resources = cleanup.move();
@@ -66,7 +66,15 @@ export async function startNode(options: NodeOptions = {}): Promise<EmbeddedNode
   };
   let stopped: Promise<void> | null = null;
   const stop = (): Promise<void> => (stopped ??= stopOnce());
-  return { address: `${HOST}:${port}`, port, httpUrl, stop, [Symbol.asyncDispose]: stop };
+  const { port, httpPort } = listeners.ports;
+  return {
+    address: `${HOST}:${port}`,
+    port,
+    httpUrl: `http://${HOST}:${httpPort}`,
+    dataDir: directory.path,
+    stop,
+    [Symbol.asyncDispose]: stop,
+  };
 }
 
 function newDaemon(listeners: Listeners, directory: string, { log }: NodeOptions): Daemon {

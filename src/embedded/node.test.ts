@@ -1,0 +1,42 @@
+import { existsSync } from 'node:fs';
+import { expect, onTestFinished, test } from 'vitest';
+import { putAndGet, removeDirectory, temporaryDirectory } from '../runtime/testing/cluster.ts';
+import { startNode } from './node.ts';
+
+async function folder(): Promise<string> {
+  const path = await temporaryDirectory();
+  onTestFinished(() => removeDirectory(path));
+  return path;
+}
+
+test('a node is ready when it is returned, and stopping it leaves no port and no data', async () => {
+  const lines: string[] = [];
+  const node = await startNode({ log: (line) => lines.push(line) });
+  expect(await putAndGet(node.port, 1)).toEqual(['OK', 'VALUE value 0']);
+  expect((await fetch(`${node.httpUrl}/readyz`)).status).toBe(200);
+  expect(existsSync(node.dataDir)).toBe(true);
+  await Promise.all([node.stop(), node.stop()]);
+  await expect(putAndGet(node.port, 1)).rejects.toThrow();
+  expect(existsSync(node.dataDir)).toBe(false);
+  expect(lines.map((line) => JSON.parse(line).event)).toContain('raft.role');
+});
+
+test('a node restarts from its folder', async () => {
+  const walDir = await folder();
+  const first = await startNode({ walDir });
+  await putAndGet(first.port, 3);
+  await first.stop();
+  await using second = await startNode({ walDir });
+  const metrics = await (await fetch(`${second.httpUrl}/metrics`)).text();
+  expect(metrics).toMatch(/^apex_store_keys 3$/m);
+});
+
+test('a start that fails names the cause and releases its folder', async () => {
+  const [walDir, other] = [await folder(), await folder()];
+  await using node = await startNode({ walDir });
+  await expect(startNode({ walDir })).rejects.toMatchObject({ code: 'DATA_DIR_LOCKED' });
+  await expect(startNode({ walDir: other, port: node.port })).rejects.toMatchObject({
+    code: 'PORT_TAKEN',
+  });
+  await (await startNode({ walDir: other })).stop();
+});

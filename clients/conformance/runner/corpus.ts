@@ -14,7 +14,11 @@ import { ScriptedServer } from './server.ts';
 
 export const SCRIPTS: readonly Script[] = [...CALLS, ...FAULTS, ...RETRIES, ...LIMITS];
 
-const PATIENT = { timeoutMs: PATIENCE_MS, connectTimeoutMs: PATIENCE_MS, stallTimeoutMs: PATIENCE_MS };
+const PATIENT = {
+  timeoutMs: PATIENCE_MS,
+  connectTimeoutMs: PATIENCE_MS,
+  stallTimeoutMs: PATIENCE_MS,
+};
 
 export interface Verdict {
   readonly script: string;
@@ -48,7 +52,11 @@ export async function* runOnReal(
   }
 }
 
-export async function runScript(script: Script, driver: Driver, backend: Backend): Promise<Verdict> {
+export async function runScript(
+  script: Script,
+  driver: Driver,
+  backend: Backend,
+): Promise<Verdict> {
   const on = backend instanceof FakeBackend ? 'fake' : 'real';
   const names = { script: script.name, driver: driver.name, on } as const;
   const server = await ScriptedServer.open(backend);
@@ -59,7 +67,8 @@ export async function runScript(script: Script, driver: Driver, backend: Backend
       server,
       backend,
       key: `${driver.name}/${script.name}:`,
-      open: (options, addresses = server.addresses) => driver.open(addresses, { ...PATIENT, ...options }),
+      open: (options, addresses = server.addresses) =>
+        driver.open(addresses, { ...PATIENT, ...options }),
     });
     const state = (await Promise.race([run, hung.promise])) ?? 'passed';
     assert.deepEqual([...new Set(server.violations)], []);

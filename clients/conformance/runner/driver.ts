@@ -62,7 +62,8 @@ export class Driver {
     this.#waiting.set(id, answer);
     // A script that has failed no longer awaits its other calls.
     answer.promise.catch(() => {});
-    if (this.#child.exitCode !== null || this.#child.signalCode !== null) this.#exited.catch(answer.reject);
+    if (this.#child.exitCode !== null || this.#child.signalCode !== null)
+      this.#exited.catch(answer.reject);
     this.#child.stdin!.write(`${JSON.stringify(withHex({ id, ...call }))}\n`);
     return Object.assign(answer.promise, { id });
   }

@@ -63,7 +63,8 @@ export class FakeBackend implements Backend {
     const session = this.#sessions.get(request.session);
     if (session === undefined) return { code: 'SESSION_EXPIRED', outcome: 'unknown' };
     session.floor = Math.max(session.floor, request.floor);
-    if (request.sequence < session.floor) return { code: 'SEQUENCE_BELOW_FLOOR', outcome: 'unknown' };
+    if (request.sequence < session.floor)
+      return { code: 'SEQUENCE_BELOW_FLOOR', outcome: 'unknown' };
     const answer = session.answers.get(request.sequence) ?? this.#apply(request);
     session.answers.set(request.sequence, answer);
     return answer;

@@ -1,7 +1,14 @@
 /** The server's side of the frames, written from docs/protocol/wire.md and from no client. */
-import { FLAG, FRAME_HEADER_BYTES, FRAME_MAGIC, REPLY, REQUEST } from '../../../src/core/protocol/wire.ts';
-import { OUTCOME_BYTES } from '../../../src/core/protocol/writer.ts';
+
 import type { Outcome } from '../../../src/base/errors.ts';
+import {
+  FLAG,
+  FRAME_HEADER_BYTES,
+  FRAME_MAGIC,
+  REPLY,
+  REQUEST,
+} from '../../../src/core/protocol/wire.ts';
+import { OUTCOME_BYTES } from '../../../src/core/protocol/writer.ts';
 
 export interface Request {
   readonly frame: Buffer;

@@ -52,7 +52,9 @@ export class ScriptedServer {
   static async open(backend: Backend): Promise<ScriptedServer> {
     const server = new ScriptedServer(backend);
     for (const node of NODES) {
-      const listener = net.createServer({ noDelay: true }, (socket) => server.#accept(node, socket));
+      const listener = net.createServer({ noDelay: true }, (socket) =>
+        server.#accept(node, socket),
+      );
       await once(listener.listen(0, HOST), 'listening');
       server.#listeners.push(listener);
       server.addresses.push(`${HOST}:${(listener.address() as net.AddressInfo).port}`);
@@ -97,7 +99,11 @@ export class ScriptedServer {
       const served = fate.isServed ? link.serve(request) : null;
       replies = replies.then(async () => {
         const [bytes] = await Promise.all([served, fate.after]);
-        await answer(socket, fate, typeof fate.reply === 'function' ? fate.reply(request.seq) : bytes);
+        await answer(
+          socket,
+          fate,
+          typeof fate.reply === 'function' ? fate.reply(request.seq) : bytes,
+        );
         behind--;
       });
     };

@@ -144,7 +144,11 @@ export const CALLS: Script[] = [
         (await client.must<string[]>({ op: 'scan', prefix: key, ...filter })).sort();
       assert.deepEqual(await scan({}), keys.map(hex).sort());
       assert.deepEqual(await scan({ pattern: '*:7' }), [hex(keys[7]!)]);
-      await client.expect({ op: 'getMany', keys: [keys[3], key, keys[1]] }, [keys[3], null, keys[1]]);
+      await client.expect({ op: 'getMany', keys: [keys[3], key, keys[1]] }, [
+        keys[3],
+        null,
+        keys[1],
+      ]);
       await client.expect({ op: 'getMany', keys: [] }, []);
       await client.must({ op: 'getMany', keys: [key], stale: true });
       assert(server.all('READ').at(-1)!.isStale, 'the stale read has no flag');
@@ -163,7 +167,13 @@ export const CALLS: Script[] = [
         { key: from, is: 'value', value: '10' },
         { key: to, is: 'absent' },
       ];
-      const commands = [increment(from, '-3'), put(to, '3'), get(to), { op: 'delete', key }, get(key)];
+      const commands = [
+        increment(from, '-3'),
+        put(to, '3'),
+        get(to),
+        { op: 'delete', key },
+        get(key),
+      ];
       const transfer = { op: 'transaction', conditions, commands };
       const values = [hex('7'), null, hex('3'), null, null];
       await client.expect(transfer, { succeeded: true, values });

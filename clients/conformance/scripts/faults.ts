@@ -62,7 +62,9 @@ export const FAULTS: Script[] = [
     on: 'both',
     async run({ server, open, key }) {
       server.rule = ({ node, wantsRedirect, command }) =>
-        wantsRedirect && command !== 'HELLO' ? redirectTo(server.addresses[(node + 1) % 3]!) : SERVE;
+        wantsRedirect && command !== 'HELLO'
+          ? redirectTo(server.addresses[(node + 1) % 3]!)
+          : SERVE;
       const client = await open();
       await expectCounted(client, key, await client.pipeline(times(5, () => increment(key))));
     },

@@ -28,11 +28,13 @@ export const LIMITS: Script[] = [
     async run(world) {
       const { server, open, key } = world;
       const [reader, writer] = [await warm(world), await warm(world, { timeoutMs })];
-      const [refused, nowhere] = [await warm(world), await open({ timeoutMs }, [server.deadAddress])];
-      const fates: Record<string, typeof SERVE> = { PUT: SILENCE, GET: SILENCE };
+      const [refused, nowhere] = [
+        await warm(world),
+        await open({ timeoutMs }, [server.deadAddress]),
+      ];
       // The pause outlasts the deadline, so no attempt is in flight when it passes.
-      fates['INCREMENT'] = refuse('OVERLOADED', 600_000);
-      server.rule = ({ command }) => fates[command];
+      const INCREMENT = refuse('OVERLOADED', 600_000);
+      server.rule = ({ command }) => ({ INCREMENT, PUT: SILENCE, GET: SILENCE })[command];
       await Promise.all([
         reader.expect({ ...get(key), timeoutMs }, 'UNAVAILABLE not-applied'),
         writer.expect(put(key, 'v'), 'UNCERTAIN unknown'),
@@ -64,7 +66,10 @@ export const LIMITS: Script[] = [
       const client = await warm(world, { attempts: 3, redirects: false });
       server.rule = ({ command }) => (command === 'PUT' ? refuse('NO_LEADER') : SERVE);
       await client.expect(put(key, 'v'), 'NO_LEADER not-applied');
-      assert.deepEqual(server.all('PUT').map(({ node }) => node), [0, 1, 2]);
+      assert.deepEqual(
+        server.all('PUT').map(({ node }) => node),
+        [0, 1, 2],
+      );
       server.rule = next('PUT', LOSE_REPLY, refuse('NO_LEADER'), refuse('NO_LEADER'));
       await client.expect(put(key, 'v'), 'UNCERTAIN unknown');
       const { error } = await (await open({ attempts: 1 }, [server.deadAddress])).start(get(key));
@@ -149,7 +154,10 @@ export const LIMITS: Script[] = [
       // FNV-1a puts these keys in lanes 0, 1, 2, 3 and 0.
       const keys = ['a', 'b', 'c', 'd', 'e'];
       const answers = await client.pipeline(keys.flatMap((key) => times(3, () => increment(key))));
-      assert.deepEqual(answers, keys.flatMap(() => sums(3)));
+      assert.deepEqual(
+        answers,
+        keys.flatMap(() => sums(3)),
+      );
       const sessions = server.all('INCREMENT').map(({ session }) => session);
       assert.deepEqual([server.connections, new Set(sessions).size], [4, 4]);
     },
@@ -163,14 +171,21 @@ export const LIMITS: Script[] = [
       server.rule = next('PUT', refuse('OVERLOADED'), SERVE, refuse('QUOTA_EXCEEDED'));
       await client.must(put(key, 'v'));
       await client.start(put(key, 'w'));
-      const addresses = async (kind: string) => (await client.events(kind)).map((one) => one.address);
+      const addresses = async (kind: string) =>
+        (await client.events(kind)).map((one) => one.address);
       assert.deepEqual(await addresses('connect'), [follower, leader]);
       assert.deepEqual(await addresses('disconnect'), [follower]);
       assert.deepEqual(await addresses('redirect'), [leader]);
       assert.equal((await client.events('session')).length, 1);
       assert.equal((await client.events('retry')).at(-1)?.code, 'OVERLOADED');
-      const calls = (await client.events('call')).map(({ attempts, code }) => [attempts, code || null]);
-      assert.deepEqual(calls, [[2, null], [1, 'QUOTA_EXCEEDED']]);
+      const calls = (await client.events('call')).map(({ attempts, code }) => [
+        attempts,
+        code || null,
+      ]);
+      assert.deepEqual(calls, [
+        [2, null],
+        [1, 'QUOTA_EXCEEDED'],
+      ]);
     },
   },
 ];

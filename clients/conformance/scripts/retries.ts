@@ -62,7 +62,9 @@ export const RETRIES: Script[] = [
     async run({ server, open, key }) {
       const client = await open({}, [server.addresses[2]!]);
       for (const sum of sums(3)) await client.expect(increment(key), sum);
-      const frames = server.seen.map((one) => `${one.node} ${one.command} ${one.sequence}/${one.floor}`);
+      const frames = server.seen.map(
+        (one) => `${one.node} ${one.command} ${one.sequence}/${one.floor}`,
+      );
       assert.deepEqual(frames, [
         ...['2 HELLO 0/0', '2 OPEN_SESSION 0/0', '0 HELLO 0/0', '0 OPEN_SESSION 0/0'],
         ...['0 INCREMENT 1/1', '0 INCREMENT 2/2', '0 INCREMENT 3/3'],

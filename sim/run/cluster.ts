@@ -1,7 +1,7 @@
 /** A simulated cluster: real nodes in the world's processes, checked after every turn. */
 
 import { InvariantViolation } from '../../src/base/assert.ts';
-import type { ClusterId, NodeId, StoreId } from '../../src/base/units.ts';
+import type { ClusterId, GroupId, NodeId, StoreId } from '../../src/base/units.ts';
 import { peerFrameCount } from '../../src/core/protocol/peer-frame.ts';
 import { raft } from '../../src/core/raft/step.ts';
 import type { Member } from '../../src/core/types.ts';
@@ -26,6 +26,7 @@ import {
 } from '../check/invariants/request-completion.ts';
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
+import type { TransactionResults } from '../check/invariants/transaction-results.ts';
 import { OnlineCheck } from '../check/online/check.ts';
 import {
   checkGroups,
@@ -192,6 +193,10 @@ export class Cluster {
     if (sink === null) return stepChecker;
     const tracer = new RaftTracer((event) => sink(this.world.scheduler.nowUs(), event));
     return bothOf(tracer, stepChecker);
+  }
+
+  transactionResults(group: GroupId): TransactionResults {
+    return this.#online.transactionResults(group);
   }
 
   /** Checks the full state of every replica. Call it after the cluster has converged. */

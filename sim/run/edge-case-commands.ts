@@ -10,6 +10,7 @@
 import { asciiBytes } from '../../src/base/text.ts';
 import type { GroupId } from '../../src/base/units.ts';
 import { COMMAND_FLAG, encodeCommand, encodeSwap } from '../../src/core/command.ts';
+import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
 import type { Stream } from '../world/streams.ts';
@@ -18,6 +19,7 @@ import type { Cluster } from './cluster.ts';
 import { collidingKeys } from './colliding-keys.ts';
 import { newestLeader } from './membership.ts';
 import { drawSettings } from './random-settings.ts';
+import { drawTransaction } from './random-transactions.ts';
 import { recur } from './recur.ts';
 
 const ROUGH_EVENT = eventKind('rough');
@@ -154,7 +156,7 @@ export class EdgeCaseCommands {
     const mayEnd = stream.permille(500) ? { deadline } : {};
     const flags = stream.pick(PUT_FLAGS);
     const expected = stream.permille(300) ? null : asciiBytes(stream.pick(VALUES));
-    switch (stream.weighted([5, 2, 3, 3, 2, 2, 1, 2, 1])) {
+    switch (stream.weighted([5, 2, 3, 3, 2, 2, 1, 2, 4, 1])) {
       case 0:
         if (flags === COMMAND_FLAG.KEEP_DEADLINE)
           return { operation: OPERATION.PUT, key, value, flags };
@@ -176,9 +178,22 @@ export class EdgeCaseCommands {
         return { operation: OPERATION.PERSIST, key };
       case 7:
         return { operation: OPERATION.OPEN_SESSION };
+      case 8:
+        return { operation: OPERATION.TRANSACTION, value: this.#drawTransaction(wall) };
       default:
         return { operation: OPERATION.SETTINGS, key: NO_KEY, value: this.#drawSettings() };
     }
+  }
+
+  /** On the keys of the other commands. Now and then one byte of it is wrong. */
+  #drawTransaction(wall: number): Uint8Array {
+    const stream = this.#stream;
+    const setting = { prefix: 'u', wall, revisions: new Map(), cursor: 0n, mayFlush: false };
+    const { commands, conditions } = drawTransaction(stream, setting, true);
+    const payload = encodeTransaction(commands, conditions);
+    // The counts, and the first condition, expiry and flags. Other bytes could select other keys.
+    if (stream.permille(100)) payload[stream.pick([3, 7, 9, 10, 11])] = stream.below(8);
+    return payload;
   }
 
   #drawSettings(): Uint8Array {

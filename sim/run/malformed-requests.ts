@@ -165,7 +165,7 @@ function drawFrame(stream: Stream, writer: FrameWriter, seq: number): string {
       writer.frame(REQUEST.PING, flags, seq, 0);
       return PONG;
     case 1: {
-      const command = stream.pick([0, 0x06, 0x0f, 0x26, 0x7f, 0xff]);
+      const command = stream.pick([0, 0x06, 0x0f, 0x2f, 0x7f, 0xff]);
       fill(stream, writer, writer.frame(command, stream.below(256), seq, stream.below(2_000)));
       return 'UNKNOWN_COMMAND';
     }

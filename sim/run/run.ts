@@ -37,6 +37,7 @@ import { Nemesis } from './nemesis.ts';
 import { Removals } from './removals.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { type Stall, whyStalled } from './stall.ts';
+import { TransactionClient } from './transaction-client.ts';
 
 export interface RunResult {
   readonly seed: string;
@@ -85,6 +86,9 @@ export function runSeed(seed: string, options: RunOptions): RunResult {
 /** A key that needs more stays undecided. The online checks and the oracle still cover it. */
 const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expired: () => false };
 
+/** Mean intervals between a client's transactions. 0: the run has none. */
+const TRANSACTION_INTERVALS_MS = [0, 40, 150, 400];
+
 const SLICE_US = 100_000;
 /** Three voters can lose one, regardless of learners. */
 const WIPE_VOTERS = 3;
@@ -114,6 +118,7 @@ class Run {
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
   readonly #malformed: MalformedClients;
+  readonly #transactions: readonly TransactionClient[];
   #verdict: Verdict | null = null;
   #isUndecided = false;
   #safetyMs: number | null = null;
@@ -147,6 +152,10 @@ class Run {
       world,
       nodes: this.#scenario.reachable,
       connectionsMax,
+    });
+    this.#transactions = ['x0', 'x1'].map((name) => {
+      const nodes = this.#scenario.reachable;
+      return new TransactionClient({ name, cluster: this.#cluster, nodes, mayFlush: false });
     });
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
@@ -228,11 +237,14 @@ class Run {
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#bursts.start(this.#config.workload.burstMs);
     this.#malformed.start(this.#config.workload.rudeMs);
+    const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
+    for (const client of this.#transactions) client.start(transactionMs);
     this.#nemesis.start();
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
+    if (this.#stall === null) this.#scenario.checkTransactions();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
     this.#checkHistory();
@@ -265,6 +277,7 @@ class Run {
     this.#edgeCases.isOver = true;
     this.#bursts.end();
     this.#malformed.end();
+    for (const client of this.#transactions) client.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);
@@ -346,8 +359,10 @@ class Run {
       simulatedMs: world.elapsedMs(),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,
       events: world.scheduler.events(),
-      operations:
-        this.#scenario.history.completed + this.#scenario.history.staleReads + this.#bursts.served,
+      operations: [this.#bursts, ...this.#transactions].reduce(
+        (sum, { served }) => sum + served,
+        this.#scenario.history.completed + this.#scenario.history.staleReads,
+      ),
       isUndecided: this.#isUndecided,
       faults: world.faults.summary(),
       probes: this.#cluster.probes.summary(world.faults.summary()),

@@ -129,6 +129,11 @@ export class Scenario {
     this.check(verdict === 'linearizable', `the history is ${verdict}`, 'linearizable');
   }
 
+  /** Call it after the nodes have converged. */
+  checkTransactions(): void {
+    for (const group of this.groups) this.cluster.transactionResults(group).checkAllMatched();
+  }
+
   /** Ends a directed test: heals the network, starts all nodes, settles, checks the history. */
   finish(): void {
     this.loseFrames(0);

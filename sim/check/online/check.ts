@@ -26,6 +26,7 @@ import { ReadCheck } from '../invariants/read-index.ts';
 import { SafeDiscardCheck } from '../invariants/safe-discard.ts';
 import { checkState, isNewChain } from '../invariants/state-hash.ts';
 import { checkCommitted, checkUnchanged } from '../invariants/state-machine-safety.ts';
+import type { TransactionResults } from '../invariants/transaction-results.ts';
 import { checkRequest } from '../invariants/valid-raft-requests.ts';
 import { messagesIn } from './frames.ts';
 import {
@@ -132,6 +133,10 @@ export class OnlineCheck {
       violate('liveness', `node ${self.id} sends with the id of a discarded store`);
     }
     return hasPromise;
+  }
+
+  transactionResults(group: GroupId): TransactionResults {
+    return this.#records(group).group.reference.transactions;
   }
 
   /** Checks the full state of a replica that has applied all committed entries. */

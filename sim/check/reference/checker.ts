@@ -16,9 +16,10 @@ import { TableIterator } from '../../../src/core/store/iterator.ts';
 import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
 import type { Session } from '../../../src/core/store/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
-import { STATUS } from '../../../src/core/types.ts';
+import { OPERATION, STATUS } from '../../../src/core/types.ts';
+import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';
-import { commandsOf, textIn } from './commands.ts';
+import { commandsOf, type TextCommand, textIn } from './commands.ts';
 import { checkReaders } from './readers.ts';
 import { type Answer, ReferenceStore, type StoredSession } from './store.ts';
 
@@ -34,6 +35,7 @@ interface Chain {
 }
 
 export class ReferenceChecker {
+  readonly transactions = new TransactionResults();
   #index = 0;
   #store: ReferenceStore | null = null;
   #chain: Chain = { low: 0, high: 0 };
@@ -66,10 +68,11 @@ export class ReferenceChecker {
     }
     const store = this.#store;
     store?.beginEntry(header);
+    if (store !== null) this.transactions.changed(store);
     const isOfCommands = store !== null && header.kind === ENTRY_KIND.COMMANDS;
     const commands = isOfCommands ? commandsOf(entry, header) : [];
     const statuses = commands.map((command) =>
-      command === null ? STATUS.MALFORMED : store!.apply(command).status,
+      command === null ? STATUS.MALFORMED : this.#apply(store!, command).status,
     );
     const bytes = new Uint8Array(CHAIN_HEAD_BYTES + statuses.length);
     putU32(bytes, 0, this.#chain.low);
@@ -85,6 +88,14 @@ export class ReferenceChecker {
     this.#chain = { low: hash.low, high: hash.high };
     this.#chains.set(this.#index, this.#chain);
     this.#chains.delete(this.#index - CHAINS_MAX);
+  }
+
+  #apply(store: ReferenceStore, command: TextCommand): Answer {
+    const answer = store.apply(command);
+    if (command.operation === OPERATION.TRANSACTION)
+      this.transactions.applied(command.value, answer);
+    this.transactions.changed(store);
+    return answer;
   }
 
   /** Checks a replica's hash chain, and periodically its whole state. */

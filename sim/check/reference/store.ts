@@ -65,6 +65,8 @@ export class ReferenceStore {
   readonly #expiredPerEntryMax: number;
   #settings: Settings;
   readonly #hash: Wyhash;
+  /** Every scan sorts all keys by their hashes. */
+  readonly #hashes = new Map<string, bigint>();
 
   constructor(settings: Settings, group: number, expiredPerEntryMax: number) {
     this.#group = group;
@@ -116,7 +118,9 @@ export class ReferenceStore {
   }
 
   hashOf(key: string): bigint {
-    return this.#hashOf(bytesOf(key));
+    const hash = this.#hashes.get(key) ?? this.#hashOf(bytesOf(key));
+    this.#hashes.set(key, hash);
+    return hash;
   }
 
   apply(command: TextCommand): Answer {

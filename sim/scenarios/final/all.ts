@@ -37,6 +37,7 @@ import { staleReadAge } from './stale-read-age.ts';
 import { stalledFollowerDisks, stalledLeaderDisk } from './stalled-disks.ts';
 import { divergedState } from './state-divergence.ts';
 import { storeReplacement } from './store-replacement.ts';
+import { transactionsWithFlush } from './transactions.ts';
 
 type Step = (scenario: Scenario, stream: Stream) => void;
 
@@ -84,6 +85,7 @@ const SCENARIOS: readonly (readonly [stream: string, ...steps: Step[]])[] = [
   ['tailing', reelectedLeader],
   ['sticking', stalledFollowerDisks],
   ['ageing', largeTerms],
+  ['final-transactions', transactionsWithFlush],
 ];
 
 /** The share of runs with final scenarios. They take many seconds in which clients are idle. */

@@ -1,0 +1,102 @@
+/**
+ * linearizable: a client's transactions give the results of the reference store.
+ *
+ * 1. The committed log is the order of all writes. A write's reply is what the reference answered
+ *    at its place in the log. A write is in the log at most once, and never if it was refused.
+ * 2. A read's reply is what the reference would have answered at some point since the read was sent.
+ *
+ * A payload identifies its request. The reference may learn of a commit after the client does, so a
+ * reply without a match stays open until the run ends.
+ */
+import { STATUS } from '../../../src/core/types.ts';
+import { violate } from '../online/violate.ts';
+import type { Answer, ReferenceStore } from '../reference/store.ts';
+
+interface Request {
+  readonly name: string;
+  /** What the reference has answered, or for a read could have. */
+  readonly answers: Answer[];
+  reply: Answer | 'refused' | null;
+}
+
+const isSame = (left: Answer, right: Answer): boolean =>
+  left.status === right.status && left.revision === right.revision && left.value === right.value;
+
+export class TransactionResults {
+  readonly #writes = new Map<string, Request>();
+  readonly #reads = new Map<string, Request>();
+  #store: ReferenceStore | null = null;
+
+  sent(name: string, payload: string, isWrite: boolean): void {
+    const answers = isWrite || this.#store === null ? [] : [this.#store.read(payload)];
+    (isWrite ? this.#writes : this.#reads).set(payload, { name, answers, reply: null });
+  }
+
+  /** 'refused': the node said that it was not applied. */
+  replied(payload: string, reply: Answer | 'refused'): void {
+    const write = this.#writes.get(payload);
+    (write ?? this.#reads.get(payload)!).reply = reply;
+    if (write !== undefined) checkWrite(write);
+    else this.#closeIfMatched(payload);
+  }
+
+  /** The client will get no reply. A write may still be applied. */
+  abandoned(payload: string): void {
+    this.#reads.delete(payload);
+  }
+
+  /** The reference has applied a TRANSACTION. */
+  applied(payload: string, answer: Answer): void {
+    const write = this.#writes.get(payload);
+    if (write === undefined) return;
+    write.answers.push(answer);
+    checkWrite(write);
+  }
+
+  /** The reference has started an entry or applied a command. */
+  changed(store: ReferenceStore): void {
+    this.#store = store;
+    for (const [payload, { answers }] of this.#reads) {
+      answers.push(store.read(payload));
+      this.#closeIfMatched(payload);
+    }
+  }
+
+  /** Call it once the reference has every committed entry. */
+  checkAllMatched(): void {
+    for (const { name, reply } of this.#reads.values()) {
+      if (reply !== null) violate('linearizable', `read ${name} shows a state that never existed`);
+    }
+    for (const { name, reply, answers } of this.#writes.values()) {
+      if (reply === null || reply === 'refused' || answers.length > 0) continue;
+      violate('linearizable', `transaction ${name} was answered, but is not in the log`);
+    }
+  }
+
+  #closeIfMatched(payload: string): void {
+    const { reply, answers } = this.#reads.get(payload)!;
+    if (reply === null) return;
+    if (reply === 'refused' || answers.some((answer) => isSame(answer, reply))) {
+      this.#reads.delete(payload);
+    }
+  }
+}
+
+function checkWrite({ name, answers, reply }: Request): void {
+  const [answer] = answers;
+  if (answer === undefined) return;
+  if (answers.length > 1) violate('linearizable', `transaction ${name} is in the log twice`);
+  if (answer.status === STATUS.MALFORMED) {
+    violate('linearizable', `transaction ${name} was proposed below its feature level`);
+  }
+  if (reply === 'refused') {
+    // A result that does not fit its turn is refused, if the transaction changed nothing.
+    if (answer.status !== STATUS.VALUE) return;
+    violate('linearizable', `transaction ${name} was refused, but is applied`);
+  } else if (reply !== null && !isSame(answer, reply) && !isDropped(answer, reply)) {
+    violate('linearizable', `transaction ${name} has another result than in the reference`);
+  }
+}
+
+const isDropped = (answer: Answer, reply: Answer): boolean =>
+  answer.status === STATUS.VALUE && reply.status === STATUS.APPLIED_RESULT_DROPPED;

@@ -4,6 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { ClientOptions } from '../../js/apex_kv.js';
+import { USER_PATH } from './shell.ts';
 
 export interface Answer {
   readonly result?: unknown;
@@ -41,7 +42,10 @@ export class Driver {
 
   constructor(name: string, [program, ...args]: readonly string[]) {
     this.name = name;
-    this.#child = spawn(program!, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+    this.#child = spawn(program!, args, {
+      env: { ...process.env, PATH: USER_PATH },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
     this.#child.stdin!.on('error', () => {});
     createInterface({ input: this.#child.stdout! }).on('line', (line) => {
       const { id, ...answer } = JSON.parse(line);

@@ -1,0 +1,165 @@
+/** What the shared scripts cannot test: JavaScript's own types and habits, against a real node. */
+const assert = require('node:assert/strict');
+const { execFile, spawn } = require('node:child_process');
+const { getEventListeners, once } = require('node:events');
+const { resolve } = require('node:path');
+const { after, before, describe, test } = require('node:test');
+const { promisify } = require('node:util');
+const { ApexClient, NotAppliedError, ResultLostError } = require('../apex_kv.js');
+
+const ROOT = resolve(__dirname, '../../..');
+const SERVE = `const node = await (await import('./src/embedded/node.ts')).startNode();
+  console.log(node.address);
+  process.stdin.on('end', node.stop).resume();`;
+const BAD_ARGUMENT = { name: 'NotAppliedError', code: 'BAD_ARGUMENT' };
+
+/** Lets a test pass what the types forbid. @param {unknown} value */
+const wrong = (value) => /** @type {never} */ (value);
+
+test('import and require give the same classes', async () => {
+  assert.deepEqual({ ...(await import('../apex_kv.mjs')) }, { ...require('../apex_kv.js') });
+});
+
+test('addresses come as text, as a list, or as host and port', () => {
+  assert.equal(new ApexClient(' a:1 , b:2').address, 'a:1');
+  assert.equal(new ApexClient([{ host: '::1', port: 2 }, 'b:3']).address, '[::1]:2');
+  assert.equal(new ApexClient('::1', 7001, { poolSize: 2 }).address, '[::1]:7001');
+  for (const addresses of ['', 'a', 'a:0', 'a:65536', 'http://a:1', [], wrong(undefined)]) {
+    assert.throws(() => new ApexClient(addresses), BAD_ARGUMENT);
+  }
+  for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { attempts: 1.5 }, { sessions: 'no' }]) {
+    assert.throws(() => new ApexClient('a:1', wrong(options)), BAD_ARGUMENT);
+  }
+});
+
+describe('with a node', () => {
+  const node = spawn(`${ROOT}/node_modules/.bin/node`, ['--input-type=module', '-e', SERVE], {
+    cwd: ROOT,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  let address = '';
+  /** @type {ApexClient} */
+  let client;
+  before(async () => {
+    address = `${await once(node.stdout, 'data')}`.trim();
+    client = new ApexClient(address, { timeoutMs: 120_000 });
+  });
+  after(async () => {
+    await client.close();
+    node.stdin.end();
+  });
+
+  test('a wrong argument rejects, and writes nothing', async () => {
+    const calls = [
+      client.put('k', wrong(1)),
+      client.put('k', wrong(undefined)),
+      client.put('k', 'v', wrong({ ttl: 5 })),
+      client.put('k', 'v', wrong(5000)),
+      client.put('k', 'v', { ttlMs: Number.NaN }),
+      client.put('k', 'v', { ttlMs: 1, keepTtl: true }),
+      client.put('k', 'v', wrong({ stale: true })),
+      client.putIf('k', 'v', wrong(undefined)),
+      client.putIf('k', 'v', wrong({ is: 'value' })),
+      client.increment('k', 0.5),
+      client.increment('k', 2n ** 63n),
+      client.transaction([], []),
+      client.transaction([], [wrong({ op: 'set', key: 'k', value: 'v' })]),
+      client.transaction([], [wrong({ op: 'put', key: 'k', value: 'v', unless: {} })]),
+      client.scanPage(wrong('0')),
+    ];
+    await Promise.all(calls.map((call) => assert.rejects(call, BAD_ARGUMENT)));
+    assert.equal(await client.get('k'), null);
+  });
+
+  test('a call copies its bytes at once', async () => {
+    const bytes = Buffer.from('old');
+    const written = client.put('copied', bytes);
+    bytes.write('new');
+    await written;
+    assert.equal(await client.get('copied'), 'old');
+  });
+
+  test('a sum beyond 2^53 is exact as a bigint, and never rounded', async () => {
+    assert.equal(await client.increment('large', Number.MAX_SAFE_INTEGER), 2 ** 53 - 1);
+    await assert.rejects(client.increment('large', 2), ResultLostError);
+    assert.equal(await client.increment('large', 0n), 2n ** 53n + 1n);
+  });
+
+  test('every command of a transaction reaches the store', async () => {
+    const [a, b] = ['tx:a', 'tx:b'];
+    /** @type {[import('../apex_kv.js').Command, string][]} */
+    const steps = [
+      [{ op: 'flush' }, 'OK'],
+      [{ op: 'put', key: a, value: 'hello', expiresAtMs: 2 ** 52 }, 'OK'],
+      [
+        { op: 'put', key: a, value: 'x', if: { is: 'notValue', value: 'hello' } },
+        'CONDITION_FAILED',
+      ],
+      [{ op: 'put', key: a, value: 'hallo', keepTtl: true }, 'OK'],
+      [{ op: 'expireTime', key: a }, `${2 ** 52}`],
+      [{ op: 'expire', key: a, ttlMs: 1000, ifLater: true }, 'CONDITION_FAILED'],
+      [{ op: 'expire', key: a, ttlMs: 1000, ifNoExpiry: true }, 'CONDITION_FAILED'],
+      [{ op: 'expire', key: a, ttlMs: 60_000, ifEarlier: true, ifExpiry: true }, 'OK'],
+      [{ op: 'ttl', key: a }, '60000'],
+      [{ op: 'persist', key: a }, 'OK'],
+      [{ op: 'setRange', key: a, offset: 1, value: 'u' }, '5'],
+      [{ op: 'append', key: a, value: '!' }, '6'],
+      [{ op: 'getRange', key: a, start: 1, end: -2 }, 'ullo'],
+      [{ op: 'randomKey' }, a],
+      [{ op: 'copy', key: a, to: b }, 'OK'],
+      [{ op: 'rename', key: a, to: b, ifNew: true }, 'CONDITION_FAILED'],
+      [{ op: 'check', key: a, if: { is: 'absent' }, skip: 1 }, 'CONDITION_FAILED'],
+      [{ op: 'delete', key: a }, 'SKIPPED'],
+      [{ op: 'increment', key: a, by: 1 }, 'NOT_AN_INTEGER'],
+      [{ op: 'rename', key: a, to: b }, 'OK'],
+      [{ op: 'incrementFloat', key: a, by: '0.5' }, '0.5'],
+      [{ op: 'length', key: b }, '6'],
+      [{ op: 'count' }, '2'],
+    ];
+    const { results } = await client.transaction(
+      [],
+      steps.map(([command]) => command),
+    );
+    const answers = results.map(({ status, value }) => `${value ?? status}`);
+    assert.deepEqual(
+      answers,
+      steps.map(([, answer]) => answer),
+    );
+    const failed = await client.transaction(
+      [
+        { key: a, is: 'present' },
+        { key: b, is: 'absent' },
+      ],
+      [],
+    );
+    assert.deepEqual([failed.succeeded, failed.failedCondition], [false, 1]);
+  });
+
+  test('many calls share one listener of a signal, and remove it', async () => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    await Promise.all(Array.from({ length: 50 }, () => client.get('k', { signal })));
+    assert.equal(getEventListeners(signal, 'abort').length, 0);
+    const calls = Array.from({ length: 50 }, () => client.put('cancelled', 'v', { signal }));
+    assert.equal(getEventListeners(signal, 'abort').length, 1);
+    controller.abort('enough');
+    calls.push(client.put('cancelled', 'v', { signal }));
+    const expected = { constructor: NotAppliedError, code: 'CANCELLED', cause: 'enough' };
+    await Promise.all(calls.map((call) => assert.rejects(call, expected)));
+    assert.equal(await client.get('cancelled'), null);
+  });
+
+  test('a hook that throws changes nothing', async () => {
+    const hooked = new ApexClient(address, { onEvent: () => assert.fail('the hook') });
+    assert.equal(await hooked.increment('hooked'), 1);
+    await hooked.close();
+  });
+
+  test('a call keeps the process alive, and an idle client does not', async () => {
+    const program = `const client = new (require('./clients/js/apex_kv').ApexClient)(
+      '${address}', { timeoutMs: 2 ** 31 - 1 });
+      client.increment('alive').then(() => setTimeout(() => client.get('alive').then(console.log)));`;
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], { cwd: ROOT });
+    assert.equal(stdout, '1\n');
+  });
+});

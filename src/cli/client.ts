@@ -3,10 +3,10 @@
  *
  * Runs the given command. Without one, it prompts on a terminal and otherwise reads a script.
  */
+import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { EXIT, type ExitStatus } from '../base/errors.ts';
-import type { Address } from '../client/address.ts';
-import { Client } from '../client/client.ts';
+import { type Address, addressText } from '../client/address.ts';
 import {
   addresses,
   OUTPUT_FORMS,
@@ -14,11 +14,15 @@ import {
   outputOption,
   timeoutOption,
 } from './arguments.ts';
-import { parseShellWords } from './client/grammar.ts';
+import { openClient } from './client/connect.ts';
+import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
+import { Interpreter } from './client/interpreter.ts';
 import { type Form, Printer } from './client/printer.ts';
 import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
+import type { Shell } from './client/shell.ts';
+import { valueSource } from './client/value-files.ts';
 import { exitOnClosedStdout } from './output.ts';
 
 /** Longer than a node's request timeout, so that the node's own error arrives first. */
@@ -30,6 +34,7 @@ const ENDED_BY_SIGPIPE = 128 + 13;
 interface ClientFlags {
   readonly timeout: number;
   readonly output?: OutputForm | 'text';
+  readonly files?: boolean;
 }
 
 export function register(program: Command): void {
@@ -40,6 +45,8 @@ export function register(program: Command): void {
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
+    .option('--files', 'a value @name of PUT or SET is always a file, also in a script')
+    .option('--no-files', 'the values @name and - are always text')
     .addHelpText(
       'after',
       '\nPut -- before arguments that begin with a dash. Type HELP at the prompt for the commands.',
@@ -53,35 +60,35 @@ export function register(program: Command): void {
 async function talk(
   to: readonly Address[],
   words: readonly string[],
-  { timeout: timeoutMs, output = 'text' }: ClientFlags,
+  { timeout: timeoutMs, output = 'text', files }: ClientFlags,
 ): Promise<ExitStatus> {
-  const client = new Client({ addresses: to, timeoutMs });
-  const { stdin, stdout, stderr } = process;
-  const form: Form = output === 'table' ? 'text' : output;
+  const { stdout, stderr } = process;
   const isOneShot = words.length > 0;
-  const printer = new Printer({ form, stdout, stderr, isOneShot });
-  if (isOneShot) await runOne(words, client, printer);
-  else if (stdin.isTTY && stdout.isTTY) {
-    const terminal = { input: stdin, output: stdout, historyFile: historyFile() };
-    await runRepl(terminal, client, printer);
-  } else await runScript(stdin, client, printer);
-  client.close();
-  return stdin.isTTY && stdout.isTTY && !isOneShot ? EXIT.OK : printer.exit;
+  const input = isOneShot ? 'command' : isatty(0) && stdout.isTTY ? 'prompt' : 'script';
+  const form: Form = output === 'table' ? 'text' : output;
+  const client = openClient(to, timeoutMs);
+  const note = (line: string) => stderr.write(`note: ${line}\n`);
+  const shell: Shell = {
+    interpreter: new Interpreter(client),
+    printer: new Printer({ form, stdout, stderr, isOneShot }),
+    source: valueSource({ input, hasFiles: files ?? null, note }),
+  };
+  if (input === 'command') await runOne(words, shell);
+  else if (input === 'script') await runScript(process.stdin, shell);
+  else {
+    const about = { historyFile: historyFile(), address: addressText(to[0]!) };
+    await runRepl({ input: process.stdin, output: stdout, ...about }, shell);
+  }
+  await client.close();
+  return input === 'prompt' ? EXIT.OK : shell.printer.exit;
 }
 
-async function runOne(words: readonly string[], client: Client, printer: Printer): Promise<void> {
-  const parsed = parseShellWords(words);
-  switch (parsed.kind) {
-    case 'request':
-      printer.answer(parsed, await client.call(parsed.request));
-      return;
-    case 'mistake':
-      printer.mistake(parsed);
-      return;
-    case 'help':
-      printer.help(parsed.text);
-      return;
-    default:
-      return;
+async function runOne(words: readonly string[], shell: Shell): Promise<void> {
+  const { interpreter, printer, source } = shell;
+  let parsed = parseShellWords(words, source);
+  if (parsed.action.kind === 'multi' || parsed.action.kind === 'watch') {
+    const advice = 'type them at the prompt, or pipe them to standard input';
+    parsed = malformed(`${parsed.name} needs further commands on the same client; ${advice}`);
   }
+  printer.print(parsed, await interpreter.run(parsed, printer.sink));
 }

@@ -1,19 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { decodeUtf8 } from '../../base/text.ts';
-import { FLAG } from '../../core/protocol/wire.ts';
-import { COMMAND_NAMES, helpText, type Parsed, parseLine, parseShellWords } from './grammar.ts';
+import { type Parsed, parseLine, parseShellWords } from './grammar.ts';
 import { toByteString } from './quoting.ts';
 
 /** NAME key=… expected=… value=…, as far as there are any; else the kind and the message. */
-function summary(parsed: Parsed): string {
-  if (parsed.kind === 'mistake') return `${parsed.code} ${parsed.message}`;
-  if (parsed.kind !== 'request') return parsed.kind;
-  const { name, request } = parsed;
+function summary({ name, action }: Parsed): string {
+  if (action.kind === 'mistake') return `${action.code} ${action.message}`;
+  if (action.kind !== 'steps') return action.kind;
+  const request = action.request as Record<string, unknown>;
   const words = [name];
-  for (const field of ['key', 'expected', 'value'] as const) {
+  for (const field of ['key', 'expected', 'value', 'by']) {
     const bytes = request[field];
     if (bytes === null) words.push(`${field} absent`);
-    else if (bytes !== undefined) words.push(`${field}=[${decodeUtf8(bytes)}]`);
+    else if (bytes !== undefined) words.push(`${field}=[${decodeUtf8(bytes as Uint8Array)}]`);
   }
   return words.join(' ');
 }
@@ -25,8 +24,8 @@ describe('a line', () => {
     ['PUT mykey hello world', 'PUT key=[mykey] value=[hello world]'],
     ['GET mykey', 'GET key=[mykey]'],
     ['DEL mykey', 'DEL key=[mykey]'],
-    ['METRICS', 'METRICS'],
-    ['ping', 'PING'],
+    ['METRICS', 'metrics'],
+    ['ping', 'ping'],
     ['  pUt\tk\t  v  ', 'PUT key=[k] value=[v  ]'],
     ['PUT k v\r', 'PUT key=[k] value=[v]'],
     [String.raw`PUT "my key" "a \"b\" c"`, 'PUT key=[my key] value=[a "b" c]'],
@@ -38,8 +37,10 @@ describe('a line', () => {
     ['CAS k old new value', 'CAS key=[k] expected=[old] value=[new value]'],
     ['CAS k (nil) new', 'CAS key=[k] expected absent value=[new]'],
     ['CAS k "(nil)" new', 'CAS key=[k] expected=[(nil)] value=[new]'],
-    ['INCR n', 'INCR key=[n] value=[1]'],
-    ['INCR n -3', 'INCR key=[n] value=[-3]'],
+    ['INCR n', 'INCR key=[n] by=[1]'],
+    ['INCR n -3', 'INCR key=[n] by=[-3]'],
+    ['PUT k @name', 'PUT key=[k] value=[@name]'],
+    ['SET k v', 'SET key=[k] value=[v]'],
     ['', 'empty'],
     ['  \t', 'empty'],
     ['quit', 'quit'],
@@ -51,24 +52,35 @@ describe('a line', () => {
 
   test('a value passes byte by byte, text or not', () => {
     const parsed = parseLine('PUT k \xff\x00\xfe');
-    expect(parsed).toMatchObject({ request: { value: Uint8Array.of(255, 0, 254) } });
+    expect(parsed.action).toMatchObject({ request: { value: Uint8Array.of(255, 0, 254) } });
   });
 
   test('GET … STALE asks for a stale read, in either case', () => {
-    expect(parseLine('GET k stale')).toMatchObject({ request: { flags: FLAG.STALE } });
-    expect(parseLine('GET k')).toMatchObject({ request: { flags: 0 } });
+    expect(parseLine('GET k stale').action).toMatchObject({ isStale: true });
+    expect(parseLine('GET k').action).toMatchObject({ isStale: false });
   });
 
   test.each([
     ['PUT k', 'MALFORMED the value is missing (an empty one is written ""); usage: PUT key value'],
     ['GET', 'MALFORMED the key is missing (an empty one is written ""); usage: GET key [STALE]'],
     ['GET k v', 'MALFORMED only STALE may follow the key; usage: GET key [STALE]'],
-    ['DEL a b', 'MALFORMED too many arguments; usage: DEL key'],
+    ['TTL a b', 'MALFORMED too many arguments; usage: TTL key'],
+    ['SET k hello world', 'MALFORMED "world" is not an option'],
+    ['SET k v NX IFEQ w', 'MALFORMED IFEQ cannot follow NX'],
+    ['SET k v EX 1 KEEPTTL', 'MALFORMED KEEPTTL cannot follow EX'],
+    ['SET k v EX 0', 'MALFORMED the time must be at least 1'],
+    ['SET k v EX 1.5', 'MALFORMED the time "1.5" is no integer'],
+    ['SET k v EX 9223372036854776', 'MALFORMED the time must be at most'],
+    ['EXPIRE k 1 GT NX', 'MALFORMED NX cannot be combined with GT or LT'],
+    ['MSET a 1 b', 'MALFORMED the value is missing'],
+    ['SCAN 18446744073709551616', 'MALFORMED the cursor must be at most'],
+    ['CHECK k', 'MALFORMED the condition is missing'],
+    ['FLUSHALL now', 'MALFORMED "now" is not an option'],
+    ['\x1b[2J', String.raw`UNKNOWN_COMMAND "\u{1b}[2J"`],
     ['PUT k "v" w', 'MALFORMED nothing may follow "…"; a value that begins with a quote'],
     ['GET "a"b', 'MALFORMED a space is missing after "…"; usage: GET key [STALE]'],
     ['GET "a', 'MALFORMED the closing quote is missing; usage: GET key [STALE]'],
     ['PING x', 'MALFORMED too many arguments; usage: PING'],
-    ['set a b', 'UNKNOWN_COMMAND "set"; did you mean PUT?'],
     ['delete a', 'UNKNOWN_COMMAND "delete"; did you mean DEL?'],
     ['GTE k', 'UNKNOWN_COMMAND "GTE"; did you mean GET?'],
     ['metrix', 'UNKNOWN_COMMAND "metrix"; did you mean METRICS?'],
@@ -90,8 +102,4 @@ describe('shell arguments', () => {
   ])('%j', (words, meaning) => {
     expect(summary(parseShellWords(words)).slice(0, meaning.length)).toBe(meaning);
   });
-});
-
-test('HELP names every command', () => {
-  for (const name of COMMAND_NAMES) expect(helpText()).toContain(name);
 });

@@ -6,7 +6,8 @@
  * several commands must remain several commands.
  */
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
-import { mistake, type Parsed, parseLine } from './grammar.ts';
+import type { ValueSource } from './arguments.ts';
+import { malformed, type Parsed, parseLine } from './grammar.ts';
 import type { ByteString } from './quoting.ts';
 
 /** With a shell's quote in front it is not JSON, but its first line alone is not meant either. */
@@ -15,10 +16,15 @@ const JSON_START =
 const ADVICE = 'nothing was sent. Write other text in quotes, with \\n for a line end';
 
 export class Multiline {
+  readonly #source: ValueSource;
   /** The first line up to its value. */
   #command: ByteString = '';
   #value: ByteString = '';
   #depth = 0;
+
+  constructor(source: ValueSource) {
+    this.#source = source;
+  }
 
   get isOpen(): boolean {
     return this.#depth > 0;
@@ -31,22 +37,23 @@ export class Multiline {
     this.#depth += depthOf(line);
     if (this.isOpen) return null;
     if (this.#value.length > VALUE_BYTES_MAX) {
-      return mistake('MALFORMED', `the value has over ${VALUE_BYTES_MAX} bytes; nothing was sent`);
+      return malformed(`the value has over ${VALUE_BYTES_MAX} bytes; nothing was sent`);
     }
     if (isJson(this.#value)) return parseLine(this.#command + this.#value);
-    return mistake('MALFORMED', `a value of several lines must be valid JSON; ${ADVICE}`);
+    return malformed(`a value of several lines must be valid JSON; ${ADVICE}`);
   }
 
   /** Drops the open value, and returns the error to show. */
   cancel(): Parsed {
     this.#depth = 0;
-    return mistake('MALFORMED', `the JSON value was not closed; ${ADVICE}`);
+    return malformed(`the JSON value was not closed; ${ADVICE}`);
   }
 
   #begin(line: ByteString): Parsed | null {
-    const parsed = parseLine(line);
-    if (parsed.kind !== 'request' || !['PUT', 'CAS', 'APPEND'].includes(parsed.name)) return parsed;
-    const value = Buffer.from(parsed.request.value!).toString('latin1');
+    const parsed = parseLine(line, this.#source);
+    const { name, action } = parsed;
+    if (action.kind !== 'steps' || !['PUT', 'CAS', 'APPEND'].includes(name)) return parsed;
+    const value = Buffer.from((action.request as { value: Uint8Array }).value).toString('latin1');
     const isQuoted = !line.endsWith(value);
     if (isQuoted || !JSON_START.test(value)) return parsed;
     this.#command = line.slice(0, -value.length);

@@ -2,23 +2,25 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { EXIT } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
-import { type Answer, refused } from '../../client/answer.ts';
-import { STATUS } from '../../core/types.ts';
-import { type Parsed, parseLine } from './grammar.ts';
+import { parseLine } from './grammar.ts';
 import { type Form, Printer } from './printer.ts';
+import { type Reply, type Result, refused } from './reply.ts';
 
-type Request = Extract<Parsed, { kind: 'request' }>;
+const GET = parseLine('GET k');
 
-const GET = parseLine('GET k') as Request;
-
-function result(status: number, value: Uint8Array | string = ''): Answer {
+function result(status: Result['status'], value: Uint8Array | string | null = null): Result {
   const bytes = typeof value === 'string' ? encodeUtf8(value) : value;
-  return { kind: 'result', status, value: bytes, revision: 3 };
+  return { kind: 'result', status, value: bytes, line: null, revision: 3 };
 }
 
-const METRICS: Answer = {
+function list(...replies: Reply[]): Reply {
+  const items = replies.map((reply) => ({ label: GET, reply }));
+  return { kind: 'list', status: 'VALUE', items, revision: 4 };
+}
+
+const METRICS: Reply = {
   kind: 'metrics',
-  metrics: { opsGet: 12345, opsPut: 6789, p99GetMicros: 234, p99PutMicros: 1102 },
+  metrics: { ops_get: 12345, ops_put: 6789, p99_get_us: 234, p99_put_us: 1102 },
 };
 
 function textOf(stream: PassThrough): string {
@@ -31,26 +33,26 @@ function textOf(stream: PassThrough): string {
 
 function say(
   form: Form,
-  answers: readonly Answer[],
+  answers: readonly Reply[],
   { isOneShot = false, isTerminal = false } = {},
 ) {
   const stdout = Object.assign(new PassThrough(), { isTTY: isTerminal });
   const stderr = new PassThrough();
   const printer = new Printer({ form, stdout, stderr, isOneShot });
-  for (const answer of answers) printer.answer(GET, answer);
-  printer.end();
+  for (const answer of answers) printer.print(GET, answer);
+  printer.end(null);
   return { out: textOf(stdout), complaints: textOf(stderr), exit: printer.exit };
 }
 
 describe('text', () => {
   test('prints one line per command', () => {
     const answers = [
-      result(STATUS.OK),
-      result(STATUS.VALUE, 'hello world'),
-      { kind: 'pong' },
+      result('OK'),
+      result('VALUE', 'hello world'),
+      { kind: 'word', word: 'PONG' },
       METRICS,
     ];
-    const { out, exit } = say('text', answers as Answer[]);
+    const { out, exit } = say('text', answers as Reply[]);
     const metrics = 'ops_get=12345 ops_put=6789 p99_get=234µs p99_put=1102µs';
     const expected = `OK\nhello world\nPONG\n${metrics}\n`;
     expect(Buffer.from(out, 'latin1').toString()).toBe(expected);
@@ -58,15 +60,15 @@ describe('text', () => {
   });
 
   test('a missing key is (nil), and fails only a one-shot command', () => {
-    expect(say('text', [result(STATUS.NOT_FOUND)])).toMatchObject({ out: '(nil)\n', exit: 0 });
-    const { exit } = say('text', [result(STATUS.NOT_FOUND)], { isOneShot: true });
+    expect(say('text', [result('NOT_FOUND')])).toMatchObject({ out: '(nil)\n', exit: 0 });
+    const { exit } = say('text', [result('NOT_FOUND')], { isOneShot: true });
     expect(exit).toBe(EXIT.NOT_FOUND);
   });
 
   test('a value passes byte by byte, but not to a terminal', () => {
     const bytes = Uint8Array.of(0xff, 0x1b, 0x41);
-    expect(say('text', [result(STATUS.VALUE, bytes)]).out).toBe('\xff\x1bA\n');
-    const { out } = say('text', [result(STATUS.VALUE, bytes)], { isTerminal: true });
+    expect(say('text', [result('VALUE', bytes)]).out).toBe('\xff\x1bA\n');
+    const { out } = say('text', [result('VALUE', bytes)], { isTerminal: true });
     expect(out).toBe('"\\xff\\u{1b}A"\n');
   });
 
@@ -80,20 +82,22 @@ describe('text', () => {
   });
 
   test('a failed swap prints the current value', () => {
-    const { out, exit } = say('text', [result(STATUS.CONDITION_FAILED, 'x')]);
+    const { out, exit } = say('text', [
+      { ...result('CONDITION_FAILED', 'x'), line: 'CONDITION_FAILED it holds x' },
+    ]);
     expect(out).toBe('CONDITION_FAILED it holds x\n');
     expect(exit).toBe(EXIT.PRECONDITION_FAILED);
   });
 });
 
 test('raw is the value and nothing else', () => {
-  expect(say('raw', [result(STATUS.VALUE, 'v'), result(STATUS.OK)]).out).toBe('v');
+  expect(say('raw', [result('VALUE', 'v'), result('OK')]).out).toBe('v');
   const { out, complaints } = say('raw', [refused('OVERLOADED', 'full')]);
   expect([out, complaints.split('\n')[0]]).toEqual(['', 'OVERLOADED full']);
 });
 
 describe('json', () => {
-  const answers = [result(STATUS.VALUE, 'v'), refused('UNCERTAIN', 'lost')];
+  const answers = [result('VALUE', 'v'), refused('UNCERTAIN', 'lost')];
 
   test('jsonl is one object a line', () => {
     const { out } = say('jsonl', answers);
@@ -112,14 +116,50 @@ describe('json', () => {
   });
 
   test('binary data is printed as base64', () => {
-    const { out } = say('jsonl', [result(STATUS.VALUE, Uint8Array.of(0xff))]);
+    const { out } = say('jsonl', [result('VALUE', Uint8Array.of(0xff))]);
     expect(JSON.parse(out)).toMatchObject({ valueBase64: '/w==' });
+  });
+});
+
+describe('a list', () => {
+  const nested = list(result('OK'), list(result('VALUE', 'a\n'), result('NOT_FOUND')));
+  const page: Reply = {
+    kind: 'keys',
+    cursor: 2n ** 64n - 1n,
+    keys: [encodeUtf8('k'), Uint8Array.of(0xff)],
+  };
+
+  test('is numbered only on a terminal', () => {
+    expect(say('text', [nested], { isTerminal: true }).out).toBe(
+      '1) OK\n2) 1) "a\\n"\n   2) (nil)\n',
+    );
+    expect(say('text', [nested]).out).toBe('OK\na\n\n(nil)\n');
+    expect(say('raw', [nested]).out).toBe('\na\n\n\n');
+  });
+
+  test('fails if an item fails, but not for a missing key', () => {
+    expect(say('text', [nested], { isOneShot: true }).exit).toBe(EXIT.OK);
+    const { out, complaints, exit } = say('raw', [list(refused('NOT_AN_INTEGER', 'text'))]);
+    expect([out, complaints.split('\n')[0], exit]).toEqual([
+      '\n',
+      'NOT_AN_INTEGER text',
+      EXIT.ERROR,
+    ]);
+  });
+
+  test('of keys keeps all bits of the cursor, and binary keys', () => {
+    expect(say('text', [page]).out).toBe('18446744073709551615\nk\n\xff\n');
+    expect(JSON.parse(say('jsonl', [page]).out)).toMatchObject({
+      cursor: '18446744073709551615',
+      keys: ['k'],
+      keysBase64: ['/w=='],
+    });
   });
 });
 
 test('the first failure is the exit status', () => {
   const answers = [
-    result(STATUS.NOT_FOUND),
+    result('NOT_FOUND'),
     refused('OVERLOADED', 'full'),
     refused('UNCERTAIN', 'lost'),
   ];
@@ -127,6 +167,6 @@ test('the first failure is the exit status', () => {
 });
 
 test('an unknown outcome exits with 6 for any error code', () => {
-  const answer: Answer = { ...refused('NO_LEADER', ''), code: 'NEWER', outcome: 'unknown' };
+  const answer: Reply = { ...refused('NO_LEADER', ''), code: 'NEWER', outcome: 'unknown' };
   expect(say('text', [answer]).exit).toBe(EXIT.OUTCOME_UNKNOWN);
 });

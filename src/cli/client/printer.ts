@@ -1,18 +1,27 @@
 /**
- * Prints answers in the chosen format, in command order, and records the first failure.
+ * Prints replies in the chosen format, in command order, and records the first failure.
  *
  *   form     stdout                              stderr
- *   text     one line per command                remedies
+ *   text     one line per command or item        remedies
  *   raw      values without separators           errors and remedies
  *   jsonl    one object per line
  *   json     one object; an array for a script
  */
 import type { Writable } from 'node:stream';
 import { EXIT, type ExitStatus } from '../../base/errors.ts';
-import type { Answer } from '../../client/answer.ts';
-import { refused } from '../../client/answer.ts';
-import type { Parsed } from './grammar.ts';
-import { answerLine, answerObject, exitOf, rawAnswer, refusalLine, remedyOf } from './render.ts';
+import type { KeySink } from './interpreter.ts';
+import {
+  EMPTY_TEXT,
+  errorLine,
+  errorsOf,
+  exitOf,
+  isError,
+  pipedBytes,
+  remedyOf,
+  replyObject,
+  shownLines,
+} from './render.ts';
+import type { Label, Reply } from './reply.ts';
 
 export type Form = 'text' | 'raw' | 'json' | 'jsonl';
 
@@ -24,85 +33,68 @@ export interface PrinterOptions {
   readonly isOneShot: boolean;
 }
 
-type Request = Extract<Parsed, { kind: 'request' }>;
-type Mistake = Extract<Parsed, { kind: 'mistake' }>;
-
 export class Printer {
   /** The exit status of the first command that failed. */
   exit: ExitStatus = EXIT.OK;
+  /** Prints the keys of KEYS as they come. Null for JSON, which has one object per command. */
+  readonly sink: KeySink | null;
   readonly #options: PrinterOptions;
   #objectCount = 0;
+  #keyCount = 0;
 
   constructor(options: PrinterOptions) {
     this.#options = options;
+    this.sink = this.#isJson ? null : (keys) => this.#printKeys(keys);
   }
 
-  answer({ name, request }: Request, answer: Answer): void {
-    this.#fail(exitOf(answer, this.#options.isOneShot));
-    switch (this.#options.form) {
-      case 'text':
-        this.#text(answer);
-        return;
-      case 'raw':
-        this.#options.stdout.write(rawAnswer(answer));
-        if (answer.kind === 'refused') this.#printError(`${refusalLine(answer)}`);
-        this.#remedy(answer);
-        return;
-      case 'json':
-      case 'jsonl':
-        this.#object(answerObject(name, request, answer));
-        return;
-    }
+  print(label: Label, reply: Reply | null): void {
+    if (reply === null) return;
+    if (this.exit === EXIT.OK) this.exit = exitOf(reply, this.#options.isOneShot);
+    if (this.#isJson) this.#printObject(replyObject(label, reply));
+    else this.#printText(reply);
+    this.#keyCount = 0;
   }
 
-  /** An invalid command is a usage error, even if its code normally has another exit status. */
-  mistake({ code, message }: Mistake): void {
-    this.#fail(EXIT.USAGE);
-    const { form, isOneShot } = this.#options;
-    if (form === 'json' || form === 'jsonl') this.#object({ error: { code, message } });
-    else if (isOneShot || form === 'raw') this.#printError(refusalLine({ code, message }));
-    else this.#write(`${refusalLine(refused(code, message))}\n`);
+  /** Prints the interpreter's last reply, and closes the JSON array of a script. */
+  end(reply: Reply | null): void {
+    this.print({ name: '', key: null }, reply);
+    const { form, stdout, isOneShot } = this.#options;
+    if (form === 'json' && !isOneShot) stdout.write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
   }
 
-  help(text: string): void {
-    this.#write(`${text}\n`);
+  get #isJson(): boolean {
+    return this.#options.form === 'json' || this.#options.form === 'jsonl';
   }
 
-  /** Closes the JSON array of a script. */
-  end(): void {
-    const { form, isOneShot } = this.#options;
-    if (form === 'json' && !isOneShot) this.#write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
+  #printKeys(keys: readonly Uint8Array[]): boolean {
+    this.#keyCount += keys.length;
+    this.#write({ kind: 'keys', keys, cursor: null });
+    return true;
   }
 
-  #text(answer: Answer): void {
-    const { stdout, isOneShot } = this.#options;
-    if (answer.kind === 'refused' && isOneShot) this.#printError(refusalLine(answer));
-    else stdout.write(answerLine(answer, stdout.isTTY === true));
-    this.#remedy(answer);
+  #printText(reply: Reply): void {
+    const { form, stdout, stderr, isOneShot } = this.#options;
+    const isOnStderr = form === 'raw' || (isOneShot && isError(reply));
+    if (!isOnStderr || !isError(reply)) this.#write(reply);
+    if (isOnStderr) for (const error of errorsOf(reply)) stderr.write(`${errorLine(error)}\n`);
+    const isEmptyListing = reply.kind === 'keys' && reply.cursor === null && this.#keyCount === 0;
+    if (isEmptyListing && form === 'text' && stdout.isTTY) stdout.write(`${EMPTY_TEXT}\n`);
+    const remedy = remedyOf(reply);
+    if (remedy !== null) stderr.write(`  ${remedy}\n`);
   }
 
-  #object(object: object): void {
-    const { form, isOneShot } = this.#options;
-    if (form === 'jsonl') this.#write(`${JSON.stringify(object)}\n`);
-    else if (isOneShot) this.#write(`${JSON.stringify(object, null, 2)}\n`);
-    else this.#write(`${this.#objectCount === 0 ? '[' : ','}\n${JSON.stringify(object)}`);
+  #write(reply: Reply): void {
+    const { form, stdout } = this.#options;
+    if (form === 'raw' && reply.kind !== 'help') stdout.write(pipedBytes(reply, 'raw'));
+    else if (!stdout.isTTY) stdout.write(pipedBytes(reply, 'text'));
+    else stdout.write([...shownLines(reply), ''].join('\n'));
+  }
+
+  #printObject(object: object): void {
+    const { form, stdout, isOneShot } = this.#options;
+    if (form === 'jsonl') stdout.write(`${JSON.stringify(object)}\n`);
+    else if (isOneShot) stdout.write(`${JSON.stringify(object, null, 2)}\n`);
+    else stdout.write(`${this.#objectCount === 0 ? '[' : ','}\n${JSON.stringify(object)}`);
     this.#objectCount++;
-  }
-
-  #remedy(answer: Answer): void {
-    const remedy = remedyOf(answer);
-    if (remedy !== null) this.#printError(`  ${remedy}`);
-  }
-
-  #fail(exit: ExitStatus): void {
-    if (this.exit === EXIT.OK) this.exit = exit;
-  }
-
-  #write(text: string): void {
-    this.#options.stdout.write(text);
-  }
-
-  #printError(line: string): void {
-    this.#options.stderr.write(`${line}\n`);
   }
 }

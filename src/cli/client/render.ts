@@ -1,120 +1,190 @@
 /**
- * Formats answers and maps them to exit statuses.
+ * Formats replies and maps them to exit statuses.
  *
- * 1. As text, an answer is one line unless its value contains newlines. On a terminal, control
- *    characters are escaped. Elsewhere values are written unchanged.
- * 2. The raw format is the value alone, without a newline.
+ * 1. As text, a reply is one line, or one line for each item of a list. On a terminal, control
+ *    characters are escaped and items are numbered. Elsewhere values are written unchanged.
+ * 2. The raw format is the value alone, without a newline. Only items of a list end with one.
  */
+import type { Metrics } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
-import type { Answer, Refused, Result } from '../../client/answer.ts';
-import type { RequestParts } from '../../client/client.ts';
-import { STATUS } from '../../core/types.ts';
-import { ABSENT_TEXT } from './grammar.ts';
 import { printable } from './quoting.ts';
+import {
+  ABSENT_TEXT,
+  type Keys,
+  type Label,
+  type List,
+  type Mistake,
+  type Refused,
+  type Reply,
+} from './reply.ts';
 
-const encoder = new TextEncoder();
+type Single = Exclude<Reply, List | Keys>;
+
+export const EMPTY_TEXT = '(empty)';
 const LINE_END = Uint8Array.of(0x0a);
 const NOTHING = new Uint8Array(0);
 
-/** One line, or a value's bytes and a line end. */
-export function answerLine(answer: Answer, isForTerminal: boolean): Uint8Array {
-  const bytes = isValue(answer) && !isForTerminal ? answer.value : encoder.encode(lineOf(answer));
-  return Buffer.concat([bytes, LINE_END]);
+export const isError = (reply: Reply): reply is Refused | Mistake =>
+  reply.kind === 'refused' || reply.kind === 'mistake';
+
+/** The lines for a terminal. */
+export function shownLines(reply: Reply): string[] {
+  if (reply.kind === 'keys') {
+    const keys = reply.keys.map(printable);
+    return reply.cursor === null ? keys : [`next cursor: ${reply.cursor}`, ...keys];
+  }
+  if (reply.kind !== 'list') return [lineOf(reply)];
+  if (reply.items.length === 0) return [EMPTY_TEXT];
+  return reply.items.flatMap((item, at) => {
+    const number = `${at + 1}) `;
+    const indent = ' '.repeat(number.length);
+    return shownLines(item.reply).map((line, row) => (row === 0 ? number : indent) + line);
+  });
 }
 
-/** The value alone. */
-export function rawAnswer(answer: Answer): Uint8Array {
-  if (answer.kind === 'result') return isValue(answer) ? answer.value : NOTHING;
-  return answer.kind === 'refused' ? NOTHING : encoder.encode(lineOf(answer));
+/** The text or raw form for a pipe or a file. */
+export function pipedBytes(reply: Reply, form: 'text' | 'raw'): Uint8Array {
+  const isOneValue = form === 'raw' && reply.kind !== 'list' && reply.kind !== 'keys';
+  const lines = pipedLines(reply, form);
+  return Buffer.concat(isOneValue ? lines : lines.flatMap((line) => [line, LINE_END]));
 }
 
-const isValue = (answer: Answer): answer is Result =>
-  answer.kind === 'result' && answer.status === STATUS.VALUE;
+function pipedLines(reply: Reply, form: 'text' | 'raw'): readonly Uint8Array[] {
+  switch (reply.kind) {
+    case 'list':
+      return reply.items.flatMap((item) => pipedLines(item.reply, form));
+    case 'keys':
+      return reply.cursor === null ? reply.keys : [Buffer.from(`${reply.cursor}`), ...reply.keys];
+    default: {
+      if (reply.kind === 'result' && reply.line === null && reply.value !== null) {
+        return [reply.value];
+      }
+      return [form === 'text' || isRawLine(reply) ? Buffer.from(lineOf(reply)) : NOTHING];
+    }
+  }
+}
 
-function lineOf(answer: Answer): string {
-  switch (answer.kind) {
+const isRawLine = (reply: Single): boolean =>
+  reply.kind === 'metrics' || (reply.kind === 'word' && reply.word === 'PONG');
+
+function lineOf(reply: Single): string {
+  switch (reply.kind) {
     case 'result':
-      return resultLine(answer);
+      if (reply.line !== null) return reply.line;
+      if (reply.value !== null) return printable(reply.value);
+      return reply.status === 'NOT_FOUND' ? ABSENT_TEXT : 'OK';
     case 'refused':
-      return refusalLine(answer);
-    case 'pong':
-      return 'PONG';
+    case 'mistake':
+      return errorLine(reply);
+    case 'word':
+      return reply.word;
+    case 'help':
+      return reply.text;
     case 'metrics': {
-      const { opsGet, opsPut, p99GetMicros, p99PutMicros } = answer.metrics;
+      const { opsGet, opsPut, p99GetMicros, p99PutMicros } = metricsOf(reply.metrics);
       const counts = `ops_get=${opsGet} ops_put=${opsPut}`;
       return `${counts} p99_get=${p99GetMicros}µs p99_put=${p99PutMicros}µs`;
     }
   }
 }
 
-function resultLine({ status, value }: Result): string {
-  switch (status) {
-    case STATUS.OK:
-      return 'OK';
-    case STATUS.VALUE:
-      return printable(value);
-    case STATUS.NOT_FOUND:
-      return ABSENT_TEXT;
-    default:
-      return `CONDITION_FAILED ${conditionOf(value)}`;
-  }
-}
-
-/** On the wire an empty value and an absent key look alike here. */
-const conditionOf = (value: Uint8Array): string =>
-  value.length === 0 ? 'the key does not exist or is empty' : `it holds ${printable(value)}`;
-
 /** `CODE message`, on one line whatever the server wrote. */
-export function refusalLine({ code, message }: Pick<Refused, 'code' | 'message'>): string {
+export function errorLine({ code, message }: Refused | Mistake): string {
   return `${code} ${message}`.replaceAll(/\s+/g, ' ').trimEnd();
 }
 
-/** The advice for an error; null if there is none. */
-export function remedyOf(answer: Answer): string | null {
-  if (answer.kind !== 'refused') return null;
-  const hint = answer.retryAfterMs > 0 ? ` The node suggests ${answer.retryAfterMs} ms.` : '';
-  return isErrorCode(answer.code) ? `${errorRow(answer.code).remedy}${hint}` : null;
+/** The reply's own error, or those of its items. */
+export function errorsOf(reply: Reply): (Refused | Mistake)[] {
+  if (reply.kind === 'list') return reply.items.flatMap((item) => errorsOf(item.reply));
+  return isError(reply) ? [reply] : [];
+}
+
+/** The advice for the first error; null if there is none. */
+export function remedyOf(reply: Reply): string | null {
+  const [error] = errorsOf(reply);
+  if (error?.kind !== 'refused' || !isErrorCode(error.code)) return null;
+  if (error.code === 'NOT_FOUND') return null;
+  const hint = error.retryAfterMs > 0 ? ` The node suggests ${error.retryAfterMs} ms.` : '';
+  return `${errorRow(error.code).remedy}${hint}`;
 }
 
 /** `isMissFailure`: whether a missing key counts as a failure. */
-export function exitOf(answer: Answer, isMissFailure: boolean): ExitStatus {
-  switch (answer.kind) {
+export function exitOf(reply: Reply, isMissFailure: boolean): ExitStatus {
+  switch (reply.kind) {
     case 'result':
-      if (answer.status === STATUS.NOT_FOUND && isMissFailure) return EXIT.NOT_FOUND;
-      return answer.status === STATUS.CONDITION_FAILED ? EXIT.PRECONDITION_FAILED : EXIT.OK;
+      return exitOfStatus(reply.status, isMissFailure);
+    case 'list': {
+      const exits = reply.items.map((item) => exitOf(item.reply, false));
+      return exits.find((exit) => exit !== EXIT.OK) ?? exitOfStatus(reply.status, isMissFailure);
+    }
     case 'refused':
-      if (answer.outcome === 'unknown') return EXIT.OUTCOME_UNKNOWN;
-      return isErrorCode(answer.code) ? errorRow(answer.code).exit : EXIT.ERROR;
+      if (reply.outcome === 'unknown') return EXIT.OUTCOME_UNKNOWN;
+      return isErrorCode(reply.code) ? errorRow(reply.code).exit : EXIT.ERROR;
+    case 'mistake':
+      return EXIT.USAGE;
     default:
       return EXIT.OK;
   }
 }
 
-const STATUS_NAMES = ['OK', 'VALUE', 'NOT_FOUND', 'CONDITION_FAILED'];
+function exitOfStatus(status: string, isMissFailure: boolean): ExitStatus {
+  if (status === 'NOT_FOUND' && isMissFailure) return EXIT.NOT_FOUND;
+  return status === 'CONDITION_FAILED' ? EXIT.PRECONDITION_FAILED : EXIT.OK;
+}
 
 /** What `-o json` prints of a command. Bytes that are not UTF-8 come as base64. */
-export function answerObject(name: string, request: RequestParts, answer: Answer): object {
-  const head = { command: name, ...(request.key === undefined ? {} : textOf('key', request.key)) };
-  switch (answer.kind) {
+export function replyObject({ name, key }: Label, reply: Reply): object {
+  const head = { command: name, ...textOf('key', key) };
+  switch (reply.kind) {
     case 'result': {
-      const { status, value, revision } = answer;
-      const hasValue = status === STATUS.VALUE || status === STATUS.CONDITION_FAILED;
-      const fields = hasValue ? textOf('value', value) : {};
-      return { ...head, status: STATUS_NAMES[status] ?? `${status}`, ...fields, revision };
+      const { status, value, line, revision } = reply;
+      const isExplained = status === 'CONDITION_FAILED' && value === null && line !== null;
+      const fields = isExplained ? { message: line } : textOf('value', value);
+      return { ...head, status, ...fields, revision };
     }
+    case 'list': {
+      const results = reply.items.map((item) => replyObject(item.label, item.reply));
+      const { status, revision } = reply;
+      return { command: name, status, results, revision };
+    }
+    case 'keys':
+      return { ...head, status: 'VALUE', ...keysOf(reply) };
     case 'refused': {
-      const { code, message, outcome } = answer;
-      return { ...head, error: { code, message, outcome, remedy: remedyOf(answer) } };
+      const { code, message, outcome } = reply;
+      return { ...head, error: { code, message, outcome, remedy: remedyOf(reply) } };
     }
-    case 'pong':
-      return { ...head, status: 'PONG' };
+    case 'mistake':
+      return { error: { code: reply.code, message: reply.message } };
+    case 'word':
+      return { ...head, status: reply.word };
+    case 'help':
+      return { ...head, status: 'VALUE', value: reply.text };
     case 'metrics':
-      return { ...head, status: 'OK', ...answer.metrics };
+      return { ...head, status: 'OK', ...metricsOf(reply.metrics) };
   }
 }
 
-function textOf(name: string, bytes: Uint8Array): object {
-  if (isUtf8(bytes)) return { [name]: decodeUtf8(bytes) };
-  return { [`${name}Base64`]: Buffer.from(bytes).toString('base64') };
+const metricsOf = (metrics: Metrics) => ({
+  opsGet: metrics.ops_get,
+  opsPut: metrics.ops_put,
+  p99GetMicros: metrics.p99_get_us,
+  p99PutMicros: metrics.p99_put_us,
+});
+
+/** The cursor is text, because a JSON number would lose its low bits. */
+function keysOf({ keys, cursor }: Keys): object {
+  const binary = keys.filter((key) => !isUtf8(key));
+  return {
+    ...(cursor === null ? {} : { cursor: `${cursor}` }),
+    keys: keys.filter((key) => isUtf8(key)).map((key) => decodeUtf8(key)),
+    ...(binary.length === 0 ? {} : { keysBase64: binary.map(base64Of) }),
+  };
 }
+
+function textOf(name: string, bytes: Uint8Array | null): object {
+  if (bytes === null) return {};
+  return isUtf8(bytes) ? { [name]: decodeUtf8(bytes) } : { [`${name}Base64`]: base64Of(bytes) };
+}
+
+const base64Of = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');

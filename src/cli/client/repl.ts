@@ -2,16 +2,14 @@
 import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { addressText } from '../../client/address.ts';
-import type { Client } from '../../client/client.ts';
 import { VERSION } from '../version.ts';
-import { COMMAND_NAMES, type Parsed } from './grammar.ts';
+import type { Parsed } from './grammar.ts';
+import { complete } from './help.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
 import { Multiline } from './multiline.ts';
-import type { Printer } from './printer.ts';
 import { toByteString } from './quoting.ts';
+import type { Shell } from './shell.ts';
 
-export const PROMPT = 'apex> ';
 const CONTINUATION_PROMPT = 'json> ';
 /** Reading from the terminal pauses when this many commands are queued. */
 const TYPED_AHEAD_MAX = 1024;
@@ -20,22 +18,24 @@ export interface Terminal {
   readonly input: Readable;
   readonly output: Writable;
   readonly historyFile: string;
+  /** For the greeting. */
+  readonly address: string;
 }
 
-export async function runRepl(terminal: Terminal, client: Client, printer: Printer): Promise<void> {
+export async function runRepl(terminal: Terminal, shell: Shell): Promise<void> {
+  const { interpreter, printer } = shell;
   const { input, output } = terminal;
   let history = loadHistory(terminal.historyFile);
   const prompt = createInterface({
     input,
     output,
-    prompt: PROMPT,
     history,
     historySize: HISTORY_LINES_MAX,
     removeHistoryDuplicates: true,
     completer: complete,
     terminal: true,
   });
-  const multiline = new Multiline();
+  const multiline = new Multiline(shell.source);
   prompt.on('history', (lines: string[]) => {
     // The further lines of a value are not commands.
     if (multiline.isOpen) lines.splice(0, lines.length, ...history);
@@ -43,18 +43,24 @@ export async function runRepl(terminal: Terminal, client: Client, printer: Print
   });
   clearOnInterrupt(prompt, multiline);
   keepSeparators(prompt, multiline);
-  output.write(`apex-kv ${VERSION} at ${addressText(client.address)}; HELP lists the commands\n`);
+  output.write(`apex-kv ${VERSION} at ${terminal.address}; HELP lists the commands\n`);
   // The input may end while a command is under way.
   let isOpen = true;
   prompt.once('close', () => {
     isOpen = false;
   });
-  prompt.prompt();
-  for await (const [parsed] of commandsOf(prompt, multiline)) {
-    if (!(await perform(parsed, client, printer))) break;
+  const show = (): void => {
+    prompt.setPrompt(multiline.isOpen ? CONTINUATION_PROMPT : interpreter.prompt);
     if (isOpen) prompt.prompt(true);
+  };
+  show();
+  for await (const [parsed] of commandsOf(prompt, multiline)) {
+    if (parsed.action.kind === 'quit') break;
+    printer.print(parsed, await interpreter.run(parsed, printer.sink));
+    show();
   }
   prompt.close();
+  printer.print({ name: '', key: null }, interpreter.end());
   saveHistory(terminal.historyFile, history);
 }
 
@@ -62,9 +68,12 @@ export async function runRepl(terminal: Terminal, client: Client, printer: Print
 function commandsOf(prompt: Interface, multiline: Multiline): AsyncIterable<[Parsed]> {
   prompt.on('line', (line) => {
     const parsed = multiline.add(toByteString(line));
-    prompt.setPrompt(parsed === null ? CONTINUATION_PROMPT : PROMPT);
-    if (parsed === null) prompt.prompt();
-    else prompt.emit('command', parsed);
+    if (parsed !== null) {
+      prompt.emit('command', parsed);
+      return;
+    }
+    prompt.setPrompt(CONTINUATION_PROMPT);
+    prompt.prompt();
   });
   prompt.once('close', () => cancelValue(prompt, multiline));
   const options = { close: ['close'], highWaterMark: TYPED_AHEAD_MAX };
@@ -72,28 +81,7 @@ function commandsOf(prompt: Interface, multiline: Multiline): AsyncIterable<[Par
 }
 
 function cancelValue(prompt: Interface, multiline: Multiline): void {
-  if (!multiline.isOpen) return;
-  prompt.setPrompt(PROMPT);
-  prompt.emit('command', multiline.cancel());
-}
-
-/** Returns false to quit. */
-async function perform(parsed: Parsed, client: Client, printer: Printer): Promise<boolean> {
-  switch (parsed.kind) {
-    case 'quit':
-      return false;
-    case 'help':
-      printer.help(parsed.text);
-      return true;
-    case 'mistake':
-      printer.mistake(parsed);
-      return true;
-    case 'request':
-      printer.answer(parsed, await client.call(parsed.request));
-      return true;
-    case 'empty':
-      return true;
-  }
+  if (multiline.isOpen) prompt.emit('command', multiline.cancel());
 }
 
 /** Ctrl-C drops the line and an open value. If there is neither, it quits. */
@@ -124,12 +112,4 @@ function keepSeparators(prompt: Interface, multiline: Multiline): void {
     if (isIndent || text === '\u2028' || text === '\u2029') typed._insertString(text);
     else write(text, key);
   };
-}
-
-/** Completes command names only. */
-export function complete(line: string): [string[], string] {
-  const typed = line.trimStart();
-  if (/\s/.test(typed)) return [[], line];
-  const fitting = COMMAND_NAMES.filter((name) => name.startsWith(typed.toUpperCase()));
-  return [fitting.map((name) => `${name} `), typed];
 }

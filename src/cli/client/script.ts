@@ -6,36 +6,27 @@
  * 3. A failed command does not stop the ones after it; the first failure is the exit status.
  */
 import type { Readable } from 'node:stream';
-import type { Client } from '../../client/client.ts';
-import { mistake, type Parsed, parseLine } from './grammar.ts';
+import { malformed, parseLine } from './grammar.ts';
+import { runsAlone } from './interpreter.ts';
 import { linesOf } from './lines.ts';
-import type { Printer } from './printer.ts';
+import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
 
-export async function runScript(input: Readable, client: Client, printer: Printer): Promise<void> {
+export async function runScript(input: Readable, shell: Shell): Promise<void> {
+  const { interpreter, printer, source } = shell;
   const order = new Order();
   for await (const line of linesOf(input)) {
-    const parsed = typeof line === 'string' ? parseLine(line) : mistake('MALFORMED', line.reason);
-    if (parsed.kind === 'quit') break;
-    await order.push(begin(parsed, client, printer));
+    const parsed = typeof line === 'string' ? parseLine(line, source) : malformed(line.reason);
+    if (parsed.action.kind === 'quit') break;
+    const isAlone = runsAlone(parsed);
+    if (isAlone) await order.drained();
+    const answered = interpreter.run(parsed, printer.sink);
+    await order.push(answered.then((reply) => () => printer.print(parsed, reply)));
+    if (isAlone) await order.drained();
   }
   await order.drained();
-  printer.end();
-}
-
-/** Starts the command. Resolves to a function that prints its answer. */
-function begin(parsed: Parsed, client: Client, printer: Printer): Promise<() => void> {
-  switch (parsed.kind) {
-    case 'request':
-      return client.call(parsed.request).then((answer) => () => printer.answer(parsed, answer));
-    case 'mistake':
-      return Promise.resolve(() => printer.mistake(parsed));
-    case 'help':
-      return Promise.resolve(() => printer.help(parsed.text));
-    default:
-      return Promise.resolve(() => {});
-  }
+  printer.end(interpreter.end());
 }
 
 /** Runs promised callbacks in push order, even if the promises resolve out of order. */

@@ -1,33 +1,60 @@
-/** The prompt and the script, each against a server. */
+/** The prompt, the script and the console, each against a real node. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { afterEach, describe, expect, test } from 'vitest';
-import { Client } from '../../client/client.ts';
-import { TinyServer } from '../../client/testing/tiny-server.ts';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { firstDifference, TRANSCRIPT_COMMANDS } from '../../../scripts/integration/transcript.ts';
+import { stageOfAll } from '../../runtime/testing/stage.ts';
+import { TEXT_ONLY } from './arguments.ts';
+import { type Client, openClient } from './connect.ts';
+import { Console } from './console.ts';
+import { COMMANDS } from './help.ts';
 import { historyFile, loadHistory, saveHistory } from './history.ts';
-import { Printer } from './printer.ts';
-import { complete, runRepl } from './repl.ts';
+import { Interpreter } from './interpreter.ts';
+import { type Form, Printer } from './printer.ts';
+import { runRepl } from './repl.ts';
 import { runScript } from './script.ts';
+import type { Shell } from './shell.ts';
 
 const toClose: (() => unknown)[] = [];
 afterEach(async () => {
   for (const close of toClose.splice(0).reverse()) await close();
 });
 
-async function connect(): Promise<Client> {
-  const server = await TinyServer.open();
-  const client = new Client({ addresses: [server.address], timeoutMs: 5000 });
-  toClose.push(
-    () => server.close(),
-    () => client.close(),
+const stage = stageOfAll(1);
+let client: Client;
+
+beforeEach(async () => {
+  client = openClient(
+    [{ host: '127.0.0.1', port: stage.members[0]!.listeners.ports.port }],
+    60_000,
   );
-  return client;
+  toClose.push(() => client.close());
+  await client.transaction([], [{ op: 'flush' }]);
+});
+
+function shellOf(stdout: PassThrough, form: Form = 'text'): Shell {
+  const printer = new Printer({ form, stdout, stderr: new PassThrough(), isOneShot: false });
+  return { source: TEXT_ONLY, interpreter: new Interpreter(client), printer };
 }
 
-function print(stdout: PassThrough): Printer {
-  return new Printer({ form: 'text', stdout, stderr: new PassThrough(), isOneShot: false });
+async function runAs(form: Form, chunks: readonly (string | Uint8Array)[]) {
+  const stdout = new PassThrough();
+  const shell = shellOf(stdout, form);
+  await runScript(Readable.from(chunks.map((chunk) => Buffer.from(chunk))), shell);
+  return { lines: textOf(stdout).split('\n').slice(0, -1), exit: shell.printer.exit };
+}
+
+const run = (...chunks: (string | Uint8Array)[]) => runAs('text', chunks);
+
+async function fill(count: number): Promise<string[]> {
+  const keys = Array.from({ length: count }, (_, at) => `key:${at}`);
+  await client.transaction(
+    [],
+    keys.map((key) => ({ op: 'put', key, value: 'v' })),
+  );
+  return keys.sort();
 }
 
 function textOf(stream: PassThrough): string {
@@ -43,19 +70,11 @@ function temporaryFolder(): string {
 }
 
 describe('a script', () => {
-  async function run(...chunks: (string | Uint8Array)[]) {
-    const stdout = new PassThrough();
-    const printer = print(stdout);
-    const input = Readable.from(chunks.map((chunk) => Buffer.from(chunk)));
-    await runScript(input, await connect(), printer);
-    return { lines: textOf(stdout).split('\n').slice(0, -1), exit: printer.exit };
-  }
-
   test('the original example session prints the expected output', async () => {
     const { lines, exit } = await run(
       'PUT mykey hello world\nGET mykey\nDEL mykey\nGET mykey\nMETRICS\n',
     );
-    const metrics = 'ops_get=12345 ops_put=6789 p99_get=234µs p99_put=1102µs';
+    const metrics = expect.stringMatching(/^ops_get=\d+ ops_put=\d+ p99_get=\d+µs p99_put=\d+µs$/);
     expect(lines).toEqual(['OK', 'hello world', 'OK', '(nil)', metrics]);
     expect(exit).toBe(0);
   });
@@ -112,7 +131,7 @@ describe('a script', () => {
   test('an answer does not wait for the next line', async () => {
     const input = new PassThrough();
     const stdout = new PassThrough();
-    const done = runScript(input, await connect(), print(stdout));
+    const done = runScript(input, shellOf(stdout));
     input.write('PING\n');
     const [answer] = await new Promise<Buffer[]>((resolve) =>
       stdout.once('data', (chunk: Buffer) => resolve([chunk])),
@@ -128,7 +147,7 @@ describe('the prompt', () => {
     const input = new PassThrough();
     const output = new PassThrough();
     const stdout = new PassThrough();
-    const done = runRepl({ input, output, historyFile: file }, await connect(), print(stdout));
+    const done = runRepl({ input, output, historyFile: file, address: 'a:1' }, shellOf(stdout));
     input.end(keys);
     await done;
     expect(textOf(output)).toContain('apex> ');
@@ -143,7 +162,7 @@ describe('the prompt', () => {
     expect(readFileSync(file, 'utf8')).toBe('quit\nGET k\nput k v\n');
     expect(statSync(file).mode & 0o777).toBe(0o600);
     // Arrow up twice.
-    expect(await type('\x1b[A\x1b[A\r', file)).toBe('(nil)\n');
+    expect(await type('\x1b[A\x1b[A\r', file)).toBe('v\n');
   });
 
   test('Ctrl-C clears the line, and quits on an empty one', async () => {
@@ -181,10 +200,95 @@ describe('the prompt', () => {
     expect(await type(keys, join(temporaryFolder(), 'history'))).toBe('OK\n'.repeat(4));
   });
 
-  test('the first word is completed', () => {
-    expect(complete('g')).toEqual([['GET '], 'g']);
-    expect(complete('p')[0]).toEqual(['PUT ', 'PING ']);
-    expect(complete('GET k')).toEqual([[], 'GET k']);
+  test('a transaction that is left open is reported', async () => {
+    const said = await type('MULTI\rPUT k v\r', join(temporaryFolder(), 'history'));
+    expect(said).toMatch(/^OK\nQUEUED\nMALFORMED MULTI without EXEC/);
+  });
+});
+
+describe('the commands', () => {
+  test('answer as in the transcript, which has all of them', async () => {
+    const { lines } = await run(TRANSCRIPT_COMMANDS.join('\n'));
+    expect(firstDifference(lines.join('\n'))).toBeNull();
+    const used = new Set(TRANSCRIPT_COMMANDS.map((command) => command.split(' ')[0]));
+    const unused = COMMANDS.map(({ name }) => name).filter((name) => !used.has(name));
+    expect(unused).toEqual(['METRICS', 'HELP', 'QUIT', 'EXIT']);
+  });
+
+  test('each print one JSON object', async () => {
+    const { lines } = await runAs('json', [[...TRANSCRIPT_COMMANDS, 'HELP'].join('\n')]);
+    const objects: { command: string }[] = JSON.parse(lines.join('\n'));
+    expect(objects).toHaveLength(TRANSCRIPT_COMMANDS.length + 1);
+    expect(objects.find(({ command }) => command === 'MGET')).toMatchObject({
+      results: [{ key: 'x', value: '1' }, { key: 'y' }, { key: 'z', status: 'NOT_FOUND' }],
+    });
+  });
+
+  test('a revision admits one write', async () => {
+    const [, revision] = (await run('PUT k a\nREVISION k')).lines;
+    const { lines, exit } = await run(
+      `SET k b IFREV ${revision}\nDELEX k IFREV ${revision}\nGET k`,
+    );
+    expect([lines, exit]).toEqual([['OK', '0', 'b'], 4]);
+  });
+
+  test('KEYS reads all pages before a later command runs', async () => {
+    const keys = await fill(10_000);
+    const { lines } = await run('PING\nKEYS key:*\nFLUSHALL');
+    expect([lines[0], lines.slice(1, -1).sort(), lines.at(-1)]).toEqual(['PONG', keys, 'OK']);
+  });
+
+  test('SCAN continues from the cursor that it printed', async () => {
+    const keys = await fill(300);
+    const seen: string[] = [];
+    let cursor = '0';
+    do {
+      const [next, ...page] = (await run(`SCAN ${cursor} COUNT 50`)).lines;
+      cursor = next!;
+      seen.push(...page);
+    } while (cursor !== '0');
+    expect(seen.sort()).toEqual(keys);
+  });
+
+  const large = `PUT large ${'x'.repeat(8 * 2 ** 20)}\n`;
+
+  test.each([
+    ['a mistyped command', 'MULTI\nPUT k v\nPTU j v\nEXEC\n'],
+    ['a command that cannot be queued', 'MULTI\nPUT k v\nKEYS *\nEXEC\n'],
+    ['a nested MULTI', 'MULTI\nMULTI\nPUT k v\nEXEC\n'],
+    ['an invalid WATCH', 'WATCH "k\nMULTI\nPUT k v\nEXEC\n'],
+    ['a refused WATCH', `WATCH ${'k'.repeat(70_000)}\nMULTI\nPUT k v\nEXEC\n`],
+    ['over 16 MiB', `MULTI\nPUT k v\n${large}${large}EXEC\n`],
+    ['a missing EXEC', 'MULTI\nPUT k v\n'],
+  ])('a transaction sends nothing after %s', async (_, script) => {
+    const { lines, exit } = await run(script);
+    expect(lines.at(-1)).toMatch(/^MALFORMED (EXEC sent nothing|MULTI without EXEC)/);
+    expect([exit === 0, await client.count()]).toEqual([false, 0]);
+  });
+});
+
+describe('the console', () => {
+  test('holds a transaction between lines, and reads no file', async () => {
+    const console = new Console(client);
+    const text = `@${import.meta.filename}`;
+    expect(await console.run('MULTI')).toMatchObject({ text: 'OK', prompt: 'apex(tx)> ' });
+    for (const line of [`PUT k ${text}`, 'GET k', 'INCR k']) await console.run(line);
+    const answer = await console.run('EXEC');
+    expect(answer).toMatchObject({ isError: true, prompt: 'apex> ', remedy: expect.any(String) });
+    expect(answer.text).toContain(`1) OK\n2) ${text}\n3) NOT_AN_INTEGER`);
+    expect(console.end()).toBeNull();
+  });
+
+  test('cuts a long answer, and says so', async () => {
+    await fill(5000);
+    await client.put('large', 'x'.repeat(2 ** 20));
+    const console = new Console(client);
+    expect((await console.run('KEYS none')).text).toBe('(empty)');
+    for (const line of ['KEYS *', 'GET large']) {
+      const { text } = await console.run(line);
+      expect(text).toMatch(/cut here.*$/);
+      expect([text.split('\n').length <= 1001, text.length < 300_000]).toEqual([true, true]);
+    }
   });
 });
 

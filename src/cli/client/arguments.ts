@@ -1,0 +1,112 @@
+/** Reads a command's arguments. Every reader throws `BadArguments`, which the grammar catches. */
+import { type ByteString, printable, toBytes } from './quoting.ts';
+import { ABSENT_TEXT } from './reply.ts';
+import type { Word, Words } from './words.ts';
+
+export class BadArguments extends Error {}
+
+/** Returns the bytes that an unquoted value stands for, or null if it is just text. */
+export type ValueSource = (text: ByteString) => Uint8Array | null;
+
+export const TEXT_ONLY: ValueSource = () => null;
+
+export const I64_MAX = 2n ** 63n - 1n;
+export const I64_MIN = -(2n ** 63n);
+const INTEGER = /^-?\d{1,20}$/;
+const SHOWN_BYTES_MAX = 40;
+
+/** A user's word, short and safe enough for a message. */
+export function quoted(text: ByteString): string {
+  const shown = printable(toBytes(text.slice(0, SHOWN_BYTES_MAX)));
+  const end = text.length > SHOWN_BYTES_MAX ? '…' : '';
+  return shown.startsWith('"') ? `${shown}${end}` : `"${shown}${end}"`;
+}
+
+export class Arguments {
+  firstKey: Uint8Array | null = null;
+  readonly #words: Words;
+  readonly #source: ValueSource;
+
+  constructor(words: Words, source: ValueSource) {
+    this.#words = words;
+    this.#source = source;
+  }
+
+  key(): Uint8Array {
+    const key = this.word('key');
+    this.firstKey ??= key;
+    return key;
+  }
+
+  word(what: string): Uint8Array {
+    return toBytes(found(this.#words.next(), what).text);
+  }
+
+  /** The rest of the line. */
+  rest(what: string): Uint8Array {
+    return toBytes(found(this.#words.rest(), what).text);
+  }
+
+  /** A value that may name a file. */
+  value(extent: 'next' | 'rest'): Uint8Array {
+    const { text, isQuoted } = found(this.#words[extent](), 'value');
+    return (isQuoted ? null : this.#source(text)) ?? toBytes(text);
+  }
+
+  /** A bare (nil) is null. */
+  valueOrAbsent(what: string): Uint8Array | null {
+    const { text, isQuoted } = found(this.#words.next(), what);
+    return text === ABSENT_TEXT && !isQuoted ? null : toBytes(text);
+  }
+
+  integer(what: string, low = I64_MIN, high = I64_MAX): bigint {
+    const { text } = found(this.#words.next(), what);
+    if (!INTEGER.test(text)) throw new BadArguments(`the ${what} ${quoted(text)} is no integer`);
+    const value = BigInt(text);
+    if (value < low) throw new BadArguments(`the ${what} must be at least ${low}`);
+    if (value > high) throw new BadArguments(`the ${what} must be at most ${high}`);
+    return value;
+  }
+
+  optional(): ByteString | null {
+    const word = this.#words.next();
+    if (typeof word === 'string') throw new BadArguments(word);
+    return word?.text ?? null;
+  }
+
+  /** One word or more. */
+  keys(): Uint8Array[] {
+    const keys = [this.key()];
+    for (let key = this.optional(); key !== null; key = this.optional()) keys.push(toBytes(key));
+    return keys;
+  }
+
+  /**
+   * Yields the remaining words as options, in upper case. The caller reads an option's own
+   * arguments before it takes the next. Options of one group exclude each other.
+   */
+  *options(...groups: (readonly string[])[]): Generator<string> {
+    const taken = new Map<readonly string[], string>();
+    for (let text = this.optional(); text !== null; text = this.optional()) {
+      const option = text.toUpperCase();
+      const group = groups.find((names) => names.includes(option));
+      if (group === undefined) {
+        throw new BadArguments(`${quoted(text)} is not an option (put text with spaces in "…")`);
+      }
+      const other = taken.get(group);
+      if (other !== undefined) throw new BadArguments(`${option} cannot follow ${other}`);
+      taken.set(group, option);
+      yield option;
+    }
+  }
+
+  end(): void {
+    if (this.#words.next() !== null) throw new BadArguments('too many arguments');
+  }
+}
+
+function found(word: Word | string | null, what: string): Word {
+  if (word === null) throw new BadArguments(`the ${what} is missing (an empty one is written "")`);
+  if (typeof word === 'string') throw new BadArguments(word);
+  return word;
+}

@@ -1,0 +1,58 @@
+/** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
+import { EXIT } from '../../base/errors.ts';
+import type { Client } from './connect.ts';
+import { parseLine } from './grammar.ts';
+import { Interpreter } from './interpreter.ts';
+import { toByteString } from './quoting.ts';
+import { EMPTY_TEXT, exitOf, remedyOf, shownLines } from './render.ts';
+import type { Reply } from './reply.ts';
+
+const LINES_MAX = 1000;
+const CHARACTERS_MAX = 256 * 1024;
+const CUT = '… cut here; `kv client` prints everything';
+
+export interface ConsoleAnswer {
+  /** What a terminal would show, without the last line end. */
+  readonly text: string;
+  readonly isError: boolean;
+  readonly remedy: string | null;
+  readonly prompt: string;
+}
+
+export class Console {
+  readonly #interpreter: Interpreter;
+
+  constructor(client: Client) {
+    this.#interpreter = new Interpreter(client);
+  }
+
+  /** Wait for one line before you run the next. */
+  async run(line: string): Promise<ConsoleAnswer> {
+    const keys: Uint8Array[] = [];
+    const sink = (page: readonly Uint8Array[]): boolean =>
+      keys.push(...page.slice(0, LINES_MAX + 1)) <= LINES_MAX;
+    const reply = await this.#interpreter.run(parseLine(toByteString(line)), sink);
+    const isListing = reply?.kind === 'keys' && reply.cursor === null;
+    return this.#answer(isListing ? { ...reply, keys } : reply);
+  }
+
+  /** The error for a MULTI that is still open. */
+  end(): ConsoleAnswer | null {
+    const reply = this.#interpreter.end();
+    return reply === null ? null : this.#answer(reply);
+  }
+
+  #answer(reply: Reply | null): ConsoleAnswer {
+    const { prompt } = this.#interpreter;
+    if (reply === null) return { text: '', isError: false, remedy: null, prompt };
+    const isError = exitOf(reply, false) !== EXIT.OK;
+    return { text: bounded(shownLines(reply)), isError, remedy: remedyOf(reply), prompt };
+  }
+}
+
+function bounded(lines: readonly string[]): string {
+  if (lines.length === 0) return EMPTY_TEXT;
+  const text = lines.slice(0, LINES_MAX).join('\n');
+  const isWhole = lines.length <= LINES_MAX && text.length <= CHARACTERS_MAX;
+  return isWhole ? text : `${text.slice(0, CHARACTERS_MAX).toWellFormed()}\n${CUT}`;
+}

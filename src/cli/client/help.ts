@@ -1,0 +1,76 @@
+/** Help, suggestions and completion. All come from the command table. */
+import { suggestion } from '../suggestion.ts';
+import { quoted } from './arguments.ts';
+import type { Command } from './commands/command.ts';
+import { COMMANDS, commandNamed } from './commands/table.ts';
+import type { ByteString } from './quoting.ts';
+import { type Mistake, mistake, type Reply } from './reply.ts';
+
+export { COMMANDS };
+
+const NAMES = COMMANDS.map(({ name }) => name);
+/** The list shortens a longer usage. */
+const USAGE_WIDTH = 30;
+
+/** What other stores call our commands. */
+const SYNONYMS: ReadonlyMap<string, string> = new Map([
+  ['HSET', 'PUT'],
+  ['DELETE', 'DEL'],
+  ['REMOVE', 'DEL'],
+  ['RM', 'DEL'],
+  ['LS', 'KEYS'],
+  ['LIST', 'KEYS'],
+  ['BEGIN', 'MULTI'],
+  ['COMMIT', 'EXEC'],
+  ['ROLLBACK', 'DISCARD'],
+  ['INFO', 'METRICS'],
+  ['STATS', 'METRICS'],
+]);
+
+export const usageOf = ({ name, words }: Command): string => `${name} ${words}`.trimEnd();
+
+export function unknownCommand(text: ByteString): Mistake {
+  const name = text.toUpperCase();
+  const near = SYNONYMS.get(name) ?? suggestion(name, NAMES);
+  const hint = near === null ? 'HELP lists the commands' : `did you mean ${near}?`;
+  return mistake('UNKNOWN_COMMAND', `${quoted(text)}; ${hint}`);
+}
+
+export function helpOn(topic: ByteString | null): Reply {
+  if (topic === null) return { kind: 'help', text: overview() };
+  const command = commandNamed(topic);
+  if (command === null) return unknownCommand(topic);
+  return { kind: 'help', text: `${usageOf(command)}\n  ${command.does}` };
+}
+
+function overview(): string {
+  const lines = COMMANDS.flatMap((command, at) => {
+    const line = `  ${shortUsageOf(command).padEnd(USAGE_WIDTH)}  ${command.does}`;
+    return command.group === COMMANDS[at - 1]?.group ? [line] : [command.group, line];
+  });
+  return [...lines, 'HELP with a name, such as HELP SET, shows all options.'].join('\n');
+}
+
+function shortUsageOf(command: Command): string {
+  const usage = usageOf(command);
+  return usage.length <= USAGE_WIDTH ? usage : usage.replace(/ \[?[A-Z]{2}.*/, ' […]');
+}
+
+/** Completes the last word: a command's name, or one of its options. Returns it, too. */
+export function complete(line: string): [string[], string] {
+  const words = line.trimStart().split(/\s+/);
+  const typed = words.at(-1)!;
+  const fitting = candidatesAfter(words.slice(0, -1)).filter((candidate) =>
+    candidate.startsWith(typed.toUpperCase()),
+  );
+  return [fitting.map((candidate) => `${candidate} `), typed];
+}
+
+function candidatesAfter([name, ...given]: readonly string[]): readonly string[] {
+  if (name === undefined) return NAMES;
+  const command = commandNamed(name);
+  if (command === null) return [];
+  if (command.name === 'HELP') return given.length === 0 ? NAMES : [];
+  const required = command.words.split(' ').findIndex((word) => /[A-Z]/.test(word));
+  return given.length < required ? [] : (command.words.match(/[A-Z]+/g) ?? []);
+}

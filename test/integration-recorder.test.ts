@@ -2,13 +2,20 @@ import { describe, expect, test } from 'vitest';
 import { Ledger } from '../scripts/integration/ledger.ts';
 import { Recorder } from '../scripts/integration/recorder.ts';
 import { getOf, putOf, record } from '../scripts/integration/requests.ts';
-import { encodeUtf8 } from '../src/base/text.ts';
-import { refused } from '../src/client/answer.ts';
-import { STATUS } from '../src/core/types.ts';
+import { type ErrorCode, errorRow } from '../src/base/errors.ts';
 
-const ok = { kind: 'result', status: STATUS.OK, value: new Uint8Array(0), revision: 1 } as const;
-const value = (text: string) =>
-  ({ kind: 'result', status: STATUS.VALUE, value: encodeUtf8(text), revision: 1 }) as const;
+const result = { kind: 'result', seq: 1, revision: 1, staleMs: 0 } as const;
+const ok = { ...result, status: 'OK', value: Buffer.alloc(0) } as const;
+const value = (text: string) => ({ ...result, status: 'VALUE', value: Buffer.from(text) }) as const;
+const refused = (code: ErrorCode, message: string) =>
+  ({
+    kind: 'failure',
+    seq: 1,
+    code,
+    message,
+    outcome: errorRow(code).outcome,
+    retryAfterMs: 0,
+  }) as const;
 const lost = { kind: 'lost', reason: 'a test' } as const;
 
 /** Checks a history: "old" is acknowledged, "new" is written, and a read follows. */

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../src/client/address.ts';
 import { freePort, HOST } from '../../src/runtime/testing/ports.ts';
 import { LinkProxy } from './link-proxy.ts';
-import { type Ended, NodeProcess } from './node-process.ts';
+import { CURRENT, type Ended, NodeProcess, type Program } from './node-process.ts';
 import { demand } from './verdict.ts';
 
 const ANSWER_WITHIN_MS = 1000;
@@ -50,6 +50,8 @@ export interface Health {
 export interface ClusterNode {
   readonly id: number;
   readonly port: number;
+  /** What the next start runs. */
+  program: Program;
   process: NodeProcess | null;
 }
 
@@ -74,10 +76,14 @@ export class Cluster {
   static async boot(
     at: { readonly name: string; readonly folder: string },
     isProxied: boolean,
+    programs: readonly Program[] = [],
   ): Promise<Cluster> {
     const taken = new Set<number>();
     const members: ClusterNode[] = [];
-    for (const id of [1, 2, 3]) members.push({ id, port: await freePort(taken), process: null });
+    for (const id of [1, 2, 3]) {
+      const program = programs[id - 1] ?? CURRENT;
+      members.push({ id, port: await freePort(taken), program, process: null });
+    }
     const proxies = new Map<string, LinkProxy>();
     for (const from of isProxied ? members : []) {
       for (const to of members.filter((member) => member !== from)) {
@@ -107,6 +113,10 @@ export class Cluster {
     return { host: HOST, port: this.member(id).port };
   }
 
+  httpAddress(id: number): string {
+    return `${HOST}:${this.member(id).port + 2000}`;
+  }
+
   directory(id: number): string {
     return join(this.folder, `apex-${id}`);
   }
@@ -120,7 +130,12 @@ export class Cluster {
     demand(!member.process?.isRunning, `node ${id} is already running`);
     const args = ['--id', `${id}`, '--port', `${member.port}`, '--peers', this.#peersOf(id)];
     const at = { logFile: this.logFile(id), folder: this.folder };
-    member.process = new NodeProcess(id, ['serve', ...args, '--wal-dir', this.folder], at);
+    member.process = new NodeProcess(
+      id,
+      ['serve', ...args, '--wal-dir', this.folder],
+      at,
+      member.program,
+    );
     return member.process;
   }
 
@@ -159,7 +174,7 @@ export class Cluster {
   /** Null: it does not answer. */
   async health(id: number): Promise<Health | null> {
     try {
-      const url = `http://${HOST}:${this.member(id).port + 2000}/health`;
+      const url = `http://${this.httpAddress(id)}/health`;
       const answer = await fetch(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
       return (await answer.json()) as Health;
     } catch {

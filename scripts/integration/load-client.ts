@@ -12,10 +12,9 @@ import { type Action, drawAction } from '../../sim/run/actions.ts';
 import type { WorkloadConfig } from '../../sim/run/config.ts';
 import type { Stream } from '../../sim/world/streams.ts';
 import type { Address } from '../../src/client/address.ts';
-import type { Answer } from '../../src/client/answer.ts';
-import { Connection, type Lost } from '../../src/client/connection.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
+import { type Answer, Connection } from './connection.ts';
 import type { Ledger } from './ledger.ts';
 import type { Asked, Recorder } from './recorder.ts';
 import { putOf, record, viewOf } from './requests.ts';
@@ -185,7 +184,7 @@ export class LoadClient {
     void connection.request(flight.view).then((answer) => this.#take(flight, answer));
   }
 
-  #take(flight: Flight, answer: Answer | Lost): void {
+  #take(flight: Flight, answer: Answer): void {
     this.#inFlight.splice(this.#inFlight.indexOf(flight), 1);
     if (answer.kind === 'lost' && flight.sequence > 0 && !this.#isOver) {
       flight.isRepeated = true;
@@ -197,7 +196,7 @@ export class LoadClient {
     const { fate, result } = record(recorder, asked, answer, flight.isRepeated);
     const { key, call } = asked;
     if (call.name === 'get' && result !== null) this.#seen.set(key, result);
-    if (answer.kind === 'refused' && answer.code === 'SESSION_EXPIRED') this.#session = 0;
+    if (answer.kind === 'failure' && answer.code === 'SESSION_EXPIRED') this.#session = 0;
     if (ledgerKey === null || fate === 'lost') return;
     const value = ledger.uncertain.get(ledgerKey)!;
     ledger.uncertain.delete(ledgerKey);

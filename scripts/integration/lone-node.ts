@@ -1,11 +1,11 @@
 /** Runs standalone nodes and checks the errors that they exit with. */
 import { join } from 'node:path';
 import { type ErrorCode, errorRow } from '../../src/base/errors.ts';
-import { Connection } from '../../src/client/connection.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { HOST } from '../../src/runtime/testing/ports.ts';
 import { until } from './cluster.ts';
+import { Connection } from './connection.ts';
 import { NodeProcess, readLog } from './node-process.ts';
 import { demand } from './verdict.ts';
 

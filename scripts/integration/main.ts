@@ -5,6 +5,7 @@
  *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
  *                   removed on success
  *   --seed N        seeds the clients' workload; timing is not deterministic
+ *   --lock-seconds N  the least duration of each lock scenario. Default: 5
  *   --keep          keep the temporary folder
  *
  * After each scenario the clients pause, all written keys are read on every node, and the state
@@ -12,7 +13,7 @@
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parseSeed, Streams } from '../../sim/world/streams.ts';
 import { Cluster } from './cluster.ts';
@@ -23,21 +24,25 @@ import { alone } from './scenarios/alone.ts';
 import { crash } from './scenarios/crash.ts';
 import { damage } from './scenarios/damage.ts';
 import { kill } from './scenarios/kill.ts';
+import { lock, lockWithPlainDelete } from './scenarios/lock.ts';
 import { majority } from './scenarios/majority.ts';
 import { originalCommands } from './scenarios/original-commands.ts';
 import { partition } from './scenarios/partition.ts';
 import { pause } from './scenarios/pause.ts';
 import { refusals } from './scenarios/refusals.ts';
 import { stop } from './scenarios/stop.ts';
+import { releasedData, upgrade } from './scenarios/upgrade.ts';
 import { wipe } from './scenarios/wipe.ts';
 import { wrongCluster } from './scenarios/wrong-cluster.ts';
-import { CheckFailed } from './verdict.ts';
+import { CheckFailed, Skipped } from './verdict.ts';
 
 const SCENARIOS: readonly Scenario[] = [
   stop,
   kill,
   pause,
   crash,
+  lock,
+  lockWithPlainDelete,
   wipe,
   wrongCluster,
   damage,
@@ -46,6 +51,8 @@ const SCENARIOS: readonly Scenario[] = [
   originalCommands,
   majority,
   partition,
+  releasedData,
+  upgrade,
 ];
 const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
@@ -55,6 +62,7 @@ interface Options {
   readonly folder: string;
   readonly isKept: boolean;
   readonly seed: string;
+  readonly lockMs: number;
 }
 
 /** Returns the options or an error message. */
@@ -63,15 +71,17 @@ function readOptions(argv: string[]): Options | string {
   if (typeof values === 'string') return values;
   const seed = parseSeed(values.seed);
   if (seed === null) return `--seed is a number, not ${values.seed}`;
+  const lockMs = Number(values['lock-seconds']) * 1000;
+  if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
   const names = values.only?.split(',') ?? SCENARIOS.map(({ name }) => name);
   const unknown = names.find((name) => !SCENARIOS.some((scenario) => scenario.name === name));
   if (unknown !== undefined) {
     return `no scenario ${unknown}; there are ${SCENARIOS.map(({ name }) => name).join(', ')}`;
   }
-  const folder = values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-'));
+  const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
   mkdirSync(folder, { recursive: true });
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
-  return { scenarios, folder, isKept: values.keep || values.out !== undefined, seed };
+  return { scenarios, folder, isKept: values.keep || values.out !== undefined, seed, lockMs };
 }
 
 function parse(args: string[]) {
@@ -80,6 +90,7 @@ function parse(args: string[]) {
       only: { type: 'string' },
       out: { type: 'string' },
       seed: { type: 'string', default: '1' },
+      'lock-seconds': { type: 'string', default: '5' },
       keep: { type: 'boolean', default: false },
     } as const;
     return parseArgs({ args, options }).values;
@@ -123,13 +134,14 @@ class Run {
     const failures: string[] = [];
     let figures: readonly string[] = [];
     try {
-      const stage = await this.#stage(scenario.cluster);
+      const stage = await this.#stage(scenario);
       stage.load.work();
       figures = await scenario.run(stage);
       await stage.load.restAndVerify();
       const { size } = stage.load.ledger.acknowledged;
       figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
     } catch (error) {
+      if (error instanceof Skipped) return say(`skip  ${scenario.name}: ${error.message}`);
       if (!(error instanceof CheckFailed)) throw error;
       failures.push(error.message);
     }
@@ -139,13 +151,17 @@ class Run {
     for (const line of [...figures, ...failures]) say(`        ${line}`);
   }
 
-  async #stage(name: Scenario['cluster']): Promise<Stage> {
+  async #stage({ cluster: name, prepare }: Scenario): Promise<Stage> {
     const known = this.#stages.get(name);
     if (known !== undefined) return known;
     const folder = join(this.#options.folder, name);
-    const cluster = await Cluster.boot({ name, folder }, name === 'proxied');
+    // A prepared cluster serves one scenario. These come last, and need no other cluster.
+    if (prepare !== undefined) await this.close();
+    mkdirSync(folder, { recursive: true });
+    const programs = await prepare?.(folder);
+    const cluster = await Cluster.boot({ name, folder }, name === 'proxied', programs);
     const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
-    const stage = { cluster, load };
+    const stage = { cluster, load, lockMs: this.#options.lockMs };
     this.#stages.set(name, stage);
     return stage;
   }

@@ -4,9 +4,9 @@
  * It connects to the leader and writes the first value before the fault. After the leader is cut
  * off, it writes the second value through another node. Then it sends the read to the old leader.
  */
-import type { Answer } from '../../src/client/answer.ts';
-import { Connection, type Lost } from '../../src/client/connection.ts';
+
 import type { Cluster } from './cluster.ts';
+import { type Answer, Connection } from './connection.ts';
 import type { Load } from './load.ts';
 import { getOf, putOf, record, viewOf } from './requests.ts';
 import { demand } from './verdict.ts';
@@ -74,5 +74,5 @@ export class Marker {
   }
 }
 
-const describeAnswer = (answer: Answer | Lost): string =>
-  answer.kind === 'refused' ? `refused: ${answer.code}` : answer.kind;
+const describeAnswer = (answer: Answer): string =>
+  answer.kind === 'failure' ? `refused: ${answer.code}` : answer.kind;

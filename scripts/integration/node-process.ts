@@ -1,5 +1,5 @@
 /**
- * One node process, started with ./build/kv.
+ * One node process, started with ./build/kv unless it is another version.
  *
  * Signals go only through the child's handle, never by name or saved id. All remaining nodes are
  * killed when this script exits.
@@ -10,6 +10,10 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export const LAUNCHER = fileURLToPath(new URL('../../build/kv', import.meta.url));
+
+/** A file and its first arguments. */
+export type Program = readonly [file: string, ...args: string[]];
+export const CURRENT: Program = [LAUNCHER];
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -35,11 +39,19 @@ export class NodeProcess {
   readonly #child: ChildProcess;
 
   /** `folder` is the working directory, and the default for `--wal-dir`. */
-  constructor(id: number, args: readonly string[], at: { logFile: string; folder: string }) {
+  constructor(
+    id: number,
+    args: readonly string[],
+    at: { logFile: string; folder: string },
+    [file, ...before]: Program = CURRENT,
+  ) {
     this.id = id;
     this.logFile = at.logFile;
     const log = openSync(at.logFile, 'a');
-    this.#child = spawn(LAUNCHER, args, { stdio: ['ignore', log, log], cwd: at.folder });
+    this.#child = spawn(file, [...before, ...args], {
+      stdio: ['ignore', log, log],
+      cwd: at.folder,
+    });
     closeSync(log);
     running.add(this.#child);
     this.ended = once(this.#child, 'exit').then(([status, signal]) => {

@@ -5,8 +5,8 @@
  * fault proves that writes have resumed.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Connection } from '../../src/client/connection.ts';
 import type { Cluster } from './cluster.ts';
+import { Connection } from './connection.ts';
 import type { Load } from './load.ts';
 import { putOf, record, viewOf } from './requests.ts';
 import { demand } from './verdict.ts';

@@ -4,11 +4,10 @@ import type { StoreCall } from '../../sim/check/linearizable/store.ts';
 import { type Action, put, resultOf } from '../../sim/run/actions.ts';
 import { isErrorCode } from '../../src/base/errors.ts';
 import { asciiBytes } from '../../src/base/text.ts';
-import type { Answer } from '../../src/client/answer.ts';
-import type { Lost } from '../../src/client/connection.ts';
 import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
 import { STATUS } from '../../src/core/types.ts';
+import type { Answer } from './connection.ts';
 import type { Asked, Recorder } from './recorder.ts';
 
 export const viewOf = ({ command, flags, key, value, expected }: Action): RequestView => ({
@@ -36,7 +35,7 @@ export type Fate = 'answered' | 'refused' | 'lost';
 export function record(
   recorder: Recorder,
   asked: Asked,
-  answer: Answer | Lost,
+  answer: Answer,
   isRepeated = false,
 ): { readonly fate: Fate; readonly result: string | null } {
   const { call } = asked;
@@ -45,16 +44,16 @@ export function record(
     recorder.answered(asked, result);
     return { fate: 'answered', result };
   }
-  const isVoid = answer.kind === 'refused' && answer.outcome === 'not-applied' && !isRepeated;
+  const isVoid = answer.kind === 'failure' && answer.outcome === 'not-applied' && !isRepeated;
   if (isVoid) recorder.refused(asked);
   else recorder.lost(asked);
   return { fate: isVoid ? 'refused' : 'lost', result: null };
 }
 
 /** Undefined if the request was refused or lost. */
-function resultFrom(call: StoreCall, answer: Answer | Lost): string | null | undefined {
-  if (answer.kind === 'result') return resultOf(call, answer.status, answer.value);
-  if (answer.kind !== 'refused' || call.name === 'get' || !isErrorCode(answer.code)) {
+function resultFrom(call: StoreCall, answer: Answer): string | null | undefined {
+  if (answer.kind === 'result') return resultOf(call, STATUS[answer.status], answer.value);
+  if (answer.kind !== 'failure' || call.name === 'get' || !isErrorCode(answer.code)) {
     return undefined;
   }
   const status = STATUS_BY_NAME.get(answer.code);

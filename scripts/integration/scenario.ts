@@ -1,16 +1,22 @@
 /** A scenario that runs against a cluster under load. */
 import type { Cluster } from './cluster.ts';
 import type { Load } from './load.ts';
+import type { Program } from './node-process.ts';
 
 export interface Stage {
   readonly cluster: Cluster;
   readonly load: Load;
+  /** The least duration of a lock scenario. */
+  readonly lockMs: number;
 }
 
 export interface Scenario {
   readonly name: string;
   readonly about: string;
-  readonly cluster: 'direct' | 'proxied';
+  /** Scenarios with the same name here share a cluster. */
+  readonly cluster: 'direct' | 'proxied' | 'released-data' | 'mixed';
+  /** Fills the cluster's folder before it boots. Returns each node's program, or throws `Skipped`. */
+  readonly prepare?: (folder: string) => Promise<readonly Program[]>;
   /** Returns its measurements, or throws `CheckFailed`. The load is already running. */
   readonly run: (stage: Stage) => Promise<readonly string[]>;
 }

@@ -1,6 +1,7 @@
 /** After a scenario: every node must answer, have all acknowledged writes and the same state. */
-import { Connection } from '../../src/client/connection.ts';
+
 import { type Cluster, until } from './cluster.ts';
+import { Connection } from './connection.ts';
 import type { Ledger } from './ledger.ts';
 import type { Recorder } from './recorder.ts';
 import { getOf, record, viewOf } from './requests.ts';
@@ -62,7 +63,7 @@ export async function readAll(
 }
 
 /** Waits until all nodes have applied the same index. Equal indices must have equal hashes. */
-async function untilAgreed(cluster: Cluster): Promise<void> {
+export async function untilAgreed(cluster: Cluster): Promise<void> {
   const hashes = new Map<number, string>();
   await until('all nodes have applied the same index', AGREE_WITHIN_MS, async () => {
     const groups = (await cluster.healthOf(cluster.ids)).map((health) => health?.groups[0]);

@@ -4,10 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../src/client/address.ts';
-import type { Answer } from '../../src/client/answer.ts';
-import { Connection, type Lost } from '../../src/client/connection.ts';
 import { newRequestView } from '../../src/core/protocol/client.ts';
 import { FLAG, REQUEST } from '../../src/core/protocol/wire.ts';
+import { type Answer, Connection } from '../integration/connection.ts';
 import { demand } from '../integration/verdict.ts';
 
 const EVERY_MS = 5;
@@ -83,7 +82,7 @@ export class Prober {
   async #ask(command: number, value: Uint8Array | null, times: number[]) {
     const view = { ...newRequestView(), command, flags: FLAG.TYPED, key: KEY };
     const askedAt = performance.now();
-    const answer: Answer | Lost = await this.#connection.request(
+    const answer: Answer = await this.#connection.request(
       value === null ? view : { ...view, value },
     );
     if (answer.kind !== 'result') {

@@ -6,9 +6,9 @@
  */
 import { renameSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Connection } from '../../../src/client/connection.ts';
 import type { Cluster } from '../cluster.ts';
 import { until } from '../cluster.ts';
+import { Connection } from '../connection.ts';
 import type { Load } from '../load.ts';
 import { readLog } from '../node-process.ts';
 import { getOf, putOf, record, viewOf } from '../requests.ts';

@@ -2,7 +2,6 @@
  * Runs the original command lines on free ports: the development cluster, three nodes started by
  * hand, and an example session piped to the client at the leader and the followers.
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,6 +9,7 @@ import { freePorts, HOST } from '../../../src/runtime/testing/ports.ts';
 import { until } from '../cluster.ts';
 import { isReady, TIMEOUT_MS } from '../lone-node.ts';
 import { LAUNCHER, NodeProcess } from '../node-process.ts';
+import { run } from '../run.ts';
 import type { Scenario } from '../scenario.ts';
 import { demand } from '../verdict.ts';
 
@@ -36,8 +36,8 @@ async function developmentCluster(folder: string): Promise<void> {
   const first = await freePorts(3, new Set());
   const env = { ...process.env, APEX_DEV_PORT: `${first}`, APEX_DEV_FOLDER: folder };
   try {
-    const { status, out } = await run(DEV_RUN, ['start'], { env });
-    demand(status === 0, `dev-run.sh start ended with ${status}: ${out}`);
+    const { status, out, complaints } = await run(DEV_RUN, ['start'], { env });
+    demand(status === 0, `dev-run.sh start ended with ${status}: ${out}${complaints}`);
     for (const at of [0, 1, 2]) await runExampleSession(first + at);
   } finally {
     await run(DEV_RUN, ['clean'], { env });
@@ -67,24 +67,9 @@ async function threeTerminals(folder: string): Promise<void> {
 
 async function runExampleSession(port: number): Promise<void> {
   const args = ['--client', `${HOST}:${port}`];
-  const { status, out } = await run(LAUNCHER, args, { input: EXAMPLE_SESSION });
-  demand(status === 0 && ANSWERS.test(out), `kv --client ended with ${status}, saying ${out}`);
-}
-
-interface Ended {
-  readonly status: number;
-  readonly out: string;
-}
-
-function run(
-  file: string,
-  args: readonly string[],
-  { env = process.env, input = '' }: { env?: NodeJS.ProcessEnv; input?: string },
-): Promise<Ended> {
-  return new Promise((resolve) => {
-    const child = execFile(file, args, { env }, (error, out, complaints) =>
-      resolve({ status: Number(error?.code ?? 0), out: out + complaints }),
-    );
-    child.stdin?.end(input);
-  });
+  const { status, out, complaints } = await run(LAUNCHER, args, { input: EXAMPLE_SESSION });
+  demand(
+    status === 0 && ANSWERS.test(out + complaints),
+    `kv --client ended with ${status}, saying ${out}${complaints}`,
+  );
 }

@@ -68,7 +68,7 @@ async function refuseSizes(standalone: StandaloneNodes, cluster: Cluster): Promi
   ];
   for (const [code, parts] of requests) {
     const answer = await connection.request(putView(parts));
-    demand(answer.kind === 'refused' && answer.code === code, `not ${code} but ${answer.kind}`);
+    demand(answer.kind === 'failure' && answer.code === code, `not ${code} but ${answer.kind}`);
     standalone.reported.push(code);
   }
   connection.close();

@@ -1,2 +1,3 @@
 /** What `import … from 'apex-kv'` gives (docs/library.md). */
+export * from '../clients/js/apex_kv.mjs';
 export { type EmbeddedNode, type NodeOptions, startNode } from './embedded/node.ts';

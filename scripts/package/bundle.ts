@@ -1,5 +1,6 @@
 /**
- * Bundles the `kv` command and the library into lib/. Dependencies stay outside.
+ * Bundles the `kv` command and the library into lib/. Dependencies and the JavaScript client
+ * stay outside: they need no compiling.
  *
  * Each module keeps the `import.meta.url` of its source file. So it finds the dashboard, the native
  * helper and its worker threads' sources at the same relative paths as in a clone.
@@ -19,7 +20,7 @@ export async function bundle(): Promise<void> {
   await build({
     input: { kv: 'src/main.ts', index: 'src/index.ts' },
     platform: 'node',
-    external: /^[^./]/,
+    external: [/^[^./]/, /\/clients\/js\//],
     plugins: [sourceUrls],
     output: { dir: 'lib', format: 'esm', comments: false },
   });

@@ -16,7 +16,8 @@ import { pathToFileURL } from 'node:url';
 import { exerciseCluster, exerciseSimulator, type Installation } from './exercise.ts';
 import { download, npmPack, run, say, temporaryFolder } from './run.ts';
 
-const SYSTEM_TOOLS = ['sh', 'dirname', 'readlink', 'git'];
+/** What the launcher and git need. */
+const SYSTEM_TOOLS = ['sh', 'dirname', 'readlink', 'git', 'basename', 'sed', 'uname'];
 
 using work = temporaryFolder();
 

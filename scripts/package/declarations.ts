@@ -1,4 +1,4 @@
-/** Writes the library's types to lib/types: those of src/index.ts, and all that they refer to. */
+/** Writes the library's types to lib/: those of src/index.ts, and all that they refer to. */
 import { dirname, resolve } from 'node:path';
 import ts from 'typescript';
 
@@ -13,15 +13,15 @@ export function writeDeclarations(): void {
     noCheck: true,
     declaration: true,
     emitDeclarationOnly: true,
-    rootDir: '.',
-    outDir: 'lib/types',
+    rootDir: 'src',
+    outDir: 'lib',
   });
   // The set grows during the loop.
   for (const file of files) {
     const { emitSkipped } = program.emit(program.getSourceFile(file), (target, text) => {
       ts.sys.writeFile(target, text);
       for (const { fileName } of ts.preProcessFile(text).importedFiles) {
-        if (fileName.startsWith('.')) files.add(resolve(dirname(file), fileName));
+        if (/^\..*\.ts$/.test(fileName)) files.add(resolve(dirname(file), fileName));
       }
     });
     if (emitSkipped) throw new Error(`cannot write the types of ${file}; run npm run types`);

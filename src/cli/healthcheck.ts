@@ -1,18 +1,21 @@
 /**
  * `kv healthcheck HOST:PORT`: checks that a node is ready, for containers and scripts. Prints
- * nothing on success and exits with 9 on failure.
+ * nothing on success and exits with 9 on failure. With --wait it asks until the node is ready.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { addresses, timeoutOption } from './arguments.ts';
+import { addresses, duration, timeoutOption } from './arguments.ts';
 import { httpAddressOf, readinessOf } from './http-client.ts';
 
 const TIMEOUT_MS = 2000;
+const RETRY_MS = 200;
 
 interface HealthFlags {
   readonly http?: true;
   readonly timeout: number;
+  readonly wait?: number;
 }
 
 export function register(program: Command): void {
@@ -21,13 +24,11 @@ export function register(program: Command): void {
     .description('exit with 0 if the node is ready, with 9 if not')
     .argument('<address>', "the node's client address, HOST:PORT", addresses)
     .option('--http', 'the address is the HTTP address (default: client port + 2000)')
+    .option('--wait <duration>', 'keep asking for this long, until the node is ready', duration)
     .addOption(timeoutOption(TIMEOUT_MS))
-    .action(async (nodes: readonly Address[], { http, timeout }: HealthFlags, command: Command) => {
-      const endpoints = http === true ? nodes : nodes.map((node) => endpointOf(node, command));
-      const complaints = await Promise.all(
-        endpoints.map((endpoint) => problemOf(endpoint, timeout)),
-      );
-      const failures = complaints.filter((problem) => problem !== null);
+    .action(async (nodes: readonly Address[], flags: HealthFlags, command: Command) => {
+      const endpoints = flags.http ? nodes : nodes.map((node) => endpointOf(node, command));
+      const failures = await problemsOf(endpoints, flags);
       for (const problem of failures) process.stderr.write(`CLUSTER_UNHEALTHY ${problem}\n`);
       process.exitCode = failures.length === 0 ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });
@@ -40,6 +41,20 @@ function endpointOf(node: Address, command: Command): Address {
     `error: ${addressText(node)} is not a valid client port: port + 2000 is out of range. ` +
       'Use --http to give the HTTP address.',
   );
+}
+
+/** Empty once all nodes are ready in the same round. Otherwise the problems of the last round. */
+async function problemsOf(
+  endpoints: readonly Address[],
+  { timeout, wait = 0 }: HealthFlags,
+): Promise<string[]> {
+  const deadline = performance.now() + wait;
+  for (;;) {
+    const answers = await Promise.all(endpoints.map((endpoint) => problemOf(endpoint, timeout)));
+    const problems = answers.filter((problem) => problem !== null);
+    if (problems.length === 0 || performance.now() >= deadline) return problems;
+    await sleep(RETRY_MS);
+  }
 }
 
 /** Null: the node is ready. */

@@ -14,10 +14,12 @@ import { liveKeys, logicalBytes } from '../core/store/state.ts';
 import type { Durability } from '../core/types.ts';
 import { reservedBytes } from '../core/wal/state.ts';
 import type { NodeState } from '../node/state.ts';
+import { checkClock } from './clock-check.ts';
 import type { DaemonNet } from './daemon-net.ts';
-import type { Surroundings } from './health.ts';
+import { checksOf, isReady, type Surroundings } from './health.ts';
 import { registerHelperMetrics } from './helper-metrics.ts';
 import type { DaemonLog } from './log.ts';
+import { memoryLimitBytes } from './memory-limit.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
 import type { HelperStatus } from './supervisor.ts';
 import type { Watch } from './watch.ts';
@@ -151,12 +153,23 @@ export class Metrics {
   }
 
   #gaugeReadings(): Reading[] {
-    const { node, freeBytes } = this.#sources;
+    const { node, freeBytes, surroundings } = this.#sources;
     const raft = () => node.groups[0]?.raft;
     const store = () => node.groups[0]?.store;
     const hasLeader = (): number => Number((raft()?.leader ?? NOBODY) !== NOBODY);
     const quota = (): number => (store()?.settings ?? node.config.settings).quotaBytes;
     return [
+      [
+        'apex_ready',
+        'Whether the node is ready, as /readyz reports it.',
+        () => Number(isReady(checksOf(node, surroundings()))),
+      ],
+      [
+        'apex_clock_skewed',
+        "Whether this node's clock is far from the median of the voters' clocks.",
+        () => Number(checkClock(node).isSkewed === true),
+      ],
+      ['apex_memory_limit_bytes', 'Memory of the container or machine.', memoryLimitBytes],
       ['apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader],
       ['apex_raft_term', 'Current term.', () => raft()?.currentTerm ?? 0],
       ['apex_raft_commit_index', 'Highest committed index.', () => raft()?.commitIndex ?? 0],

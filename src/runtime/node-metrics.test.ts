@@ -66,6 +66,17 @@ test('gossip reports members and round-trip times', async () => {
   });
 }, 60_000);
 
+test('readiness falls when the quorum is lost', async () => {
+  await stage.boot(3);
+  const [first, ...others] = stage.members;
+  await until(async () => (await scrape(first!))('apex_ready') === 1);
+  const value = await scrape(first!);
+  expect(value('apex_clock_skewed')).toBe(0);
+  expect(value('apex_memory_limit_bytes')).toBeGreaterThan(value('process_resident_memory_bytes'));
+  for (const { daemon } of others) await daemon.close();
+  await until(async () => (await scrape(first!))('apex_ready') === 0);
+});
+
 const INTRODUCTION = `# Metrics
 
 Each node serves \`http://HOST:P+2000/metrics\` in Prometheus' text format. Every series exists from boot,

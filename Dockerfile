@@ -1,0 +1,28 @@
+# docker build -t apex-kv .
+# docker run -p 127.0.0.1:7001:7001 -v apex-kv:/data apex-kv --id 1 --port 7001
+#
+# Debian drops old package versions, so they are not pinned.
+# hadolint global ignore=DL3008
+
+FROM node:26-trixie-slim AS build
+RUN apt-get update && apt-get install -y --no-install-recommends cmake g++ make
+WORKDIR /src
+COPY . .
+RUN scripts/release.sh --host
+
+FROM debian:trixie-slim
+RUN apt-get update \
+  && apt-get install -y --no-install-recommends libatomic1 \
+  && rm -rf /var/lib/apt/lists/* \
+  && useradd --uid 10001 --no-create-home --shell /usr/sbin/nologin apex-kv \
+  && install -d -o apex-kv -g apex-kv /data
+COPY --from=build /src/dist/kv /usr/local/bin/kv
+ENV APEX_LISTEN=0.0.0.0 APEX_PORT=7001 APEX_WAL_DIR=/data
+USER 10001:10001
+VOLUME /data
+EXPOSE 7001 8001/udp 9001
+HEALTHCHECK --interval=5s --timeout=5s --start-period=30s \
+  CMD ["sh", "-c", "kv healthcheck 127.0.0.1:$APEX_PORT"]
+# No shell and no init: kv handles SIGTERM itself and leaves no child processes.
+ENTRYPOINT ["kv"]
+CMD ["serve"]

@@ -1,0 +1,136 @@
+# Three APEX-KV nodes, for Kubernetes 1.31 or newer. Set `image` to the registry that you pushed to.
+#
+# The headless Service gives each pod the name in APEX_PEERS.
+apiVersion: v1
+kind: Service
+metadata:
+  name: apex-kv-peers
+  labels: &labels
+    app.kubernetes.io/name: apex-kv
+spec:
+  clusterIP: None
+  # No node is ready before the cluster forms, and it forms only if the names resolve.
+  publishNotReadyAddresses: true
+  selector: *labels
+  ports:
+    - { name: client, port: 7001 }
+    - { name: gossip, port: 8001, protocol: UDP }
+    - { name: http, port: 9001 }
+---
+# Clients connect to apex-kv:7001 and reach a ready node.
+apiVersion: v1
+kind: Service
+metadata:
+  name: apex-kv
+  labels: &labels
+    app.kubernetes.io/name: apex-kv
+spec:
+  selector: *labels
+  ports:
+    - { name: client, port: 7001 }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: apex-kv
+  labels: &labels
+    app.kubernetes.io/name: apex-kv
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: *labels
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: apex-kv
+  labels: &labels
+    app.kubernetes.io/name: apex-kv
+spec:
+  serviceName: apex-kv-peers
+  # Do not scale: the members are fixed when the cluster forms.
+  replicas: 3
+  # A pod's ordinal is its node id, and ids start at 1.
+  ordinals:
+    start: 1
+  # The first pod is not ready without the others. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: *labels
+  template:
+    metadata:
+      labels: *labels
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 15
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: *labels
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: *labels
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 10001
+        runAsGroup: 10001
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: kv
+          image: apex-kv:latest
+          imagePullPolicy: IfNotPresent
+          env:
+            - name: APEX_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: APEX_ADVERTISE
+              value: apex-kv-$(APEX_ID).apex-kv-peers.$(NAMESPACE).svc
+            - name: APEX_PEERS
+              value: apex-kv-1.apex-kv-peers:7001:1,apex-kv-2.apex-kv-peers:7001:2,apex-kv-3.apex-kv-peers:7001:3
+          ports:
+            - { name: client, containerPort: 7001 }
+            - { name: gossip, containerPort: 8001, protocol: UDP }
+            - { name: http, containerPort: 9001 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: http }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # Not /readyz: restarting nodes does not bring a lost quorum back.
+          livenessProbe:
+            httpGet: { path: /livez, port: http }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            # Twice the default quota of 1 GiB, plus 512 MiB. A CPU limit would delay heartbeats.
+            requests: { cpu: "1", memory: 2560Mi }
+            limits: { memory: 2560Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - { name: data, mountPath: /data }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 8Gi

@@ -1,0 +1,385 @@
+# promtool test rules deploy/prometheus/alerts.test.yml
+#
+# Each test has a faulty and a healthy node or cluster. Only the faulty one may fire.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="apex-kv",instance="kv1:9001"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="apex-kv",instance="kv1:9001"}', values: 0x30 }
+      - { series: 'up{job="apex-kv",instance="kv2:9001"}', values: 0x30 }
+      - { series: 'up{job="apex-kv",instance="kv3:9001"}', values: 0x30 }
+      - { series: 'up{job="apex-kv-healthy",instance="kv1:9001"}', values: 1x30 }
+      - { series: 'up{job="apex-kv-healthy",instance="kv2:9001"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="apex-kv-healthy",instance="kv1:9001"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="apex-kv-healthy",instance="kv2:9001"}', values: 1x30 }
+      - { series: 'up{job="apex-kv-healthy",instance="kv3:9001"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: ApexQuorumLost, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexQuorumLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                No majority of apex-kv has a leader, so the cluster serves no requests.
+              remedy: >-
+                Run kv status: it names the missing nodes. Start them on their original directories.
+                Do not empty any directory.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_state_hash_mismatch_total{job="apex-kv",instance="kv1:9001"}',
+          values: 0 0 1x28,
+        }
+      - {
+          series: 'apex_state_hash_mismatch_total{job="apex-kv",instance="kv2:9001"}',
+          values: 0x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexStateDiverged, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexStateDiverged
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                The state of kv1:9001 differed from that of other nodes.
+              remedy: >-
+                A node in the minority rebuilds its state by itself. Test that machine's memory. If
+                kv status reports no majority, keep all data directories and report a bug.
+
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="apex-kv",instance="kv1:9001"}', values: 0x30 }
+      - { series: 'up{job="apex-kv",instance="kv2:9001"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: ApexNodeDown, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexNodeDown
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 does not answer.
+              remedy: >-
+                Read its last log line with journalctl -u apex-kv, fix the cause and start it. If
+                its disk is lost, replace the node.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_ready{job="apex-kv",instance="kv1:9001"}', values: 0x30 }
+      - { series: 'apex_ready{job="apex-kv",instance="kv2:9001"}', values: 0 0 1x28 }
+    alert_rule_test:
+      - { alertname: ApexNodeNotReady, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexNodeNotReady
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 runs but is not ready.
+              remedy: >-
+                Run kv status: it names the failed check. Stop no other node until this one is
+                ready.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_peer_link_up{job="apex-kv",instance="kv1:9001",peer="3"}', values: 0x30 }
+      - { series: 'apex_peer_link_up{job="apex-kv",instance="kv2:9001",peer="3"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: ApexPeerUnreachable, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexPeerUnreachable
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001", peer: "3" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 cannot connect to node 3.
+              remedy: >-
+                If that node runs, check its name in APEX_PEERS, its APEX_LISTEN and the firewall.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_raft_leader_changes_total{job="apex-kv",instance="kv1:9001"}',
+          values: 0+1x30,
+        }
+      - {
+          series: 'apex_raft_leader_changes_total{job="apex-kv-healthy",instance="kv1:9001"}',
+          values: 0 1 2 3x27,
+        }
+    alert_rule_test:
+      - { alertname: ApexFrequentElections, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexFrequentElections
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                The leader of apex-kv changed more than five times in 15 minutes.
+              remedy: >-
+                Look for slow disks, CPU limits, swapping and packet loss. On slow links, avoid
+                values of several megabytes.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_peer_replication_lag_entries{job="apex-kv",instance="kv1:9001",peer="3"}',
+          values: 20000x30,
+        }
+      - {
+          series: 'apex_peer_replication_lag_entries{job="apex-kv",instance="kv2:9001",peer="3"}',
+          values: 50x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexFollowerBehind, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexFollowerBehind
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001", peer: "3" }
+            exp_annotations:
+              summary: >-
+                Node 3 of apex-kv lacks more than 10,000 committed entries.
+              remedy: >-
+                Check that node's disk and network. It catches up by itself once they are fast
+                enough.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_store_bytes{job="apex-kv",instance="kv1:9001"}', values: 850x30 }
+      - { series: 'apex_store_quota_bytes{job="apex-kv",instance="kv1:9001"}', values: 1000x30 }
+      - { series: 'apex_store_bytes{job="apex-kv-healthy",instance="kv1:9001"}', values: 750x30 }
+      - {
+          series: 'apex_store_quota_bytes{job="apex-kv-healthy",instance="kv1:9001"}',
+          values: 1000x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexQuotaNearlyFull, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexQuotaNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                apex-kv uses more than 80 % of its quota.
+              remedy: >-
+                Delete keys, or check memory and disk and then run kv config set quota. At the
+                quota, writes that add data fail.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_disk_free_bytes{job="apex-kv",instance="kv1:9001"}', values: 2000000000x30 }
+      - { series: 'apex_disk_free_bytes{job="apex-kv",instance="kv2:9001"}', values: 3000000000x30 }
+      - { series: 'apex_store_bytes{job="apex-kv",instance="kv1:9001"}', values: 1000000000x30 }
+      - { series: 'apex_store_bytes{job="apex-kv",instance="kv2:9001"}', values: 1000000000x30 }
+    alert_rule_test:
+      - { alertname: ApexDiskSpaceLow, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexDiskSpaceLow
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 may soon lack the disk space for its log and its next snapshot.
+              remedy: >-
+                Free or add space on its data disk. Never delete files in the data directory.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'process_resident_memory_bytes{job="apex-kv",instance="kv1:9001"}',
+          values: 900x30,
+        }
+      - {
+          series: 'process_resident_memory_bytes{job="apex-kv",instance="kv2:9001"}',
+          values: 800x30,
+        }
+      - { series: 'apex_memory_limit_bytes{job="apex-kv",instance="kv1:9001"}', values: 1000x30 }
+      - { series: 'apex_memory_limit_bytes{job="apex-kv",instance="kv2:9001"}', values: 1000x30 }
+    alert_rule_test:
+      - { alertname: ApexMemoryNearlyFull, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexMemoryNearlyFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 uses more than 85 % of its memory.
+              remedy: >-
+                Give every node more memory, or delete keys and lower the quota. All nodes hold the
+                same data and would be killed together.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv1:9001",le="0.1"}',
+          values: 0+0x30,
+        }
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv1:9001",le="0.25"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv1:9001",le="+Inf"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv2:9001",le="0.1"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv2:9001",le="0.25"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_wal_fsync_duration_seconds_bucket{job="apex-kv",instance="kv2:9001",le="+Inf"}',
+          values: 0+100x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexDiskSlow, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexDiskSlow
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                More than 1 % of the disk syncs of kv1:9001 take over 100 ms.
+              remedy: >-
+                Move other work off its data disk, or use a faster disk.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv1:9001",le="0.1"}',
+          values: 0+0x30,
+        }
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv1:9001",le="0.25"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv1:9001",le="+Inf"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv2:9001",le="0.1"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv2:9001",le="0.25"}',
+          values: 0+100x30,
+        }
+      - {
+          series: 'apex_eventloop_lag_seconds_bucket{job="apex-kv",instance="kv2:9001",le="+Inf"}',
+          values: 0+100x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexEventLoopSlow, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexEventLoopSlow
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 often pauses for more than 100 ms.
+              remedy: >-
+                Remove CPU limits, stop swapping, and move other work off the machine.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_overloaded_total{job="apex-kv",instance="kv1:9001"}', values: 0+10x30 }
+      - { series: 'apex_overloaded_total{job="apex-kv",instance="kv2:9001"}', values: 0 10x29 }
+    alert_rule_test:
+      - { alertname: ApexOverloaded, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexOverloaded
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 keeps refusing requests with OVERLOADED.
+              remedy: >-
+                Keep fewer requests in flight, and check the sync times of the disks.
+
+  - interval: 1m
+    input_series:
+      - {
+          series: 'apex_client_connections_refused_total{job="apex-kv",instance="kv1:9001"}',
+          values: 0x30,
+        }
+      - {
+          series: 'apex_client_connections_refused_total{job="apex-kv",instance="kv2:9001"}',
+          values: 7x30,
+        }
+      - { series: 'apex_sockets_refused_total{job="apex-kv",instance="kv1:9001"}', values: 0+1x30 }
+      - { series: 'apex_sockets_refused_total{job="apex-kv",instance="kv2:9001"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: ApexConnectionsRefused, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexConnectionsRefused
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 refuses connections.
+              remedy: >-
+                Find the client that leaks connections. A node accepts 10,000 if its limit of open
+                files allows.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_clock_skewed{job="apex-kv",instance="kv1:9001"}', values: 1x30 }
+      - { series: 'apex_clock_skewed{job="apex-kv",instance="kv2:9001"}', values: 0x30 }
+    alert_rule_test:
+      - { alertname: ApexClockSkewed, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexClockSkewed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                The clock of kv1:9001 is more than 5 s from the median of the nodes.
+              remedy: >-
+                Repair time synchronisation on that machine. The node recovers by itself.
+
+  - interval: 1m
+    input_series:
+      - { series: 'process_start_time_seconds{job="apex-kv",instance="kv1:9001"}', values: 0+60x30 }
+      - { series: 'process_start_time_seconds{job="apex-kv",instance="kv2:9001"}', values: 0 60x29 }
+    alert_rule_test:
+      - { alertname: ApexNodeRestarting, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexNodeRestarting
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv", instance: "kv1:9001" }
+            exp_annotations:
+              summary: >-
+                kv1:9001 restarted more than three times in 15 minutes.
+              remedy: >-
+                Look for node.failed in its log, and for the OOM killer in journalctl -k.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_durability{job="apex-kv",instance="kv1:9001",mode="unsafe"}', values: 1x30 }
+      - {
+          series: 'apex_durability{job="apex-kv-healthy",instance="kv1:9001",mode="unsafe"}',
+          values: 0x30,
+        }
+      - {
+          series: 'apex_durability{job="apex-kv-healthy",instance="kv1:9001",mode="durable"}',
+          values: 1x30,
+        }
+    alert_rule_test:
+      - { alertname: ApexDurabilityUnsafe, eval_time: 0m, exp_alerts: [] }
+      - alertname: ApexDurabilityUnsafe
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "apex-kv" }
+            exp_annotations:
+              summary: >-
+                apex-kv acknowledges writes without syncing them.
+              remedy: >-
+                Run kv config set durability durable, unless you can afford to lose writes.

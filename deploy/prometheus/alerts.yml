@@ -1,0 +1,179 @@
+# Alerts for APEX-KV. They expect one Prometheus job for each cluster, with a name that starts with
+# apex-kv. docs/production.md has the procedures that the remedies name.
+groups:
+  - name: apex-kv
+    rules:
+      - alert: ApexQuorumLost
+        expr: |
+          count by (job) (up{job=~"apex-kv.*"}) / 2
+            >= sum by (job) (apex_raft_has_leader or up{job=~"apex-kv.*"} * 0)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            No majority of {{ $labels.job }} has a leader, so the cluster serves no requests.
+          remedy: >-
+            Run kv status: it names the missing nodes. Start them on their original directories. Do
+            not empty any directory.
+
+      - alert: ApexStateDiverged
+        expr: increase(apex_state_hash_mismatch_total[1h]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The state of {{ $labels.instance }} differed from that of other nodes.
+          remedy: >-
+            A node in the minority rebuilds its state by itself. Test that machine's memory. If kv
+            status reports no majority, keep all data directories and report a bug.
+
+      - alert: ApexNodeDown
+        expr: up{job=~"apex-kv.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} does not answer.
+          remedy: >-
+            Read its last log line with journalctl -u apex-kv, fix the cause and start it. If its
+            disk is lost, replace the node.
+
+      - alert: ApexNodeNotReady
+        expr: apex_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} runs but is not ready.
+          remedy: >-
+            Run kv status: it names the failed check. Stop no other node until this one is ready.
+
+      - alert: ApexPeerUnreachable
+        expr: apex_peer_link_up == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} cannot connect to node {{ $labels.peer }}.
+          remedy: >-
+            If that node runs, check its name in APEX_PEERS, its APEX_LISTEN and the firewall.
+
+      - alert: ApexFrequentElections
+        expr: max by (job) (increase(apex_raft_leader_changes_total[15m])) > 5
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The leader of {{ $labels.job }} changed more than five times in 15 minutes.
+          remedy: >-
+            Look for slow disks, CPU limits, swapping and packet loss. On slow links, avoid values
+            of several megabytes.
+
+      - alert: ApexFollowerBehind
+        expr: apex_peer_replication_lag_entries > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Node {{ $labels.peer }} of {{ $labels.job }} lacks more than 10,000 committed entries.
+          remedy: >-
+            Check that node's disk and network. It catches up by itself once they are fast enough.
+
+      - alert: ApexQuotaNearlyFull
+        expr: max by (job) (apex_store_bytes / apex_store_quota_bytes) > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.job }} uses more than 80 % of its quota.
+          remedy: >-
+            Delete keys, or check memory and disk and then run kv config set quota. At the quota,
+            writes that add data fail.
+
+      - alert: ApexDiskSpaceLow
+        expr: apex_disk_free_bytes < 2 * apex_store_bytes + 512 * 1024 ^ 2
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} may soon lack the disk space for its log and its next snapshot.
+          remedy: >-
+            Free or add space on its data disk. Never delete files in the data directory.
+
+      - alert: ApexMemoryNearlyFull
+        expr: process_resident_memory_bytes / apex_memory_limit_bytes > 0.85
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} uses more than 85 % of its memory.
+          remedy: >-
+            Give every node more memory, or delete keys and lower the quota. All nodes hold the same
+            data and would be killed together.
+
+      - alert: ApexDiskSlow
+        expr: histogram_quantile(0.99, rate(apex_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            More than 1 % of the disk syncs of {{ $labels.instance }} take over 100 ms.
+          remedy: >-
+            Move other work off its data disk, or use a faster disk.
+
+      - alert: ApexEventLoopSlow
+        expr: histogram_quantile(0.99, rate(apex_eventloop_lag_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} often pauses for more than 100 ms.
+          remedy: >-
+            Remove CPU limits, stop swapping, and move other work off the machine.
+
+      - alert: ApexOverloaded
+        expr: rate(apex_overloaded_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} keeps refusing requests with OVERLOADED.
+          remedy: >-
+            Keep fewer requests in flight, and check the sync times of the disks.
+
+      - alert: ApexConnectionsRefused
+        expr: increase(apex_client_connections_refused_total[5m]) + increase(apex_sockets_refused_total[5m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} refuses connections.
+          remedy: >-
+            Find the client that leaks connections. A node accepts 10,000 if its limit of open files
+            allows.
+
+      - alert: ApexClockSkewed
+        expr: apex_clock_skewed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The clock of {{ $labels.instance }} is more than 5 s from the median of the nodes.
+          remedy: >-
+            Repair time synchronisation on that machine. The node recovers by itself.
+
+      - alert: ApexNodeRestarting
+        expr: changes(process_start_time_seconds{job=~"apex-kv.*"}[15m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} restarted more than three times in 15 minutes.
+          remedy: >-
+            Look for node.failed in its log, and for the OOM killer in journalctl -k.
+
+      - alert: ApexDurabilityUnsafe
+        expr: max by (job) (apex_durability{mode="unsafe"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.job }} acknowledges writes without syncing them.
+          remedy: >-
+            Run kv config set durability durable, unless you can afford to lose writes.

@@ -1,0 +1,117 @@
+/** Builds the Dockerfile without a container engine: each stage is a folder, each RUN a chroot. */
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { join } from 'node:path';
+import { REPOSITORY, run, SYSTEM_PATH, step } from './processes.ts';
+
+export interface Image {
+  readonly root: string;
+  readonly environment: Record<string, string>;
+  workdir: string;
+  user: string;
+  entrypoint: string[];
+  command: string[];
+  healthcheck: string[];
+}
+
+/** `base` is an unpacked Debian. Returns the last stage. */
+export async function buildImage(base: string, folder: string): Promise<Image> {
+  const text = readFileSync(join(REPOSITORY, 'Dockerfile'), 'utf8').replaceAll('\\\n', '');
+  const stages = new Map<string, Image>();
+  let image: Image | null = null;
+  for (const [line, word, rest] of text.matchAll(/^([^#\s]+) (.*)$/gm)) {
+    await step(line.slice(0, 80), async () => {
+      if (word !== 'FROM') return await apply(image!, word!, rest!, stages);
+      const [from, name = 'last'] = rest!.split(' AS ');
+      image = await unpack(from!, base, join(folder, name));
+      stages.set(name, image);
+    });
+  }
+  return image!;
+}
+
+async function unpack(from: string, base: string, root: string): Promise<Image> {
+  const node = `node:${process.versions.node.split('.')[0]}-trixie-slim`;
+  assert.ok(from === node || from === 'debian:trixie-slim', `no substitute for the image ${from}`);
+  await run(['cp', '-a', base, root]);
+  // An engine supplies these.
+  await run(['cp', '-L', '/etc/hosts', '/etc/resolv.conf', join(root, 'etc')]);
+  const image: Image = {
+    root,
+    environment: { PATH: SYSTEM_PATH },
+    workdir: '/',
+    user: '0:0',
+    entrypoint: [],
+    command: [],
+    healthcheck: [],
+  };
+  if (from === node) await addNode(image);
+  return image;
+}
+
+/** Node's image is Debian with Node and npm in /usr/local. This takes both from this machine. */
+async function addNode(image: Image): Promise<void> {
+  const npm = realpathSync((await run(['sh', '-c', 'command -v npm'])).trim());
+  await run(['cp', '-aL', join(npm, '../..'), join(image.root, 'usr/local/lib/npm')]);
+  cpSync(process.execPath, join(image.root, 'usr/local/bin/node'));
+  await runInside(image, 'ln -s ../lib/npm/bin/npm-cli.js /usr/local/bin/npm');
+  await runInside(image, 'apt-get update && apt-get install -y libatomic1');
+  // For a registry behind a proxy.
+  const { NODE_EXTRA_CA_CERTS: certificates } = process.env;
+  if (certificates === undefined) return;
+  cpSync(certificates, join(image.root, certificates), { dereference: true });
+  Object.assign(image.environment, { NODE_EXTRA_CA_CERTS: certificates });
+}
+
+function runInside({ root, workdir, environment }: Image, commands: string): Promise<string> {
+  const unshare = ['unshare', '--pid', '--kill-child', '--mount-proc', `--root=${root}`];
+  return run([...unshare, `--wd=${workdir}`, 'sh', '-c', commands], environment);
+}
+
+async function apply(image: Image, word: string, rest: string, stages: Map<string, Image>) {
+  switch (word) {
+    case 'RUN':
+      await runInside(image, rest);
+      break;
+    case 'COPY':
+      await copy(image, rest, stages);
+      break;
+    case 'WORKDIR':
+      image.workdir = rest;
+      mkdirSync(join(image.root, rest), { recursive: true });
+      break;
+    case 'ENV':
+      Object.assign(
+        image.environment,
+        Object.fromEntries(rest.split(' ').map((it) => it.split('='))),
+      );
+      break;
+    case 'USER':
+      image.user = rest;
+      break;
+    case 'ENTRYPOINT':
+      image.entrypoint = JSON.parse(rest);
+      break;
+    case 'CMD':
+      image.command = JSON.parse(rest);
+      break;
+    case 'HEALTHCHECK':
+      image.healthcheck = JSON.parse(rest.split(' CMD ')[1]!);
+      break;
+    default:
+      assert.ok(word === 'VOLUME' || word === 'EXPOSE', `${word} is not supported`);
+  }
+}
+
+async function copy({ root, workdir }: Image, rest: string, stages: Map<string, Image>) {
+  const [, stage, source, target] = /^--from=(\S+) (\S+) (\S+)$/.exec(rest) ?? [];
+  if (stage !== undefined)
+    return cpSync(join(stages.get(stage)!.root, source!), join(root, target!));
+  assert.equal(rest, '. .');
+  // The files of a fresh clone, without .git.
+  for (const path of (await run(['git', 'ls-files', '-z'])).split('\0')) {
+    const file = join(REPOSITORY, path);
+    if (path !== '' && existsSync(file))
+      cpSync(file, join(root, workdir, path), { verbatimSymlinks: true });
+  }
+}

@@ -1,0 +1,37 @@
+/**
+ * The commands of docs/production.md. In a `sh` block, `# on kv1, kv2` names the machines for the
+ * lines below it, and `# exits with 9` after a command gives its expected status.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { REPOSITORY } from './processes.ts';
+
+export interface Instruction {
+  readonly section: string;
+  /** The number of the block in its section, from 0. */
+  readonly block: number;
+  readonly machine: string;
+  readonly commands: string;
+}
+
+/** One instruction for each machine, in the order in which a reader follows them. */
+export function readInstructions(): Instruction[] {
+  const page = readFileSync(join(REPOSITORY, 'docs/production.md'), 'utf8');
+  return page.split(/^## /m).flatMap((text) => {
+    const section = text.slice(0, text.indexOf('\n'));
+    return [...text.matchAll(/^```sh\n(.*?)^```$/gms)].flatMap(([, lines], block) => {
+      if (!lines!.startsWith('# on ')) throw new Error(`${section}: a block names no machine`);
+      return [...lines!.matchAll(/^# on (.*)\n((?:(?!# on ).*\n)+)/gm)].flatMap(([, names, body]) =>
+        names!
+          .split(', ')
+          .map((machine) => ({ section, block, machine, commands: checked(body!) })),
+      );
+    });
+  });
+}
+
+const checked = (commands: string): string =>
+  commands.replace(
+    /^(.*?) +# exits with (\d+)$/gm,
+    'status=0; $1 || status=$$?; test $$status = $2',
+  );

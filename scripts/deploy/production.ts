@@ -1,0 +1,238 @@
+/**
+ * Follows docs/production.md on test machines, and checks what the page promises.
+ *
+ *   node scripts/deploy/production.ts [--kv EXECUTABLE] [--from COMMIT]
+ *
+ *   --kv     uses this executable instead of building one
+ *   --from   forms the cluster with that commit, so that the upgrade changes the version
+ *
+ * Every command that changes a machine comes from the page. This script adds what the page says in
+ * prose (copy a file), the failures, and the checks. It fails if it skips a command of the page.
+ */
+import assert from 'node:assert/strict';
+import { copyFileSync, cpSync, existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { Machine } from './machine.ts';
+import { Network } from './network.ts';
+import { type Instruction, readInstructions } from './page.ts';
+import { eventually, REPOSITORY, run, runTest, step } from './processes.ts';
+
+const TOOLS = ['ip', 'nft', 'curl', 'unshare', 'systemctl', 'prometheus', 'promtool'];
+const NODES = ['kv1', 'kv2', 'kv3'];
+const NEW = 'the new machine';
+const KEYS_PER_STEP = 200;
+
+const { values: flags } = parseArgs({
+  options: { kv: { type: 'string' }, from: { type: 'string' } },
+});
+const executable = resolve(flags.kv ?? join(REPOSITORY, 'dist/kv'));
+const instructions = readInstructions();
+const skipped = new Set(instructions);
+/** By the names that the page uses. */
+const machines = new Map<string, Machine>();
+/** Keys 1 to this number were acknowledged. */
+let written = 0;
+
+const on = (name: string): Machine => machines.get(name) ?? assert.fail(`no machine ${name}`);
+const monitor = (commands: string): Promise<string> => on('monitor').run(commands);
+const onNodes = (commands: string): Promise<string[]> =>
+  Promise.all(NODES.map((name) => on(name).run(commands)));
+
+async function execute(instruction: Instruction, machine = instruction.machine): Promise<string> {
+  skipped.delete(instruction);
+  return await on(machine).run(instruction.commands);
+}
+
+/** Runs a section, or one block of it, and returns its output. */
+async function follow(section: string, block: number | null = null): Promise<string> {
+  let output = '';
+  for (const one of instructions) {
+    if (one.section === section && (block ?? one.block) === one.block) output += await execute(one);
+  }
+  return output;
+}
+
+async function write(): Promise<void> {
+  const numbers = `seq ${written + 1} ${written + KEYS_PER_STEP}`;
+  const puts = `${numbers} | sed 's/.*/PUT k& &/'`;
+  await eventually(() => monitor(`${puts} | kv client kv1:7001,kv2:7001,kv3:7001`));
+  written += KEYS_PER_STEP;
+}
+
+/** All nodes become ready, and each holds every acknowledged key in its own state. */
+async function verify(): Promise<void> {
+  await monitor('kv healthcheck --wait 3m kv1:7001,kv2:7001,kv3:7001');
+  const reads = `seq ${written} | sed 's/.*/GET k& STALE/'`;
+  for (const name of NODES) {
+    await eventually(() => monitor(`${reads} | kv client ${name}:7001 | cmp - <(seq ${written})`));
+  }
+}
+
+async function healthOf(name: string): Promise<{ store: string; groups: { leader: number }[] }> {
+  return JSON.parse(await monitor(`curl -sS -m 10 ${name}:9001/health`));
+}
+
+/** Waits until Prometheus has a result for the query. */
+function observe(query: string): Promise<void> {
+  return eventually(async () => {
+    const url = 'localhost:9090/api/v1/query';
+    const answer = await monitor(`curl -sS ${url} --data-urlencode 'query=${query}'`);
+    assert.ok(JSON.parse(answer).data?.result.length > 0, `no result for ${query}: ${answer}`);
+  });
+}
+
+async function build(): Promise<void> {
+  const instruction = instructions.find(({ section }) => section === 'Build')!;
+  skipped.delete(instruction);
+  if (flags.kv === undefined) await run(['bash', '-ec', instruction.commands]);
+}
+
+function copyRelease(): void {
+  for (const { home } of machines.values()) {
+    copyFileSync(executable, join(home, 'kv'));
+    cpSync(join(REPOSITORY, 'deploy'), join(home, 'deploy'), { recursive: true });
+  }
+}
+
+/** Replaces the nodes' `kv` with a launcher for the sources of an earlier commit. */
+async function copyCommit(commit: string): Promise<void> {
+  for (const name of NODES) {
+    const old = join(on(name).home, '../opt');
+    const script = `git archive "$0" src sim package.json | tar -xC "$1"
+      cp -aL node_modules "$1" && cp "$3" "$1/node"
+      printf '#!/bin/sh\\nexec /opt/node /opt/src/main.ts "$@"\\n' > "$2/kv"`;
+    await run(['bash', '-ec', script, commit, old, on(name).home, process.execPath]);
+  }
+}
+
+async function formCluster(): Promise<void> {
+  copyRelease();
+  if (flags.from !== undefined) await copyCommit(flags.from);
+  for (const section of ['Install', 'Firewall', 'Configure']) await follow(section);
+  assert.match(await follow('Start'), /\nOK\nhello\n$/);
+  assert.match(await follow('Logs'), /"event":"raft.role"/);
+  assert.match(await follow('Change a setting'), /2147483648/);
+  await write();
+  // 28 is curl's status for a timeout.
+  await monitor('ip address add 10.0.1.1/16 dev eth0');
+  await assert.rejects(monitor('curl -m 1 --interface 10.0.1.1 kv1:9001/livez'), /status 28/);
+  await monitor('ip address delete 10.0.1.1/16 dev eth0');
+}
+
+async function upgrade(): Promise<void> {
+  copyRelease();
+  assert.match(await follow('Upgrade'), /featureLevel\t3\n/);
+  await onNodes('cmp kv /proc/$(systemctl show -P MainPID apex-kv)/exe');
+  for (const log of await onNodes('journalctl -u apex-kv -o cat')) {
+    assert.match(log, /"event":"node.stopped"/);
+  }
+  await verify();
+}
+
+async function watch(): Promise<void> {
+  await write();
+  await observe('sum(apex_ready) == 3');
+  await observe('sum(apex_gossip_members{state="alive"}) == 6');
+  // The service's restrictions must not disable the native helper.
+  await observe('count(apex_port_info{implementation="native"}) == 6');
+  const read = (path: string): string => readFileSync(join(REPOSITORY, 'deploy', path), 'utf8');
+  for (const { targets } of JSON.parse(read('grafana/dashboard.json')).panels) {
+    for (const { expr } of targets) {
+      await observe(expr.replaceAll('$job', 'apex-kv').replaceAll('$__rate_interval', '1m'));
+    }
+  }
+  const used = read('prometheus/alerts.yml').match(/\b(apex|process)_\w+/g);
+  for (const metric of new Set(used)) await observe(metric);
+  await monitor('curl -fsS kv1:9001/metrics | promtool check metrics');
+}
+
+async function replace(): Promise<void> {
+  const before = await healthOf('kv2');
+  await follow('Replace a node');
+  assert.notEqual((await healthOf('kv2')).store, before.store);
+  await verify();
+}
+
+async function move(): Promise<void> {
+  await write();
+  const before = await healthOf('kv3');
+  for (const one of instructions) {
+    const isSetup = ['Install', 'Firewall', 'Configure'].includes(one.section);
+    if (isSetup && one.machine === 'kv3') await execute(one, NEW);
+  }
+  await follow('Move a node', 0);
+  await write();
+  copyFileSync(join(on('kv3').home, 'apex-3.tar'), join(on(NEW).home, 'apex-3.tar'));
+  await on('kv3').powerOff();
+  await follow('Move a node', 1);
+  machines.set('kv3', on(NEW));
+  assert.equal((await healthOf('kv3')).store, before.store);
+  await verify();
+}
+
+async function loseLeader(): Promise<void> {
+  const leader = await eventually(async () => on(`kv${(await healthOf('kv1')).groups[0]!.leader}`));
+  await leader.powerOff();
+  const others = NODES.filter((name) => on(name) !== leader);
+  await eventually(() => monitor(`kv client ${others[0]}:7001 PUT elected yes`));
+  await eventually(() => follow('One node is down'));
+  await observe('ALERTS{alertname="ApexNodeDown"}');
+  await leader.powerOn();
+  await verify();
+}
+
+async function loseQuorum(): Promise<void> {
+  await on('kv2').powerOff();
+  await on('kv3').powerOff();
+  await eventually(async () => {
+    assert.match(await follow('The quorum is lost'), /QUORUM_LOST.*\nstill here\n$/s);
+  });
+  await observe('ALERTS{alertname="ApexQuorumLost"}');
+  await on('kv2').powerOn();
+  await monitor('kv healthcheck --wait 3m kv1:7001,kv2:7001');
+  await on('kv3').powerOn();
+  await verify();
+}
+
+async function backUpAndRestore(): Promise<void> {
+  await follow('Back up');
+  await monitor('kv client kv1:7001 PUT after-backup yes');
+  // As after the loss of a disk.
+  await on('kv2').run('systemctl stop apex-kv; rm -r /var/lib/apex-kv');
+  await follow('Restore');
+  await verify();
+  await assert.rejects(monitor('kv client kv1:7001 GET after-backup'), /status 3/);
+  await write();
+}
+
+async function printLogs(): Promise<void> {
+  for (const machine of new Set(machines.values())) {
+    if (!machine.isOn) continue;
+    console.error(`--- ${machine.name}\n${await machine.run('journalctl -n 25').catch(String)}`);
+  }
+}
+
+await runTest(TOOLS, async (folder, defer) => {
+  await step('build', build);
+  assert.ok(existsSync(executable), `${executable} does not exist`);
+  const network = new Network();
+  defer(() => network.remove());
+  for (const [at, name] of ['monitor', ...NODES, NEW].entries()) {
+    const machine = new Machine(name === NEW ? 'kv3-new' : name, `10.0.0.1${at}`, network, folder);
+    machines.set(name, machine);
+    defer(() => machine.powerOff());
+    await machine.powerOn();
+  }
+  defer(() => process.exitCode === 1 && printLogs());
+  await step('install and form the cluster', formCluster);
+  await step('start Prometheus', () => follow('Monitor'));
+  await step('upgrade', upgrade);
+  await step('replace a node', replace);
+  await step('every panel and alert has data', watch);
+  await step('move a node', move);
+  await step('lose the leader', loseLeader);
+  await step('lose the quorum', loseQuorum);
+  await step('back up and restore', backUpAndRestore);
+  assert.deepEqual([...skipped], [], 'these commands of the page did not run');
+});

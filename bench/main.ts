@@ -13,6 +13,7 @@ import { isPassed, runMemory } from './memory.ts';
 import { memoryJson, memoryTable } from './memory-report.ts';
 import { runNet } from './net.ts';
 import { pathJson, pathTable } from './path-report.ts';
+import { PATH_TRANSACTIONS, type TransactionKind } from './path-requests.ts';
 import { type PathFinding, runPath } from './path-run.ts';
 import { profileTable, runProfile } from './profile.ts';
 import { runThroughput } from './throughput.ts';
@@ -27,6 +28,10 @@ const PATH_SHAPES = [
   ['get', 3],
   ['put', 3],
 ] as const;
+
+const TRANSACTION_SHAPES = Object.keys(PATH_TRANSACTIONS).map(
+  (kind) => [kind as TransactionKind, 1] as const,
+);
 
 function integer(low: number, high: number): (text: string) => number {
   return (text) => {
@@ -188,12 +193,13 @@ withLoad(program.command('net'))
 withLoad(program.command('path'))
   .description('CPU of a request in the node itself, without sockets and disks')
   .option('--against <folder>', 'another checkout, measured alternately with this one')
+  .option('--transactions', 'measure expiry, conditions, several keys and scans instead', false)
   .option('--rounds <n>', 'rounds', integer(1, 1000), 7)
   .option('--json', 'print one JSON object as the last line', false)
-  .action(async ({ against, ops: operations, rounds, json, ...load }) => {
+  .action(async ({ against, transactions, ops: operations, rounds, json, ...load }) => {
     const trees = [ROOT, ...(against === undefined ? [] : [resolve(against)])];
     const findings: PathFinding[] = [];
-    for (const [kind, nodes] of PATH_SHAPES) {
+    for (const [kind, nodes] of transactions ? TRANSACTION_SHAPES : PATH_SHAPES) {
       const shape = { ...load, kind, isSequential: false };
       findings.push(await runPath({ trees, nodes, shape, rounds, operations }));
     }

@@ -1,13 +1,34 @@
 /** Requests of the path bench as bytes, and how many of them are answered. */
 import { asciiBytes } from '../src/base/text.ts';
-import { newRequestView, writeRequest } from '../src/core/protocol/client.ts';
+import { newRequestView, type RequestView, writeRequest } from '../src/core/protocol/client.ts';
 import { FrameWriter } from '../src/core/protocol/frame-writer.ts';
 import { NO_STATUS, ReplyReader } from '../src/core/protocol/replies.ts';
 import { FLAG, REQUEST } from '../src/core/protocol/wire.ts';
+import { CONDITION, EXPIRY, isWriting, TX } from '../src/core/transaction.ts';
+import { encodeTransaction, type TxCommand } from '../src/core/transaction-objects.ts';
 import type { ConnectionId } from '../src/ports/net.ts';
 
+const HOUR = { expiry: EXPIRY.AFTER, number: 3_600_000 };
+const tenOf = (command: () => TxCommand): TxCommand[] => Array.from({ length: 10 }, command);
+
+/** The commands of each kind of transaction. `key` draws a key that exists. */
+export const PATH_TRANSACTIONS = {
+  'set ex': (key, value) => [{ operation: TX.SET, key: key(), value, ...HOUR }],
+  'set xx': (key, value) => [
+    { operation: TX.SET, key: key(), value, condition: CONDITION.PRESENT },
+  ],
+  expire: (key) => [{ operation: TX.EXPIRE, key: key(), ...HOUR }],
+  incrbyfloat: () => [{ operation: TX.INCREMENT_FLOAT, value: asciiBytes('0.1') }],
+  'mset of 10': (key, value) => tenOf(() => ({ operation: TX.SET, key: key(), value })),
+  ttl: (key) => [{ operation: TX.TTL, key: key() }],
+  'mget of 10': (key) => tenOf(() => ({ operation: TX.GET, key: key() })),
+  'scan of 10': () => [{ operation: TX.SCAN, second: 10, value: asciiBytes('*') }],
+} satisfies Record<string, (key: () => Uint8Array, value: Uint8Array) => TxCommand[]>;
+
+export type TransactionKind = keyof typeof PATH_TRANSACTIONS;
+
 export interface PathShape {
-  readonly kind: 'get' | 'put' | 'stale';
+  readonly kind: 'get' | 'put' | 'stale' | TransactionKind;
   readonly connections: number;
   readonly pipeline: number;
   readonly keys: number;
@@ -48,8 +69,7 @@ export class PathRequests {
     return this.connections.map((connection) => {
       for (let seq = 0; seq < this.#shape.pipeline; seq++) {
         this.#view.seq = seq;
-        this.#view.key = asciiBytes(`key:${`${this.#nextKey()}`.padStart(16, '0')}`);
-        writeRequest(this.#writer, this.#view);
+        writeRequest(this.#writer, this.#nextRequest());
       }
       this.#asked += this.#shape.pipeline;
       return { connection, bytes: this.#writer.take() };
@@ -63,6 +83,18 @@ export class PathRequests {
     const isFailed = reader.status.subarray(0, reader.count).includes(NO_STATUS);
     if (isFailed || reader.broken) throw new Error('a request of the bench was refused');
     this.#answered += reader.count;
+  }
+
+  #nextRequest(): RequestView {
+    const { kind } = this.#shape;
+    const key = () => asciiBytes(`key:${`${this.#nextKey()}`.padStart(16, '0')}`);
+    if (kind === 'get' || kind === 'put' || kind === 'stale') {
+      this.#view.key = key();
+      return this.#view;
+    }
+    const commands: TxCommand[] = PATH_TRANSACTIONS[kind](key, this.#view.value);
+    const command = isWriting(commands[0]!.operation) ? REQUEST.TRANSACTION : REQUEST.READ;
+    return { ...this.#view, command, value: encodeTransaction(commands) };
   }
 
   #nextKey(): number {

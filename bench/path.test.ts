@@ -12,6 +12,8 @@ test.each([
   ['get', 1, 1],
   ['stale', 1, 1],
   ['put', 1, 2],
+  ['mset of 10', 1, 2],
+  ['scan of 10', 1, 1],
   ['get', 3, 2],
   ['put', 3, 3],
 ] as const)(

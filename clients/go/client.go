@@ -1,0 +1,114 @@
+// Package apexkv is the client for APEX-KV, a strongly consistent key-value store.
+//
+// A [Client] finds the leader, reconnects and retries by itself. By default a retried write is
+// applied exactly once. If a call still fails, [errors.Is] tells [ErrNotApplied] from
+// [ErrUnknownOutcome].
+//
+// Keys and values are Go strings, so they may hold any bytes.
+package apexkv
+
+import (
+	"context"
+	"strings"
+	"time"
+)
+
+// Client is safe for concurrent use. Concurrent calls are pipelined.
+//
+// The deadline of a call's context replaces [Options.Timeout].
+type Client struct {
+	links   []*link
+	timeout time.Duration
+	stale   bool
+}
+
+// New takes HOST:PORT addresses, separated by commas. The first call connects.
+func New(addresses string) (*Client, error) {
+	return NewWithOptions(strings.Split(addresses, ","), Options{})
+}
+
+// NewWithOptions is like [New], with a list of addresses and options.
+func NewWithOptions(addresses []string, options Options) (*Client, error) {
+	settings, err := options.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	if len(addresses) == 0 {
+		return nil, badArgument("give at least one address, such as 127.0.0.1:7001")
+	}
+	trimmed := make([]string, len(addresses))
+	for i, address := range addresses {
+		if trimmed[i] = strings.TrimSpace(address); !isAddress(trimmed[i]) {
+			return nil, badArgument("%q is not HOST:PORT, such as 127.0.0.1:7001", address)
+		}
+	}
+	client := &Client{timeout: settings.Timeout}
+	for range settings.PoolSize {
+		client.links = append(client.links, newLink(newLane(trimmed, settings)))
+	}
+	return client, nil
+}
+
+// Stale returns a view of the client whose reads any node may answer. They may miss recent writes.
+// It shares the client's connections.
+func (c *Client) Stale() *Client {
+	view := *c
+	view.stale = true
+	return &view
+}
+
+// Close refuses new calls, waits for the unfinished ones, and closes the connections.
+// It always returns nil.
+func (c *Client) Close() error {
+	for _, link := range c.links {
+		link.update(func(time.Time) { link.lane.closing = true })
+	}
+	for _, link := range c.links {
+		<-link.closed
+	}
+	return nil
+}
+
+func (c *Client) call(ctx context.Context, it *call) *call {
+	c.run(ctx, []*call{it})
+	return it
+}
+
+// run returns when all calls have ended.
+func (c *Client) run(ctx context.Context, calls []*call) {
+	started := time.Now()
+	batches := make([]*batch, len(c.links))
+	for _, it := range calls {
+		if it.err != nil {
+			continue
+		}
+		it.stale = c.stale && (it.command == cmdGet || it.command == cmdRead)
+		lane := it.keyHash % uint32(len(batches))
+		if batches[lane] == nil {
+			batches[lane] = &batch{started: started, done: make(chan struct{})}
+		}
+		it.batch = batches[lane]
+		it.batch.calls = append(it.batch.calls, it)
+		it.batch.left++
+	}
+	for lane, b := range batches {
+		if b != nil {
+			c.links[lane].submit(b, ctx.Err())
+		}
+	}
+	if _, has := ctx.Deadline(); !has {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.timeout)
+		defer cancel()
+	}
+	for lane, b := range batches {
+		if b == nil {
+			continue
+		}
+		select {
+		case <-b.done:
+		case <-ctx.Done():
+			c.links[lane].abandon(b, ctx.Err())
+		}
+	}
+}

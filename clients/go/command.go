@@ -1,0 +1,244 @@
+package apexkv
+
+// Commands, conditions and their results (docs/protocol/transactions.md).
+
+import (
+	"cmp"
+	"math"
+	"strconv"
+	"time"
+	"unicode/utf8"
+)
+
+const (
+	opCheck          = 1
+	opGet            = 2
+	opLength         = 3
+	opGetRange       = 4
+	opTTL            = 5
+	opCount          = 7
+	opScan           = 8
+	opSet            = 16 // This and all later operations write.
+	opDelete         = 17
+	opIncrement      = 18
+	opIncrementFloat = 19
+	opAppend         = 20
+	opSetRange       = 21
+	opExpire         = 22
+	opPersist        = 23
+	opRename         = 24
+	opCopy           = 25
+
+	expiryAfter = 1
+)
+
+// Condition is what must hold for a key.
+type Condition struct {
+	kind     byte
+	value    string
+	revision uint64
+}
+
+// Absent holds if the key does not exist.
+func Absent() Condition { return Condition{kind: 1} }
+
+// Present holds if the key exists.
+func Present() Condition { return Condition{kind: 2} }
+
+// Equals holds if the key has this value.
+func Equals(value string) Condition { return Condition{kind: 3, value: value} }
+
+// Revision holds if the key is unchanged since this revision. A missing key has revision 0.
+func Revision(revision uint64) Condition { return Condition{kind: 4, revision: revision} }
+
+// Differs holds if the key is missing or has another value.
+func Differs(value string) Condition { return Condition{kind: 5, value: value} }
+
+// Check is a condition of a transaction.
+type Check struct {
+	Key       string
+	Condition Condition
+}
+
+// Command is one step for [Client.Do], [Client.Pipeline] or [Client.Transaction].
+type Command struct {
+	operation, expiry byte
+	key, value        string
+	number, second    int64
+	condition         Condition
+	invalid           *Error
+}
+
+// Get reads the value.
+func Get(key string) Command { return Command{operation: opGet, key: key} }
+
+// Length reads the length of the value.
+func Length(key string) Command { return Command{operation: opLength, key: key} }
+
+// GetRange reads the bytes from first to last, inclusive. Negative positions count from the end.
+func GetRange(key string, first, last int64) Command {
+	return Command{operation: opGetRange, key: key, number: first, second: last}
+}
+
+// TTL reads the milliseconds until the key expires, or -1 if it never does.
+func TTL(key string) Command { return Command{operation: opTTL, key: key} }
+
+// Count reads the number of keys.
+func Count() Command { return Command{operation: opCount} }
+
+// Put sets the value. The key does not expire.
+func Put(key, value string) Command { return Command{operation: opSet, key: key, value: value} }
+
+// PutTTL sets the value. The key expires after ttl.
+func PutTTL(key, value string, ttl time.Duration) Command { return Put(key, value).after(ttl) }
+
+// Del deletes the key.
+func Del(key string) Command { return Command{operation: opDelete, key: key} }
+
+// Increment adds to a 64-bit integer and reads the sum. A missing key counts as 0.
+func Increment(key string, by int64) Command {
+	return Command{operation: opIncrement, key: key, value: strconv.FormatInt(by, 10)}
+}
+
+// IncrementFloat adds to a decimal number and reads the sum.
+func IncrementFloat(key string, by float64) Command {
+	c := Command{operation: opIncrementFloat, key: key, value: strconv.FormatFloat(by, 'g', -1, 64)}
+	if math.IsNaN(by) || math.IsInf(by, 0) {
+		c.invalid = badArgument("the amount must be finite, not %v", by)
+	}
+	return c
+}
+
+// Append appends to the value and reads the new length. A missing key counts as empty.
+func Append(key, value string) Command { return Command{operation: opAppend, key: key, value: value} }
+
+// SetRange overwrites the value from offset and reads the new length. Zeros fill a gap.
+func SetRange(key string, offset uint32, value string) Command {
+	return Command{operation: opSetRange, key: key, value: value, number: int64(offset)}
+}
+
+// Expire makes the key expire after ttl.
+func Expire(key string, ttl time.Duration) Command {
+	return Command{operation: opExpire, key: key}.after(ttl)
+}
+
+// Persist removes the expiry.
+func Persist(key string) Command { return Command{operation: opPersist, key: key} }
+
+// Rename moves the value and the expiry to target, which it overwrites.
+func Rename(key, target string) Command { return Command{operation: opRename, key: key, value: target} }
+
+// Copy copies the value and the expiry to target, which it overwrites.
+func Copy(key, target string) Command { return Command{operation: opCopy, key: key, value: target} }
+
+// If returns the same write, which runs only if the condition holds for its key.
+func (c Command) If(condition Condition) Command {
+	c.condition = condition
+	if c.operation < opSet || condition.kind == 0 {
+		c.invalid = badArgument("If needs a command that writes, and a condition such as Absent()")
+	}
+	return c
+}
+
+func (c Command) after(ttl time.Duration) Command {
+	c.expiry, c.number = expiryAfter, max(1, ttl.Milliseconds())
+	if ttl <= 0 {
+		c.invalid = badArgument("the time to live must be positive, not %v", ttl)
+	}
+	return c
+}
+
+func (c *Command) validate() *Error {
+	switch {
+	case len(c.key) > keyBytesMax:
+		return notApplied("KEY_TOO_LARGE", "the key exceeds 64 KiB; use a shorter one")
+	case max(len(c.value), len(c.condition.value)) > valueBytesMax:
+		return notApplied("VALUE_TOO_LARGE", "the value exceeds 8 MiB; split it over several keys")
+	}
+	return c.invalid
+}
+
+func (c *Command) appendTo(out []byte) []byte {
+	out = append(out, c.operation, c.condition.kind, c.expiry, 0)
+	out = be.AppendUint64(out, uint64(c.number))
+	out = be.AppendUint64(out, cmp.Or(uint64(c.second), c.condition.revision))
+	return appendStrings(out, c.key, c.value, c.condition.value)
+}
+
+// Status says what a command did.
+type Status byte
+
+// The statuses of a [Result].
+const (
+	StatusOK Status = iota
+	StatusValue
+	StatusNotFound
+	StatusConditionFailed
+	StatusFailed // Err says why.
+)
+
+// Result is the result of one command.
+type Result struct {
+	Status   Status
+	Value    []byte // Set for StatusValue. Numbers are decimal.
+	Revision uint64 // That of the change, or else of the key. 0 for a missing key.
+	Err      error
+}
+
+// Bytes returns the value, or [ErrNotFound] if there is none.
+func (r Result) Bytes() ([]byte, error) {
+	if r.Err == nil && r.Status != StatusValue {
+		return nil, ErrNotFound
+	}
+	return r.Value, r.Err
+}
+
+// Text is like Bytes, but fails with NOT_TEXT unless the value is UTF-8.
+func (r Result) Text() (string, error) {
+	value, err := r.Bytes()
+	if err == nil && !utf8.Valid(value) {
+		return "", notApplied("NOT_TEXT", "the value is not UTF-8; read it as bytes")
+	}
+	return string(value), err
+}
+
+// Int is like Bytes, but parses a decimal integer.
+func (r Result) Int() (int64, error) {
+	value, err := r.Bytes()
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseInt(string(value), 10, 64)
+}
+
+// Float is like Bytes, but parses a decimal number.
+func (r Result) Float() (float64, error) {
+	value, err := r.Bytes()
+	if err != nil {
+		return 0, err
+	}
+	return strconv.ParseFloat(string(value), 64)
+}
+
+// OK reports whether the command ran: its condition held, and it found the key if it needs one.
+func (r Result) OK() (bool, error) { return r.Status <= StatusValue, r.Err }
+
+func failed(err error) Result { return Result{Status: StatusFailed, Err: err} }
+
+func resultOf(status Status, revision uint64, value []byte) Result {
+	switch status {
+	case StatusValue:
+		return Result{Status: status, Revision: revision, Value: value}
+	case StatusOK, StatusNotFound, StatusConditionFailed:
+		return Result{Status: status, Revision: revision}
+	case 16:
+		return failed(notApplied("NOT_AN_INTEGER", "the value is not a 64-bit integer; set the key to one first"))
+	case 17:
+		return failed(notApplied("OUT_OF_RANGE", "the result is out of range; use a smaller number"))
+	case 24:
+		return failed(notApplied("VALUE_TOO_LARGE", "the value would exceed 8 MiB; split it over several keys"))
+	case 27:
+		return failed(notApplied("NOT_A_FLOAT", "the value is not a number; set the key to one first"))
+	}
+	return failed(&Error{Code: "MALFORMED", Message: "a command has an unknown status", Outcome: ErrUnknownOutcome})
+}

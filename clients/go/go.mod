@@ -1,0 +1,3 @@
+module apexkv
+
+go 1.23

@@ -1,0 +1,311 @@
+// The driver of clients/conformance/README.md.
+package main
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"log"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+
+	"apexkv"
+)
+
+type object = map[string]any
+
+// data is a key or a value, which is hex in JSON.
+type data string
+
+func (d *data) UnmarshalText(text []byte) error {
+	decoded, err := hex.DecodeString(string(text))
+	*d = data(decoded)
+	return err
+}
+
+// line has the fields of all operations, commands and conditions.
+type line struct {
+	ID, Target                  int
+	Op, Client, Is              string
+	Addresses                   []string
+	Options                     options
+	Key, Value, Prefix, Pattern data
+	Expected                    *data
+	Keys                        []data
+	By                          json.Number
+	Stale                       bool
+	TimeoutMs, TTLMs            time.Duration
+	Revision                    uint64
+	Condition                   *line
+	Calls, Conditions, Commands []line
+}
+
+type options struct {
+	TimeoutMs, ConnectTimeoutMs, StallTimeoutMs, BackoffMinMs, BackoffMaxMs time.Duration
+	Attempts, PoolSize, PendingMax                                          int
+	Sessions, Redirects                                                     *bool
+	Ordered                                                                 bool
+}
+
+const ms = time.Millisecond
+
+var (
+	mutex   sync.Mutex
+	clients = map[string]*apexkv.Client{}
+	events  = map[string][]object{}
+	cancels sync.Map
+)
+
+func main() {
+	input, output := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout)
+	for input.More() {
+		var l line
+		if err := input.Decode(&l); err != nil {
+			log.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		cancels.Store(l.ID, cancel)
+		go func() {
+			reply := outcome(perform(ctx, l))
+			reply["id"] = l.ID
+			cancels.Delete(l.ID)
+			mutex.Lock()
+			defer mutex.Unlock()
+			if err := output.Encode(reply); err != nil {
+				log.Fatal(err)
+			}
+		}()
+	}
+}
+
+func outcome(result any, err error) object {
+	var failure *apexkv.Error
+	switch {
+	case err == nil:
+		return object{"result": result}
+	case errors.Is(err, apexkv.ErrNotFound):
+		return object{"result": nil}
+	case !errors.As(err, &failure):
+		log.Fatal(err)
+	}
+	name := "applied"
+	if errors.Is(err, apexkv.ErrNotApplied) {
+		name = "not-applied"
+	} else if errors.Is(err, apexkv.ErrUnknownOutcome) {
+		name = "unknown"
+	}
+	return object{"error": object{"code": failure.Code, "outcome": name, "message": failure.Message}}
+}
+
+func open(l line) error {
+	o := l.Options
+	client, err := apexkv.NewWithOptions(l.Addresses, apexkv.Options{
+		Timeout: o.TimeoutMs * ms, ConnectTimeout: o.ConnectTimeoutMs * ms, StallTimeout: o.StallTimeoutMs * ms,
+		BackoffMin: o.BackoffMinMs * ms, BackoffMax: o.BackoffMaxMs * ms,
+		Attempts: o.Attempts, PoolSize: o.PoolSize, PendingMax: o.PendingMax, Ordered: o.Ordered,
+		DisableSessions:  o.Sessions != nil && !*o.Sessions,
+		DisableRedirects: o.Redirects != nil && !*o.Redirects,
+		OnEvent:          func(event apexkv.Event) { record(l.Client, event) },
+	})
+	mutex.Lock()
+	defer mutex.Unlock()
+	clients[l.Client], events[l.Client] = client, []object{}
+	return err
+}
+
+func record(client string, event apexkv.Event) {
+	entry := object{"kind": event.Kind}
+	if event.Address != "" {
+		entry["address"] = event.Address
+	}
+	if event.Code != "" {
+		entry["code"] = event.Code
+	}
+	if event.Kind == apexkv.EventCall {
+		entry["attempts"] = event.Attempts
+	}
+	mutex.Lock()
+	defer mutex.Unlock()
+	events[client] = append(events[client], entry)
+}
+
+func perform(ctx context.Context, l line) (any, error) {
+	mutex.Lock()
+	client, seen := clients[l.Client], events[l.Client]
+	mutex.Unlock()
+	switch l.Op {
+	case "open":
+		return nil, open(l)
+	case "events":
+		return seen, nil
+	case "close":
+		return nil, client.Close()
+	case "cancel":
+		if cancel, found := cancels.Load(l.Target); found {
+			cancel.(context.CancelFunc)()
+		}
+		return true, nil
+	}
+	if l.TimeoutMs != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, l.TimeoutMs*ms)
+		defer cancel()
+	}
+	if l.Stale {
+		client = client.Stale()
+	}
+	return call(ctx, client, l)
+}
+
+func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
+	key, value, ttl := string(l.Key), string(l.Value), l.TTLMs*ms
+	switch l.Op {
+	case "get":
+		return client.GetContext(ctx, key)
+	case "getBytes":
+		bytes, err := client.GetBytes(ctx, key)
+		return hex.EncodeToString(bytes), err
+	case "getEntry":
+		entry, err := client.GetEntry(ctx, key)
+		return object{"value": hex.EncodeToString(entry.Value), "revision": entry.Revision}, err
+	case "put":
+		if ttl != 0 {
+			return nil, client.PutTTL(ctx, key, value, ttl)
+		}
+		return nil, client.PutContext(ctx, key, value)
+	case "putIf":
+		revision, err := client.PutIf(ctx, key, value, l.Condition.condition(), ttl)
+		if revision == 0 {
+			return nil, err
+		}
+		return revision, nil
+	case "delete":
+		return client.DelContext(ctx, key)
+	case "deleteIf":
+		return client.DelIf(ctx, key, l.Condition.condition())
+	case "compareAndSwap":
+		return client.CompareAndSwap(ctx, key, (*string)(l.Expected), value)
+	case "increment":
+		sum, err := client.Increment(ctx, key, must(l.By.Int64()))
+		return strconv.FormatInt(sum, 10), err
+	case "incrementFloat":
+		return client.IncrementFloat(ctx, key, must(l.By.Float64()))
+	case "append":
+		return client.Append(ctx, key, value)
+	case "expire":
+		return client.Expire(ctx, key, ttl)
+	case "persist":
+		return client.Persist(ctx, key)
+	case "ttl":
+		left, err := client.TTL(ctx, key)
+		if left == apexkv.Forever {
+			return -1, err
+		}
+		return left.Milliseconds(), err
+	case "count":
+		return client.Count(ctx)
+	case "ping":
+		return nil, client.Ping(ctx)
+	case "metrics":
+		return client.Metrics(ctx)
+	case "getMany":
+		return getMany(ctx, client, l)
+	case "scan":
+		return scan(ctx, client, l)
+	case "pipeline":
+		return pipeline(ctx, client, l), nil
+	case "transaction":
+		return transaction(ctx, client, l)
+	}
+	return nil, errors.New("unknown op " + l.Op)
+}
+
+func getMany(ctx context.Context, client *apexkv.Client, l line) (any, error) {
+	keys := each(l.Keys, func(key data) string { return string(key) })
+	values, err := client.GetMany(ctx, keys...)
+	return each(keys, func(key string) any {
+		if value, found := values[key]; found {
+			return value
+		}
+		return nil
+	}), err
+}
+
+func scan(ctx context.Context, client *apexkv.Client, l line) (any, error) {
+	keys := []string{}
+	for key, err := range client.Scan(ctx, string(l.Prefix), string(l.Pattern)) {
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, hex.EncodeToString([]byte(key)))
+	}
+	return keys, nil
+}
+
+func pipeline(ctx context.Context, client *apexkv.Client, l line) []object {
+	outcomes := make([]object, len(l.Calls))
+	for i, result := range client.Pipeline(ctx, each(l.Calls, line.command)...) {
+		if l.Calls[i].Op == "delete" {
+			outcomes[i] = outcome(result.OK())
+		} else {
+			outcomes[i] = outcome(result.Text())
+		}
+	}
+	return outcomes
+}
+
+func transaction(ctx context.Context, client *apexkv.Client, l line) (any, error) {
+	checks := each(l.Conditions, func(it line) apexkv.Check {
+		return apexkv.Check{Key: string(it.Key), Condition: it.condition()}
+	})
+	done, err := client.Transaction(ctx, checks, each(l.Commands, line.command)...)
+	values := each(done.Results, func(result apexkv.Result) any {
+		if result.Status != apexkv.StatusValue {
+			return nil
+		}
+		return hex.EncodeToString(result.Value)
+	})
+	return object{"succeeded": done.Succeeded, "values": values}, err
+}
+
+func (l line) condition() apexkv.Condition {
+	return map[string]apexkv.Condition{
+		"absent":   apexkv.Absent(),
+		"present":  apexkv.Present(),
+		"value":    apexkv.Equals(string(l.Value)),
+		"revision": apexkv.Revision(l.Revision),
+	}[l.Is]
+}
+
+func (l line) command() apexkv.Command {
+	switch key := string(l.Key); {
+	case l.Op == "get":
+		return apexkv.Get(key)
+	case l.Op == "delete":
+		return apexkv.Del(key)
+	case l.Op == "increment":
+		return apexkv.Increment(key, must(l.By.Int64()))
+	case l.TTLMs != 0:
+		return apexkv.PutTTL(key, string(l.Value), l.TTLMs*ms)
+	default:
+		return apexkv.Put(key, string(l.Value))
+	}
+}
+
+func each[A, B any](list []A, convert func(A) B) []B {
+	converted := make([]B, len(list))
+	for i, element := range list {
+		converted[i] = convert(element)
+	}
+	return converted
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}

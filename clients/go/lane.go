@@ -1,0 +1,239 @@
+package apexkv
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const window, flightBytesMax = 1024, 16 << 20
+
+// lane is one connection, one session and one queue of calls, as a state machine without I/O.
+// clients/conformance/README.md specifies its behaviour. This file sends, and recovery.go handles
+// replies and failures. Its link reports what happens, calls step, and then acts on conn.
+type lane struct {
+	options      *Options
+	route        route
+	conn         *connection
+	waiting      []*call
+	sequenced    []*call // In the order of their sequences; the first unfinished one is the floor.
+	unfinished   int
+	session      uint64
+	nextSequence uint64
+	drain        *drain
+	refusal      *Error // The latest since a node ended a call.
+	pauseUntil   time.Time
+	closing      bool
+	leaving      bool // CLOSE_SESSION was sent.
+}
+
+type connection struct {
+	address     string
+	heardAt     time.Time // The latest sign of life. Until WELCOME, the time of the dial.
+	output      []byte
+	flights     []flight
+	flightBytes int
+	seq         uint32
+	welcomed    bool
+	proven      bool // It has ended a call.
+}
+
+type flight struct {
+	header
+	size int
+	call *call // Nil for the lane's own requests.
+}
+
+func newLane(addresses []string, options *Options) *lane {
+	return &lane{options: options, route: route{
+		addresses: addresses, options: options, target: addresses[0],
+		forwardFor: forwardMin, unreachable: map[string]string{},
+	}}
+}
+
+func (l *lane) closed() bool { return l.closing && l.unfinished == 0 && l.conn == nil }
+
+func (l *lane) submit(c *call, now time.Time) {
+	l.unfinished++
+	switch {
+	case l.closing:
+		l.end(c, notApplied("CLOSED", "the client is closed; create a new one"), now)
+	case len(c.payload) > payloadBytesMax:
+		l.end(c, notApplied("VALUE_TOO_LARGE", "the request exceeds 16 MiB; split it"), now)
+	case l.unfinished > l.options.PendingMax:
+		l.end(c, notApplied("OVERLOADED", "too many calls are unfinished; wait, or raise PendingMax"), now)
+	default:
+		l.waiting = append(l.waiting, c)
+	}
+}
+
+// abandon ends a call because its context has ended.
+func (l *lane) abandon(c *call, cause error, now time.Time) {
+	err := l.errorOf(c, cause.Error())
+	if err.Outcome == ErrNotApplied && errors.Is(cause, context.Canceled) {
+		err = notApplied("CANCELLED", "the call was cancelled")
+	}
+	err.cause = cause
+	l.end(c, err, now)
+}
+
+// wakeAt is when step must run next, or zero.
+func (l *lane) wakeAt() time.Time {
+	switch {
+	case l.conn == nil || len(l.conn.flights) == 0:
+		return l.pauseUntil
+	case l.leaving || !l.conn.welcomed:
+		return l.conn.heardAt.Add(l.options.ConnectTimeout)
+	}
+	return l.conn.heardAt.Add(l.options.StallTimeout)
+}
+
+func (l *lane) step(now time.Time) {
+	if l.conn != nil && len(l.conn.flights) > 0 && !now.Before(l.wakeAt()) {
+		l.lost("no reply in time", now)
+	}
+	if !now.Before(l.pauseUntil) {
+		l.pauseUntil = time.Time{}
+	}
+	switch {
+	case l.unfinished == 0:
+		l.waiting, l.sequenced = nil, nil
+		if l.closing {
+			l.leave(now)
+		}
+	case l.drain != nil || !l.pauseUntil.IsZero():
+	case l.conn == nil:
+		l.conn = &connection{address: l.route.target}
+		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped, "apex-kv-go"), now)
+	case l.conn.welcomed:
+		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {
+			shift(&l.waiting)
+		}
+	}
+}
+
+// trySend reports false if the call must go on waiting.
+func (l *lane) trySend(c *call, now time.Time) bool {
+	conn := l.conn
+	busy := len(conn.flights) > 0
+	if busy && (!conn.proven || len(conn.flights) >= window || conn.flightBytes+len(c.payload) > flightBytesMax) {
+		return false
+	}
+	var flags byte
+	if l.route.wantsRedirect(now) {
+		flags = flagRedirect
+	}
+	var p prefix
+	if c.writes() && !l.options.DisableSessions && !c.sessionless {
+		if l.session == 0 && !busy {
+			conn.send(flight{header: header{command: cmdOpenSession, flags: flags}}, prefix{}, nil, now)
+		}
+		if p = l.admit(c); p.session == 0 {
+			return false
+		}
+	}
+	if c.stale {
+		flags |= flagStale
+	}
+	c.attempts++
+	c.inFlight = true
+	conn.send(flight{header: header{command: c.command, flags: flags}, call: c}, p, c.payload, now)
+	return true
+}
+
+// admit gives a write its sequence. Without a session or room in its window it returns zero.
+func (l *lane) admit(c *call) prefix {
+	for len(l.sequenced) > 0 && l.sequenced[0].ended {
+		shift(&l.sequenced)
+	}
+	floor := l.nextSequence
+	if len(l.sequenced) > 0 {
+		floor = l.sequenced[0].sequence
+	}
+	if c.sequence == 0 {
+		if l.session == 0 || l.nextSequence-floor >= window {
+			return prefix{}
+		}
+		c.sequence = l.nextSequence
+		l.nextSequence++
+		l.sequenced = append(l.sequenced, c)
+	}
+	return prefix{l.session, c.sequence, floor}
+}
+
+func (l *lane) leave(now time.Time) {
+	switch {
+	case l.conn == nil || l.leaving:
+	case l.session == 0 || len(l.conn.flights) > 0:
+		l.disconnect("the client was closed")
+	default:
+		l.leaving = true
+		last := prefix{l.session, l.nextSequence, l.nextSequence}
+		l.conn.send(flight{header: header{command: cmdCloseSession}}, last, nil, now)
+	}
+}
+
+func (conn *connection) send(f flight, p prefix, payload []byte, now time.Time) {
+	if len(conn.flights) == 0 {
+		conn.heardAt = now
+	}
+	conn.seq++
+	f.seq, f.size = conn.seq, len(payload)
+	conn.flights = append(conn.flights, f)
+	conn.flightBytes += f.size
+	conn.output = appendFrame(conn.output, f.header, p, payload)
+}
+
+func (l *lane) disconnect(reason string) {
+	if l.conn != nil {
+		l.emit(Event{Kind: EventDisconnect, Address: l.conn.address, Reason: reason})
+		l.conn = nil
+	}
+}
+
+// errorOf is the error of a call that ends without a final answer.
+func (l *lane) errorOf(c *call, cause string) *Error {
+	known := c.lastError
+	if known == nil {
+		known = l.refusal
+	}
+	switch {
+	case c.writes() && (c.inDoubt || c.inFlight):
+		if known != nil {
+			cause += " after " + known.Code
+		}
+		return uncertain(cause)
+	case known != nil:
+		return notApplied(known.Code, known.Message)
+	}
+	return notApplied("UNAVAILABLE", cause+" ("+l.route.trouble()+"); is the cluster running?")
+}
+
+// end ends the call with err, or with its answer if err is nil.
+func (l *lane) end(c *call, err *Error, now time.Time) {
+	if c.ended {
+		return
+	}
+	c.ended, c.err, c.payload = true, err, nil
+	l.unfinished--
+	event := Event{Kind: EventCall, Operation: c.operation, Duration: now.Sub(c.batch.started), Attempts: c.attempts}
+	if err != nil {
+		event.Code = err.Code
+	}
+	l.emit(event)
+	if c.batch.left--; c.batch.left == 0 {
+		close(c.batch.done)
+	}
+}
+
+func (l *lane) emit(event Event) {
+	if l.options.OnEvent != nil {
+		l.options.OnEvent(event)
+	}
+}
+
+// shift removes the first element, and lets the garbage collector have it.
+func shift[T any](queue *[]T) {
+	clear((*queue)[:1])
+	*queue = (*queue)[1:]
+}

@@ -1,0 +1,28 @@
+"""Client for APEX-KV. By default a retried write is applied exactly once."""
+
+from ._asyncio import AsyncApexClient
+from ._blocking import ApexClient
+from ._commands import Command, Condition, Data, Result, Status
+from ._errors import ApexError, NotAppliedError, ResultLostError, UnknownOutcomeError
+from ._options import Event, Options
+from ._requests import Entry, TransactionResult
+from ._wire import Metrics
+
+__all__ = [
+    "ApexClient",
+    "ApexError",
+    "AsyncApexClient",
+    "Command",
+    "Condition",
+    "Data",
+    "Entry",
+    "Event",
+    "Metrics",
+    "NotAppliedError",
+    "Options",
+    "Result",
+    "ResultLostError",
+    "Status",
+    "TransactionResult",
+    "UnknownOutcomeError",
+]

@@ -1,0 +1,251 @@
+"""The asyncio client."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable, Sequence
+from typing import Any
+
+from . import _requests
+from ._asyncio_link import AsyncLink
+from ._call import Call, by_lane, outcomes_of
+from ._commands import Command, Condition, Data, Result, to_text
+from ._errors import ApexError
+from ._lane import Lane
+from ._options import Options, check_seconds, parse_addresses
+from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._wire import Answer, Metrics
+
+
+class AsyncApexClient:
+    """`ApexClient` for asyncio. Concurrent calls are pipelined.
+
+    Cancelling a task ends its call. A write that was already sent may still be applied.
+    """
+
+    def __init__(
+        self,
+        addresses: str | Iterable[str] = "127.0.0.1:7001",
+        port: int | None = None,
+        *,
+        options: Options | None = None,
+    ) -> None:
+        """Takes `HOST:PORT` addresses, as a list or with commas, or a host and a port.
+
+        The first call connects.
+        """
+        self._addresses = parse_addresses(addresses, port)
+        self._options = options or Options()
+        self._closed = False
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._links: list[AsyncLink] = []
+
+    async def __aenter__(self) -> AsyncApexClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Refuses new calls, waits for the unfinished ones, and closes the connections."""
+        self._bind()
+        self._closed = True
+        for link in self._links:
+            link.begin_close()
+        for link in self._links:
+            await link.closed.wait()
+
+    async def get(
+        self, key: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> str | None:
+        """The value as text, or None if the key is missing."""
+        return await self._call(_requests.get(key, stale), timeout)
+
+    async def get_bytes(
+        self, key: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> bytes | None:
+        """The value, or None if the key is missing."""
+        return await self._call(_requests.get_bytes(key, stale), timeout)
+
+    async def get_entry(
+        self, key: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> Entry | None:
+        """The value with its revision, or None if the key is missing."""
+        return await self._call(_requests.get_entry(key, stale), timeout)
+
+    async def put(
+        self, key: Data, value: Data, *, ttl: float | None = None, timeout: float | None = None
+    ) -> int:
+        """Sets the value, which expires after `ttl` seconds or never. Returns the revision."""
+        return await self._call(_requests.put(key, value, ttl), timeout)
+
+    async def put_if(
+        self,
+        key: Data,
+        value: Data,
+        condition: Condition,
+        *,
+        ttl: float | None = None,
+        timeout: float | None = None,
+    ) -> int | None:
+        """Like `put`, but returns None and changes nothing unless the condition holds."""
+        return await self._call(_requests.put_if(key, value, condition, ttl), timeout)
+
+    async def delete(self, key: Data, *, timeout: float | None = None) -> bool:
+        """Deletes the key. Returns whether it existed."""
+        return await self._call(_requests.delete(key), timeout)
+
+    async def delete_if(
+        self, key: Data, condition: Condition, *, timeout: float | None = None
+    ) -> bool:
+        """Deletes the key if the condition holds. Returns whether it deleted."""
+        return await self._call(_requests.delete_if(key, condition), timeout)
+
+    async def compare_and_swap(
+        self, key: Data, expected: Data | None, value: Data, *, timeout: float | None = None
+    ) -> bool:
+        """Sets the value if it is `expected` (None: missing). Returns whether it did."""
+        return await self._call(_requests.compare_and_swap(key, expected, value), timeout)
+
+    async def increment(self, key: Data, by: int = 1, *, timeout: float | None = None) -> int:
+        """Adds to a 64-bit integer and returns the sum. A missing key counts as 0."""
+        return await self._call(_requests.increment(key, by), timeout)
+
+    async def increment_float(self, key: Data, by: float, *, timeout: float | None = None) -> float:
+        """Adds to a decimal number and returns the sum."""
+        return await self._call(_requests.increment_float(key, by), timeout)
+
+    async def append(self, key: Data, value: Data, *, timeout: float | None = None) -> int:
+        """Appends to the value and returns the new length."""
+        return await self._call(_requests.append(key, value), timeout)
+
+    async def expire(self, key: Data, ttl: float, *, timeout: float | None = None) -> bool:
+        """Makes the key expire after `ttl` seconds. Returns whether it exists."""
+        return await self._call(_requests.expire(key, ttl), timeout)
+
+    async def persist(self, key: Data, *, timeout: float | None = None) -> bool:
+        """Removes the expiry. Returns whether there was one."""
+        return await self._call(_requests.persist(key), timeout)
+
+    async def ttl(self, key: Data, *, timeout: float | None = None) -> float | None:
+        """The seconds until the key expires, `math.inf` for never, or None if it is missing."""
+        return await self._call(_requests.ttl(key), timeout)
+
+    async def count(self, *, timeout: float | None = None) -> int:
+        """The number of keys."""
+        return await self._call(_requests.count(), timeout)
+
+    async def transaction(
+        self,
+        commands: Iterable[Command],
+        *,
+        when: Conditions = (),
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> TransactionResult:
+        """Runs the commands atomically if each key in `when` meets its condition."""
+        return await self._call(_requests.transaction(commands, when, stale), timeout)
+
+    async def ping(self, *, timeout: float | None = None) -> None:
+        """Checks that a node answers."""
+        return await self._call(_requests.ping(), timeout)
+
+    async def metrics(self, *, timeout: float | None = None) -> Metrics:
+        """The metrics of the connected node."""
+        return await self._call(_requests.metrics(), timeout)
+
+    async def get_many(
+        self, keys: Iterable[Data], *, stale: bool = False, timeout: float | None = None
+    ) -> list[str | None]:
+        """The values at one moment, as text. None stands for a missing key."""
+        request = _requests.get_many(keys, stale)
+        return [] if request is None else await self._call(request, timeout)
+
+    async def scan(
+        self,
+        prefix: Data = "",
+        *,
+        pattern: Data = "*",
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> AsyncIterator[str]:
+        """The keys with this prefix that match the glob pattern, in no particular order.
+
+        A key that exists throughout appears once. `timeout` applies to each page.
+        """
+        async for key in self.scan_bytes(prefix, pattern=pattern, stale=stale, timeout=timeout):
+            yield to_text(key)
+
+    async def scan_bytes(
+        self,
+        prefix: Data = "",
+        *,
+        pattern: Data = "*",
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> AsyncIterator[bytes]:
+        """Like `scan`, for keys that are not text."""
+        cursor = 0
+        while True:
+            cursor, keys = await self._call(_requests.scan(cursor, prefix, pattern, stale), timeout)
+            for key in keys:
+                yield key
+            if cursor == 0:
+                return
+
+    async def pipeline(
+        self, commands: Iterable[Command], *, stale: bool = False, timeout: float | None = None
+    ) -> list[Result | ApexError]:
+        """Sends the commands together, not atomically. Returns a result or an error for each."""
+        requests = [_requests.pipelined(command, stale) for command in commands]
+        outcomes = await self._run(requests, timeout)
+        return [request.settle(it) for request, it in zip(requests, outcomes, strict=True)]
+
+    async def _call(self, request: Request[T], timeout: float | None) -> T:
+        return request.finish((await self._run((request,), timeout))[0])
+
+    async def _run(
+        self, requests: Sequence[Request[Any]], timeout: float | None
+    ) -> list[Answer | ApexError]:
+        loop = self._bind()
+        now = loop.time()
+        seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+        ended = loop.create_future()
+        left = len(requests)
+
+        def on_end() -> None:
+            nonlocal left
+            left -= 1
+            if left == 0 and not ended.done():
+                ended.set_result(None)
+
+        def abandon(cancelled: bool) -> None:
+            for link, batch in batches:
+                link.abandon(batch, cancelled)
+
+        calls = [Call(request, now, on_end) for request in requests]
+        batches = by_lane(calls, self._links)
+        for link, batch in batches:
+            link.submit(batch, now)
+        timer = loop.call_at(now + seconds, abandon, False)
+        try:
+            if left:
+                await ended
+        except asyncio.CancelledError:
+            abandon(True)
+            raise
+        finally:
+            timer.cancel()
+        return outcomes_of(calls)
+
+    def _bind(self) -> asyncio.AbstractEventLoop:
+        """Connections belong to one event loop, so the next `asyncio.run` gets new ones."""
+        loop = asyncio.get_running_loop()
+        if loop is not self._loop:
+            self._loop = loop
+            lanes = [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]
+            self._links = [AsyncLink(lane, loop) for lane in lanes]
+            if self._closed:
+                for lane in lanes:
+                    lane.close()
+        return loop

@@ -1,0 +1,118 @@
+"""Connects a lane to an asyncio transport."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from typing import cast
+
+from ._call import Call
+from ._lane import Connection, Lane
+from ._options import split_address
+
+_CHUNK_BYTES = 256 << 10
+
+
+class AsyncLink:
+    def __init__(self, lane: Lane, loop: asyncio.AbstractEventLoop) -> None:
+        self.lane = lane
+        self.loop = loop
+        self.closed = asyncio.Event()
+        self._socket: _Socket | None = None
+        self._advance_due = False
+        self._timer: asyncio.TimerHandle | None = None
+
+    def submit(self, calls: list[Call], now: float) -> None:
+        for call in calls:
+            self.lane.submit(call, now)
+        self.advance_soon()
+
+    def abandon(self, calls: list[Call], cancelled: bool) -> None:
+        for call in calls:
+            self.lane.abandon(call, self.loop.time(), cancelled=cancelled)
+        self.advance_soon()
+
+    def begin_close(self) -> None:
+        self.lane.close()
+        self.advance()
+
+    def advance_soon(self) -> None:
+        """The calls of one turn of the event loop share one write."""
+        if not self._advance_due:
+            self._advance_due = True
+            self.loop.call_soon(self.advance)
+
+    def advance(self) -> None:
+        lane = self.lane
+        self._advance_due = False
+        lane.step(self.loop.time())
+        if self._socket is not None and self._socket.connection is not lane.connection:
+            self._socket.close()
+            self._socket = None
+        if self._socket is not None:
+            self._socket.write()
+        elif lane.connection is not None:
+            self._socket = _Socket(self, lane.connection)
+        if lane.closed:
+            self.closed.set()
+        # A timer that fires early is harmless, so it moves only to an earlier time.
+        wake_at = lane.wake_at()
+        if wake_at < (math.inf if self._timer is None else self._timer.when()):
+            if self._timer is not None:
+                self._timer.cancel()
+            self._timer = self.loop.call_at(wake_at, self._wake)
+
+    def _wake(self) -> None:
+        self._timer = None
+        self.advance()
+
+
+class _Socket(asyncio.Protocol):
+    def __init__(self, link: AsyncLink, connection: Connection) -> None:
+        self.connection = connection
+        self._link = link
+        self._transport: asyncio.Transport | None = None
+        self._full = False
+        self._dialing = link.loop.create_task(self._dial())
+
+    def write(self) -> None:
+        output, transport = self.connection.output, self._transport
+        while output and transport is not None and not self._full and not transport.is_closing():
+            transport.write(output[:_CHUNK_BYTES])
+            del output[:_CHUNK_BYTES]
+
+    def close(self) -> None:
+        self._dialing.cancel()
+        if self._transport is not None:
+            self._transport.abort()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        self.write()
+
+    def data_received(self, data: bytes) -> None:
+        link = self._link
+        if link.lane.connection is self.connection:
+            link.lane.receive(data, link.loop.time())
+            link.advance()
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        link = self._link
+        if link.lane.connection is self.connection:
+            link.lane.lost(str(exc or "the node closed the connection"), link.loop.time())
+            link.advance()
+
+    def pause_writing(self) -> None:
+        self._full = True
+
+    def resume_writing(self) -> None:
+        self._full = False
+        self.connection.heard_at = self._link.loop.time()  # A large upload makes progress.
+        self.write()
+
+    async def _dial(self) -> None:
+        host, port = split_address(self.connection.address)
+        try:
+            await self._link.loop.create_connection(lambda: self, host, port)
+        except (OSError, ValueError) as error:
+            self.connection_lost(error)

@@ -1,0 +1,241 @@
+"""The blocking client."""
+
+from __future__ import annotations
+
+import os
+import threading
+import time
+import weakref
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from . import _requests
+from ._blocking_link import BlockingLink
+from ._call import Call, by_lane, outcomes_of
+from ._commands import Command, Condition, Data, Result, to_text
+from ._errors import ApexError
+from ._lane import Lane
+from ._options import Options, check_seconds, parse_addresses
+from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._wire import Answer, Metrics
+
+
+class ApexClient:
+    """A blocking client. Threads may share it, and a forked process may go on using it.
+
+    Every call takes `timeout`, its deadline in seconds over all attempts. A read with `stale=True`
+    may be answered by any node, and may miss recent writes. Failures raise an `ApexError`.
+    """
+
+    def __init__(
+        self,
+        addresses: str | Iterable[str] = "127.0.0.1:7001",
+        port: int | None = None,
+        *,
+        options: Options | None = None,
+    ) -> None:
+        """Takes `HOST:PORT` addresses, as a list or with commas, or a host and a port.
+
+        The first call connects.
+        """
+        self._addresses = parse_addresses(addresses, port)
+        self._options = options or Options()
+        self._closed = False
+        self._start()
+        _clients.add(self)
+
+    def __enter__(self) -> ApexClient:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Refuses new calls, waits for the unfinished ones, and closes the connections."""
+        self._closed = True
+        for link in self._links:
+            link.begin_close()
+        for link in self._links:
+            link.wait_closed()
+
+    def get(self, key: Data, *, stale: bool = False, timeout: float | None = None) -> str | None:
+        """The value as text, or None if the key is missing."""
+        return self._call(_requests.get(key, stale), timeout)
+
+    def get_bytes(
+        self, key: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> bytes | None:
+        """The value, or None if the key is missing."""
+        return self._call(_requests.get_bytes(key, stale), timeout)
+
+    def get_entry(
+        self, key: Data, *, stale: bool = False, timeout: float | None = None
+    ) -> Entry | None:
+        """The value with its revision, or None if the key is missing."""
+        return self._call(_requests.get_entry(key, stale), timeout)
+
+    def put(
+        self, key: Data, value: Data, *, ttl: float | None = None, timeout: float | None = None
+    ) -> int:
+        """Sets the value, which expires after `ttl` seconds or never. Returns the revision."""
+        return self._call(_requests.put(key, value, ttl), timeout)
+
+    def put_if(
+        self,
+        key: Data,
+        value: Data,
+        condition: Condition,
+        *,
+        ttl: float | None = None,
+        timeout: float | None = None,
+    ) -> int | None:
+        """Like `put`, but returns None and changes nothing unless the condition holds."""
+        return self._call(_requests.put_if(key, value, condition, ttl), timeout)
+
+    def delete(self, key: Data, *, timeout: float | None = None) -> bool:
+        """Deletes the key. Returns whether it existed."""
+        return self._call(_requests.delete(key), timeout)
+
+    def delete_if(self, key: Data, condition: Condition, *, timeout: float | None = None) -> bool:
+        """Deletes the key if the condition holds. Returns whether it deleted."""
+        return self._call(_requests.delete_if(key, condition), timeout)
+
+    def compare_and_swap(
+        self, key: Data, expected: Data | None, value: Data, *, timeout: float | None = None
+    ) -> bool:
+        """Sets the value if it is `expected` (None: missing). Returns whether it did."""
+        return self._call(_requests.compare_and_swap(key, expected, value), timeout)
+
+    def increment(self, key: Data, by: int = 1, *, timeout: float | None = None) -> int:
+        """Adds to a 64-bit integer and returns the sum. A missing key counts as 0."""
+        return self._call(_requests.increment(key, by), timeout)
+
+    def increment_float(self, key: Data, by: float, *, timeout: float | None = None) -> float:
+        """Adds to a decimal number and returns the sum."""
+        return self._call(_requests.increment_float(key, by), timeout)
+
+    def append(self, key: Data, value: Data, *, timeout: float | None = None) -> int:
+        """Appends to the value and returns the new length."""
+        return self._call(_requests.append(key, value), timeout)
+
+    def expire(self, key: Data, ttl: float, *, timeout: float | None = None) -> bool:
+        """Makes the key expire after `ttl` seconds. Returns whether it exists."""
+        return self._call(_requests.expire(key, ttl), timeout)
+
+    def persist(self, key: Data, *, timeout: float | None = None) -> bool:
+        """Removes the expiry. Returns whether there was one."""
+        return self._call(_requests.persist(key), timeout)
+
+    def ttl(self, key: Data, *, timeout: float | None = None) -> float | None:
+        """The seconds until the key expires, `math.inf` for never, or None if it is missing."""
+        return self._call(_requests.ttl(key), timeout)
+
+    def count(self, *, timeout: float | None = None) -> int:
+        """The number of keys."""
+        return self._call(_requests.count(), timeout)
+
+    def transaction(
+        self,
+        commands: Iterable[Command],
+        *,
+        when: Conditions = (),
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> TransactionResult:
+        """Runs the commands atomically if each key in `when` meets its condition."""
+        return self._call(_requests.transaction(commands, when, stale), timeout)
+
+    def ping(self, *, timeout: float | None = None) -> None:
+        """Checks that a node answers."""
+        return self._call(_requests.ping(), timeout)
+
+    def metrics(self, *, timeout: float | None = None) -> Metrics:
+        """The metrics of the connected node."""
+        return self._call(_requests.metrics(), timeout)
+
+    def get_many(
+        self, keys: Iterable[Data], *, stale: bool = False, timeout: float | None = None
+    ) -> list[str | None]:
+        """The values at one moment, as text. None stands for a missing key."""
+        request = _requests.get_many(keys, stale)
+        return [] if request is None else self._call(request, timeout)
+
+    def scan(
+        self,
+        prefix: Data = "",
+        *,
+        pattern: Data = "*",
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Iterator[str]:
+        """The keys with this prefix that match the glob pattern, in no particular order.
+
+        A key that exists throughout appears once. `timeout` applies to each page.
+        """
+        for key in self.scan_bytes(prefix, pattern=pattern, stale=stale, timeout=timeout):
+            yield to_text(key)
+
+    def scan_bytes(
+        self,
+        prefix: Data = "",
+        *,
+        pattern: Data = "*",
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Iterator[bytes]:
+        """Like `scan`, for keys that are not text."""
+        cursor = 0
+        while True:
+            cursor, keys = self._call(_requests.scan(cursor, prefix, pattern, stale), timeout)
+            yield from keys
+            if cursor == 0:
+                return
+
+    def pipeline(
+        self, commands: Iterable[Command], *, stale: bool = False, timeout: float | None = None
+    ) -> list[Result | ApexError]:
+        """Sends the commands together, not atomically. Returns a result or an error for each."""
+        requests = [_requests.pipelined(command, stale) for command in commands]
+        outcomes = self._run(requests, timeout)
+        return [request.settle(it) for request, it in zip(requests, outcomes, strict=True)]
+
+    def _call(self, request: Request[T], timeout: float | None) -> T:
+        return request.finish((self._run((request,), timeout))[0])
+
+    def _run(
+        self, requests: Sequence[Request[Any]], timeout: float | None
+    ) -> list[Answer | ApexError]:
+        now = time.monotonic()
+        seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+        calls = [Call(request, now) for request in requests]
+        batches = by_lane(calls, self._links)
+        try:
+            for link, batch in batches:
+                link.submit(batch)
+            for link, batch in batches:
+                link.wait(batch, now + seconds)
+        except BaseException:  # Such as KeyboardInterrupt.
+            for link, batch in batches:
+                link.cancel(batch)
+            raise
+        return outcomes_of(calls)
+
+    def _start(self) -> None:
+        lock = threading.Lock()
+        lanes = [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]
+        self._links = [BlockingLink(lane, lock, self._options.connect_timeout) for lane in lanes]
+        if self._closed:
+            self.close()
+
+
+_clients: weakref.WeakSet[ApexClient] = weakref.WeakSet()
+
+
+def _restart_clients() -> None:
+    """In its parent's session, a child's writes would count as retries and be skipped."""
+    for client in _clients:
+        client._start()
+
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_restart_clients)

@@ -1,0 +1,46 @@
+"""A call in progress, and the choice of its lane."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, cast
+
+from ._errors import ApexError
+from ._requests import Request, T
+from ._wire import Answer
+
+
+@dataclass(slots=True, eq=False)
+class Call:
+    request: Request[Any]
+    started: float
+    on_end: Callable[[], object] | None = None
+    outcome: Answer | ApexError | None = None
+    sequence: int = 0
+    attempts: int = 0
+    failures: int = 0
+    in_flight: bool = False
+    in_doubt: bool = False
+    sessionless: bool = False
+    last_error: ApexError | None = None
+
+
+def outcomes_of(ended: list[Call]) -> list[Answer | ApexError]:
+    return cast("list[Answer | ApexError]", [call.outcome for call in ended])
+
+
+def by_lane(calls: list[Call], lanes: list[T]) -> list[tuple[T, list[Call]]]:
+    """Groups the calls by their first key, so that calls on one key keep their order."""
+    if len(lanes) == 1:
+        return [(lanes[0], calls)]
+    batches: dict[int, list[Call]] = {}
+    for call in calls:
+        key = call.request.key
+        batches.setdefault(0 if key is None else _fnv1a(key) % len(lanes), []).append(call)
+    return [(lanes[index], batch) for index, batch in batches.items()]
+
+
+def _fnv1a(key: bytes) -> int:
+    hashed = 0x811C9DC5
+    for byte in key:
+        hashed = (hashed ^ byte) * 0x01000193 & 0xFFFFFFFF
+    return hashed

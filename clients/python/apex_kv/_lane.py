@@ -1,0 +1,437 @@
+"""One connection, one session and one queue of calls, as a state machine without I/O.
+
+clients/conformance/README.md specifies the behaviour. The owner of a lane reports what happens
+(`submit`, `abandon`, `receive`, `lost`, `close`) and then calls `step`. After that it
+
+1. closes its socket if `connection` has changed, and dials `connection.address` if there is one,
+2. writes `connection.output`, and
+3. calls `step` again at `wake_at()`.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import math
+from collections import deque
+from copy import copy
+from dataclasses import dataclass, field
+
+from . import _wire
+from ._call import Call
+from ._errors import ApexError, NotAppliedError, UnknownOutcomeError, uncertain
+from ._options import Event, Options, is_address
+from ._route import Route
+from ._wire import Answer, Failure, Redirect, Reply
+
+_WINDOW = 1024
+_FLIGHT_BYTES_MAX = 16 << 20
+_MOVE_ON = {
+    *("NOT_LEADER", "NO_LEADER", "QUORUM_LOST", "UNAVAILABLE"),
+    *("STATE_DIVERGED", "STORES_MISSING", "CLOCK_SKEW"),
+}
+_LOST = {"UNCERTAIN", "DISK_FAILED"}
+_BUSY = {"OVERLOADED", "SEQUENCE_BEYOND_WINDOW"}
+# Every attempt gets these answers, so they also settle a write that is in doubt.
+_FINAL = {
+    *("NOT_AN_INTEGER", "NOT_A_FLOAT", "OUT_OF_RANGE", "KEY_TOO_LARGE", "VALUE_TOO_LARGE"),
+    *("CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED"),
+}
+_ANSWERED_BY = {
+    _wire.HELLO: _wire.REPLY_WELCOME,
+    _wire.PING: _wire.REPLY_PONG,
+    _wire.METRICS: _wire.REPLY_METRICS,
+}
+
+
+@dataclass(slots=True)
+class _Flight:
+    seq: int
+    command: int
+    flags: int
+    size: int
+    call: Call | None
+    """None for the lane's own requests."""
+
+
+@dataclass(slots=True, eq=False)
+class Connection:
+    address: str
+    heard_at: float
+    """The latest sign of life. Until WELCOME, the time of the dial."""
+    output: bytearray = field(default_factory=bytearray)
+    decoder: _wire.Decoder = field(default_factory=_wire.Decoder)
+    flights: deque[_Flight] = field(default_factory=deque)
+    flight_bytes: int = 0
+    seq: int = 0
+    welcomed: bool = False
+    proven: bool = False
+    """It has ended a call."""
+
+
+@dataclass(slots=True)
+class _Drain:
+    """What the lane does once nothing is in flight."""
+
+    code: str
+    held: list[Call] = field(default_factory=list)
+    overtaken: int = 0
+    """This many held calls precede a write that was or may have been applied."""
+    redirect: str | None = None
+    move_on: bool = False
+    drop_session: bool = False
+    retry_after: float = 0.0
+
+
+class Lane:
+    def __init__(self, addresses: list[str], options: Options) -> None:
+        self._options = options
+        self._route = Route(addresses, options)
+        self._waiting: deque[Call] = deque()
+        self._sequenced: deque[Call] = deque()
+        self.unfinished = 0
+        self._session = 0
+        self._next_sequence = 1
+        self._drain: _Drain | None = None
+        self._refusal: ApexError | None = None
+        self._pause_until = 0.0
+        self._closing = False
+        self._leaving = False
+        self.connection: Connection | None = None
+
+    @property
+    def idle(self) -> bool:
+        return self.unfinished == 0
+
+    @property
+    def closed(self) -> bool:
+        return self._closing and self.idle and self.connection is None
+
+    def submit(self, call: Call, now: float) -> None:
+        self.unfinished += 1
+        if self._closing:
+            refusal = "CLOSED", "The client is closed. Create a new one."
+        elif len(call.request.payload) > _wire.PAYLOAD_BYTES_MAX:
+            refusal = "VALUE_TOO_LARGE", "The request exceeds 16 MiB. Split it."
+        elif self.unfinished > self._options.pending_max:
+            refusal = "OVERLOADED", "Too many calls are unfinished. Wait, or raise pending_max."
+        else:
+            self._waiting.append(call)
+            return
+        self._end(call, NotAppliedError(*refusal), now)
+
+    def abandon(self, call: Call, now: float, *, cancelled: bool = False) -> None:
+        """Ends a call at its deadline, or because it was cancelled."""
+        self._fail(call, "it was cancelled" if cancelled else "its deadline passed", now, cancelled)
+
+    def close(self) -> None:
+        self._closing = True
+
+    def wake_at(self) -> float:
+        connection = self.connection
+        if connection is not None and connection.flights:
+            brief = self._leaving or not connection.welcomed
+            options = self._options
+            return connection.heard_at + (
+                options.connect_timeout if brief else options.stall_timeout
+            )
+        return self._pause_until or math.inf
+
+    def step(self, now: float) -> None:
+        if self.connection is not None and self.connection.flights and now >= self.wake_at():
+            self.lost("no reply in time", now)
+        if now >= self._pause_until:
+            self._pause_until = 0.0
+        if self.idle:
+            self._waiting.clear()
+            self._sequenced.clear()
+            if self._closing:
+                self._leave(now)
+        elif self._drain is None and not self._pause_until:
+            if self.connection is None:
+                self.connection = Connection(self._route.target, now)
+                hello = _wire.hello(_wire.FEATURE_TYPED, b"apex-kv-python")
+                self._send(self.connection, _Flight(0, _wire.HELLO, 0, 0, None), hello, now)
+            elif self.connection.welcomed:
+                self._send_waiting(self.connection, now)
+
+    def receive(self, data: bytes, now: float) -> None:
+        connection = self.connection
+        if connection is None:
+            return
+        if connection.welcomed:
+            connection.heard_at = now
+        connection.decoder.feed(data)
+        try:
+            while self.connection is connection and (item := connection.decoder.next()):
+                self._on_reply(connection, item[0], item[1], now)
+        except _wire.WireError as error:
+            self.lost(str(error), now)
+
+    def lost(self, reason: str, now: float) -> None:
+        """The connection ended, or the dial failed."""
+        connection = self.connection
+        if connection is None:
+            return
+        self._disconnect(reason)
+        if not connection.flights or self._leaving:
+            return
+        if connection.welcomed:
+            error = NotAppliedError("UNAVAILABLE", f"Lost {connection.address}: {reason}.")
+            for flight in connection.flights:
+                self._on_lost_reply(flight.call, error, now)
+        else:
+            self._route.connect_failed(reason, now)
+            self._drain = _Drain("UNAVAILABLE", move_on=True)
+        self._recover(now)
+
+    # Sending
+
+    def _send_waiting(self, connection: Connection, now: float) -> None:
+        waiting, flights, sequenced = self._waiting, connection.flights, self._sequenced
+        redirect = _wire.FLAG_REDIRECT if self._route.wants_redirect(now) else 0
+        while sequenced and sequenced[0].outcome is not None:
+            sequenced.popleft()
+        while waiting and len(flights) < (_WINDOW if connection.proven else 1):
+            call = waiting[0]
+            if call.outcome is not None:
+                waiting.popleft()
+                continue
+            request = call.request
+            size = len(request.payload)
+            if flights and connection.flight_bytes + size > _FLIGHT_BYTES_MAX:
+                return
+            session = None
+            if self._options.sessions and request.writes and not call.sessionless:
+                if not self._session:
+                    if not flights:
+                        flight = _Flight(0, _wire.OPEN_SESSION, redirect, 0, None)
+                        self._send(connection, flight, b"", now)
+                    return
+                floor = sequenced[0].sequence if sequenced else self._next_sequence
+                if not call.sequence:
+                    if self._next_sequence - floor >= _WINDOW:
+                        return
+                    call.sequence = self._next_sequence
+                    self._next_sequence += 1
+                    sequenced.append(call)
+                session = self._session, call.sequence, floor
+            waiting.popleft()
+            call.attempts += 1
+            call.in_flight = True
+            flags = redirect | (_wire.FLAG_STALE if request.stale else 0)
+            flight = _Flight(0, request.command, flags, size, call)
+            self._send(connection, flight, request.payload, now, session)
+
+    @staticmethod
+    def _send(
+        connection: Connection,
+        flight: _Flight,
+        payload: bytes,
+        now: float,
+        session: tuple[int, int, int] | None = None,
+    ) -> None:
+        if not connection.flights:
+            connection.heard_at = now
+        flight.seq = connection.seq = (connection.seq + 1) & 0xFFFFFFFF
+        connection.flights.append(flight)
+        connection.flight_bytes += flight.size
+        connection.output += _wire.frame(flight.command, flight.flags, flight.seq, payload, session)
+
+    def _leave(self, now: float) -> None:
+        connection = self.connection
+        if connection is None or self._leaving:
+            return
+        if not self._session or connection.flights:
+            self._disconnect("the client was closed")
+            return
+        self._leaving = True
+        session = self._session, self._next_sequence, self._next_sequence
+        self._send(connection, _Flight(0, _wire.CLOSE_SESSION, 0, 0, None), b"", now, session)
+
+    # Replies
+
+    def _on_reply(self, connection: Connection, seq: int, reply: Reply, now: float) -> None:
+        flights = connection.flights
+        if not flights or flights[0].seq != seq:
+            raise _wire.WireError("a reply has the wrong seq")
+        flight = flights[0]
+        if isinstance(reply, Answer):
+            if reply.kind != _ANSWERED_BY.get(flight.command, _wire.REPLY_RESULT):
+                raise _wire.WireError("a reply has the wrong type")
+        elif not connection.welcomed:
+            raise _wire.WireError(f"the greeting was refused ({reply[0]})")
+        flights.popleft()
+        connection.flight_bytes -= flight.size
+        if self._leaving:
+            self._disconnect("the client was closed")
+        elif isinstance(reply, Answer):
+            self._on_answer(connection, flight, reply, now)
+        elif isinstance(reply, Redirect):
+            error = NotAppliedError("NOT_LEADER", f"{connection.address} names {reply.address}.")
+            drain = self._hold(flight.call, error)
+            drain.move_on = True
+            if is_address(reply.address):
+                drain.redirect = reply.address
+        else:
+            self._on_failure(connection, flight.call, reply, now)
+        if not flights:
+            self._recover(now)
+
+    def _on_answer(self, connection: Connection, flight: _Flight, it: Answer, now: float) -> None:
+        call, drain = flight.call, self._drain
+        if flight.flags == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
+            self._route.reached_leader()
+        if flight.command == _wire.HELLO:
+            connection.welcomed = True
+            self._route.connected()
+            self._emit(Event("connect", address=connection.address))
+        elif call is None:
+            self._session, self._next_sequence = it.revision, 1
+            self._emit(Event("session", id=it.revision))
+        elif drain is not None and drain.held and not call.request.writes:
+            drain.held.append(call)  # It must see the held writes before it.
+        else:
+            self._settle(connection, call, it, now)
+
+    def _on_failure(
+        self, connection: Connection, call: Call | None, it: Failure, now: float
+    ) -> None:
+        error, code = it.error, it.error.code
+        in_doubt = call is not None and call.in_doubt
+        if code in _MOVE_ON:
+            self._hold(call, error).move_on = True
+        elif code in _LOST:
+            self._on_lost_reply(call, NotAppliedError("UNAVAILABLE", str(error)), now)
+        elif code in _BUSY or (code == "DISK_FULL" and in_doubt):
+            self._hold(call, error)
+        elif code == "SESSION_EXPIRED":
+            self._hold(call, NotAppliedError("UNAVAILABLE", str(error))).drop_session = True
+        elif call is None:
+            # OPEN_SESSION was refused. Deletes must work when a full disk admits no new session.
+            if self._waiting:
+                self._waiting[0].sessionless = True
+        elif (
+            code == "CONDITION_FAILED_VALUE_DROPPED"
+            and call.request.command == _wire.COMPARE_AND_SWAP
+        ):
+            self._settle(connection, call, Answer(_wire.REPLY_RESULT, status=3), now)
+        elif in_doubt and code not in _FINAL and isinstance(error, NotAppliedError):
+            self._settle(connection, call, uncertain(error), now)
+        else:
+            self._settle(connection, call, error, now)
+        if self._drain is not None:
+            self._drain.retry_after = max(self._drain.retry_after, it.retry_after)
+
+    def _on_lost_reply(self, call: Call | None, error: ApexError, now: float) -> None:
+        if call is not None and call.request.writes:
+            call.in_doubt = True
+            if not call.sequence:
+                self._end(call, uncertain(error.message.rstrip(".")), now)
+        self._hold(call, error).move_on = True
+
+    def _hold(self, call: Call | None, error: ApexError) -> _Drain:
+        drain = self._drain = self._drain or _Drain(error.code)
+        self._refusal = error
+        if call is not None:
+            call.in_flight = False
+            call.last_error = error
+            if call.in_doubt:
+                drain.overtaken = len(drain.held)
+            if call.outcome is None:
+                drain.held.append(call)
+        return drain
+
+    def _settle(
+        self, connection: Connection, call: Call, it: Answer | ApexError, now: float
+    ) -> None:
+        """A node gave the call its final answer."""
+        if self._drain is not None and call.request.writes and not isinstance(it, NotAppliedError):
+            self._drain.overtaken = len(self._drain.held)
+        if call.outcome is None:
+            connection.proven = True
+            self._route.served()
+            self._refusal = None
+            self._end(call, it, now)
+
+    # Recovery
+
+    def _recover(self, now: float) -> None:
+        """Nothing is in flight any more: prepares the next attempt."""
+        drain, self._drain = self._drain, None
+        if drain is None:
+            return
+        if drain.drop_session:
+            self._drop_session(now)
+        if self._options.ordered:
+            for call in drain.held[: drain.overtaken]:
+                if not call.in_doubt:
+                    self._fail(call, "a later write overtook it", now)
+        self._waiting = deque(c for c in (*drain.held, *self._waiting) if c.outcome is None)
+        if drain.redirect is not None:
+            self._disconnect("redirected")
+            self._route.follow(drain.redirect, now)
+            self._emit(Event("redirect", address=drain.redirect))
+        else:
+            if drain.move_on:
+                self._disconnect(drain.code)
+                self._route.move_on()
+            for call in self._waiting:
+                call.failures += 1
+                if call.failures == self._options.attempts:
+                    self._fail(call, "it used all its attempts", now)
+        pause = max(self._route.pause(), drain.retry_after)
+        self._pause_until = now + pause
+        self._emit(Event("retry", code=drain.code, pause=pause))
+
+    def _drop_session(self, now: float) -> None:
+        for call in self._sequenced:
+            call.sequence = 0
+            if call.in_doubt:
+                message = "The session ended while the write was in doubt. Read the key."
+                self._end(call, UnknownOutcomeError("SESSION_EXPIRED", message), now)
+        self._sequenced.clear()
+        self._session = 0
+
+    def _disconnect(self, reason: str) -> None:
+        connection, self.connection = self.connection, None
+        if connection is not None:
+            self._emit(Event("disconnect", address=connection.address, reason=reason))
+
+    # Ending calls
+
+    def _fail(self, call: Call, cause: str, now: float, cancelled: bool = False) -> None:
+        """Ends a call that has no final answer."""
+        known = call.last_error or self._refusal
+        if call.request.writes and (call.in_doubt or call.in_flight):
+            error = uncertain(cause if known is None else f"{cause} after {known.code}")
+        elif cancelled:
+            error = NotAppliedError("CANCELLED", "The call was cancelled.")
+        elif known is not None:
+            error = copy(known)  # Raising it attaches a traceback, so calls do not share it.
+        else:
+            reasons = self._route.unreachable() or f"{self._route.target}: no reply"
+            message = f"No node served the call, and {cause} ({reasons}). Is the cluster running?"
+            error = NotAppliedError("UNAVAILABLE", message)
+        self._end(call, error, now)
+
+    def _end(self, call: Call, outcome: Answer | ApexError, now: float) -> None:
+        if call.outcome is not None:
+            return
+        call.outcome = outcome
+        self.unfinished -= 1
+        if self._options.on_event is not None:
+            event = Event(
+                "call",
+                operation=call.request.operation,
+                duration=now - call.started,
+                attempts=call.attempts,
+                code=outcome.code if isinstance(outcome, ApexError) else None,
+            )
+            self._emit(event)
+        if call.on_end is not None:
+            call.on_end()
+
+    def _emit(self, event: Event) -> None:
+        if self._options.on_event is not None:
+            with contextlib.suppress(Exception):
+                self._options.on_event(event)

@@ -1,0 +1,110 @@
+"""Options, addresses and events."""
+
+import math
+import re
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from typing import Literal
+
+from ._errors import bad_argument
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """What `Options.on_event` gets. Fields that the kind does not use are None."""
+
+    kind: Literal["connect", "disconnect", "redirect", "retry", "session", "call"]
+    address: str | None = None
+    """connect, disconnect, redirect"""
+    reason: str | None = None
+    """disconnect"""
+    code: str | None = None
+    """retry, and a call that failed"""
+    pause: float | None = None
+    """retry: seconds until the next attempt"""
+    id: int | None = None
+    """session"""
+    operation: str | None = None
+    """call"""
+    duration: float | None = None
+    """call: seconds"""
+    attempts: int | None = None
+    """call: how often it was sent"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Options:
+    """Settings of a client. Times are in seconds."""
+
+    timeout: float = 15.0
+    """The deadline of a call, over all its attempts."""
+    connect_timeout: float = 2.0
+    """For the TCP connection and the greeting together."""
+    stall_timeout: float = 3.0
+    """A node that is silent this long while a request is in flight counts as lost."""
+    attempts: int = 0
+    """A call ends after this many failures. 0: only the deadline ends it."""
+    backoff_min: float = 0.01
+    """The lower bound of the pause between attempts, before jitter."""
+    backoff_max: float = 0.5
+    """Its upper bound."""
+    sessions: bool = True
+    """Writes carry a session, so a retry is applied exactly once."""
+    redirects: bool = True
+    """Connect to the leader. False: let the node forward."""
+    ordered: bool = False
+    """Fail a call instead of retrying it behind a later write."""
+    pool_size: int = 1
+    """The number of connections, 1 to 64. Calls on one key share one."""
+    pending_max: int = 100_000
+    """Unfinished calls per connection. One more fails with OVERLOADED."""
+    on_event: Callable[[Event], object] | None = None
+    """A hook for logs and metrics. It must not block or call the client."""
+
+    def __post_init__(self) -> None:
+        for name in ("timeout", "connect_timeout", "stall_timeout", "backoff_min", "backoff_max"):
+            check_seconds(name, getattr(self, name))
+        check_integer("attempts", self.attempts, 0, 2**31)
+        check_integer("pool_size", self.pool_size, 1, 64)
+        check_integer("pending_max", self.pending_max, 1, 2**31)
+        if self.backoff_min > self.backoff_max:
+            raise bad_argument("backoff_min must not exceed backoff_max.")
+
+
+def check_seconds(name: str, value: object) -> float:
+    if not isinstance(value, (int, float)) or not 0 < value < math.inf:
+        raise bad_argument(f"{name} must be a positive number of seconds, not {value!r}.")
+    return value
+
+
+def check_integer(name: str, value: object, low: int = -(2**63), high: int = 2**63 - 1) -> int:
+    if not isinstance(value, int) or not low <= value <= high:
+        raise bad_argument(f"{name} must be an integer from {low} to {high}, not {value!r}.")
+    return value
+
+
+_ADDRESS = re.compile(r"(?:\[[^\[\]\s]+\]|[^:/\[\]\s]+):([0-9]{1,5})")
+
+
+def is_address(address: str) -> bool:
+    match = _ADDRESS.fullmatch(address)
+    return match is not None and 0 < int(match[1]) < 65536
+
+
+def split_address(address: str) -> tuple[str, int]:
+    host, _, port = address.rpartition(":")
+    return host.strip("[]"), int(port)
+
+
+def parse_addresses(addresses: str | Iterable[str], port: int | None) -> list[str]:
+    if port is not None:
+        host = str(addresses).strip("[]")
+        addresses = [f"[{host}]:{port}" if ":" in host else f"{host}:{port}"]
+    parts = addresses.split(",") if isinstance(addresses, str) else addresses
+    result = [str(part).strip() for part in parts]
+    if not result:
+        raise bad_argument("Give at least one address, such as 127.0.0.1:7001.")
+    for address in result:
+        if not is_address(address):
+            raise bad_argument(f"{address!r} is not HOST:PORT, such as 127.0.0.1:7001.")
+    return result

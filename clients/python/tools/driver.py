@@ -1,0 +1,177 @@
+"""The driver of clients/conformance/README.md. Usage: driver.py [--async]"""
+
+import asyncio
+import inspect
+import json
+import math
+import re
+import sys
+import threading
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+sys.path.insert(0, str(Path(__file__).parent.parent))
+
+from apex_kv import (
+    ApexClient,
+    ApexError,
+    AsyncApexClient,
+    Command,
+    Condition,
+    Event,
+    Options,
+    Result,
+    Status,
+)
+
+Json = dict[str, Any]
+IS_ASYNC = "--async" in sys.argv
+clients: dict[str, Any] = {}
+events: dict[str, list[Event]] = {}
+tasks: dict[int, asyncio.Task[None]] = {}
+unhex = bytes.fromhex
+
+
+def snake(name: str) -> str:
+    return re.sub("[A-Z]", lambda match: "_" + match[0].lower(), name)
+
+
+def hexed(data: bytes | None) -> str | None:
+    return None if data is None else data.hex()
+
+
+def failure(error: ApexError) -> Json:
+    return {"error": {"code": error.code, "outcome": error.outcome, "message": error.message}}
+
+
+def condition(given: Json) -> Condition:
+    if given["is"] == "value":
+        return Condition.equals(unhex(given["value"]))
+    if given["is"] == "revision":
+        return Condition.revision(given["revision"])
+    return Condition.absent() if given["is"] == "absent" else Condition.present()
+
+
+ARGUMENTS: dict[str, Callable[[Any], Any]] = {
+    "key": unhex,
+    "value": unhex,
+    "prefix": unhex,
+    "pattern": unhex,
+    "expected": lambda text: None if text is None else unhex(text),
+    "keys": lambda keys: [unhex(key) for key in keys],
+    "by": lambda by: int(by) if isinstance(by, str) else by,
+    "condition": condition,
+    "stale": bool,
+}
+RESULTS: dict[str, Callable[[Any], Any]] = {
+    "getBytes": hexed,
+    "getEntry": lambda it: it and {"value": it.value.hex(), "revision": it.revision},
+    "put": lambda _: None,
+    "increment": str,
+    "ttl": lambda left: left and (-1 if left == math.inf else round(left * 1000)),
+    "transaction": lambda it: {
+        "succeeded": it.succeeded,
+        "values": [hexed(row.value) if isinstance(row, Result) else None for row in it.results],
+    },
+}
+
+
+def arguments(line: Json) -> Json:
+    named = {name: convert(line[name]) for name, convert in ARGUMENTS.items() if name in line}
+    return named | {
+        name: line[f"{name}Ms"] / 1000 for name in ("ttl", "timeout") if f"{name}Ms" in line
+    }
+
+
+def command(line: Json) -> Any:
+    return getattr(Command, line["op"])(**arguments(line))
+
+
+async def call(client: Any, method: str, **named: Any) -> Any:
+    """Runs a call of the asyncio client, or one of the blocking client in a new thread."""
+    if IS_ASYNC:
+        result = getattr(client, method)(**named)
+        return [key async for key in result] if inspect.isasyncgen(result) else await result
+    loop = asyncio.get_running_loop()
+    future = loop.create_future()
+
+    def run() -> None:
+        try:
+            result = getattr(client, method)(**named)
+            result = list(result) if inspect.isgenerator(result) else result
+            loop.call_soon_threadsafe(future.set_result, result)
+        except Exception as error:
+            loop.call_soon_threadsafe(future.set_exception, error)
+
+    threading.Thread(target=run, daemon=True).start()
+    return await future
+
+
+def piped(op: str, result: Result | ApexError) -> Json:
+    if isinstance(result, ApexError):
+        return failure(result)
+    try:
+        return {"result": result.status is Status.OK if op == "delete" else result.text}
+    except ApexError as error:
+        return failure(error)
+
+
+def open_client(line: Json) -> None:
+    options = {
+        snake(name.removesuffix("Ms")): value / 1000 if name.endswith("Ms") else value
+        for name, value in line.get("options", {}).items()
+    }
+    seen = events[line["client"]] = []
+    kind = AsyncApexClient if IS_ASYNC else ApexClient
+    clients[line["client"]] = kind(
+        line["addresses"], options=Options(on_event=seen.append, **options)
+    )
+
+
+async def perform(line: Json) -> Any:
+    op = line["op"]
+    if op == "open":
+        return open_client(line)
+    if op == "cancel":
+        if IS_ASYNC and line["target"] in tasks:
+            tasks[line["target"]].cancel()
+        return IS_ASYNC
+    if op == "events":
+        names = "kind", "address", "code", "attempts"
+        return [
+            {name: value for name in names if (value := getattr(event, name)) is not None}
+            for event in events[line["client"]]
+        ]
+    client, named = clients[line["client"]], arguments(line)
+    if op == "pipeline":
+        results = await call(client, op, commands=map(command, line["calls"]), **named)
+        return [piped(it["op"], result) for it, result in zip(line["calls"], results, strict=True)]
+    if op == "scan":
+        return [key.hex() for key in await call(client, "scan_bytes", **named)]
+    if op == "transaction":
+        named["commands"] = map(command, line["commands"])
+        named["when"] = [(unhex(it["key"]), condition(it)) for it in line["conditions"]]
+    result = await call(client, snake(op), **named)
+    return RESULTS[op](result) if op in RESULTS else result
+
+
+async def answer(line: Json) -> None:
+    try:
+        reply = {"result": await perform(line)}
+    except ApexError as error:
+        reply = failure(error)
+    except asyncio.CancelledError:
+        reply = {"error": {"code": "CANCELLED", "outcome": "unknown", "message": "cancelled"}}
+    finally:
+        del tasks[line["id"]]
+    print(json.dumps({"id": line["id"], **reply}), flush=True)
+
+
+async def main() -> None:
+    while text := await asyncio.to_thread(sys.stdin.readline):
+        line = json.loads(text)
+        tasks[line["id"]] = asyncio.create_task(answer(line))
+
+
+asyncio.run(main())

@@ -1,0 +1,213 @@
+//! The client for Tokio. Each lane has one task.
+
+use std::future::poll_fn;
+use std::io;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Poll, Waker, ready};
+use std::time::{Duration, Instant};
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+use tokio::time::{Sleep, sleep, timeout_at};
+
+use crate::lane::Lane;
+use crate::pool::{Link, Pool, lock};
+use crate::request::Request;
+use crate::wire::Answer;
+use crate::{Error, Options, Result, Scan};
+
+/// [`ApexClient`](crate::ApexClient) for Tokio. Concurrent calls are pipelined.
+///
+/// Dropping a call's future cancels it, but a write that was already sent may still be applied.
+/// Clones share the connections. Dropping the last one closes them in the background.
+#[derive(Clone, Debug)]
+pub struct AsyncApexClient {
+    pool: Pool<TaskLink>,
+}
+
+crate::api::calls!(AsyncApexClient, async, await);
+
+impl AsyncApexClient {
+    /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.
+    ///
+    /// It needs a Tokio runtime with I/O and time enabled.
+    pub fn new(addresses: &str, options: Options) -> Result<Self> {
+        Ok(Self { pool: Pool::new(addresses, options, TaskLink::start)? })
+    }
+
+    /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
+    pub async fn close(&self) {
+        self.pool.begin_close();
+        for link in self.pool.links.iter() {
+            link.running.closed().await;
+        }
+    }
+
+    async fn run(&self, requests: Vec<Result<Request>>) -> Vec<Result<Answer>> {
+        let pending = self.pool.submit(requests);
+        let _ = timeout_at(pending.deadline.into(), poll_fn(|cx| pending.poll(cx.waker()))).await;
+        pending.finish()
+    }
+}
+
+impl Scan<'_, AsyncApexClient> {
+    /// The next key.
+    pub async fn next(&mut self) -> Option<Result<Vec<u8>>> {
+        while let Some(request) = self.request() {
+            let answer = self.client.call(request).await;
+            if let Err(error) = self.accept(answer) {
+                return Some(Err(error));
+            }
+        }
+        self.keys.pop().map(Ok)
+    }
+}
+
+struct State {
+    lane: Lane,
+    task: Option<Waker>,
+}
+
+struct TaskLink {
+    state: Arc<Mutex<State>>,
+    /// The task holds the receiver.
+    running: watch::Sender<()>,
+}
+
+impl TaskLink {
+    fn start(lane: Lane) -> Result<Self> {
+        let runtime =
+            Handle::try_current().map_err(|error| Error::bad_argument(error.to_string()))?;
+        let state = Arc::new(Mutex::new(State { lane, task: None }));
+        let (running, receiver) = watch::channel(());
+        let link = Self { state: Arc::clone(&state), running };
+        runtime.spawn(async move {
+            let timer = Box::pin(sleep(Duration::ZERO));
+            let mut io = Io {
+                connection_id: None,
+                socket: Socket::Closed,
+                buffer: vec![0; 64 << 10],
+                timer,
+            };
+            poll_fn(|cx| {
+                let mut state = lock(&state);
+                state.task = Some(cx.waker().clone());
+                io.poll(&mut state.lane, cx)
+            })
+            .await;
+            drop((io, receiver));
+        });
+        Ok(link)
+    }
+}
+
+impl Link for TaskLink {
+    fn update(&self, change: impl FnOnce(&mut Lane, Instant)) {
+        let mut state = lock(&self.state);
+        change(&mut state.lane, Instant::now());
+        if let Some(task) = state.task.take() {
+            drop(state);
+            task.wake();
+        }
+    }
+}
+
+impl Drop for TaskLink {
+    fn drop(&mut self) {
+        self.update(|lane, _| lane.close());
+    }
+}
+
+enum Socket {
+    Closed,
+    Dialing(Pin<Box<dyn Future<Output = io::Result<TcpStream>> + Send>>),
+    Open(TcpStream),
+}
+
+struct Io {
+    connection_id: Option<u64>,
+    socket: Socket,
+    buffer: Vec<u8>,
+    timer: Pin<Box<Sleep>>,
+}
+
+impl Io {
+    /// Ready when the lane is closed.
+    fn poll(&mut self, lane: &mut Lane, cx: &mut Context<'_>) -> Poll<()> {
+        loop {
+            // Reading comes first: a node is not silent just because this task ran late.
+            let now = Instant::now();
+            let progress = self.poll_socket(lane, cx, now);
+            if let Poll::Ready(Err(error)) = &progress {
+                lane.lost(&error.to_string(), now);
+            }
+            lane.step(now);
+            if lane.is_closed() {
+                return Poll::Ready(());
+            }
+            if self.connection_id != lane.connection_id() {
+                self.connection_id = lane.connection_id();
+                self.socket = match &lane.connection {
+                    Some(it) => Socket::Dialing(Box::pin(TcpStream::connect(it.address.clone()))),
+                    None => Socket::Closed,
+                };
+            } else if !self.write(lane, cx, now) && progress.is_pending() {
+                ready!(self.poll_timer(lane, cx));
+            }
+        }
+    }
+
+    fn poll_socket(
+        &mut self,
+        lane: &mut Lane,
+        cx: &mut Context<'_>,
+        now: Instant,
+    ) -> Poll<io::Result<()>> {
+        match &mut self.socket {
+            Socket::Closed => return Poll::Pending,
+            Socket::Dialing(dial) => {
+                let stream = ready!(dial.as_mut().poll(cx))?;
+                stream.set_nodelay(true)?;
+                self.socket = Socket::Open(stream);
+            }
+            Socket::Open(stream) => {
+                let mut buffer = ReadBuf::new(&mut self.buffer);
+                ready!(Pin::new(stream).poll_read(cx, &mut buffer))?;
+                match buffer.filled() {
+                    [] => lane.lost("the node closed the connection", now),
+                    bytes => lane.receive(bytes, now),
+                }
+            }
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    /// Whether more can be written at once. The next read reports an error.
+    fn write(&mut self, lane: &mut Lane, cx: &mut Context<'_>, now: Instant) -> bool {
+        if let (Socket::Open(stream), Some(connection)) = (&mut self.socket, &mut lane.connection)
+            && !connection.output.is_empty()
+            && let Poll::Ready(Ok(count @ 1..)) =
+                Pin::new(stream).poll_write(cx, &connection.output)
+        {
+            connection.output.drain(..count);
+            if !connection.output.is_empty() {
+                connection.heard(now);
+                return true;
+            }
+            connection.output.shrink_to(1 << 20);
+        }
+        false
+    }
+
+    fn poll_timer(&mut self, lane: &Lane, cx: &mut Context<'_>) -> Poll<()> {
+        let Some(at) = lane.wake_at().map(Into::into) else { return Poll::Pending };
+        // A timer that fires early is harmless, so it moves only to an earlier time.
+        if self.timer.is_elapsed() || at < self.timer.deadline() {
+            self.timer.as_mut().reset(at);
+        }
+        self.timer.as_mut().poll(cx)
+    }
+}

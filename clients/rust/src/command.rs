@@ -1,0 +1,250 @@
+//! Commands and conditions (docs/protocol/transactions.md).
+
+use std::time::Duration;
+
+use crate::{Error, Result, wire};
+
+/// Operations from `Set` on write.
+#[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
+pub(crate) enum Operation {
+    Check = 1,
+    Get,
+    Length,
+    GetRange,
+    Ttl,
+    Count = 7,
+    Scan,
+    Set = 16,
+    Delete,
+    Increment,
+    IncrementFloat,
+    Append,
+    SetRange,
+    Expire,
+    Persist,
+    Rename,
+    Copy,
+}
+
+/// What must hold for a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Condition {
+    /// The key does not exist.
+    Absent,
+    /// The key exists.
+    Present,
+    /// The key has this value.
+    Equals(Vec<u8>),
+    /// The key is unchanged since this revision. A missing key has revision 0.
+    Revision(u64),
+    /// The key is missing, or has another value.
+    Differs(Vec<u8>),
+}
+
+/// One step of a pipeline or a [`Transaction`].
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Command {
+    pub(crate) operation: Operation,
+    pub(crate) key: Vec<u8>,
+    pub(crate) value: Vec<u8>,
+    expected: Vec<u8>,
+    condition: u8,
+    expires: bool,
+    number: u64,
+    second: u64,
+    invalid: Option<&'static str>,
+}
+
+impl Command {
+    fn new(operation: Operation, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Self {
+        Self {
+            operation,
+            key: key.as_ref().to_vec(),
+            value: value.as_ref().to_vec(),
+            expected: Vec::new(),
+            condition: 0,
+            expires: false,
+            number: 0,
+            second: 0,
+            invalid: None,
+        }
+    }
+
+    /// Reads the value.
+    pub fn get(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Get, key, "")
+    }
+
+    /// Reads the length of the value.
+    pub fn length(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Length, key, "")
+    }
+
+    /// Reads the bytes from `first` to `last`, inclusive. Negative positions count from the end.
+    pub fn get_range(key: impl AsRef<[u8]>, first: i64, last: i64) -> Self {
+        Self {
+            number: first as u64,
+            second: last as u64,
+            ..Self::new(Operation::GetRange, key, "")
+        }
+    }
+
+    /// Reads the milliseconds until the key expires, or -1 if it never does.
+    pub fn ttl(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Ttl, key, "")
+    }
+
+    /// Reads the number of keys.
+    pub fn count() -> Self {
+        Self::new(Operation::Count, "", "")
+    }
+
+    /// Sets the value. The key does not expire.
+    pub fn put(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Set, key, value)
+    }
+
+    /// Sets the value. The key expires after `ttl`.
+    pub fn put_ttl(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>, ttl: Duration) -> Self {
+        Self::put(key, value).after(ttl)
+    }
+
+    /// Deletes the key.
+    pub fn delete(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Delete, key, "")
+    }
+
+    /// Adds to a 64-bit integer and reads the sum. A missing key counts as 0.
+    pub fn increment(key: impl AsRef<[u8]>, by: i64) -> Self {
+        Self::new(Operation::Increment, key, by.to_string())
+    }
+
+    /// Adds to a decimal number and reads the sum.
+    pub fn increment_float(key: impl AsRef<[u8]>, by: f64) -> Self {
+        Self::new(Operation::IncrementFloat, key, format!("{by:?}"))
+            .require(by.is_finite(), "the amount must be finite")
+    }
+
+    /// Appends to the value and reads the new length. A missing key counts as empty.
+    pub fn append(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Append, key, value)
+    }
+
+    /// Overwrites the value from `offset` and reads the new length. Zeros fill a gap.
+    pub fn set_range(key: impl AsRef<[u8]>, offset: u32, value: impl AsRef<[u8]>) -> Self {
+        Self { number: offset.into(), ..Self::new(Operation::SetRange, key, value) }
+    }
+
+    /// Makes the key expire after `ttl`.
+    pub fn expire(key: impl AsRef<[u8]>, ttl: Duration) -> Self {
+        Self::new(Operation::Expire, key, "").after(ttl)
+    }
+
+    /// Removes the expiry.
+    pub fn persist(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Persist, key, "")
+    }
+
+    /// Moves the value and the expiry to `target`, which it overwrites.
+    pub fn rename(key: impl AsRef<[u8]>, target: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Rename, key, target)
+    }
+
+    /// Copies the value and the expiry to `target`, which it overwrites.
+    pub fn copy(key: impl AsRef<[u8]>, target: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::Copy, key, target)
+    }
+
+    /// The same write, which runs only if the condition holds for its key.
+    pub fn when(self, condition: Condition) -> Self {
+        let writes = self.writes();
+        self.require(writes, "only a command that writes can have a condition").with(condition)
+    }
+
+    pub(crate) fn scan(cursor: u64, prefix: &[u8], pattern: &[u8]) -> Self {
+        let scan = Self::new(Operation::Scan, "", pattern);
+        Self { number: cursor, second: 1000, expected: prefix.to_vec(), ..scan }
+    }
+
+    fn with(self, condition: Condition) -> Self {
+        let (condition, expected, second) = match condition {
+            Condition::Absent => (1, Vec::new(), 0),
+            Condition::Present => (2, Vec::new(), 0),
+            Condition::Equals(value) => (3, value, 0),
+            Condition::Revision(revision) => (4, Vec::new(), revision),
+            Condition::Differs(value) => (5, value, 0),
+        };
+        Self { condition, expected, second, ..self }
+    }
+
+    fn after(self, ttl: Duration) -> Self {
+        let number = ttl.as_millis().clamp(1, (1 << 53) - 1) as u64;
+        Self { expires: true, number, ..self }
+            .require(!ttl.is_zero(), "the time to live must not be zero")
+    }
+
+    fn require(self, holds: bool, message: &'static str) -> Self {
+        if holds { self } else { Self { invalid: Some(message), ..self } }
+    }
+
+    pub(crate) fn writes(&self) -> bool {
+        self.operation >= Operation::Set
+    }
+
+    pub(crate) fn has_options(&self) -> bool {
+        self.expires || self.condition != 0
+    }
+
+    pub(crate) fn check(&self) -> Result<()> {
+        check_sizes(&self.key, [&self.value, &self.expected])?;
+        self.invalid.map_or(Ok(()), |message| Err(Error::bad_argument(message)))
+    }
+
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
+        out.extend([self.operation as u8, self.condition, self.expires.into(), 0]);
+        out.extend(self.number.to_be_bytes());
+        out.extend(self.second.to_be_bytes());
+        wire::put_strings(out, &[&self.key, &self.value, &self.expected]);
+    }
+}
+
+pub(crate) fn check_sizes(key: &[u8], values: [&[u8]; 2]) -> Result<()> {
+    if key.len() > wire::KEY_BYTES_MAX {
+        Err(Error::not_applied("KEY_TOO_LARGE", "the key exceeds 64 KiB; use a shorter one"))
+    } else if values.iter().any(|value| value.len() > wire::VALUE_BYTES_MAX) {
+        Err(Error::not_applied(
+            "VALUE_TOO_LARGE",
+            "the value exceeds 8 MiB; split it over several keys",
+        ))
+    } else {
+        Ok(())
+    }
+}
+
+/// Commands that run atomically if all conditions hold.
+#[derive(Clone, Debug, Default)]
+#[must_use]
+pub struct Transaction {
+    pub(crate) checks: Vec<Command>,
+    pub(crate) commands: Vec<Command>,
+}
+
+impl Transaction {
+    /// An empty transaction.
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Adds a condition.
+    pub fn when(mut self, key: impl AsRef<[u8]>, condition: Condition) -> Self {
+        self.checks.push(Command::new(Operation::Check, key, "").with(condition));
+        self
+    }
+
+    /// Adds a command. It sees the effects of the earlier ones.
+    pub fn then(mut self, command: Command) -> Self {
+        self.commands.push(command);
+        self
+    }
+}

@@ -1,0 +1,97 @@
+//! Which node a lane dials, whether it asks for redirects, and how long it pauses.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::time::{Duration, Instant};
+
+use crate::Options;
+
+const FORWARD_MIN: Duration = Duration::from_secs(1);
+const FORWARD_MAX: Duration = Duration::from_secs(600);
+
+#[derive(Default)]
+pub struct Route {
+    pub target: String,
+    /// The list, rotated so that the address that was last taken from it is first.
+    addresses: Vec<String>,
+    /// The target comes from a redirect and has not answered yet.
+    redirected: bool,
+    /// Since a node last ended a call.
+    redirects: u32,
+    /// The bound of the next pause.
+    backoff: Duration,
+    forward_until: Option<Instant>,
+    forwarded_for: Duration,
+    unreachable: BTreeMap<String, String>,
+}
+
+impl Route {
+    pub fn new(addresses: Vec<String>) -> Self {
+        Self {
+            target: addresses.first().cloned().unwrap_or_default(),
+            addresses,
+            ..Self::default()
+        }
+    }
+
+    pub fn is_forwarding(&self, now: Instant) -> bool {
+        self.forward_until.is_some_and(|until| now < until)
+    }
+
+    /// A node ended a call.
+    pub fn served(&mut self) {
+        (self.backoff, self.redirects) = (Duration::ZERO, 0);
+        self.unreachable.clear();
+    }
+
+    pub fn reached_leader(&mut self) {
+        self.forwarded_for = Duration::ZERO;
+    }
+
+    pub fn connected(&mut self) {
+        self.redirected = false;
+        self.unreachable.remove(&self.target);
+    }
+
+    pub fn connect_failed(&mut self, reason: &str, now: Instant) {
+        if self.redirected {
+            self.forward(now);
+        }
+        self.unreachable.insert(self.target.clone(), format!("{}: {reason}", self.target));
+    }
+
+    pub fn trouble(&self) -> String {
+        if self.unreachable.is_empty() {
+            return format!("{}: no reply", self.target);
+        }
+        self.unreachable.values().cloned().collect::<Vec<_>>().join("; ")
+    }
+
+    pub fn follow(&mut self, address: String, now: Instant) {
+        (self.target, self.redirected) = (address, true);
+        self.redirects = (self.redirects + 1) % 3;
+        if self.redirects == 0 {
+            self.forward(now);
+        }
+    }
+
+    pub fn move_on(&mut self) {
+        let other = self.addresses.iter().skip(1).position(|address| *address != self.target);
+        self.addresses.rotate_left(other.map_or(0, |skipped| skipped + 1));
+        self.target = self.addresses.first().cloned().unwrap_or_default();
+        self.redirected = false;
+    }
+
+    /// Counts a failure or a redirect. The first of a streak has no pause.
+    pub fn pause(&mut self, options: &Options) -> Duration {
+        let longest = self.backoff;
+        self.backoff = (longest * 2).min(options.backoff_max).max(options.backoff_min);
+        let random = RandomState::new().hash_one(()) % 1024;
+        longest - longest * random as u32 / 2048
+    }
+
+    fn forward(&mut self, now: Instant) {
+        self.forwarded_for = (self.forwarded_for * 2).clamp(FORWARD_MIN, FORWARD_MAX);
+        self.forward_until = Some(now + self.forwarded_for);
+    }
+}

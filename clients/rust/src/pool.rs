@@ -1,0 +1,164 @@
+//! Hands calls to lanes and collects their results, for threads and for tasks.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Poll, Waker};
+use std::time::{Duration, Instant};
+
+use crate::lane::{Cause, Lane};
+use crate::options::{DURATION_MAX, parse_addresses};
+use crate::request::Request;
+use crate::wire::{self, Answer};
+use crate::{Error, Options, Result};
+
+pub fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// A lane ends every call, so this only stands where a panic would.
+pub fn unanswered() -> Result<Answer> {
+    Err(Error::uncertain("the client lost the call"))
+}
+
+/// Connects a lane to sockets and a timer. Dropping it closes the lane.
+pub trait Link {
+    /// Changes the lane, and then does what the lane asks for.
+    fn update(&self, change: impl FnOnce(&mut Lane, Instant));
+}
+
+/// The lanes of a client, and the settings of one of its clones.
+pub struct Pool<L> {
+    pub links: Arc<[L]>,
+    timeout: Duration,
+    stale: bool,
+}
+
+impl<L: Link> Pool<L> {
+    pub fn new(
+        addresses: &str,
+        options: Options,
+        start: impl Fn(Lane) -> Result<L>,
+    ) -> Result<Self> {
+        let (addresses, options) = (parse_addresses(addresses)?, options.checked()?);
+        let links =
+            (0..options.pool_size).map(|_| start(Lane::new(addresses.clone(), options.clone())));
+        Ok(Self { links: links.collect::<Result<_>>()?, timeout: options.timeout, stale: false })
+    }
+
+    pub fn with_timeout(&self, timeout: Duration) -> Self {
+        Self { timeout: timeout.min(DURATION_MAX), ..self.clone() }
+    }
+
+    pub fn stale(&self) -> Self {
+        Self { stale: true, ..self.clone() }
+    }
+
+    pub fn begin_close(&self) {
+        self.links.iter().for_each(|link| link.update(|lane, _| lane.close()));
+    }
+
+    pub fn submit(&self, requests: Vec<Result<Request>>) -> Pending<'_, L> {
+        let batch = Arc::new(Mutex::new(Batch::default()));
+        let mut shares: Vec<Vec<_>> = self.links.iter().map(|_| Vec::new()).collect();
+        let mut state = lock(&batch);
+        for (index, request) in requests.into_iter().enumerate() {
+            state.results.push(request.as_ref().err().cloned().map(Err));
+            if let Ok(mut request) = request
+                && let Some(share) = shares.get_mut(request.key_hash as usize % self.links.len())
+            {
+                request.stale = self.stale && matches!(request.command, wire::GET | wire::READ);
+                share.push((request, Slot { batch: Arc::clone(&batch), index }));
+                state.left += 1;
+            }
+        }
+        drop(state);
+        let mut pending =
+            Pending { batch, calls: Vec::new(), deadline: Instant::now() + self.timeout };
+        for (link, share) in self.links.iter().zip(shares).filter(|(_, share)| !share.is_empty()) {
+            link.update(|lane, now| {
+                let ids = share.into_iter().map(|(request, slot)| lane.submit(request, slot, now));
+                pending.calls.push((link, ids.collect()));
+            });
+        }
+        pending
+    }
+}
+
+impl<L> Clone for Pool<L> {
+    fn clone(&self) -> Self {
+        Self { links: Arc::clone(&self.links), ..*self }
+    }
+}
+
+impl<L> fmt::Debug for Pool<L> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Pool").field("size", &self.links.len()).finish_non_exhaustive()
+    }
+}
+
+#[derive(Default)]
+struct Batch {
+    results: Vec<Option<Result<Answer>>>,
+    left: usize,
+    waker: Option<Waker>,
+}
+
+/// Where a lane puts the result of one call.
+pub struct Slot {
+    batch: Arc<Mutex<Batch>>,
+    index: usize,
+}
+
+impl Slot {
+    pub fn fill(self, result: Result<Answer>) {
+        let mut batch = lock(&self.batch);
+        if let Some(place) = batch.results.get_mut(self.index) {
+            *place = Some(result);
+        }
+        batch.left -= 1;
+        let left = batch.left;
+        if let Some(waker) = batch.waker.take_if(|_| left == 0) {
+            drop(batch);
+            waker.wake();
+        }
+    }
+}
+
+/// Calls in progress. Dropping it cancels them.
+pub struct Pending<'a, L: Link> {
+    pub deadline: Instant,
+    batch: Arc<Mutex<Batch>>,
+    calls: Vec<(&'a L, Vec<u64>)>,
+}
+
+impl<L: Link> Pending<'_, L> {
+    pub fn poll(&self, waker: &Waker) -> Poll<()> {
+        let mut batch = lock(&self.batch);
+        if batch.left == 0 {
+            return Poll::Ready(());
+        }
+        batch.waker = Some(waker.clone());
+        Poll::Pending
+    }
+
+    /// The results. Calls that are still unfinished have missed their deadline.
+    pub fn finish(mut self) -> Vec<Result<Answer>> {
+        self.abandon(Cause::Deadline);
+        let results = std::mem::take(&mut lock(&self.batch).results);
+        results.into_iter().map(|result| result.unwrap_or_else(unanswered)).collect()
+    }
+
+    fn abandon(&mut self, cause: Cause) {
+        if lock(&self.batch).left > 0 {
+            for (link, ids) in self.calls.drain(..) {
+                link.update(|lane, now| ids.into_iter().for_each(|id| lane.fail(id, cause, now)));
+            }
+        }
+    }
+}
+
+impl<L: Link> Drop for Pending<'_, L> {
+    fn drop(&mut self) {
+        self.abandon(Cause::Cancelled);
+    }
+}

@@ -1,0 +1,74 @@
+//! Turns commands into the payload of a frame.
+
+use crate::command::{Operation, check_sizes};
+use crate::{Command, Error, Result, wire};
+
+#[derive(Default)]
+pub struct Request {
+    pub operation: &'static str,
+    pub command: u8,
+    pub payload: Vec<u8>,
+    /// It picks the lane, so calls on one key keep their order. 0 without a key.
+    pub key_hash: u32,
+    pub stale: bool,
+    /// Replaces the option `attempts`.
+    pub attempts_max: Option<usize>,
+}
+
+impl Request {
+    pub fn bare(operation: &'static str, command: u8) -> Self {
+        Self { operation, command, ..Self::default() }
+    }
+
+    /// Uses the command's own frame if it has one. Those work at every feature level.
+    pub fn single(operation: &'static str, it: &Command) -> Result<Self> {
+        it.check()?;
+        let (operation, command, payload) = match (it.operation, it.has_options()) {
+            (Operation::Get, false) => ("get", wire::GET, wire::strings(&[&it.key])),
+            (Operation::Delete, false) => ("delete", wire::DEL, wire::strings(&[&it.key])),
+            (Operation::Set, false) => ("put", wire::PUT, wire::strings(&[&it.key, &it.value])),
+            (Operation::Increment, false) => {
+                ("increment", wire::INCREMENT, wire::strings(&[&it.key, &it.value]))
+            }
+            _ => return Self::transaction(operation, &[], std::slice::from_ref(it)),
+        };
+        Ok(Self { payload, key_hash: fnv1a(&it.key), ..Self::bare(operation, command) })
+    }
+
+    pub fn swap(key: &[u8], expected: Option<&[u8]>, value: &[u8]) -> Result<Self> {
+        check_sizes(key, [expected.unwrap_or_default(), value])?;
+        let bare = Self::bare("compare_and_swap", wire::COMPARE_AND_SWAP);
+        Ok(Self { payload: wire::swap(key, expected, value), key_hash: fnv1a(key), ..bare })
+    }
+
+    pub fn transaction(
+        operation: &'static str,
+        checks: &[Command],
+        commands: &[Command],
+    ) -> Result<Self> {
+        if checks.is_empty() && commands.is_empty() {
+            return Err(Error::bad_argument("a transaction needs a condition or a command"));
+        }
+        let mut payload =
+            [checks.len() as u32, commands.len() as u32].map(u32::to_be_bytes).concat();
+        let mut steps = checks.iter().chain(commands);
+        for step in steps.clone() {
+            step.check()?;
+            step.write(&mut payload);
+        }
+        let keyed =
+            steps.find(|step| !matches!(step.operation, Operation::Count | Operation::Scan));
+        let key_hash = keyed.map_or(0, |step| fnv1a(&step.key));
+        let command =
+            if commands.iter().any(Command::writes) { wire::TRANSACTION } else { wire::READ };
+        Ok(Self { payload, key_hash, ..Self::bare(operation, command) })
+    }
+
+    pub fn writes(&self) -> bool {
+        wire::writes(self.command)
+    }
+}
+
+fn fnv1a(key: &[u8]) -> u32 {
+    key.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+}

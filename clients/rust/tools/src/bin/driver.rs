@@ -1,0 +1,247 @@
+//! The driver of clients/conformance/README.md. Usage: driver [--async]
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use std::{env, io, thread};
+
+use apex_kv::{
+    Command, Condition, Error, Event, Hook, Options, Result, Row, Status, Transaction, Ttl,
+};
+use serde_json::{Value, json};
+
+type Events = Arc<Mutex<Vec<Value>>>;
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap_or_default()
+}
+
+fn list(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten()
+}
+
+fn unhex(value: &Value) -> Vec<u8> {
+    let hex = text(value);
+    (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect()
+}
+
+fn hex(bytes: Vec<u8>) -> String {
+    let digits = bytes.into_iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    digits.map(|digit| char::from(b"0123456789abcdef"[usize::from(digit)])).collect()
+}
+
+fn millis(value: &Value) -> Option<Duration> {
+    value.as_u64().map(Duration::from_millis)
+}
+
+fn outcome(result: Result<Value>) -> Value {
+    let error = match result {
+        Ok(result) => return json!({ "result": result }),
+        Err(error) => error,
+    };
+    let outcome = match error {
+        Error::NotApplied(_) => "not-applied",
+        Error::UnknownOutcome(_) => "unknown",
+        Error::ResultLost(_) => "applied",
+    };
+    json!({ "error": { "code": error.code(), "outcome": outcome, "message": error.message() } })
+}
+
+fn print(id: &Value, mut reply: Value) {
+    reply["id"] = id.clone();
+    println!("{reply}");
+}
+
+fn event(event: Event<'_>) -> Value {
+    match event {
+        Event::Connect { address } => json!({ "kind": "connect", "address": address }),
+        Event::Disconnect { address, .. } => json!({ "kind": "disconnect", "address": address }),
+        Event::Redirect { address } => json!({ "kind": "redirect", "address": address }),
+        Event::Retry { code, .. } => json!({ "kind": "retry", "code": code }),
+        Event::Call { attempts, code: None, .. } => json!({ "kind": "call", "attempts": attempts }),
+        Event::Call { attempts, code, .. } => {
+            json!({ "kind": "call", "attempts": attempts, "code": code })
+        }
+        _ => json!({ "kind": "session" }),
+    }
+}
+
+fn options(given: &Value, events: Events) -> Options {
+    let default = Options::default();
+    let count = |name: &str| given[name].as_u64().map(|count| count as usize);
+    Options {
+        timeout: millis(&given["timeoutMs"]).unwrap_or(default.timeout),
+        connect_timeout: millis(&given["connectTimeoutMs"]).unwrap_or(default.connect_timeout),
+        stall_timeout: millis(&given["stallTimeoutMs"]).unwrap_or(default.stall_timeout),
+        attempts: count("attempts").unwrap_or(default.attempts),
+        backoff_min: millis(&given["backoffMinMs"]).unwrap_or(default.backoff_min),
+        backoff_max: millis(&given["backoffMaxMs"]).unwrap_or(default.backoff_max),
+        sessions: given["sessions"].as_bool().unwrap_or(default.sessions),
+        redirects: given["redirects"].as_bool().unwrap_or(default.redirects),
+        ordered: given["ordered"].as_bool().unwrap_or(default.ordered),
+        pool_size: count("poolSize").unwrap_or(default.pool_size),
+        pending_max: count("pendingMax").unwrap_or(default.pending_max),
+        on_event: Some(Hook::new(move |it| events.lock().unwrap().push(event(it)))),
+    }
+}
+
+fn condition(given: &Value) -> Condition {
+    match text(&given["is"]) {
+        "absent" => Condition::Absent,
+        "present" => Condition::Present,
+        "value" => Condition::Equals(unhex(&given["value"])),
+        _ => Condition::Revision(given["revision"].as_u64().unwrap()),
+    }
+}
+
+fn command(given: &Value) -> Command {
+    let key = unhex(&given["key"]);
+    match (text(&given["op"]), millis(&given["ttlMs"])) {
+        ("get", _) => Command::get(key),
+        ("delete", _) => Command::delete(key),
+        ("increment", _) => Command::increment(key, text(&given["by"]).parse().unwrap()),
+        (_, Some(ttl)) => Command::put_ttl(key, unhex(&given["value"]), ttl),
+        (_, None) => Command::put(key, unhex(&given["value"])),
+    }
+}
+
+fn transaction(line: &Value) -> Transaction {
+    let when = |it: Transaction, given: &Value| it.when(unhex(&given["key"]), condition(given));
+    let conditions = list(&line["conditions"]).fold(Transaction::new(), when);
+    list(&line["commands"]).map(command).fold(conditions, Transaction::then)
+}
+
+fn piped((call, row): (&Value, Result<Row>)) -> Value {
+    outcome(row.and_then(|row| match text(&call["op"]) {
+        "delete" => Ok(json!(row.status == Status::Ok)),
+        _ => Ok(json!(row.into_text()?)),
+    }))
+}
+
+macro_rules! perform {
+    ($module:ident, $client:ty $(, $async:tt, $await:tt)?) => { mod $module {
+        use super::*;
+
+        static CLIENTS: Mutex<BTreeMap<String, ($client, Events)>> = Mutex::new(BTreeMap::new());
+
+        pub $($async)? fn perform(line: &Value) -> Result<Value> {
+            let name = text(&line["client"]);
+            if line["op"] == "open" {
+                let addresses = list(&line["addresses"]).map(text).collect::<Vec<_>>().join(",");
+                let events = Events::default();
+                let client = <$client>::new(&addresses, options(&line["options"], events.clone()))?;
+                CLIENTS.lock().unwrap().insert(name.into(), (client, events));
+                return Ok(Value::Null);
+            }
+            let (client, events) = CLIENTS.lock().unwrap()[name].clone();
+            let client = if line["stale"] == true { client.stale() } else { client };
+            let client = millis(&line["timeoutMs"]).map(|it| client.with_timeout(it)).unwrap_or(client);
+            let (key, value, ttl) = (unhex(&line["key"]), unhex(&line["value"]), millis(&line["ttlMs"]));
+            Ok(match text(&line["op"]) {
+                "events" => json!(*events.lock().unwrap()),
+                "close" => json!(client.close()$(.$await)?),
+                "ping" => json!(client.ping()$(.$await)??),
+                "count" => json!(client.count()$(.$await)??),
+                "get" => json!(client.get(key)$(.$await)??),
+                "getBytes" => json!(client.get_bytes(key)$(.$await)??.map(hex)),
+                "getEntry" => json!(client.get_entry(key)$(.$await)??
+                    .map(|it| json!({ "value": hex(it.value), "revision": it.revision }))),
+                "getMany" => {
+                    let keys: Vec<_> = list(&line["keys"]).map(unhex).collect();
+                    json!(client.get_many(&keys)$(.$await)??)
+                }
+                "put" => match ttl {
+                    Some(ttl) => client.put_ttl(key, value, ttl)$(.$await)?,
+                    None => client.put(key, value)$(.$await)?,
+                }.map(|_| Value::Null)?,
+                "putIf" => json!(client.put_if(key, value, condition(&line["condition"]), ttl)$(.$await)??),
+                "delete" => json!(client.delete(key)$(.$await)??),
+                "deleteIf" => json!(client.delete_if(key, condition(&line["condition"]))$(.$await)??),
+                "compareAndSwap" => {
+                    let expected = line["expected"].is_string().then(|| unhex(&line["expected"]));
+                    json!(client.compare_and_swap(key, expected.as_deref(), value)$(.$await)??)
+                }
+                "increment" => {
+                    let by = text(&line["by"]).parse().unwrap();
+                    json!(client.increment(key, by)$(.$await)??.to_string())
+                }
+                "incrementFloat" => json!(client.increment_float(key, line["by"].as_f64().unwrap())$(.$await)??),
+                "append" => json!(client.append(key, value)$(.$await)??),
+                "expire" => json!(client.expire(key, ttl.unwrap())$(.$await)??),
+                "persist" => json!(client.persist(key)$(.$await)??),
+                "ttl" => json!(client.ttl(key)$(.$await)??.map(|ttl| match ttl {
+                    Ttl::Never => -1,
+                    Ttl::After(left) => left.as_millis() as i64,
+                })),
+                "metrics" => {
+                    let it = client.metrics()$(.$await)??;
+                    json!({
+                        "ops_get": it.ops_get, "ops_put": it.ops_put,
+                        "p99_get_us": it.p99_get_us, "p99_put_us": it.p99_put_us,
+                    })
+                }
+                "scan" => {
+                    let pattern = line.get("pattern").map_or(b"*".to_vec(), unhex);
+                    let (mut scan, mut keys) = (client.scan(unhex(&line["prefix"]), pattern), Vec::new());
+                    while let Some(key) = scan.next()$(.$await)?.transpose()? {
+                        keys.push(hex(key));
+                    }
+                    json!(keys)
+                }
+                "pipeline" => {
+                    let commands: Vec<_> = list(&line["calls"]).map(command).collect();
+                    let rows = client.pipeline(&commands)$(.$await)?;
+                    list(&line["calls"]).zip(rows).map(piped).collect()
+                }
+                "transaction" => {
+                    let done = client.transaction(&transaction(line))$(.$await)??;
+                    let values: Vec<_> = done.rows.into_iter().map(|row| row.ok()?.value.map(hex)).collect();
+                    json!({ "succeeded": done.succeeded, "values": values })
+                }
+                op => panic!("unknown op {op}"),
+            })
+        }
+    } };
+}
+
+perform!(blocking, apex_kv::ApexClient);
+perform!(asynchronous, apex_kv::AsyncApexClient, async, await);
+
+fn lines() -> impl Iterator<Item = Value> {
+    io::stdin().lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap())
+}
+
+fn run_threads() {
+    for line in lines() {
+        thread::spawn(move || {
+            let result =
+                if line["op"] == "cancel" { Ok(json!(false)) } else { blocking::perform(&line) };
+            print(&line["id"], outcome(result));
+        });
+    }
+}
+
+fn run_tasks() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let handle = runtime.handle().clone();
+    thread::spawn(move || runtime.block_on(std::future::pending::<()>()));
+    let mut tasks = BTreeMap::<_, tokio::task::AbortHandle>::new();
+    for line in lines() {
+        let id = line["id"].clone();
+        tasks.retain(|_, task| !task.is_finished());
+        if line["op"] == "cancel" {
+            tasks.get(&line["target"].as_u64()).inspect(|task| task.abort());
+            print(&id, json!({ "result": true }));
+            continue;
+        }
+        let task = handle.spawn(async move { outcome(asynchronous::perform(&line).await) });
+        tasks.insert(id.as_u64(), task.abort_handle());
+        let dropped =
+            json!({ "error": { "code": "CANCELLED", "outcome": "unknown", "message": "dropped" } });
+        handle.spawn(async move { print(&id, task.await.unwrap_or(dropped)) });
+    }
+}
+
+fn main() {
+    if env::args().any(|argument| argument == "--async") { run_tasks() } else { run_threads() }
+}

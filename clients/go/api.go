@@ -234,7 +234,7 @@ func (c *Client) Pipeline(ctx context.Context, commands ...Command) []Result {
 func (c *Client) Transaction(ctx context.Context, checks []Check, commands ...Command) (TransactionResult, error) {
 	steps := make([]Command, 0, len(checks)+len(commands))
 	for _, check := range checks {
-		steps = append(steps, Command{operation: opCheck, key: check.Key, condition: check.Condition})
+		steps = append(steps, check.OrSkip(0))
 	}
 	if steps = append(steps, commands...); len(steps) == 0 {
 		return TransactionResult{}, badArgument("a transaction needs a check or a command")

@@ -2,6 +2,7 @@ package apexkv
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -52,7 +53,7 @@ func hashKey(key string) uint32 {
 func commandCall(operation string, c Command) *call {
 	it := &call{keyHash: hashKey(c.key), err: c.validate()}
 	arguments := []string{c.key, c.value}
-	switch plain := c.expiry == 0 && c.condition.kind == 0; {
+	switch plain := c.expiry == 0 && c.flags == 0 && c.condition.kind == 0; {
 	case plain && c.operation == opGet:
 		it.operation, it.command, arguments = "get", cmdGet, arguments[:1]
 	case plain && c.operation == opDelete:
@@ -79,9 +80,12 @@ func transactionCall(operation string, conditions int, steps []Command) *call {
 		if step.operation >= opSet {
 			it.command = cmdTransaction
 		}
-		if !keyed && step.operation != opCount && step.operation != opScan {
+		if !keyed && !slices.Contains([]byte{opCount, opScan, opRandomKey, opFlush}, step.operation) {
 			keyed, it.keyHash = true, hashKey(step.key)
 		}
+	}
+	if it.err == nil && len(it.payload) > transactionBytesMax {
+		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 16 MiB; split it")
 	}
 	return it
 }

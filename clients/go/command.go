@@ -1,13 +1,13 @@
 package apexkv
 
-// Commands, conditions and their results (docs/protocol/transactions.md).
+// Commands and conditions (docs/protocol/transactions.md).
 
 import (
 	"cmp"
 	"math"
+	"math/rand/v2"
 	"strconv"
 	"time"
-	"unicode/utf8"
 )
 
 const (
@@ -16,8 +16,10 @@ const (
 	opLength         = 3
 	opGetRange       = 4
 	opTTL            = 5
+	opExpireTime     = 6
 	opCount          = 7
 	opScan           = 8
+	opRandomKey      = 9
 	opSet            = 16 // This and all later operations write.
 	opDelete         = 17
 	opIncrement      = 18
@@ -28,8 +30,9 @@ const (
 	opPersist        = 23
 	opRename         = 24
 	opCopy           = 25
+	opFlush          = 26
 
-	expiryAfter = 1
+	expiryAfter, expiryAt, expiryKeep = 1, 2, 3
 )
 
 // Condition is what must hold for a key.
@@ -60,9 +63,28 @@ type Check struct {
 	Condition Condition
 }
 
+// OrSkip makes the check a command. If it fails, a transaction skips the next count commands.
+func (c Check) OrSkip(count uint32) Command {
+	return Command{operation: opCheck, key: c.Key, condition: c.Condition, number: int64(count)}
+}
+
+// Flag is for [Command.Only].
+type Flag byte
+
+// IfNew is for Rename and Copy; the other flags are for Expire and ExpireAt.
+const (
+	IfNoExpiry Flag = 1 << iota
+	IfExpiry
+	IfLater
+	IfEarlier
+	InSeconds // Makes IfLater and IfEarlier compare whole seconds.
+	IfNew     // The target does not exist.
+)
+
 // Command is one step for [Client.Do], [Client.Pipeline] or [Client.Transaction].
 type Command struct {
 	operation, expiry byte
+	flags             Flag
 	key, value        string
 	number, second    int64
 	condition         Condition
@@ -83,6 +105,12 @@ func GetRange(key string, first, last int64) Command {
 // TTL reads the milliseconds until the key expires, or -1 if it never does.
 func TTL(key string) Command { return Command{operation: opTTL, key: key} }
 
+// ExpireTime reads when the key expires, in Unix milliseconds, or -1 if it never does.
+func ExpireTime(key string) Command { return Command{operation: opExpireTime, key: key} }
+
+// RandomKey reads a random key.
+func RandomKey() Command { return Command{operation: opRandomKey, number: int64(rand.Uint64())} }
+
 // Count reads the number of keys.
 func Count() Command { return Command{operation: opCount} }
 
@@ -91,6 +119,16 @@ func Put(key, value string) Command { return Command{operation: opSet, key: key,
 
 // PutTTL sets the value. The key expires after ttl.
 func PutTTL(key, value string, ttl time.Duration) Command { return Put(key, value).after(ttl) }
+
+// PutUntil sets the value. The key expires at this time.
+func PutUntil(key, value string, at time.Time) Command {
+	return Command{operation: opSet, key: key, value: value, expiry: expiryAt, number: at.UnixMilli()}
+}
+
+// PutKeepTTL sets the value and keeps the expiry.
+func PutKeepTTL(key, value string) Command {
+	return Command{operation: opSet, key: key, value: value, expiry: expiryKeep}
+}
 
 // Del deletes the key.
 func Del(key string) Command { return Command{operation: opDelete, key: key} }
@@ -122,6 +160,11 @@ func Expire(key string, ttl time.Duration) Command {
 	return Command{operation: opExpire, key: key}.after(ttl)
 }
 
+// ExpireAt makes the key expire at this time.
+func ExpireAt(key string, at time.Time) Command {
+	return Command{operation: opExpire, key: key, expiry: expiryAt, number: at.UnixMilli()}
+}
+
 // Persist removes the expiry.
 func Persist(key string) Command { return Command{operation: opPersist, key: key} }
 
@@ -130,6 +173,15 @@ func Rename(key, target string) Command { return Command{operation: opRename, ke
 
 // Copy copies the value and the expiry to target, which it overwrites.
 func Copy(key, target string) Command { return Command{operation: opCopy, key: key, value: target} }
+
+// Flush deletes all keys.
+func Flush() Command { return Command{operation: opFlush} }
+
+// Only returns the same command, which runs only if the flags allow it.
+func (c Command) Only(flags Flag) Command {
+	c.flags |= flags
+	return c
+}
 
 // If returns the same write, which runs only if the condition holds for its key.
 func (c Command) If(condition Condition) Command {
@@ -159,86 +211,8 @@ func (c *Command) validate() *Error {
 }
 
 func (c *Command) appendTo(out []byte) []byte {
-	out = append(out, c.operation, c.condition.kind, c.expiry, 0)
+	out = append(out, c.operation, c.condition.kind, c.expiry, byte(c.flags))
 	out = be.AppendUint64(out, uint64(c.number))
 	out = be.AppendUint64(out, cmp.Or(uint64(c.second), c.condition.revision))
 	return appendStrings(out, c.key, c.value, c.condition.value)
-}
-
-// Status says what a command did.
-type Status byte
-
-// The statuses of a [Result].
-const (
-	StatusOK Status = iota
-	StatusValue
-	StatusNotFound
-	StatusConditionFailed
-	StatusFailed // Err says why.
-)
-
-// Result is the result of one command.
-type Result struct {
-	Status   Status
-	Value    []byte // Set for StatusValue. Numbers are decimal.
-	Revision uint64 // That of the change, or else of the key. 0 for a missing key.
-	Err      error
-}
-
-// Bytes returns the value, or [ErrNotFound] if there is none.
-func (r Result) Bytes() ([]byte, error) {
-	if r.Err == nil && r.Status != StatusValue {
-		return nil, ErrNotFound
-	}
-	return r.Value, r.Err
-}
-
-// Text is like Bytes, but fails with NOT_TEXT unless the value is UTF-8.
-func (r Result) Text() (string, error) {
-	value, err := r.Bytes()
-	if err == nil && !utf8.Valid(value) {
-		return "", notApplied("NOT_TEXT", "the value is not UTF-8; read it as bytes")
-	}
-	return string(value), err
-}
-
-// Int is like Bytes, but parses a decimal integer.
-func (r Result) Int() (int64, error) {
-	value, err := r.Bytes()
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseInt(string(value), 10, 64)
-}
-
-// Float is like Bytes, but parses a decimal number.
-func (r Result) Float() (float64, error) {
-	value, err := r.Bytes()
-	if err != nil {
-		return 0, err
-	}
-	return strconv.ParseFloat(string(value), 64)
-}
-
-// OK reports whether the command ran: its condition held, and it found the key if it needs one.
-func (r Result) OK() (bool, error) { return r.Status <= StatusValue, r.Err }
-
-func failed(err error) Result { return Result{Status: StatusFailed, Err: err} }
-
-func resultOf(status Status, revision uint64, value []byte) Result {
-	switch status {
-	case StatusValue:
-		return Result{Status: status, Revision: revision, Value: value}
-	case StatusOK, StatusNotFound, StatusConditionFailed:
-		return Result{Status: status, Revision: revision}
-	case 16:
-		return failed(notApplied("NOT_AN_INTEGER", "the value is not a 64-bit integer; set the key to one first"))
-	case 17:
-		return failed(notApplied("OUT_OF_RANGE", "the result is out of range; use a smaller number"))
-	case 24:
-		return failed(notApplied("VALUE_TOO_LARGE", "the value would exceed 8 MiB; split it over several keys"))
-	case 27:
-		return failed(notApplied("NOT_A_FLOAT", "the value is not a number; set the key to one first"))
-	}
-	return failed(&Error{Code: "MALFORMED", Message: "a command has an unknown status", Outcome: ErrUnknownOutcome})
 }

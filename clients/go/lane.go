@@ -58,8 +58,6 @@ func (l *lane) submit(c *call, now time.Time) {
 	switch {
 	case l.closing:
 		l.end(c, notApplied("CLOSED", "the client is closed; create a new one"), now)
-	case len(c.payload) > payloadBytesMax:
-		l.end(c, notApplied("VALUE_TOO_LARGE", "the request exceeds 16 MiB; split it"), now)
 	case l.unfinished > l.options.PendingMax:
 		l.end(c, notApplied("OVERLOADED", "too many calls are unfinished; wait, or raise PendingMax"), now)
 	default:

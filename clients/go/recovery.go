@@ -126,7 +126,7 @@ var codesOfOtherNodes = []string{
 // Every attempt gets these answers, so they also settle a write that is in doubt.
 var codesOfEveryAttempt = []string{
 	"NOT_AN_INTEGER", "NOT_A_FLOAT", "OUT_OF_RANGE", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
-	"CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED",
+	"TRANSACTION_TOO_LARGE", "CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED",
 }
 
 func (l *lane) onLostReply(c *call, reason string, now time.Time) {

@@ -42,10 +42,10 @@ const (
 	flagRedirect = 4
 	featureTyped = 4
 
-	keyBytesMax     = 64 << 10
-	valueBytesMax   = 8 << 20
-	payloadBytesMax = 16 << 20
-	replyBytesMax   = 64 << 20
+	keyBytesMax         = 64 << 10
+	valueBytesMax       = 8 << 20
+	transactionBytesMax = 16<<20 - 64
+	replyBytesMax       = 64 << 20
 )
 
 var (

@@ -2,7 +2,7 @@
 
 from ._asyncio import AsyncApexClient
 from ._blocking import ApexClient
-from ._commands import Command, Condition, Data, Result, Status
+from ._commands import Command, Condition, Data, Flag, Result, Status
 from ._errors import ApexError, NotAppliedError, ResultLostError, UnknownOutcomeError
 from ._options import Event, Options
 from ._requests import Entry, TransactionResult
@@ -17,6 +17,7 @@ __all__ = [
     "Data",
     "Entry",
     "Event",
+    "Flag",
     "Metrics",
     "NotAppliedError",
     "Options",

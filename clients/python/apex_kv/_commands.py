@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import enum
 import math
+import random
 import struct
 from dataclasses import dataclass, replace
 
@@ -14,11 +15,12 @@ from ._options import check_integer, check_seconds
 Data = str | bytes | bytearray | memoryview
 """A key or a value. Text is stored as UTF-8."""
 
-CHECK, GET, LENGTH, GET_RANGE, TTL, COUNT, SCAN = 1, 2, 3, 4, 5, 7, 8
+CHECK, GET, LENGTH, GET_RANGE, TTL, EXPIRE_TIME, COUNT, SCAN, RANDOM_KEY = range(1, 10)
 SET, DELETE, INCREMENT, INCREMENT_FLOAT, APPEND, SET_RANGE, EXPIRE, PERSIST = range(16, 24)
-RENAME, COPY = 24, 25
-_EXPIRY_AFTER = 1
-_FIELDS = struct.Struct(">BBBxqQ")
+RENAME, COPY, FLUSH = 24, 25, 26
+KEYLESS = COUNT, SCAN, RANDOM_KEY, FLUSH
+_EXPIRY_AFTER, _EXPIRY_AT, _EXPIRY_KEEP = 1, 2, 3
+_FIELDS = struct.Struct(">BBBBqQ")
 _ROW_ERRORS = {
     16: ("NOT_AN_INTEGER", "The value is not a 64-bit integer. Set the key to an integer first."),
     17: ("OUT_OF_RANGE", "The result is out of range. Use a smaller number."),
@@ -34,6 +36,20 @@ class Status(enum.IntEnum):
     VALUE = 1
     NOT_FOUND = 2
     CONDITION_FAILED = 3
+    SKIPPED = 4
+
+
+class Flag(enum.IntFlag):
+    """For `Command.only`. IF_NEW is for `rename` and `copy`; the others are for `expire`."""
+
+    IF_NO_EXPIRY = 1
+    IF_EXPIRY = 2
+    IF_LATER = 4
+    IF_EARLIER = 8
+    IN_SECONDS = 16
+    """Makes IF_LATER and IF_EARLIER compare whole seconds."""
+    IF_NEW = 32
+    """The target does not exist."""
 
 
 @dataclass(slots=True)
@@ -111,6 +127,14 @@ class Command:
     _second: int = 0
     _expiry: int = 0
     _condition: Condition = NO_CONDITION
+    _flags: int = 0
+
+    @staticmethod
+    def check(key: Data, condition: Condition, *, skip: int = 0) -> Command:
+        """Tests a condition. If it fails, a transaction skips the next `skip` commands."""
+        return Command(
+            CHECK, to_key(key), b"", check_integer("skip", skip, 0), _condition=condition
+        )
 
     @staticmethod
     def get(key: Data) -> Command:
@@ -134,6 +158,16 @@ class Command:
         return Command(TTL, to_key(key))
 
     @staticmethod
+    def expire_time(key: Data) -> Command:
+        """Reads when the key expires, in Unix milliseconds, or -1 if it never does."""
+        return Command(EXPIRE_TIME, to_key(key))
+
+    @staticmethod
+    def random_key() -> Command:
+        """Reads a random key."""
+        return Command(RANDOM_KEY, _number=random.getrandbits(64) - 2**63)
+
+    @staticmethod
     def count() -> Command:
         """Reads the number of keys."""
         return Command(COUNT)
@@ -144,6 +178,16 @@ class Command:
         if ttl is None:
             return Command(SET, to_key(key), to_value(value))
         return Command(SET, to_key(key), to_value(value), _millis(ttl), _expiry=_EXPIRY_AFTER)
+
+    @staticmethod
+    def put_until(key: Data, value: Data, time: float) -> Command:
+        """Sets the value. The key expires at this Unix time in seconds."""
+        return Command(SET, to_key(key), to_value(value), _millis(time), _expiry=_EXPIRY_AT)
+
+    @staticmethod
+    def put_keep_ttl(key: Data, value: Data) -> Command:
+        """Sets the value and keeps the expiry."""
+        return Command(SET, to_key(key), to_value(value), _expiry=_EXPIRY_KEEP)
 
     @staticmethod
     def delete(key: Data) -> Command:
@@ -178,6 +222,11 @@ class Command:
         return Command(EXPIRE, to_key(key), b"", _millis(ttl), _expiry=_EXPIRY_AFTER)
 
     @staticmethod
+    def expire_at(key: Data, time: float) -> Command:
+        """Makes the key expire at this Unix time in seconds."""
+        return Command(EXPIRE, to_key(key), b"", _millis(time), _expiry=_EXPIRY_AT)
+
+    @staticmethod
     def persist(key: Data) -> Command:
         """Removes the expiry."""
         return Command(PERSIST, to_key(key))
@@ -192,6 +241,15 @@ class Command:
         """Copies the value and the expiry to `target`, which it overwrites."""
         return Command(COPY, to_key(key), to_key(target))
 
+    @staticmethod
+    def flush() -> Command:
+        """Deletes all keys."""
+        return Command(FLUSH)
+
+    def only(self, flags: Flag) -> Command:
+        """The same command, which runs only if the flags allow it."""
+        return replace(self, _flags=self._flags | flags)
+
     def when(self, condition: Condition) -> Command:
         """The same write, which runs only if the condition holds for its key."""
         if self._operation < SET:
@@ -203,13 +261,18 @@ def encode(command: Command) -> bytes:
     condition = command._condition
     second = (command._second or condition._revision) % 2**64
     fields = _FIELDS.pack(
-        command._operation, condition._kind, command._expiry, command._number, second
+        command._operation,
+        condition._kind,
+        command._expiry,
+        command._flags,
+        command._number,
+        second,
     )
     return b"".join((fields, *map(_wire.string, (command._key, command._value, condition._value))))
 
 
 def _millis(seconds: float) -> int:
-    return max(1, round(min(check_seconds("ttl", seconds) * 1000, 2**53 - 1)))
+    return max(1, round(min(check_seconds("The expiry", seconds) * 1000, 2**53 - 1)))
 
 
 def _to_bytes(data: Data) -> bytes:

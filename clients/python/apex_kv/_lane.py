@@ -34,7 +34,7 @@ _BUSY = {"OVERLOADED", "SEQUENCE_BEYOND_WINDOW"}
 # Every attempt gets these answers, so they also settle a write that is in doubt.
 _FINAL = {
     *("NOT_AN_INTEGER", "NOT_A_FLOAT", "OUT_OF_RANGE", "KEY_TOO_LARGE", "VALUE_TOO_LARGE"),
-    *("CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED"),
+    *("TRANSACTION_TOO_LARGE", "CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED"),
 }
 _ANSWERED_BY = {
     _wire.HELLO: _wire.REPLY_WELCOME,
@@ -110,8 +110,6 @@ class Lane:
         self.unfinished += 1
         if self._closing:
             refusal = "CLOSED", "The client is closed. Create a new one."
-        elif len(call.request.payload) > _wire.PAYLOAD_BYTES_MAX:
-            refusal = "VALUE_TOO_LARGE", "The request exceeds 16 MiB. Split it."
         elif self.unfinished > self._options.pending_max:
             refusal = "OVERLOADED", "Too many calls are unfinished. Wait, or raise pending_max."
         else:

@@ -90,18 +90,21 @@ def _rows(answer: Answer, count: int) -> list[Outcome]:
 
 
 def _transaction(
-    name: str, steps: Sequence[Command], read: Callable[[Answer], T], stale: bool = False
+    name: str,
+    steps: Sequence[Command],
+    read: Callable[[Answer], T],
+    stale: bool = False,
+    checks: int = 0,
 ) -> Request[T]:
-    """`steps` are the conditions, then the commands."""
-    checks = sum(step._operation == _commands.CHECK for step in steps)
-    writes = any(step._operation >= _commands.SET for step in steps)
-    keyed = (
-        step._key for step in steps if step._operation not in (_commands.COUNT, _commands.SCAN)
-    )
+    """The first `checks` steps are the conditions."""
     payload = struct.pack(">II", checks, len(steps) - checks)
     payload += b"".join(map(_commands.encode, steps))
-    command = _wire.TRANSACTION if writes else _wire.READ
-    return Request(name, command, next(keyed, None), payload, read, stale and not writes)
+    if len(payload) > _wire.TRANSACTION_BYTES_MAX:
+        raise NotAppliedError("TRANSACTION_TOO_LARGE", "The request exceeds 16 MiB. Split it.")
+    key = next((step._key for step in steps if step._operation not in _commands.KEYLESS), None)
+    if any(step._operation >= _commands.SET for step in steps):
+        return Request(name, _wire.TRANSACTION, key, payload, read)
+    return Request(name, _wire.READ, key, payload, read, stale)
 
 
 def _single(
@@ -109,7 +112,7 @@ def _single(
 ) -> Request[T]:
     """Uses the command's own frame if it has one. Those work at every feature level."""
     plain = _PLAIN.get(command._operation)
-    if plain is None or command._expiry or command._condition._kind:
+    if plain is None or command._expiry or command._flags or command._condition._kind:
         return _transaction(
             name or "transaction", [command], lambda answer: read(_checked(_rows(answer, 1)[0]))
         )
@@ -250,7 +253,7 @@ def transaction(
     commands: Iterable[Command], when: Conditions, stale: bool
 ) -> Request[TransactionResult]:
     pairs = when.items() if isinstance(when, Mapping) else when
-    checks = [Command(_commands.CHECK, to_key(key), _condition=it) for key, it in pairs]
+    checks = [Command.check(key, it) for key, it in pairs]
     steps = list(commands)
     if not checks and not steps:
         raise bad_argument("A transaction needs a condition or a command.")
@@ -260,7 +263,7 @@ def transaction(
         rows = _rows(answer, len(steps)) if succeeded else []
         return TransactionResult(succeeded, answer.revision, rows)
 
-    return _transaction("transaction", checks + steps, read, stale)
+    return _transaction("transaction", checks + steps, read, stale, len(checks))
 
 
 def ping() -> Request[None]:

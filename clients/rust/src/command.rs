@@ -1,6 +1,7 @@
 //! Commands and conditions (docs/protocol/transactions.md).
 
-use std::time::Duration;
+use std::hash::{BuildHasher, RandomState};
+use std::time::{Duration, SystemTime};
 
 use crate::{Error, Result, wire};
 
@@ -12,8 +13,10 @@ pub(crate) enum Operation {
     Length,
     GetRange,
     Ttl,
-    Count = 7,
+    ExpireTime,
+    Count,
     Scan,
+    RandomKey,
     Set = 16,
     Delete,
     Increment,
@@ -24,6 +27,32 @@ pub(crate) enum Operation {
     Persist,
     Rename,
     Copy,
+    Flush,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Expiry {
+    None,
+    After,
+    At,
+    Keep,
+}
+
+/// For [`Command::only`]. `IfNew` is for `rename` and `copy`; the others are for `expire`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Flag {
+    /// The key has no expiry.
+    IfNoExpiry = 1,
+    /// It has one.
+    IfExpiry = 2,
+    /// The new time is later. No expiry counts as the latest time.
+    IfLater = 4,
+    /// The new time is earlier.
+    IfEarlier = 8,
+    /// Makes `IfLater` and `IfEarlier` compare whole seconds.
+    InSeconds = 16,
+    /// The target does not exist.
+    IfNew = 32,
 }
 
 /// What must hold for a key.
@@ -50,7 +79,8 @@ pub struct Command {
     pub(crate) value: Vec<u8>,
     expected: Vec<u8>,
     condition: u8,
-    expires: bool,
+    expiry: Expiry,
+    flags: u8,
     number: u64,
     second: u64,
     invalid: Option<&'static str>,
@@ -64,11 +94,17 @@ impl Command {
             value: value.as_ref().to_vec(),
             expected: Vec::new(),
             condition: 0,
-            expires: false,
+            expiry: Expiry::None,
+            flags: 0,
             number: 0,
             second: 0,
             invalid: None,
         }
+    }
+
+    /// Tests a condition. If it fails, a transaction skips the next `skip` commands.
+    pub fn check(key: impl AsRef<[u8]>, condition: Condition, skip: u32) -> Self {
+        Self { number: skip.into(), ..Self::new(Operation::Check, key, "").with(condition) }
     }
 
     /// Reads the value.
@@ -95,6 +131,16 @@ impl Command {
         Self::new(Operation::Ttl, key, "")
     }
 
+    /// Reads when the key expires, in Unix milliseconds, or -1 if it never does.
+    pub fn expire_time(key: impl AsRef<[u8]>) -> Self {
+        Self::new(Operation::ExpireTime, key, "")
+    }
+
+    /// Reads a random key.
+    pub fn random_key() -> Self {
+        Self { number: RandomState::new().hash_one(()), ..Self::new(Operation::RandomKey, "", "") }
+    }
+
     /// Reads the number of keys.
     pub fn count() -> Self {
         Self::new(Operation::Count, "", "")
@@ -108,6 +154,16 @@ impl Command {
     /// Sets the value. The key expires after `ttl`.
     pub fn put_ttl(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>, ttl: Duration) -> Self {
         Self::put(key, value).after(ttl)
+    }
+
+    /// Sets the value. The key expires at this time.
+    pub fn put_until(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>, time: SystemTime) -> Self {
+        Self::put(key, value).at(time)
+    }
+
+    /// Sets the value and keeps the expiry.
+    pub fn put_keep_ttl(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) -> Self {
+        Self { expiry: Expiry::Keep, ..Self::put(key, value) }
     }
 
     /// Deletes the key.
@@ -141,6 +197,11 @@ impl Command {
         Self::new(Operation::Expire, key, "").after(ttl)
     }
 
+    /// Makes the key expire at this time.
+    pub fn expire_at(key: impl AsRef<[u8]>, time: SystemTime) -> Self {
+        Self::new(Operation::Expire, key, "").at(time)
+    }
+
     /// Removes the expiry.
     pub fn persist(key: impl AsRef<[u8]>) -> Self {
         Self::new(Operation::Persist, key, "")
@@ -154,6 +215,16 @@ impl Command {
     /// Copies the value and the expiry to `target`, which it overwrites.
     pub fn copy(key: impl AsRef<[u8]>, target: impl AsRef<[u8]>) -> Self {
         Self::new(Operation::Copy, key, target)
+    }
+
+    /// Deletes all keys.
+    pub fn flush() -> Self {
+        Self::new(Operation::Flush, "", "")
+    }
+
+    /// The same command, which runs only if the flag allows it.
+    pub fn only(self, flag: Flag) -> Self {
+        Self { flags: self.flags | flag as u8, ..self }
     }
 
     /// The same write, which runs only if the condition holds for its key.
@@ -179,9 +250,13 @@ impl Command {
     }
 
     fn after(self, ttl: Duration) -> Self {
-        let number = ttl.as_millis().clamp(1, (1 << 53) - 1) as u64;
-        Self { expires: true, number, ..self }
+        Self { expiry: Expiry::After, number: millis(ttl), ..self }
             .require(!ttl.is_zero(), "the time to live must not be zero")
+    }
+
+    fn at(self, time: SystemTime) -> Self {
+        let number = millis(time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default());
+        Self { expiry: Expiry::At, number, ..self }
     }
 
     fn require(self, holds: bool, message: &'static str) -> Self {
@@ -192,21 +267,30 @@ impl Command {
         self.operation >= Operation::Set
     }
 
-    pub(crate) fn has_options(&self) -> bool {
-        self.expires || self.condition != 0
+    pub(crate) fn has_key(&self) -> bool {
+        use Operation::{Count, Flush, RandomKey, Scan};
+        !matches!(self.operation, Count | Scan | RandomKey | Flush)
     }
 
-    pub(crate) fn check(&self) -> Result<()> {
+    pub(crate) fn has_options(&self) -> bool {
+        self.expiry != Expiry::None || self.flags != 0 || self.condition != 0
+    }
+
+    pub(crate) fn validate(&self) -> Result<()> {
         check_sizes(&self.key, [&self.value, &self.expected])?;
         self.invalid.map_or(Ok(()), |message| Err(Error::bad_argument(message)))
     }
 
     pub(crate) fn write(&self, out: &mut Vec<u8>) {
-        out.extend([self.operation as u8, self.condition, self.expires.into(), 0]);
+        out.extend([self.operation as u8, self.condition, self.expiry as u8, self.flags]);
         out.extend(self.number.to_be_bytes());
         out.extend(self.second.to_be_bytes());
         wire::put_strings(out, &[&self.key, &self.value, &self.expected]);
     }
+}
+
+fn millis(duration: Duration) -> u64 {
+    duration.as_millis().clamp(1, (1 << 53) - 1) as u64
 }
 
 pub(crate) fn check_sizes(key: &[u8], values: [&[u8]; 2]) -> Result<()> {
@@ -238,7 +322,7 @@ impl Transaction {
 
     /// Adds a condition.
     pub fn when(mut self, key: impl AsRef<[u8]>, condition: Condition) -> Self {
-        self.checks.push(Command::new(Operation::Check, key, "").with(condition));
+        self.checks.push(Command::check(key, condition, 0));
         self
     }
 

@@ -5,9 +5,6 @@
 
 mod recovery;
 mod route;
-#[cfg(test)]
-#[path = "../tests/unit/lane.rs"]
-mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
@@ -157,8 +154,6 @@ impl Lane {
     pub fn submit(&mut self, request: Request, slot: Slot, now: Instant) -> u64 {
         let refusal = if self.closing {
             Some(("CLOSED", "the client is closed; create a new one"))
-        } else if request.payload.len() > wire::PAYLOAD_BYTES_MAX {
-            Some(("VALUE_TOO_LARGE", "the request exceeds 16 MiB; split it"))
         } else if self.calls.len() >= self.options.pending_max {
             Some(("OVERLOADED", "too many calls are unfinished; wait, or raise pending_max"))
         } else {

@@ -23,7 +23,7 @@ pub use api::Scan;
 #[cfg(feature = "tokio")]
 pub use asynchronous::AsyncApexClient;
 pub use blocking::ApexClient;
-pub use command::{Command, Condition, Transaction};
+pub use command::{Command, Condition, Flag, Transaction};
 pub use error::{Error, Failure, Result};
 pub use options::{Event, Hook, Options};
 pub use results::{Entry, Metrics, Row, Status, TransactionResult, Ttl};

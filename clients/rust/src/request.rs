@@ -22,7 +22,7 @@ impl Request {
 
     /// Uses the command's own frame if it has one. Those work at every feature level.
     pub fn single(operation: &'static str, it: &Command) -> Result<Self> {
-        it.check()?;
+        it.validate()?;
         let (operation, command, payload) = match (it.operation, it.has_options()) {
             (Operation::Get, false) => ("get", wire::GET, wire::strings(&[&it.key])),
             (Operation::Delete, false) => ("delete", wire::DEL, wire::strings(&[&it.key])),
@@ -53,12 +53,14 @@ impl Request {
             [checks.len() as u32, commands.len() as u32].map(u32::to_be_bytes).concat();
         let mut steps = checks.iter().chain(commands);
         for step in steps.clone() {
-            step.check()?;
+            step.validate()?;
             step.write(&mut payload);
         }
-        let keyed =
-            steps.find(|step| !matches!(step.operation, Operation::Count | Operation::Scan));
-        let key_hash = keyed.map_or(0, |step| fnv1a(&step.key));
+        if payload.len() > wire::TRANSACTION_BYTES_MAX {
+            let message = "the request exceeds 16 MiB; split it";
+            return Err(Error::not_applied("TRANSACTION_TOO_LARGE", message));
+        }
+        let key_hash = steps.find(|step| step.has_key()).map_or(0, |step| fnv1a(&step.key));
         let command =
             if commands.iter().any(Command::writes) { wire::TRANSACTION } else { wire::READ };
         Ok(Self { payload, key_hash, ..Self::bare(operation, command) })

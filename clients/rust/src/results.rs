@@ -17,6 +17,8 @@ pub enum Status {
     NotFound,
     /// Its condition did not hold, so it changed nothing.
     ConditionFailed,
+    /// A failed check before it skipped it.
+    Skipped,
 }
 
 /// The result of one command.
@@ -49,6 +51,7 @@ impl Row {
             1 => (Status::Value, Some(value)),
             2 => (Status::NotFound, None),
             3 => (Status::ConditionFailed, None),
+            4 => (Status::Skipped, None),
             16 => {
                 return refused(
                     "NOT_AN_INTEGER",

@@ -28,7 +28,7 @@ pub const FEATURE_TYPED: u32 = 4;
 
 pub const KEY_BYTES_MAX: usize = 64 << 10;
 pub const VALUE_BYTES_MAX: usize = 8 << 20;
-pub const PAYLOAD_BYTES_MAX: usize = 16 << 20;
+pub const TRANSACTION_BYTES_MAX: usize = (16 << 20) - 64;
 
 const MAGIC: u32 = 0xa9ec_bd10;
 const FLAG_SESSION: u8 = 1;

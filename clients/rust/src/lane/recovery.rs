@@ -20,12 +20,13 @@ const CODES_OF_OTHER_NODES: [&str; 7] = [
 ];
 
 /// Every attempt gets these answers, so they also settle a write that is in doubt.
-const CODES_OF_EVERY_ATTEMPT: [&str; 8] = [
+const CODES_OF_EVERY_ATTEMPT: [&str; 9] = [
     "NOT_AN_INTEGER",
     "NOT_A_FLOAT",
     "OUT_OF_RANGE",
     "KEY_TOO_LARGE",
     "VALUE_TOO_LARGE",
+    "TRANSACTION_TOO_LARGE",
     "CROSSSLOT",
     "MALFORMED",
     "CONDITION_FAILED_VALUE_DROPPED",

@@ -95,3 +95,32 @@ impl Route {
         self.forward_until = Some(now + self.forwarded_for);
     }
 }
+
+/// The rules whose times are too long for the corpus to wait for.
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pauses_double_up_to_the_bound_and_start_over_after_a_result() {
+        let mut route = Route::default();
+        for _ in 0..2 {
+            for longest in [0, 10, 20, 40, 80, 160, 320, 500, 500].map(Duration::from_millis) {
+                assert!((longest / 2..=longest).contains(&route.pause(&Options::default())));
+            }
+            route.served();
+        }
+    }
+
+    #[test]
+    fn forwarding_lasts_twice_as_long_each_time_up_to_ten_minutes() {
+        let (mut route, now) = (Route::default(), Instant::now());
+        for time in [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 600, 600].map(Duration::from_secs) {
+            route.follow("leader:1".into(), now);
+            route.connect_failed("refused", now);
+            route.served();
+            assert!(route.is_forwarding(now + time - Duration::from_millis(1)));
+            assert!(!route.is_forwarding(now + time));
+        }
+    }
+}

@@ -1,0 +1,29 @@
+import random
+import subprocess
+import threading
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+KV = Path(__file__).parents[3] / "build" / "kv"
+
+
+@pytest.fixture(scope="session")
+def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    """A real node. It exits if one of its ports is taken, and then we try others."""
+    assert KV.exists(), "build/kv is missing: run `npm ci` in the repository"
+    for _ in range(10):
+        port = random.randrange(20_000, 30_000)
+        folder = tmp_path_factory.mktemp("node")
+        command = [str(KV), "serve", f"--port={port}", f"--wal-dir={folder}"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as node:
+            try:
+                assert node.stdout is not None
+                if any('"node.cluster"' in line for line in node.stdout):
+                    threading.Thread(target=node.stdout.read, daemon=True).start()
+                    yield f"127.0.0.1:{port}"
+                    return
+            finally:
+                node.kill()
+    pytest.fail("no node started")

@@ -1,0 +1,158 @@
+//! Against a real node: what the corpus cannot reach through the driver.
+
+use std::hash::{BuildHasher, RandomState};
+use std::io::{self, BufRead, BufReader};
+use std::path::PathBuf;
+use std::process::{self, Child, Stdio};
+use std::time::{Duration, UNIX_EPOCH};
+use std::{fs, thread};
+
+use apex_kv::{ApexClient, Command, Condition, Flag, Options, Result, Row, Transaction};
+
+struct Node {
+    process: Child,
+    folder: PathBuf,
+    address: String,
+}
+
+impl Node {
+    /// A node exits if one of its ports is taken, and then we try others.
+    fn start() -> Self {
+        (0..10).find_map(|_| Self::try_start()).expect("no node started")
+    }
+
+    fn try_start() -> Option<Self> {
+        let random = RandomState::new().hash_one(());
+        let port = 20_000 + random % 10_000;
+        let folder = std::env::temp_dir().join(format!("apex-kv-rust-{random}"));
+        let process = process::Command::new("../../build/kv")
+            .args(["serve", &format!("--port={port}"), &format!("--wal-dir={}", folder.display())])
+            .stdout(Stdio::piped())
+            .spawn()
+            .expect("build/kv is missing: run `npm ci` in the repository");
+        let mut node = Self { process, folder, address: format!("127.0.0.1:{port}") };
+        let mut log = BufReader::new(node.process.stdout.take()?);
+        (&mut log)
+            .lines()
+            .find(|line| line.as_ref().unwrap().contains("\"node.cluster\""))?
+            .ok()?;
+        thread::spawn(move || io::copy(&mut log, &mut io::sink()));
+        Some(node)
+    }
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = (self.process.kill(), self.process.wait(), fs::remove_dir_all(&self.folder));
+    }
+}
+
+/// Also shows that huge durations do not overflow.
+fn patient() -> Options {
+    let timeout = Duration::from_secs(120);
+    Options {
+        timeout,
+        connect_timeout: Duration::MAX,
+        stall_timeout: Duration::MAX,
+        ..Options::default()
+    }
+}
+
+/// A node stops reading from a client that has 4 MiB of replies to fetch.
+fn large_commands() -> Vec<Command> {
+    (0..8)
+        .flat_map(|byte| [Command::put("big", vec![byte; 2 << 20]), Command::get("big")])
+        .collect()
+}
+
+fn check_large(rows: Vec<Result<Row>>) {
+    let values = rows.into_iter().filter_map(|row| row.unwrap().value);
+    assert!(values.eq((0..8).map(|byte| vec![byte; 2 << 20])));
+}
+
+#[test]
+fn every_command_runs_in_a_transaction() {
+    let node = Node::start();
+    let later = UNIX_EPOCH + Duration::from_secs(4_000_000_000);
+    let soon = Duration::from_secs(5);
+    let (commands, expected): (Vec<_>, Vec<_>) = [
+        (Command::put_until("a", "hello", later), "Ok"),
+        (Command::put_keep_ttl("a", "jello"), "Ok"),
+        (Command::expire_time("a"), "4000000000000"),
+        (Command::expire_at("a", later - soon).only(Flag::IfLater), "ConditionFailed"),
+        (Command::expire("a", soon).only(Flag::IfExpiry).only(Flag::IfEarlier), "Ok"),
+        (Command::ttl("a"), "5000"),
+        (Command::persist("a"), "Ok"),
+        (Command::set_range("a", 1, "o"), "5"),
+        (Command::append("a", "!"), "6"),
+        (Command::get_range("a", 1, -2), "ollo"),
+        (Command::copy("a", "b"), "Ok"),
+        (Command::rename("a", "b").only(Flag::IfNew), "ConditionFailed"),
+        (Command::delete("a").when(Condition::Differs("x".into())), "Ok"),
+        (Command::random_key(), "b"),
+        (Command::check("a", Condition::Present, 1), "ConditionFailed"),
+        (Command::flush(), "Skipped"),
+        (Command::length("b"), "6"),
+        (Command::increment("b", 1), "NOT_AN_INTEGER"),
+        (Command::increment_float("f", 1e-7), "0.0000001"),
+        (Command::count(), "2"),
+    ]
+    .into_iter()
+    .unzip();
+    let transaction = commands.into_iter().fold(Transaction::new(), Transaction::then);
+    let done =
+        ApexClient::new(&node.address, patient()).unwrap().transaction(&transaction).unwrap();
+    let seen = done.rows.into_iter().map(|row| match row {
+        Ok(Row { value: Some(value), .. }) => String::from_utf8(value).unwrap(),
+        Ok(row) => format!("{:?}", row.status),
+        Err(error) => error.code().into(),
+    });
+    assert_eq!(seen.collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn threads_share_a_client_that_reads_while_it_writes() {
+    let node = Node::start();
+    let client = ApexClient::new(&node.address, patient()).unwrap();
+    thread::scope(|scope| {
+        for _ in 0..16 {
+            scope.spawn(|| (0..25).for_each(|_| _ = client.increment("n", 1).unwrap()));
+        }
+        check_large(client.pipeline(&large_commands()));
+    });
+    assert_eq!(client.get("n"), Ok(Some("400".into())));
+}
+
+#[test]
+fn connect_names_the_address_that_failed() {
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let closing = thread::spawn(move || drop(listener.accept()));
+    let error = ApexClient::connect(&address).unwrap_err();
+    closing.join().unwrap();
+    assert_eq!(error.code(), "UNAVAILABLE");
+    assert!(error.message().contains("all its attempts") && error.message().contains(&address));
+}
+
+#[cfg(feature = "tokio")]
+#[test]
+fn tasks_share_a_client_that_reads_while_it_writes() {
+    use apex_kv::AsyncApexClient;
+
+    let node = Node::start();
+    let without_runtime = AsyncApexClient::new(&node.address, patient());
+    assert_eq!(without_runtime.unwrap_err().code(), "BAD_ARGUMENT");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let client = AsyncApexClient::new(&node.address, patient()).unwrap();
+        let spawn =
+            |client: AsyncApexClient| tokio::spawn(async move { client.increment("n", 1).await });
+        let tasks: Vec<_> = (0..400).map(|_| spawn(client.clone())).collect();
+        check_large(client.pipeline(&large_commands()).await);
+        for task in tasks {
+            task.await.unwrap().unwrap();
+        }
+        assert_eq!(client.get("n").await, Ok(Some("400".into())));
+        client.close().await;
+    });
+}

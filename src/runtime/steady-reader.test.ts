@@ -2,8 +2,8 @@
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { encodeUtf8 } from '../base/text.ts';
-import { Client } from '../client/client.ts';
 import { newRequestView, writeRequest } from '../core/protocol/client.ts';
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
@@ -39,10 +39,10 @@ test('a client that reads slowly but steadily is not closed', async () => {
   await stage.settle();
   const { daemon, listeners } = stage.members[0]!;
   const { port } = listeners.ports;
-  const client = new Client({ addresses: [{ host: HOST, port }], timeoutMs: 30_000 });
+  const client = new ApexClient(HOST, port, { timeoutMs: 60_000 });
   const key = encodeUtf8('k');
-  await client.call({ command: REQUEST.PUT, key, value: new Uint8Array(MIB) });
-  client.close();
+  await client.put(key, new Uint8Array(MIB));
+  await client.close();
   const writer = new FrameWriter(0);
   for (let seq = 1; seq <= VALUES; seq++) {
     writeRequest(writer, { ...newRequestView(), command: REQUEST.GET, seq, key });

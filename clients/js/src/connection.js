@@ -16,6 +16,8 @@ const TYPED_REPLIES = 4;
 const HELLO = encodeFrames([
   { ...hello(TYPED_REPLIES, 'apex-kv-js'), flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 },
 ]);
+/** An idle connection that a firewall has dropped would put the next write in doubt. */
+const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 /** Large writes go in pieces, so that a slow link shows progress. */
 const PIECE_BYTES = 256 * 1024;
 /** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */
@@ -57,7 +59,7 @@ class Connection {
     this.#listener = listener;
     // The deadline timer of the unfinished calls keeps the process alive, not the socket.
     this.#socket = net
-      .connect({ .../** @type {Address} */ (parseAddress(address)), noDelay: true })
+      .connect({ .../** @type {Address} */ (parseAddress(address)), noDelay: true, ...KEEP_ALIVE })
       .unref()
       .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
       .on('drain', () => this.#drained())

@@ -42,7 +42,9 @@ function npmPart(folder: string): Part {
   const texts = readdirSync(folder)
     .filter((file) => /^(licen[cs]e|notice)/i.test(file))
     .map((file) => readFileSync(join(folder, file), 'utf8').trim());
-  const text = texts.join('\n\n') || `The package has no licence file. It declares ${license}.`;
+  const text =
+    texts.join('\n\n') ||
+    `The package has no licence file. It declares ${license}; see its sources.`;
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
   return { name, version, licence: license, purl, text };
 }

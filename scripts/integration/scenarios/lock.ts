@@ -17,7 +17,8 @@ const PAUSE_EVERY = 5;
 const RETRY_MS = 20;
 const KILL_EVERY_MS = 1500;
 const CALL_WITHIN_MS = 60_000;
-/** A run goes on beyond its time until this many late releases have met another's lock. */
+/** A run goes on beyond its time until it has had this many kills and contested late releases. */
+const KILLS_MIN = 2;
 const CONTESTED_MIN = 3;
 const OVERTIME_MS_MAX = 120_000;
 
@@ -96,7 +97,8 @@ class LockRun {
 
   async #killLeaders({ cluster, load, lockMs }: Stage): Promise<void> {
     const endsAt = performance.now() + lockMs;
-    while (!this.#isOver && (performance.now() < endsAt || this.#contested < CONTESTED_MIN)) {
+    const hasSeenEnough = () => this.#kills >= KILLS_MIN && this.#contested >= CONTESTED_MIN;
+    while (!this.#isOver && (performance.now() < endsAt || !hasSeenEnough())) {
       demand(performance.now() < endsAt + OVERTIME_MS_MAX, "late releases meet no other's lock");
       await sleep(KILL_EVERY_MS);
       const leader = await cluster.untilLeader();

@@ -139,8 +139,8 @@ async function answer(socket: net.Socket, fate: Fate, bytes: Buffer | null): Pro
   else if (!fate.isByteByByte) socket.write(bytes!);
   else {
     for (const byte of bytes!) {
-      socket.write(Buffer.of(byte));
       await nextTurn();
+      socket.write(Buffer.of(byte));
     }
   }
 }

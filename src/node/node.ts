@@ -20,6 +20,7 @@ import type { NodeConfig } from './config.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
+import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
@@ -78,6 +79,7 @@ export class Node implements NodeDriver {
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),
+          status: () => serverStatus(state),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
@@ -126,7 +128,9 @@ export class Node implements NodeDriver {
   }
 
   deadline(): Millis {
-    return nodeDeadline(this.state);
+    const { connections, phase, now } = this.state;
+    const mustRoute = connections.hasRequests && phase !== 'failed' && phase !== 'stopped';
+    return mustRoute ? now : nodeDeadline(this.state);
   }
 }
 

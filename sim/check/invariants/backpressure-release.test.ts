@@ -17,7 +17,13 @@ interface Client {
 function nodeWith(client: Client | null): NodeState {
   const { isPaused = false, isThrottled = false, stuckSince = 0 } = client ?? {};
   const { pending = 0, keptBytes = 0 } = client ?? {};
-  const connection = { isPaused, isThrottled, stuckSince, slots: { pending, keptBytes } };
+  const connection = {
+    isPaused,
+    isThrottled,
+    stuckSince,
+    slots: { pending, keptBytes },
+    protocol: { resp: null },
+  };
   return {
     phase: 'serving',
     config: { id: 1, limits: LIMITS },

@@ -24,7 +24,7 @@ function withClients(clients: readonly Client[]): () => void {
     return {
       ...{ isPaused: false, unsent: 0, stuckSince: 0, ...rest },
       slots: { pending, kept: answers, keptBytes },
-      protocol: { tail: { bytes: new Uint8Array(held), used } },
+      protocol: { tail: { bytes: new Uint8Array(held), used }, resp: null },
     };
   });
   const limits = { connectionsMax: 2, pipelineMax: 3, unsentBytesMax: 300, slowReaderMs: 500 };

@@ -12,8 +12,9 @@
 
 import type { NodeId } from '../../../src/base/units.ts';
 import { largeBytes } from '../../../src/core/protocol/gather.ts';
+import { heldBytes } from '../../../src/core/protocol/resp/state.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import type { Connection } from '../../../src/node/clients/connections.ts';
+import { type Connection, unsentLimit } from '../../../src/node/clients/connections.ts';
 import { windowOf } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -42,7 +43,7 @@ export function checkQueueBounds(node: NodeState): void {
   let partial = 0;
   const isAnySlowed = isThrottling(node);
   for (const { id, isThrottled, unsent: lastSeen, protocol } of connections.all()) {
-    partial += largeBytes(protocol.tail);
+    partial += heldBytes(protocol.tail, protocol.resp);
     unsent += ports.net.unsentBytes(id);
     counted += lastSeen;
     if (!isThrottled || isAnySlowed) continue;
@@ -95,7 +96,11 @@ export function checkClientLimits(node: NodeState): void {
 function checkConnection({ config, now, phase }: NodeState, connection: Connection): void {
   const { isPaused, protocol, slots, unsent, stuckSince } = connection;
   checkKept(config.id, slots);
-  const { pipelineMax, unsentBytesMax, slowReaderMs } = config.limits;
+  const { pipelineMax, slowReaderMs } = config.limits;
+  const unsentBytesMax = Math.max(
+    config.limits.unsentBytesMax,
+    unsentLimit(connection, config.limits),
+  );
   const stuckMs = stuckSince === 0 || phase !== 'serving' ? 0 : now - stuckSince;
   if (stuckMs > slowReaderMs + SWEEP_MS) {
     violate('queue-bound', `node ${config.id} keeps a client that read nothing for ${stuckMs} ms`);

@@ -24,7 +24,7 @@ describe('open requests', () => {
       config: { id: 1 },
       phase: 'serving',
       connections: {
-        all: () => [{ slots: { head: 0, tail: 3, isOpen } }],
+        all: () => [{ slots: { head: 0, tail: 3, isOpen }, protocol: { mode: 'frames' } }],
       },
       served: { unanswered: 1 },
       groups: [group],

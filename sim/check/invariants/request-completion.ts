@@ -8,6 +8,7 @@
  *    checks the timeouts.
  * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever
  *    for batches that it has already answered.
+ * 5. A Redis client is blocked only while it waits for a reply.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
@@ -26,8 +27,11 @@ export function checkRequestsTracked({
 }: NodeState): void {
   if (phase !== 'serving') return;
   let open = served.unanswered;
-  for (const { slots } of connections.all()) {
+  for (const { slots, protocol, isClosing } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) if (slots.isOpen(slot)) open++;
+    if (slots.pending > 0 || isClosing || protocol.mode !== 'resp') continue;
+    if (protocol.resp!.flow === 'open' || connections.hasRequests) continue;
+    violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;
   let held = 0;

@@ -1,11 +1,15 @@
 /** A connection's invariants, which hold after every step. */
 import { assert } from '../../base/assert.ts';
 import { PEER_FRAME_BYTES_MAX } from './peer-frame.ts';
+import { COMMAND_BYTES_MAX, LINE_BYTES_MAX } from './resp/parser.ts';
+import type { RespState } from './resp/state.ts';
 import type { ProtocolState } from './state.ts';
 import { FEATURES_KNOWN, KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from './wire.ts';
 
 export function checkProtocol(state: ProtocolState): void {
   const { mode, tail, skipBytes } = state;
+  if (state.resp !== null) checkResp(state, state.resp);
+  if (mode === 'resp') return;
   const keptMax = mode === 'peer' ? PEER_FRAME_BYTES_MAX : KEPT_FRAME_BYTES_MAX;
   assert(tail.used < keptMax, 'memory-bound', 'a connection keeps more than one frame');
   assert(tail.used <= tail.bytes.length, 'internal', 'tail beyond its buffer');
@@ -15,4 +19,18 @@ export function checkProtocol(state: ProtocolState): void {
   const idle = tail.used === 0 && skipBytes === 0;
   assert(mode === 'frames' || mode === 'peer' || idle, 'internal', 'bytes kept by a closed stream');
   assert(mode === 'frames' || skipBytes === 0, 'internal', 'only client payloads are skipped');
+}
+
+function checkResp(
+  { mode, tail }: ProtocolState,
+  { flow, queue, watch, listing }: RespState,
+): void {
+  // A blocked connection also keeps what the node read before it paused.
+  const isBounded = flow !== 'open' || tail.used <= COMMAND_BYTES_MAX + LINE_BYTES_MAX + 1;
+  assert(isBounded, 'memory-bound', 'a connection keeps more than one command');
+  assert((queue?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a queue beyond its limit');
+  assert((watch?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a watch beyond its limit');
+  assert(queue?.replies.length === queue?.rowCounts.length, 'internal', 'a reply without a count');
+  assert(listing === null || flow !== 'open', 'internal', 'a command may overtake KEYS');
+  assert(mode === 'resp' || (queue ?? watch ?? listing) === null, 'internal', 'kept after closing');
 }

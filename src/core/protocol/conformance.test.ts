@@ -188,7 +188,7 @@ const REFUSED: readonly [string, string, boolean][] = [
   ['no common version', 'a9ecbd10 20 00 0000 0000000c 00000001 0003ff00 00000000 00000000', false],
   ['payload beyond 64 MiB', 'a9ecbd10 02 00 0000 04000001 00000001', true],
   ['wrong magic', 'a9ecbd11 04 00 0000 00000000 00000001', true],
-  ['another protocol', '474554202f20485454502f312e310d0a', true],
+  ['another protocol', '504f5354202f20485454502f312e310d0a', true],
 ];
 
 test('refused.json: frame prefixes, their error codes, and whether the connection closes', async () => {

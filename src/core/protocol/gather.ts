@@ -9,6 +9,7 @@
 
 const SMALL_BYTES = 4 * 1024;
 const KEPT_BYTES_MAX = 64 * 1024;
+const UNKNOWN_BYTES = 0x3fff_ffff;
 
 export interface Gather {
   bytes: Uint8Array;
@@ -28,6 +29,20 @@ export function gatherUpTo(gather: Gather, wanted: number, source: Uint8Array, a
   gather.bytes.set(source.subarray(at, at + taken), gather.used);
   gather.used = used;
   return at + taken;
+}
+
+/** Appends all of `source`. For a protocol that does not announce the length of a request. */
+export function appendGather(gather: Gather, source: Uint8Array): void {
+  gatherUpTo(gather, UNKNOWN_BYTES, source, 0);
+}
+
+/** Removes the first `count` bytes. A large buffer that is mostly empty then is replaced. */
+export function dropGathered(gather: Gather, count: number): void {
+  if (count === 0) return;
+  const { bytes, used } = gather;
+  gather.used -= count;
+  if (largeBytes(gather) > 2 * gather.used) gather.bytes = bytes.slice(count, used);
+  else bytes.copyWithin(0, count, used);
 }
 
 function grow(gather: Gather, used: number, wanted: number): void {

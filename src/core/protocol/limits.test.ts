@@ -109,12 +109,13 @@ describe('limits', () => {
 });
 
 describe('invalid frames', () => {
-  test('a first byte other than 0xa9 closes the connection without a reply', () => {
-    for (const first of ['*1\r\n$4\r\nPING\r\n', 'PING\r\n', 'GET / HTTP/1.1\r\n', '\0']) {
-      const { rows, closes, mode } = feed([text(first), request({})]);
-      expect(rows).toEqual([]);
-      expect(closes).toEqual(['BAD_FRAME']);
-      expect(mode).toBe('closed');
+  test("a first byte other than 0xa9 selects Redis' protocol for good", () => {
+    for (const first of ['*', 'P', '\0']) {
+      expect(feed([text(first), request({})])).toMatchObject({
+        rows: [],
+        closes: [],
+        mode: 'resp',
+      });
     }
   });
 

@@ -21,6 +21,8 @@ import {
   writePlainCommandHead,
 } from '../command.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
+import type { Reply } from './resp/replies.ts';
+import { Call } from './resp/state.ts';
 import { commandRow, FIELD, FLAG } from './wire.ts';
 
 const ROWS_FIRST = 256;
@@ -38,6 +40,8 @@ export class RequestLane {
   flags = new Uint8Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];
+  /** Only for a RESP request: how to write its reply. */
+  readonly reply: (Reply | null)[] = [];
   /** The offset and length of the row's command or payload in `commands`. */
   at = new Uint32Array(ROWS_FIRST);
   bytes = new Uint32Array(ROWS_FIRST);
@@ -72,6 +76,18 @@ export class RequestLane {
     this.error[this.#newRow(connection, frame)] = error;
   }
 
+  /** Sets the reply of the last row. */
+  setReply(reply: Reply): void {
+    this.reply[this.count - 1] = reply;
+  }
+
+  /** Returns the row's reply and forgets it, because it may keep much memory alive. */
+  takeReply(row: number): Reply | null {
+    const reply = this.reply[row]!;
+    this.reply[row] = null;
+    return reply;
+  }
+
   #newRow(connection: number, frame: Frame): number {
     if (this.count === this.seq.length) this.#growRows();
     const index = this.count++;
@@ -81,6 +97,7 @@ export class RequestLane {
     this.flags[index] = frame.flags;
     this.operation[index] = 0;
     this.error[index] = null;
+    this.reply[index] = null;
     this.at[index] = this.commandBytes;
     this.bytes[index] = 0;
     this.keyAt[index] = 0;
@@ -193,8 +210,9 @@ export class ProtocolOut {
   readonly requests = new RequestLane();
   readonly peerFrames: PeerFrame[] = [];
   readonly closes: Close[] = [];
-  /** Scratch space for the frame being parsed. Private to the machine. */
+  /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
+  readonly call = new Call();
 
   clear(): void {
     this.requests.clear();

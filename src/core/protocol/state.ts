@@ -2,13 +2,16 @@
  * The protocol state and events of one connection.
  *
  *   unknown ──first byte 0xA9──► frames ──HELLO of role peer──► peer
- *      │                           │                             │
- *      └──any other byte──► closed ◄──broken header──────────────┘
+ *      │                           │ broken header               │
+ *      │                           ▼                             │
+ *      └──any other──► resp ───► closed ◄────────────────────────┘
  *
  * A connection never returns to an earlier mode. `closed` ignores all input.
  */
-import type { Gather } from './gather.ts';
-import { newGather } from './gather.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import { emptyGather, type Gather, newGather } from './gather.ts';
+import type { ProtocolOut } from './requests.ts';
+import type { RespState } from './resp/state.ts';
 
 export interface ProtocolConfig {
   /** The connection's number in the net port. Outbox rows carry it. */
@@ -17,7 +20,7 @@ export interface ProtocolConfig {
   readonly mode: 'unknown' | 'peer';
 }
 
-export type Mode = 'unknown' | 'frames' | 'peer' | 'closed';
+export type Mode = 'unknown' | 'frames' | 'resp' | 'peer' | 'closed';
 
 export interface ProtocolState {
   readonly connection: number;
@@ -31,13 +34,17 @@ export interface ProtocolState {
   /** Bytes of a refused payload that are still to be skipped. */
   skipBytes: number;
   readonly tail: Gather;
+  /** Not null: the client speaks Redis' protocol. */
+  resp: RespState | null;
 }
 
 export type ProtocolEvent =
   /** Bytes of the connection's incoming stream, cut anywhere. */
   | { readonly kind: 'received'; readonly bytes: Uint8Array }
-  /** The node cannot buffer the partial frame. At least its header must have arrived. */
-  | { readonly kind: 'buffer-full' };
+  /** The node cannot buffer the partial request. A frame's header must have arrived. */
+  | { readonly kind: 'buffer-full' }
+  /** The node has written the reply to a blocking RESP request. */
+  | { readonly kind: 'resume' };
 
 export function initProtocol(config: ProtocolConfig): ProtocolState {
   return {
@@ -48,5 +55,13 @@ export function initProtocol(config: ProtocolConfig): ProtocolState {
     flags: 0,
     skipBytes: 0,
     tail: newGather(),
+    resp: null,
   };
+}
+
+export function closeProtocol(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
+  state.mode = 'closed';
+  state.skipBytes = 0;
+  emptyGather(state.tail);
+  out.closes.push({ connection: state.connection, reason });
 }

@@ -2,12 +2,15 @@
  * The server side of the wire protocol: turns a connection's bytes into request rows.
  *
  * Each connection has its own state, and all share the turn's outbox. The machine sends no replies.
- * The node writes them with writer.ts.
+ * The node writes them with writer.ts, or with resp/answer.ts if the client speaks Redis' protocol.
  */
-import { NEVER } from '../../base/units.ts';
+import { unreachable } from '../../base/assert.ts';
+import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkProtocol } from './check.ts';
 import type { ProtocolOut } from './requests.ts';
+import { newRespState } from './resp/state.ts';
+import { receiveResp, refuseHeld, resumeResp } from './resp/stream.ts';
 import {
   initProtocol,
   type ProtocolConfig,
@@ -15,13 +18,33 @@ import {
   type ProtocolState,
 } from './state.ts';
 import { receive, refusePartialFrame } from './stream.ts';
+import { FRAME_FIRST_BYTE } from './wire.ts';
 
 export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, ProtocolOut> = {
   init: initProtocol,
-  step(state, event, _now, out) {
-    if (event.kind === 'received') receive(state, event.bytes, out);
-    else refusePartialFrame(state, out);
+  step(state, event, now, out) {
+    switch (event.kind) {
+      case 'received':
+        if (state.mode === 'unknown' && event.bytes.length > 0) detect(state, event.bytes[0]!, now);
+        if (state.mode === 'resp') receiveResp(state, event.bytes, out);
+        else receive(state, event.bytes, out);
+        break;
+      case 'buffer-full':
+        if (state.mode === 'resp') refuseHeld(state, out);
+        else refusePartialFrame(state, out);
+        break;
+      case 'resume':
+        resumeResp(state, out);
+        break;
+      default:
+        unreachable(event);
+    }
   },
   deadline: () => NEVER,
   check: checkProtocol,
 };
+
+function detect(state: ProtocolState, first: number, now: Millis): void {
+  state.mode = first === FRAME_FIRST_BYTE ? 'frames' : 'resp';
+  if (state.mode === 'resp') state.resp = newRespState(state.connection, now);
+}

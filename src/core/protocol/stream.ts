@@ -6,22 +6,18 @@
  * 2. Rows never depend on how the bytes were split, except that the node may refuse a partial frame
  *    when it lacks buffer space.
  * 3. A refused payload is skipped, not buffered.
- *
- * This machine does not handle RESP. A wrong first byte closes the connection without a reply.
  */
 import { assert } from '../../base/assert.ts';
-import type { ErrorCode } from '../../base/errors.ts';
 import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import type { ProtocolOut } from './requests.ts';
-import type { ProtocolState } from './state.ts';
-import { FRAME_FIRST_BYTE, FRAME_HEADER_BYTES, REQUEST, ROLE } from './wire.ts';
+import { closeProtocol, type ProtocolState } from './state.ts';
+import { FRAME_HEADER_BYTES, REQUEST, ROLE } from './wire.ts';
 
 export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
   let at = 0;
-  if (state.mode === 'unknown' && bytes.length > 0) detect(state, bytes[0]!, out);
   while (at < bytes.length && state.mode !== 'closed') at = advance(state, bytes, at, out);
 }
 
@@ -31,7 +27,7 @@ export function refusePartialFrame(state: ProtocolState, out: ProtocolOut): void
   const { frame, requests } = out;
   assert(tail.used >= FRAME_HEADER_BYTES, 'internal', 'no frame is open');
   if (state.mode === 'peer') {
-    close(state, 'OVERLOADED', out);
+    closeProtocol(state, 'OVERLOADED', out);
     return;
   }
   setFrameSource(out, tail.bytes, 0, tail.used);
@@ -41,11 +37,6 @@ export function refusePartialFrame(state: ProtocolState, out: ProtocolOut): void
   state.greeted = true;
   state.skipBytes = FRAME_HEADER_BYTES + frame.payloadBytes - tail.used;
   emptyGather(tail);
-}
-
-function detect(state: ProtocolState, first: number, out: ProtocolOut): void {
-  if (first === FRAME_FIRST_BYTE) state.mode = 'frames';
-  else close(state, 'BAD_FRAME', out);
 }
 
 /** Consumes some of `bytes` from `at` and returns the next offset. */
@@ -146,7 +137,7 @@ function consumePeer(state: ProtocolState, out: ProtocolOut): number {
   if (to - at < PEER_HEADER_BYTES) return 0;
   const total = peerFrameBytes(source, at);
   if (total === 0) {
-    close(state, 'BAD_FRAME', out);
+    closeProtocol(state, 'BAD_FRAME', out);
     return to - at;
   }
   if (to - at < total) return 0;
@@ -173,13 +164,6 @@ function handleHello(state: ProtocolState, out: ProtocolOut): void {
 
 function refuseAndClose(state: ProtocolState, out: ProtocolOut): number {
   out.requests.pushError(state.connection, out.frame, 'BAD_FRAME');
-  close(state, 'BAD_FRAME', out);
+  closeProtocol(state, 'BAD_FRAME', out);
   return out.frame.to - out.frame.at;
-}
-
-function close(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
-  state.mode = 'closed';
-  state.skipBytes = 0;
-  emptyGather(state.tail);
-  out.closes.push({ connection: state.connection, reason });
 }

@@ -21,6 +21,7 @@ import {
   ZERO_INDEX,
 } from '../../base/units.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
+import { isBacklogged } from '../../core/protocol/resp/state.ts';
 import type { ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
@@ -67,6 +68,8 @@ export interface Connection {
   unsentBefore: number;
   /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
   unsent: number;
+  /** Its part of the node's total of partial requests. */
+  heldBytes: number;
 }
 
 function newConnection(requester: Requester, now: Millis): Connection {
@@ -88,6 +91,7 @@ function newConnection(requester: Requester, now: Millis): Connection {
     lastWrites: [],
     unsentBefore: 0,
     unsent: 0,
+    heldBytes: 0,
   };
 }
 
@@ -106,8 +110,11 @@ function isFinished(connection: Connection, now: Millis): boolean {
 }
 
 /** With this many bytes unsent, a client must make progress or be closed. */
-export function unsentLimit({ isHalfClosed }: Connection, limits: ConnectionLimits): number {
-  return isHalfClosed ? 1 : limits.unsentBytesMax;
+export function unsentLimit(connection: Connection, limits: ConnectionLimits): number {
+  if (connection.isHalfClosed) return 1;
+  if (connection.protocol.resp === null) return limits.unsentBytesMax;
+  // Many Redis clients send a whole pipeline before they read its first reply.
+  return Math.max(limits.unsentBytesMax, Math.floor(limits.unsentTotalBytesMax / 4));
 }
 
 export class Connections {
@@ -206,7 +213,13 @@ export class Connections {
     const connection = this.find(id);
     if (connection === null || connection.isClosing) return;
     connection.activeAt = now;
-    this.#partial.receive(connection, bytes, now);
+    this.#partial.step(connection, { kind: 'received', bytes }, now);
+    if (isBacklogged(connection.protocol.tail, connection.protocol.resp)) this.#pause(connection);
+  }
+
+  /** Whether `flush` has parsed requests that the next turn must route. */
+  get hasRequests(): boolean {
+    return this.out.requests.count > 0 || this.out.closes.length > 0;
   }
 
   halfClosed(id: ConnectionId): void {
@@ -222,9 +235,16 @@ export class Connections {
 
   /** Opens a slot for row `row` of the turn's requests. */
   openSlot(connection: Connection, row: number): number {
-    const { seq, command, flags } = this.out.requests;
-    const slot = connection.slots.push(seq[row]!, command[row]!, flags[row]!, this.micros);
-    if (connection.slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
+    const { requests } = this.out;
+    const { slots } = connection;
+    const slot = slots.push(
+      requests.seq[row]!,
+      requests.command[row]!,
+      requests.flags[row]!,
+      this.micros,
+    );
+    if (connection.protocol.resp !== null) slots.reply[slots.at(slot)] = requests.takeReply(row);
+    if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
     return slot;
   }
 
@@ -317,8 +337,9 @@ export class Connections {
       if (this.#rows.get(connection.id) !== connection) continue;
       this.#writeReplies(connection);
       noteReplies(connection, this.#writer.takeSentBytes(), now);
+      const hasResumed = this.#resume(connection, now);
       this.#applyBackPressure(connection, now);
-      if (isFinished(connection, now)) connection.isClosing = true;
+      if (!hasResumed && isFinished(connection, now)) connection.isClosing = true;
       if (connection.isClosing && connection.slots.pending === 0) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
@@ -326,6 +347,14 @@ export class Connections {
       if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
     }
     clearList(this.#dirty);
+  }
+
+  /** Parses what followed a blocking RESP request. Returns whether that made new requests. */
+  #resume(connection: Connection, now: Millis): boolean {
+    if (connection.protocol.resp?.flow !== 'answered' || connection.isClosing) return false;
+    const { count } = this.out.requests;
+    this.#partial.step(connection, { kind: 'resume' }, now);
+    return this.out.requests.count > count;
   }
 
   /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */
@@ -373,6 +402,7 @@ export class Connections {
     const unsentBytesMax = unsentLimit(connection, this.#limits);
     const isFull =
       connection.isThrottled ||
+      isBacklogged(connection.protocol.tail, connection.protocol.resp) ||
       connection.slots.pending >= pipelineMax ||
       connection.unsent >= unsentBytesMax;
     if (isFull) this.#pause(connection);

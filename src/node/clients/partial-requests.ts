@@ -5,10 +5,12 @@
  *    limited.
  * 2. Above the limit, the requests of the longest-silent clients are refused. A steady sender gets
  *    through, and a vanished client blocks no other.
+ * 3. What a RESP connection holds for MULTI, WATCH or KEYS counts as a partial request.
  */
 import type { Millis } from '../../base/units.ts';
-import { largeBytes } from '../../core/protocol/gather.ts';
 import type { ProtocolOut } from '../../core/protocol/requests.ts';
+import { heldBytes } from '../../core/protocol/resp/state.ts';
+import type { ProtocolEvent } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection } from './connections.ts';
@@ -30,16 +32,20 @@ export class PartialRequests {
     this.#bytesMax = bytesMax;
   }
 
-  receive({ protocol: state }: Connection, bytes: Uint8Array, now: Millis): void {
-    const before = largeBytes(state.tail);
-    protocol.step(state, { kind: 'received', bytes }, now, this.#out);
-    this.bytes += largeBytes(state.tail) - before;
+  /** Steps the connection's protocol machine, then enforces the limit. */
+  step(connection: Connection, event: ProtocolEvent, now: Millis): void {
+    const { protocol: state } = connection;
+    protocol.step(state, event, now, this.#out);
+    this.forget(connection);
+    connection.heldBytes = heldBytes(state.tail, state.resp);
+    this.bytes += connection.heldBytes;
     while (this.bytes > this.#bytesMax) this.#refuse(this.#longestSilent(), now);
   }
 
   /** Stops counting the connection's partial request. */
-  forget({ protocol: state }: Connection): void {
-    this.bytes -= largeBytes(state.tail);
+  forget(connection: Connection): void {
+    this.bytes -= connection.heldBytes;
+    connection.heldBytes = 0;
   }
 
   #refuse(connection: Connection, now: Millis): void {
@@ -50,7 +56,7 @@ export class PartialRequests {
   #longestSilent(): Connection {
     let found: Connection | null = null;
     for (const connection of this.#connections.values()) {
-      if (largeBytes(connection.protocol.tail) === 0) continue;
+      if (connection.heldBytes === 0) continue;
       if (found === null || connection.activeAt < found.activeAt) found = connection;
     }
     return found!;

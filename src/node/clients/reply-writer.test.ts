@@ -44,6 +44,7 @@ class Fixture {
       server: 'test',
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
       addressOf: () => null,
+      status: () => expect.unreachable(),
     };
     this.connections = new Connections({ nodeId: 1, net, limits, local });
     this.connections.open(1, millis(0));

@@ -4,9 +4,13 @@
  * 1. A result with header space before it (core/results.ts) is framed in place. Adjacent frames are
  *    sent together, and no value is copied again.
  * 2. Other replies are written to an arena. Only one of the two places has pending bytes at a time.
+ * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { RespAnswers } from '../../core/protocol/resp/answer.ts';
+import type { RespState } from '../../core/protocol/resp/state.ts';
+import type { ServerStatus } from '../../core/protocol/resp/writer.ts';
 import { FLAG, REQUEST } from '../../core/protocol/wire.ts';
 import {
   framePlainResult,
@@ -30,6 +34,7 @@ import { SLOT, type Slots } from './slots.ts';
 export interface LocalAnswers {
   readonly server: string;
   metrics(): WireMetrics;
+  status(): ServerStatus;
   /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }
@@ -41,6 +46,7 @@ export class ReplyWriter {
   readonly #net: NetPort;
   readonly #local: LocalAnswers;
   readonly #writer: FrameWriter;
+  readonly #resp: RespAnswers;
   readonly #reply = newReplyView();
   /** The lane with a pending run of adjacent frames, or null. */
   #lane: ResultLane | null = null;
@@ -52,13 +58,16 @@ export class ReplyWriter {
     this.#net = net;
     this.#local = local;
     this.#writer = new FrameWriter(nodeId);
+    this.#resp = new RespAnswers(() => local.status());
   }
 
   /** Writes the reply in `slot` and releases the slot. */
   write(connection: Connection, slot: number): void {
     const { slots } = connection;
     const at = slots.at(slot);
-    if (slots.state[at] !== SLOT.RESULT) {
+    const { resp } = connection.protocol;
+    if (resp !== null && slots.state[at] !== SLOT.KEPT) this.#writeResp(resp, slots, at);
+    else if (slots.state[at] !== SLOT.RESULT) {
       this.#sendFrames(connection.id);
       this.#writeOther(connection, at);
     } else if (!this.#frame(connection.id, slots, at)) {
@@ -72,9 +81,11 @@ export class ReplyWriter {
   keep(connection: Connection, slot: number): void {
     const { slots } = connection;
     this.flush(connection.id);
-    this.#writeResult(slots, slots.at(slot));
+    const { resp } = connection.protocol;
+    if (resp === null) this.#writeResult(slots, slots.at(slot));
+    else this.#writeResp(resp, slots, slots.at(slot));
     slots.release(slot);
-    slots.setKept(slot, this.#writer.take());
+    slots.setKept(slot, (resp === null ? this.#writer : this.#resp.out.arena).take());
   }
 
   /** Sends everything written so far. */
@@ -103,6 +114,19 @@ export class ReplyWriter {
 
   #sendWritten(id: ConnectionId): void {
     if (this.#writer.pendingBytes > 0) this.#send(id, this.#writer.take());
+    const { arena } = this.#resp.out;
+    if (arena.pendingBytes > 0) this.#send(id, arena.take());
+  }
+
+  #writeResp(state: RespState, slots: Slots, at: number): void {
+    const answers = this.#resp.to(state, slots.flags[at]!);
+    const reply = slots.reply[at]!;
+    slots.reply[at] = null;
+    if (slots.state[at] === SLOT.RESULT) {
+      answers.result(reply, slots.command[at]!, slots.lane[at]!, slots.row[at]!);
+      this.#note(slots, at);
+    } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
+    else answers.failure(slots.failure[at]!.code);
   }
 
   /** Returns false if the result has no header space, or needs another reply format. */
@@ -151,7 +175,8 @@ export class ReplyWriter {
     switch (slots.state[at]) {
       case SLOT.KEPT:
         this.#sendWritten(connection.id);
-        this.#send(connection.id, slots.kept[at]!);
+        // A page of KEYS has no bytes of its own.
+        if (slots.kept[at]!.length > 0) this.#send(connection.id, slots.kept[at]!);
         break;
       case SLOT.FAILED:
         writeFailure(this.#writer, request, slots.failure[at]!);

@@ -9,6 +9,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
+import type { Reply } from '../../core/protocol/resp/replies.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 
@@ -19,7 +20,7 @@ export const SLOT = {
   /** The answer is an encoded frame, kept from an earlier turn. */
   KEPT: 2,
   FAILED: 3,
-  /** The node answers by itself: PING, METRICS, HELLO. */
+  /** The node answers by itself: PING, METRICS, HELLO, and many commands of Redis. */
   LOCAL: 4,
   REDIRECT: 5,
   /** Answered out of order, as HELLO agreed. */
@@ -45,6 +46,8 @@ export class Slots {
   lane: (ResultLane | null)[] = new Array(ROWS_INITIAL).fill(null);
   kept: (Uint8Array | null)[] = new Array(ROWS_INITIAL).fill(null);
   failure: (WireFailure | null)[] = new Array(ROWS_INITIAL).fill(null);
+  /** Only for a RESP request: how to write its reply. */
+  reply: (Reply | null)[] = new Array(ROWS_INITIAL).fill(null);
 
   /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
@@ -134,6 +137,7 @@ export class Slots {
     this.lane = new Array(size).fill(null);
     this.kept = new Array(size).fill(null);
     this.failure = new Array(size).fill(null);
+    this.reply = new Array(size).fill(null);
     for (let slot = this.head; slot < this.tail; slot++) {
       const from = slot & oldMask;
       const to = slot & (size - 1);
@@ -148,6 +152,7 @@ export class Slots {
       this.lane[to] = old.lane[from]!;
       this.kept[to] = old.kept[from]!;
       this.failure[to] = old.failure[from]!;
+      this.reply[to] = old.reply[from]!;
     }
   }
 }

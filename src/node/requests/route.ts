@@ -7,6 +7,7 @@
 
 import type { Failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { isRead, isTransaction } from '../../core/types.ts';
 import type { Connection } from '../clients/connections.ts';
@@ -98,6 +99,8 @@ function count(node: NodeState, operation: number): void {
 function groupOf(node: NodeState, row: number, request: RoutedRequest): Group | 'CROSSSLOT' | null {
   if (node.ring === null) return null;
   if (isTransaction(request.operation) && node.ring.isSplit) {
+    const flags = node.connections.out.requests.flags[row]!;
+    if ((flags & RESP_FLAG.SPANS_KEYS) !== 0) return 'CROSSSLOT';
     const owner = ownerOfTransaction(node.ring, request);
     return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
   }

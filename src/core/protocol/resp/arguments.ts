@@ -1,0 +1,129 @@
+/** The words of one command. They are offsets into `source`, so reading them copies nothing. */
+import { equalsIgnoringCase, parseI64 } from '../../../base/text.ts';
+
+const WORDS_FIRST = 16;
+/** Longer columns are freed before the next command. */
+const WORDS_KEPT_MAX = 4096;
+/** Any integer with this many digits fits a number exactly. */
+const EXACT_DIGITS = 15;
+/** An error reply repeats at most this much of a word. */
+export const QUOTED_BYTES_MAX = 128;
+
+export class Arguments {
+  source: Uint8Array = new Uint8Array(0);
+  /** The number of words. Word 0 is the command's name. */
+  count = 0;
+  at = new Int32Array(WORDS_FIRST);
+  bytes = new Int32Array(WORDS_FIRST);
+
+  begin(source: Uint8Array): void {
+    this.source = source;
+    this.count = 0;
+    if (this.at.length > WORDS_KEPT_MAX) this.#resize(WORDS_FIRST);
+  }
+
+  push(at: number, bytes: number): void {
+    if (this.count === this.at.length) this.#resize(2 * this.count);
+    this.at[this.count] = at;
+    this.bytes[this.count++] = bytes;
+  }
+
+  /** The bytes from the start of the first word to the end of the last. */
+  get spanBytes(): number {
+    return this.at[this.count - 1]! + this.bytes[this.count - 1]! - this.at[0]!;
+  }
+
+  /** A copy that stays valid after the next command is parsed. */
+  copy(): Arguments {
+    const copy = new Arguments();
+    const from = this.at[0]!;
+    copy.source = new Uint8Array(this.source.subarray(from, from + this.spanBytes));
+    for (let word = 0; word < this.count; word++)
+      copy.push(this.at[word]! - from, this.bytes[word]!);
+    return copy;
+  }
+
+  view(word: number): Uint8Array {
+    return this.source.subarray(this.at[word]!, this.at[word]! + this.bytes[word]!);
+  }
+
+  /** The word with one character for each byte. */
+  text(word: number): string {
+    return latin1(this.view(word));
+  }
+
+  /** The word as an error reply repeats it: shortened, and ended by a zero byte as in C. */
+  quoted(word: number, bytesMax = QUOTED_BYTES_MAX): string {
+    return latin1(this.view(word).subarray(0, bytesMax)).split('\0')[0]!;
+  }
+
+  /** Whether the word exists and is `upper`, in any case. */
+  is(word: number, upper: string): boolean {
+    if (word >= this.count) return false;
+    const at = this.at[word]!;
+    return equalsIgnoringCase(this.source, at, at + this.bytes[word]!, upper);
+  }
+
+  /** The option that the word spells, or null. */
+  oneOf<Option extends string>(word: number, options: readonly Option[]): Option | null {
+    for (const option of options) if (this.is(word, option)) return option;
+    return null;
+  }
+
+  /** The word as an i64, or null. */
+  bigint(word: number): bigint | null {
+    const at = this.at[word]!;
+    return parseI64(this.source, at, at + this.bytes[word]!);
+  }
+
+  /** Like `bigint`, clamped to ±(2^53 − 1). Short natural numbers allocate nothing. */
+  integer(word: number): number | null {
+    const at = this.at[word]!;
+    const natural = readNatural(this.source, at, at + this.bytes[word]!);
+    if (natural >= 0) return natural;
+    const value = this.bigint(word);
+    return value === null ? null : clampSafe(Number(value));
+  }
+
+  #resize(words: number): void {
+    const { at, bytes, count } = this;
+    this.at = new Int32Array(words);
+    this.bytes = new Int32Array(words);
+    this.at.set(at.subarray(0, count));
+    this.bytes.set(bytes.subarray(0, count));
+  }
+}
+
+export const clampSafe = (value: number): number =>
+  Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value));
+
+/** Reads 1 to 15 digits without a leading zero. Returns -1 for anything else. */
+function readNatural(source: Uint8Array, from: number, to: number): number {
+  const digits = to - from;
+  if (digits < 1 || digits > EXACT_DIGITS || (digits > 1 && source[from] === 0x30)) return -1;
+  let value = 0;
+  for (let at = from; at < to; at++) {
+    const digit = source[at]! - 0x30;
+    if (digit < 0 || digit > 9) return -1;
+    value = value * 10 + digit;
+  }
+  return value;
+}
+
+const LATIN1_PIECE = 4096;
+
+/** One character for each byte. */
+export function latin1(bytes: Uint8Array): string {
+  let text = '';
+  for (let at = 0; at < bytes.length; at += LATIN1_PIECE) {
+    text += String.fromCharCode(...bytes.subarray(at, at + LATIN1_PIECE));
+  }
+  return text;
+}
+
+/** Undoes `latin1`. */
+export function latin1Bytes(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let at = 0; at < text.length; at++) bytes[at] = text.charCodeAt(at);
+  return bytes;
+}

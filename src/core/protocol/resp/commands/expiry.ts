@@ -1,0 +1,98 @@
+/** The commands that set or read a key's expiry, and the time arguments of all commands. */
+import { I64_MAX, I64_MIN } from '../../../../base/text.ts';
+import { EXPIRY, TX, TX_FLAG } from '../../../transaction.ts';
+import { STATUS } from '../../../types.ts';
+import { type Arguments, clampSafe } from '../arguments.ts';
+import { commandGroup, ONE_KEY, type Translate } from '../command.ts';
+import { COUNT, error, NOT_AN_INTEGER, type Reply } from '../replies.ts';
+
+export interface TimeUnit {
+  readonly expiry: number;
+  readonly ms: number;
+}
+
+export const UNITS = {
+  EX: { expiry: EXPIRY.AFTER, ms: 1000 },
+  PX: { expiry: EXPIRY.AFTER, ms: 1 },
+  EXAT: { expiry: EXPIRY.AT, ms: 1000 },
+  PXAT: { expiry: EXPIRY.AT, ms: 1 },
+} as const;
+
+/** Redis refuses a duration that overflows when added to its clock. This stands for the clock. */
+const CLOCK_MS = 2n ** 41n;
+
+export const invalidTime = (args: Arguments): Reply =>
+  error(`ERR invalid expire time in '${args.text(0).toLowerCase()}' command`);
+
+/** The word in milliseconds, or the error to reply. */
+export function readTime(args: Arguments, word: number, unit: TimeUnit): number | Reply {
+  const time = args.integer(word);
+  if (time === null) return NOT_AN_INTEGER;
+  if (Math.abs(time) < Number.MAX_SAFE_INTEGER) return clampSafe(time * unit.ms);
+  const ms = args.bigint(word)! * BigInt(unit.ms);
+  const latest = unit.expiry === EXPIRY.AFTER ? I64_MAX - CLOCK_MS : I64_MAX;
+  return ms < I64_MIN || ms > latest ? invalidTime(args) : time;
+}
+
+const OPTIONS = ['NX', 'XX', 'GT', 'LT'] as const;
+const { IF_NO_EXPIRY: NX, IF_EXPIRY: XX, IF_LATER: GT, IF_EARLIER: LT } = TX_FLAG;
+const OPTION_FLAGS = { NX, XX, GT, LT };
+
+function readFlags(args: Arguments): number | Reply {
+  let flags = 0;
+  for (let word = 3; word < args.count; word++) {
+    const option = args.oneOf(word, OPTIONS);
+    if (option === null) return error(`ERR Unsupported option ${args.quoted(word)}`);
+    flags |= OPTION_FLAGS[option];
+  }
+  if ((flags & NX) !== 0 && flags !== NX) {
+    return error('ERR NX and XX, GT or LT options at the same time are not compatible');
+  }
+  const isContradiction = (flags & GT) !== 0 && (flags & LT) !== 0;
+  if (!isContradiction) return flags;
+  return error('ERR GT and LT options at the same time are not compatible');
+}
+
+const expire =
+  (unit: TimeUnit): Translate =>
+  ({ args, payload }) => {
+    const flags = readFlags(args);
+    if (typeof flags !== 'number') return flags;
+    const ms = readTime(args, 2, unit);
+    if (typeof ms !== 'number') return ms;
+    // A write takes a few milliseconds here. They must not make the same number of seconds later.
+    const rounding = unit === UNITS.EX && (flags & (GT | LT)) !== 0 ? TX_FLAG.IN_SECONDS : 0;
+    payload
+      .add(TX.EXPIRE, args, 1)
+      .expiry(unit.expiry, ms)
+      .flags(flags | rounding);
+    return COUNT;
+  };
+
+function time({ expiry, ms: unitMs }: TimeUnit): Translate {
+  const reply: Reply = (out, rows) => {
+    const ms = rows.next() === STATUS.VALUE ? rows.number() : -2;
+    out.integer(ms < 0 ? ms : Math.round(ms / unitMs));
+  };
+  return ({ args, payload }) => {
+    payload.add(expiry === EXPIRY.AT ? TX.EXPIRE_TIME : TX.TTL, args, 1);
+    return reply;
+  };
+}
+
+const persist: Translate = ({ args, payload }) => {
+  payload.add(TX.PERSIST, args, 1);
+  return COUNT;
+};
+
+export const EXPIRY_COMMANDS = commandGroup('generic', [
+  ['expire', -3, 'write', ONE_KEY, expire(UNITS.EX), 'Sets the time to live in seconds'],
+  ['pexpire', -3, 'write', ONE_KEY, expire(UNITS.PX), 'Sets the time to live in milliseconds'],
+  ['expireat', -3, 'write', ONE_KEY, expire(UNITS.EXAT), 'Sets the expiry in Unix seconds'],
+  ['pexpireat', -3, 'write', ONE_KEY, expire(UNITS.PXAT), 'Sets the expiry in Unix milliseconds'],
+  ['ttl', 2, 'read', ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
+  ['pttl', 2, 'read', ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
+  ['expiretime', 2, 'read', ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
+  ['pexpiretime', 2, 'read', ONE_KEY, time(UNITS.PXAT), 'Returns the expiry in Unix milliseconds'],
+  ['persist', 2, 'write', ONE_KEY, persist, 'Removes the expiry'],
+]);

@@ -1,0 +1,158 @@
+/**
+ * The commands that list and count keys.
+ *
+ * 1. A client gets only the upper 53 bits of the store's cursor, because some keep it in a double
+ *    or a signed integer. Rounding down can repeat a key, but never skips one.
+ * 2. KEYS reads page after page, so that other requests run in between. Inside MULTI it has only
+ *    one page.
+ */
+import { getU32BE } from '../../../../base/bytes.ts';
+import { nextWord } from '../../../../base/prng.ts';
+import { asciiBytes } from '../../../../base/text.ts';
+import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../../../transaction.ts';
+import { commandGroup, NO_KEY, type Translate } from '../command.ts';
+import {
+  error,
+  literal,
+  NOT_AN_INTEGER,
+  NUMBER,
+  type Reply,
+  SYNTAX_ERROR,
+  VALUE,
+} from '../replies.ts';
+import type { Rows } from '../rows.ts';
+import type { Call, Listing, RespState } from '../state.ts';
+import type { RespWriter } from '../writer.ts';
+
+export const LISTING_PAGE_KEYS = 4096;
+export const LISTING_BYTES_MAX = 64 * 1024 * 1024;
+const SCAN_KEYS_DEFAULT = 10;
+/** A page gets past two keys whose hashes have the same upper 53 bits. */
+const SCAN_KEYS_MIN = 2;
+const CURSOR_UNIT = 2 ** 11;
+const PAGE_HEAD_BYTES = 12;
+const EVERY_KEY = asciiBytes('*');
+
+const LONG_PATTERN = error(`ERR the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
+const TOO_MANY_KEYS = error('ERR too many keys for KEYS. Use SCAN.');
+const LAST_PAGE = literal('*2\r\n$1\r\n0\r\n*0\r\n');
+
+interface Page {
+  readonly cursor: number;
+  readonly count: number;
+  /** A length and the bytes of each key. */
+  readonly keys: Uint8Array;
+}
+
+function readPage(rows: Rows): Page {
+  rows.next();
+  const { source, valueAt, valueBytes } = rows;
+  const high = getU32BE(source, valueAt);
+  const low = getU32BE(source, valueAt + 4);
+  return {
+    cursor: high === 0 && low === 0 ? 0 : Math.max(1, high * 2 ** 21 + (low >>> 11)),
+    count: getU32BE(source, valueAt + 8),
+    keys: source.subarray(valueAt + PAGE_HEAD_BYTES, valueAt + valueBytes),
+  };
+}
+
+function writeKeys(out: RespWriter, count: number, pages: readonly Uint8Array[]): void {
+  out.array(count);
+  for (const keys of pages) {
+    for (let at = 0; at < keys.length; at += 4 + getU32BE(keys, at)) {
+      out.bulk(keys, at + 4, getU32BE(keys, at));
+    }
+  }
+}
+
+function addScan({ payload }: Call, cursor: number, count: number, pattern: Uint8Array): void {
+  payload.addWithKey(TX.SCAN).valueBytes(pattern);
+  payload.number(cursor * CURSOR_UNIT).second(count);
+}
+
+const PAGE: Reply = (out, rows) => {
+  const { cursor, count, keys } = readPage(rows);
+  out.array(2);
+  out.string(`${cursor}`);
+  writeKeys(out, count, [keys]);
+};
+
+/** Accepts what C's `strtoul` does. Null: invalid. */
+function readCursor(text: string): number | null {
+  if (!/^([+-]?[0-9]+)?$/.test(text)) return null;
+  const digits = BigInt(text.replace(/^[+-]/, ''));
+  return digits < 2n ** 64n ? Number(BigInt.asUintN(53, digits)) : null;
+}
+
+const scan: Translate = (call) => {
+  const { args } = call;
+  const cursor = readCursor(args.quoted(1));
+  if (cursor === null) return error('ERR invalid cursor');
+  let count: number | null = SCAN_KEYS_DEFAULT;
+  let pattern = EVERY_KEY;
+  let wantsStrings = true;
+  for (let word = 2; word < args.count; word += 2) {
+    if (word + 1 === args.count) return SYNTAX_ERROR;
+    if (args.is(word, 'COUNT')) count = args.integer(word + 1);
+    else if (args.is(word, 'MATCH')) pattern = args.view(word + 1);
+    else if (args.is(word, 'TYPE')) wantsStrings = args.is(word + 1, 'STRING');
+    else return SYNTAX_ERROR;
+    if (count === null) return NOT_AN_INTEGER;
+    if (count < 1) return SYNTAX_ERROR;
+  }
+  if (pattern.length > PATTERN_BYTES_MAX) return LONG_PATTERN;
+  if (!wantsStrings) return LAST_PAGE;
+  addScan(call, cursor, Math.max(SCAN_KEYS_MIN, count), pattern);
+  return PAGE;
+};
+
+const ONLY_PAGE: Reply = (out, rows) => {
+  const { cursor, count, keys } = readPage(rows);
+  if (cursor === 0) writeKeys(out, count, [keys]);
+  else TOO_MANY_KEYS(out, rows);
+};
+
+const keys: Translate = (call, state) => {
+  if (call.args.bytes[1]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
+  const pattern = new Uint8Array(call.args.view(1));
+  if (state.queue !== null) {
+    addScan(call, 0, SCAN_KEYS_MAX, pattern);
+    return ONLY_PAGE;
+  }
+  state.listing = { pattern, cursor: 0, pages: [], keys: 0, bytes: 0 };
+  return continueListing(call, state, state.listing);
+};
+
+/** Requests the next page. Only the reply to the last page writes anything. */
+export function continueListing(call: Call, state: RespState, listing: Listing): Reply {
+  addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
+  call.blocks = true;
+  return (out, rows) => {
+    const page = readPage(rows);
+    listing.cursor = page.cursor;
+    listing.pages.push(page.keys.slice());
+    listing.keys += page.count;
+    listing.bytes += page.keys.length;
+    if (listing.bytes > LISTING_BYTES_MAX) TOO_MANY_KEYS(out, rows);
+    else if (page.cursor === 0) writeKeys(out, listing.keys, listing.pages);
+    else return;
+    state.listing = null;
+  };
+}
+
+const randomkey: Translate = ({ payload }, { random }) => {
+  payload.addWithKey(TX.RANDOM_KEY).number(nextWord(random) * 2 ** 32);
+  return VALUE;
+};
+
+const dbsize: Translate = ({ payload }) => {
+  payload.addWithKey(TX.COUNT);
+  return NUMBER;
+};
+
+export const LISTING_COMMANDS = commandGroup('generic', [
+  ['scan', -2, 'read', NO_KEY, scan, 'Returns a page of keys and the next cursor'],
+  ['keys', 2, 'read', NO_KEY, keys, 'Returns all keys that match a pattern'],
+  ['randomkey', 1, 'read', NO_KEY, randomkey, 'Returns a random key'],
+  ['dbsize', 1, 'read', NO_KEY, dbsize, 'Counts the keys'],
+]);

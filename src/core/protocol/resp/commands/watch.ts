@@ -1,0 +1,93 @@
+/**
+ * WATCH records each key's revision, and EXEC makes them the conditions of its transaction.
+ *
+ * A missing key has revision 0, so the store cannot tell that one was created and deleted again.
+ * The connection therefore checks the results of its own commands: if one finds or changes a key
+ * that was missing at WATCH, the watch is broken. Such a command blocks, so that a pipelined EXEC
+ * waits for that check.
+ */
+import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';
+import { STATUS } from '../../../types.ts';
+import { latin1, latin1Bytes } from '../arguments.ts';
+import type { Translate } from '../command.ts';
+import { COMMAND_BYTES_MAX } from '../parser.ts';
+import { error, OK, type Reply, refusal } from '../replies.ts';
+import type { Call, Watch } from '../state.ts';
+
+export const watch: Translate = (call, state) => {
+  if (state.queue !== null) return error('ERR WATCH inside MULTI is not allowed');
+  state.watch ??= { revisions: new Map(), bytes: 0, hasMissing: false, isBroken: false };
+  const watched = state.watch;
+  const { args, payload } = call;
+  if (watched.bytes + args.spanBytes + args.count * TX_COMMAND_BYTES > COMMAND_BYTES_MAX) {
+    watched.isBroken = true;
+    return refusal('TRANSACTION_TOO_LARGE');
+  }
+  const keys: string[] = [];
+  for (let word = 1; word < args.count; word++) {
+    const key = args.text(word);
+    if (watched.revisions.has(key)) continue;
+    keys.push(key);
+    watched.bytes += key.length + TX_COMMAND_BYTES;
+    payload.add(TX.LENGTH, args, word);
+  }
+  call.blocks = keys.length > 0;
+  return (out, rows) => {
+    for (const key of keys) {
+      watched.hasMissing = rows.next() === STATUS.NOT_FOUND || watched.hasMissing;
+      watched.revisions.set(key, rows.revision);
+    }
+    OK(out, rows);
+  };
+};
+
+export const unwatch: Translate = (_, state) => {
+  state.watch = null;
+  return OK;
+};
+
+export function addConditions(call: Call, { revisions }: Watch): void {
+  for (const [key, revision] of revisions) {
+    call.payload.addWithKey(TX.CHECK, latin1Bytes(key));
+    call.payload.condition(CONDITION.REVISION).second(revision);
+  }
+  call.conditions = revisions.size;
+}
+
+/** Extends `reply` by the check above, if the call uses a key that was missing at WATCH. */
+export function guardMissingKeys(call: Call, watched: Watch, reply: Reply): Reply {
+  const operations = operationsOnMissingKeys(call, watched);
+  if (operations.size === 0) return reply;
+  call.blocks = true;
+  call.needsRows = true;
+  return (out, rows) => {
+    const { at } = rows;
+    for (let row = 0; rows.hasMore; row++) {
+      const status = rows.next();
+      if (!operations.has(row)) continue;
+      // A SET with a past expiry leaves no revision, but Redis counts it as a change.
+      const wasSet = operations.get(row) === TX.SET && status === STATUS.OK;
+      watched.isBroken ||= wasSet || rows.revision !== 0;
+    }
+    rows.at = at;
+    reply(out, rows);
+  };
+}
+
+/** By position in the payload. */
+function operationsOnMissingKeys(
+  { payload, reader }: Call,
+  { revisions }: Watch,
+): Map<number, number> {
+  const wasMissing = (at: number, bytes: number): boolean =>
+    revisions.get(latin1(payload.bytes.subarray(at, at + bytes))) === 0;
+  const operations = new Map<number, number>();
+  reader.begin(payload.bytes, 0, payload.used);
+  for (let row = 0; reader.next(); row++) {
+    const { operation } = reader;
+    const byKey = usesKey(operation) && wasMissing(reader.keyAt, reader.keyBytes);
+    const byTarget = hasTarget(operation) && wasMissing(reader.valueAt, reader.valueBytes);
+    if (byKey || byTarget) operations.set(row, operation);
+  }
+  return operations;
+}

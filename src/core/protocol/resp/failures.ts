@@ -1,0 +1,41 @@
+/**
+ * Our error codes in Redis' words.
+ *
+ * Clients act on an error's first word, and some retry after CLUSTERDOWN and TRYAGAIN. So an error
+ * after which the command may have been applied always starts with UNCERTAIN.
+ */
+import { ERROR_CODES, type ErrorCode, errorRow } from '../../../base/errors.ts';
+
+/** Errors that Redis has too. */
+const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
+  NOT_AN_INTEGER: 'ERR value is not an integer or out of range',
+  NOT_A_FLOAT: 'ERR value is not a valid float',
+  OUT_OF_RANGE: 'ERR increment or decrement would overflow',
+  VALUE_TOO_LARGE: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
+  CROSSSLOT: "CROSSSLOT Keys in request don't hash to the same slot",
+  QUOTA_EXCEEDED: "OOM command not allowed when used memory > 'maxmemory'.",
+};
+
+/** The first word of other refusals, if it is not ERR. */
+const WORDS: Partial<Record<ErrorCode, string>> = {
+  NO_LEADER: 'CLUSTERDOWN',
+  QUORUM_LOST: 'CLUSTERDOWN',
+  UNAVAILABLE: 'CLUSTERDOWN',
+  STORES_MISSING: 'CLUSTERDOWN',
+  STATE_DIVERGED: 'CLUSTERDOWN',
+  OVERLOADED: 'TRYAGAIN',
+  DISK_FULL: 'MISCONF',
+};
+
+function describe(code: ErrorCode): string {
+  const { outcome, meaning, remedy } = errorRow(code);
+  if (code === 'UNCERTAIN') {
+    return `UNCERTAIN ${meaning} It may have been applied. Read the key before you retry.`;
+  }
+  const word = outcome === 'not-applied' ? (WORDS[code] ?? 'ERR') : 'UNCERTAIN';
+  return REDIS_TEXTS[code] ?? `${word} ${code} ${meaning} ${remedy}`;
+}
+
+const TEXTS = new Map(ERROR_CODES.map((code) => [code, describe(code)]));
+
+export const failureText = (code: ErrorCode): string => TEXTS.get(code)!;

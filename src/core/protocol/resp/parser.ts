@@ -1,0 +1,173 @@
+/**
+ * Finds the commands in a connection's bytes.
+ *
+ *   *2\r\n $3\r\nGET\r\n $1\r\nk\r\n     an array of bulk strings
+ *   GET k\r\n                            an inline command: any line that does not start with *
+ *
+ * 1. The result does not depend on how the bytes were split.
+ * 2. The parser remembers how far an incomplete array was checked. So a command is read at most
+ *    twice, in however many pieces it arrives.
+ * 3. A command that is too large is reported at once. Its rest is skipped, not buffered.
+ * 4. It accepts and rejects what Redis does. For example, it does not look at the two bytes after a
+ *    bulk string.
+ */
+import { parseI64 } from '../../../base/text.ts';
+import { TX_BYTES_MAX } from '../../transaction.ts';
+import { VALUE_BYTES_MAX } from '../../types.ts';
+import type { Arguments } from './arguments.ts';
+import { splitInline } from './inline.ts';
+
+export const LINE_BYTES_MAX = 64 * 1024;
+export const COMMAND_BYTES_MAX = TX_BYTES_MAX;
+/** Redis' limits. A larger number is a protocol error. */
+const BULK_BYTES_MAX = 512 * 1024 * 1024;
+const WORDS_MAX = 0x7fff_ffff;
+
+const CR = 13;
+const LF = 10;
+const STAR = 0x2a;
+const DOLLAR = 0x24;
+
+export type Parsed =
+  /** The arguments hold a command. */
+  | 'command'
+  /** Bytes without a command were consumed. */
+  | 'nothing'
+  | 'more'
+  | 'VALUE_TOO_LARGE'
+  | 'TRANSACTION_TOO_LARGE'
+  /** A protocol error, named in `fault`. The parser must not be used again. */
+  | 'broken';
+
+export class Parser {
+  /** Where the next command starts. The caller sets it when it moves the bytes. */
+  at = 0;
+  fault = '';
+  /** The words of an incomplete array that are still unchecked, and the bytes before them. */
+  #wordsLeft = 0;
+  #checkedBytes = 0;
+  /** The rest of a refused command: bytes, then whole words. */
+  #skipBytes = 0;
+  #skipWords = 0;
+  /** The result of `#readHeader`: the line's number, and the offset after the line. */
+  #number = 0;
+  #next = 0;
+
+  /** Parses what starts at `at`. Advances `at`, unless it needs more bytes. */
+  parse(source: Uint8Array, end: number, args: Arguments): Parsed {
+    if (this.#skipBytes > 0 || this.#skipWords > 0) return this.#skip(source, end);
+    if (source[this.at] !== STAR) return this.#readInline(source, end, args);
+    if (this.#wordsLeft > 0) {
+      const parsed = this.#readWords(source, end, this.at + this.#checkedBytes, null);
+      if (parsed !== 'command') return parsed;
+    }
+    const header = this.#readHeader(source, this.at, end, STAR);
+    if (header !== null) return header;
+    if (this.#number === 0) {
+      this.at = this.#next;
+      return 'nothing';
+    }
+    this.#wordsLeft = this.#number;
+    args.begin(source);
+    return this.#readWords(source, end, this.#next, args);
+  }
+
+  /** Without `args`, it only checks whether the command is complete. */
+  #readWords(source: Uint8Array, end: number, from: number, args: Arguments | null): Parsed {
+    let at = from;
+    for (; this.#wordsLeft > 0; this.#wordsLeft--) {
+      this.#checkedBytes = at - this.at;
+      const header = this.#readHeader(source, at, end, DOLLAR);
+      if (header !== null) return header;
+      const bytes = this.#number;
+      if (bytes > VALUE_BYTES_MAX) return this.#refuse(at, 'VALUE_TOO_LARGE');
+      const next = this.#next + bytes + 2;
+      if (next - this.at > COMMAND_BYTES_MAX) return this.#refuse(at, 'TRANSACTION_TOO_LARGE');
+      if (next > end) return 'more';
+      args?.push(this.#next, bytes);
+      at = next;
+    }
+    if (args !== null) this.at = at;
+    return 'command';
+  }
+
+  #refuse(at: number, parsed: Parsed): Parsed {
+    this.at = at;
+    this.#skipWords = this.#wordsLeft;
+    this.#wordsLeft = 0;
+    return parsed;
+  }
+
+  #skip(source: Uint8Array, end: number): Parsed {
+    if (this.#skipBytes === 0) {
+      const header = this.#readHeader(source, this.at, end, DOLLAR);
+      if (header !== null) return header;
+      this.at = this.#next;
+      this.#skipBytes = this.#number + 2;
+      this.#skipWords--;
+    }
+    const skipped = Math.min(this.#skipBytes, end - this.at);
+    this.#skipBytes -= skipped;
+    this.at += skipped;
+    return 'nothing';
+  }
+
+  /** Reads a line such as `$3`. Null: it is complete and valid. */
+  #readHeader(source: Uint8Array, at: number, end: number, kind: number): Parsed | null {
+    // Nearly all lines have one to six digits.
+    let number = 0;
+    let cursor = at + 1;
+    for (const stop = Math.min(end, at + 7); cursor < stop; cursor++) {
+      const digit = source[cursor]! - 0x30;
+      if (digit < 0 || digit > 9) break;
+      number = number * 10 + digit;
+    }
+    const isCanonical = cursor === at + 2 || (cursor > at + 2 && source[at + 1] !== 0x30);
+    if (cursor + 2 > end || source[cursor] !== CR || source[at] !== kind || !isCanonical) {
+      return this.#readUnusualHeader(source, at, end, kind);
+    }
+    this.#number = number;
+    this.#next = cursor + 2;
+    return null;
+  }
+
+  #readUnusualHeader(source: Uint8Array, at: number, end: number, kind: number): Parsed | null {
+    const isBulk = kind === DOLLAR;
+    const cr = findLineEnd(source, at, end, CR);
+    if (cr - at > LINE_BYTES_MAX) {
+      return this.#break(`too big ${isBulk ? 'bulk' : 'mbulk'} count string`);
+    }
+    if (cr + 2 > end) return 'more';
+    if (source[at] !== kind) {
+      return this.#break(`expected '$', got '${String.fromCharCode(source[at]!)}'`);
+    }
+    const value = parseI64(source, at + 1, cr);
+    if (value === null || value > WORDS_MAX || (isBulk && (value < 0 || value > BULK_BYTES_MAX))) {
+      return this.#break(`invalid ${isBulk ? 'bulk' : 'multibulk'} length`);
+    }
+    this.#number = value < 0 ? 0 : Number(value);
+    this.#next = cr + 2;
+    return null;
+  }
+
+  #readInline(source: Uint8Array, end: number, args: Arguments): Parsed {
+    const lf = findLineEnd(source, this.at, end, LF);
+    if (lf - this.at > LINE_BYTES_MAX) return this.#break('too big inline request');
+    if (lf === end) return 'more';
+    const line = source.subarray(this.at, lf > this.at && source[lf - 1] === CR ? lf - 1 : lf);
+    if (!splitInline(line, args)) return this.#break('unbalanced quotes in request');
+    this.at = lf + 1;
+    return args.count > 0 ? 'command' : 'nothing';
+  }
+
+  #break(fault: string): Parsed {
+    this.fault = fault;
+    return 'broken';
+  }
+}
+
+/** The offset of the first `byte` in [at, end), or `end`. */
+function findLineEnd(source: Uint8Array, at: number, end: number, byte: number): number {
+  const found = source.subarray(at, end).indexOf(byte);
+  return found < 0 ? end : at + found;
+}

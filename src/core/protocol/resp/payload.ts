@@ -1,0 +1,146 @@
+/**
+ * Builds the payload of a transaction (core/transaction.ts) in a reused buffer.
+ *
+ * `add` starts a command, and the other methods fill in its fields. `value` comes before
+ * `expected`, because the strings follow each other.
+ */
+import { putU32BE } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES, usesKey } from '../../transaction.ts';
+import { KEY_BYTES_MAX } from '../../types.ts';
+import type { Arguments } from './arguments.ts';
+
+const BYTES_FIRST = 256;
+/** A larger buffer is freed by `clear`. */
+const BYTES_KEPT_MAX = 1024 * 1024;
+const NONE = new Uint8Array(0);
+const TWO_32 = 0x1_0000_0000;
+
+export class Payload {
+  bytes = new Uint8Array(BYTES_FIRST);
+  used = TX_HEAD_BYTES;
+  /** The number of conditions and commands. */
+  count = 0;
+  writes = false;
+  /** Whether a command acts on all keys. */
+  spansKeys = false;
+  hasLongKey = false;
+  #commandAt = 0;
+
+  clear(): void {
+    if (this.bytes.length > BYTES_KEPT_MAX) this.bytes = new Uint8Array(BYTES_FIRST);
+    this.used = TX_HEAD_BYTES;
+    this.count = 0;
+    this.writes = false;
+    this.spansKeys = false;
+    this.hasLongKey = false;
+  }
+
+  /** Adds a command whose key is a word of `args`. */
+  add(operation: number, args: Arguments, word: number): this {
+    return this.#add(operation, args.source, args.at[word]!, args.bytes[word]!);
+  }
+
+  addWithKey(operation: number, key: Uint8Array = NONE): this {
+    return this.#add(operation, key, 0, key.length);
+  }
+
+  condition(condition: number): this {
+    this.bytes[this.#commandAt + 1] = condition;
+    return this;
+  }
+
+  expiry(expiry: number, ms: number): this {
+    this.bytes[this.#commandAt + 2] = expiry;
+    return this.number(ms);
+  }
+
+  flags(flags: number): this {
+    this.bytes[this.#commandAt + 3] = flags;
+    return this;
+  }
+
+  /** `number` must be exact, and fit 64 bits with or without a sign. */
+  number(number: number): this {
+    return this.#putI64(4, number);
+  }
+
+  second(second: number): this {
+    return this.#putI64(12, second);
+  }
+
+  value(args: Arguments, word: number): this {
+    return this.#putString(8, args.source, args.at[word]!, args.bytes[word]!);
+  }
+
+  valueBytes(value: Uint8Array): this {
+    return this.#putString(8, value, 0, value.length);
+  }
+
+  /** Sets the value to a second key. */
+  target(args: Arguments, word: number): this {
+    this.hasLongKey ||= args.bytes[word]! > KEY_BYTES_MAX;
+    return this.value(args, word);
+  }
+
+  expected(args: Arguments, word: number): this {
+    return this.#putString(4, args.source, args.at[word]!, args.bytes[word]!);
+  }
+
+  /** Adds all commands of `other`. */
+  append(other: Payload): void {
+    const size = other.used - TX_HEAD_BYTES;
+    const at = this.#reserve(size);
+    copyBytes(this.bytes, at, other.bytes, TX_HEAD_BYTES, size);
+    this.count += other.count;
+    this.writes ||= other.writes;
+    this.spansKeys ||= other.spansKeys;
+  }
+
+  /** Writes the head. The first `conditions` of the added commands are the conditions. */
+  finish(conditions: number): void {
+    putU32BE(this.bytes, 0, conditions);
+    putU32BE(this.bytes, 4, this.count - conditions);
+  }
+
+  #add(operation: number, key: Uint8Array, keyAt: number, keyBytes: number): this {
+    const at = this.#reserve(TX_COMMAND_BYTES);
+    const { bytes } = this;
+    for (let field = at + 1; field < this.used; field++) bytes[field] = 0;
+    bytes[at] = operation;
+    this.#commandAt = at;
+    this.count++;
+    this.writes ||= isWriting(operation);
+    this.spansKeys ||= !usesKey(operation);
+    this.hasLongKey ||= keyBytes > KEY_BYTES_MAX;
+    return this.#putString(12, key, keyAt, keyBytes);
+  }
+
+  /** Fills the empty string that starts `back` bytes before the end. Later strings stay empty. */
+  #putString(back: number, source: Uint8Array, from: number, length: number): this {
+    const at = this.#reserve(length) - back;
+    const { bytes } = this;
+    putU32BE(bytes, at, length);
+    copyBytes(bytes, at + 4, source, from, length);
+    for (let rest = at + 4 + length; rest < this.used; rest++) bytes[rest] = 0;
+    return this;
+  }
+
+  #putI64(field: number, number: number): this {
+    const high = Math.floor(number / TWO_32);
+    putU32BE(this.bytes, this.#commandAt + field, high);
+    putU32BE(this.bytes, this.#commandAt + field + 4, number - high * TWO_32);
+    return this;
+  }
+
+  #reserve(size: number): number {
+    const at = this.used;
+    this.used += size;
+    if (this.used > this.bytes.length) {
+      const bytes = new Uint8Array(Math.max(this.used, 2 * this.bytes.length));
+      bytes.set(this.bytes.subarray(0, at));
+      this.bytes = bytes;
+    }
+    return at;
+  }
+}

@@ -1,0 +1,63 @@
+/**
+ * A reply is a function that turns the store's rows into Redis' bytes.
+ *
+ * A command chooses its reply when it is parsed, and the node keeps it with the request. Common
+ * commands use the constants here, so they allocate nothing. Others make a closure.
+ */
+import type { ErrorCode } from '../../../base/errors.ts';
+import { STATUS } from '../../types.ts';
+import { statusCode } from '../writer.ts';
+import { failureText } from './failures.ts';
+import type { Rows } from './rows.ts';
+import type { RespWriter } from './writer.ts';
+
+export type Reply = (out: RespWriter, rows: Rows) => void;
+
+/** Replies that read no rows. */
+export const literal =
+  (bytes: string): Reply =>
+  (out) =>
+    out.raw(bytes);
+
+export const error =
+  (text: string): Reply =>
+  (out) =>
+    out.error(text);
+
+export const refusal = (code: ErrorCode): Reply => error(failureText(code));
+
+export const wrongArity = (name: string): Reply =>
+  error(`ERR wrong number of arguments for '${name}' command`);
+
+export const OK: Reply = (out) => out.raw('+OK\r\n');
+export const NULL: Reply = (out) => out.null();
+export const EMPTY_ARRAY = literal('*0\r\n');
+export const SYNTAX_ERROR = error('ERR syntax error');
+export const NOT_AN_INTEGER = refusal('NOT_AN_INTEGER');
+
+/** The value, or null for a missing key. */
+export const VALUE: Reply = (out, rows) => {
+  if (rows.next() === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+  else out.null();
+};
+
+/** The row's number, 0 for a missing key, or the row's error. */
+export const NUMBER: Reply = (out, rows) => {
+  const status = rows.next();
+  if (status === STATUS.VALUE) out.digits(rows.source, rows.valueAt, rows.valueBytes);
+  else if (status === STATUS.NOT_FOUND) out.integer(0);
+  else out.error(failureText(statusCode(status)));
+};
+
+/** How many rows found or changed their key. */
+export const COUNT: Reply = (out, rows) => {
+  let count = 0;
+  while (rows.hasMore) if (rows.next() <= STATUS.VALUE) count++;
+  out.integer(count);
+};
+
+/** Chooses by whether the first row found or changed its key. */
+export const either =
+  (found: Reply, missing: Reply): Reply =>
+  (out, rows) =>
+    (rows.next() <= STATUS.VALUE ? found : missing)(out, rows);

@@ -1,0 +1,78 @@
+/**
+ * Reads the store's result for one request, row by row. A transaction has one row for each of its
+ * commands (docs/protocol/transactions.md). Any other operation reads as a single row.
+ */
+import { assert } from '../../../base/assert.ts';
+import { getU32BE, getU64BE } from '../../../base/bytes.ts';
+import type { ResultLane } from '../../results.ts';
+import { TX_ROW_BYTES } from '../../transaction.ts';
+import { STATUS } from '../../types.ts';
+
+export class Rows {
+  /** The fields of the current row. */
+  status = 0;
+  revision = 0;
+  source: Uint8Array = new Uint8Array(0);
+  valueAt = 0;
+  valueBytes = 0;
+  /** The next row of a transaction, and the end of the rows that may be read. */
+  at = 0;
+  end = 0;
+  #isSingleUnread = false;
+
+  /** Starts before the first row. Until then, `status` is that of the whole request. */
+  begin(lane: ResultLane, row: number, isTransaction: boolean): void {
+    this.status = lane.status[row]!;
+    this.source = lane.values;
+    this.valueAt = lane.valueAt[row]! | 0;
+    this.valueBytes = lane.valueBytes[row]! | 0;
+    this.#isSingleUnread = !isTransaction;
+    this.at = this.valueAt;
+    this.end = isTransaction && this.status === STATUS.VALUE ? this.at + this.valueBytes : this.at;
+  }
+
+  /** Starts a result without rows. */
+  beginEmpty(): void {
+    this.status = STATUS.VALUE;
+    this.#isSingleUnread = false;
+    this.end = this.at;
+  }
+
+  get hasMore(): boolean {
+    return this.#isSingleUnread || this.at < this.end;
+  }
+
+  /** Moves to the next row and returns its status. */
+  next(): number {
+    if (this.#isSingleUnread) {
+      this.#isSingleUnread = false;
+      return this.status;
+    }
+    const { source, at } = this;
+    assert(at < this.end, 'internal', 'a reply reads more rows than the store returned');
+    this.status = source[at]!;
+    this.revision = getU64BE(source, at + 4);
+    this.valueAt = at + TX_ROW_BYTES;
+    this.valueBytes = getU32BE(source, at + 12) | 0;
+    this.at = this.valueAt + this.valueBytes;
+    return this.status;
+  }
+
+  /** The offset after the next `count` rows of a transaction. */
+  after(count: number): number {
+    let { at } = this;
+    for (let row = 0; row < count; row++) at += TX_ROW_BYTES + getU32BE(this.source, at + 12);
+    return at;
+  }
+
+  /** The row's value as a length or a time, which are at most 2^53 − 1. A `-1` stays -1. */
+  number(): number {
+    const { source, valueAt } = this;
+    if (source[valueAt] === 0x2d) return -1;
+    let value = 0;
+    for (let at = valueAt; at < valueAt + this.valueBytes; at++) {
+      value = value * 10 + (source[at]! - 0x30);
+    }
+    return value;
+  }
+}

@@ -1,0 +1,120 @@
+/** What a RESP connection remembers, and the scratch space that all connections share. */
+import { newPrng, type Prng } from '../../../base/prng.ts';
+import { TxReader } from '../../transaction.ts';
+import { type Gather, largeBytes } from '../gather.ts';
+import { Arguments } from './arguments.ts';
+import { Parser } from './parser.ts';
+import { Payload } from './payload.ts';
+import type { Reply } from './replies.ts';
+
+/** Bits that a RESP request adds to the FLAG bits of its row. */
+export const RESP_FLAG = {
+  RESP3: 16,
+  /** The connection is not parsed further until this request is answered. */
+  BLOCKS: 32,
+  /** It acts on all keys, which one group can do only if there is no other. */
+  SPANS_KEYS: 64,
+} as const;
+
+/** A connection's queue, watch or listing counts towards the node's limit from this size on. */
+const SMALL_BYTES_MAX = 64 * 1024;
+const BACKLOG_BYTES_MAX = 16 * 1024;
+
+/** The commands between MULTI and EXEC. */
+export interface Queue {
+  readonly payload: Payload;
+  /** For each command: its reply, and how many commands of the payload belong to it. */
+  readonly replies: Reply[];
+  readonly rowCounts: number[];
+  /** An estimate of the memory in use. */
+  bytes: number;
+  /** Whether a command reads or changes the connection's own state. */
+  hasLocal: boolean;
+  /** A command was rejected, so EXEC fails. */
+  isAborted: boolean;
+}
+
+export interface Watch {
+  /** By key, with one character for each byte. 0: the key was missing. */
+  readonly revisions: Map<string, number>;
+  bytes: number;
+  hasMissing: boolean;
+  /** EXEC fails, whatever the store says. */
+  isBroken: boolean;
+}
+
+/** A KEYS command between two pages. */
+export interface Listing {
+  readonly pattern: Uint8Array;
+  cursor: number;
+  /** The found keys, each page's as the store returned them. */
+  readonly pages: Uint8Array[];
+  keys: number;
+  bytes: number;
+}
+
+export interface RespState {
+  readonly connection: number;
+  readonly parser: Parser;
+  readonly random: Prng;
+  isResp3: boolean;
+  name: string;
+  /**
+   * blocked: a request with BLOCKS is unanswered, and input is buffered. answered: it has its
+   * reply, and the machine waits for a `resume` event.
+   */
+  flow: 'open' | 'blocked' | 'answered';
+  queue: Queue | null;
+  watch: Watch | null;
+  listing: Listing | null;
+}
+
+export function newRespState(connection: number, now: number): RespState {
+  return {
+    connection,
+    parser: new Parser(),
+    random: newPrng([connection, now]),
+    isResp3: false,
+    name: '',
+    flow: 'open',
+    queue: null,
+    watch: null,
+    listing: null,
+  };
+}
+
+/** The connection's memory that counts towards the node's limit on partial requests. */
+export function heldBytes(tail: Gather, resp: RespState | null): number {
+  if (resp === null) return largeBytes(tail);
+  const bytes = (resp.queue?.bytes ?? 0) + (resp.watch?.bytes ?? 0) + (resp.listing?.bytes ?? 0);
+  return largeBytes(tail) + (bytes > SMALL_BYTES_MAX ? bytes : 0);
+}
+
+/** Whether the node should stop reading, because the input cannot be parsed now. */
+export const isBacklogged = (tail: Gather, resp: RespState | null): boolean =>
+  resp !== null && resp.flow !== 'open' && tail.used >= BACKLOG_BYTES_MAX;
+
+/** The command that is being translated: its words in, the store's commands out. */
+export class Call {
+  readonly args: Arguments;
+  readonly payload = new Payload();
+  readonly reader = new TxReader();
+  /** How many of the payload's commands are conditions. */
+  conditions = 0;
+  /** The reply needs a transaction's rows, even for a single command. */
+  needsRows = false;
+  blocks = false;
+  closes = false;
+
+  constructor(args = new Arguments()) {
+    this.args = args;
+  }
+
+  clear(): void {
+    this.payload.clear();
+    this.conditions = 0;
+    this.needsRows = false;
+    this.blocks = false;
+    this.closes = false;
+  }
+}

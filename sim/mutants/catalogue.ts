@@ -4,6 +4,7 @@ import { CLIENT_MUTANTS } from './clients.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
+import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
@@ -16,6 +17,7 @@ const BUGS: readonly Mutant[] = [
   ...MEMBERSHIP_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
+  ...REDIS_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

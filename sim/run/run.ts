@@ -34,6 +34,7 @@ import { hasConverged } from './liveness.ts';
 import { MalformedClients } from './malformed-requests.ts';
 import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
+import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { type Stall, whyStalled } from './stall.ts';
@@ -88,6 +89,8 @@ const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expire
 
 /** Mean intervals between a client's transactions. 0: the run has none. */
 const TRANSACTION_INTERVALS_MS = [0, 40, 150, 400];
+/** The same for Redis clients. */
+const REDIS_INTERVALS_MS = [0, 15, 60, 200];
 
 const SLICE_US = 100_000;
 /** Three voters can lose one, regardless of learners. */
@@ -119,6 +122,7 @@ class Run {
   readonly #bursts: Bursts;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
+  readonly #redis: readonly RedisClient[];
   #verdict: Verdict | null = null;
   #isUndecided = false;
   #safetyMs: number | null = null;
@@ -156,6 +160,11 @@ class Run {
     this.#transactions = ['x0', 'x1'].map((name) => {
       const nodes = this.#scenario.reachable;
       return new TransactionClient({ name, cluster: this.#cluster, nodes, mayFlush: false });
+    });
+    this.#redis = ['r0', 'r1'].map((name) => {
+      const { reachable: nodes, history } = this.#scenario;
+      const nextOrder = (): number => this.#scenario.nextOrder();
+      return new RedisClient({ name, cluster: this.#cluster, nodes, history, nextOrder });
     });
     world.scheduler.recorder = options.recorder;
     const decay = new DiskDamage(this.#cluster, () => this.#nemesis.isOver);
@@ -239,6 +248,8 @@ class Run {
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
+    const redisMs = world.streams.stream('redis').pick(REDIS_INTERVALS_MS);
+    for (const client of this.#redis) client.start(redisMs);
     this.#nemesis.start();
     this.#runSafety();
     this.#safetyMs = world.elapsedMs();
@@ -277,7 +288,7 @@ class Run {
     this.#edgeCases.isOver = true;
     this.#bursts.end();
     this.#malformed.end();
-    for (const client of this.#transactions) client.end();
+    for (const client of [...this.#transactions, ...this.#redis]) client.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);

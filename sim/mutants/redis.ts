@@ -1,0 +1,70 @@
+/** Bugs in the translation of Redis' protocol. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const RESP = 'src/core/protocol/resp';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'RESP1',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'an unknown outcome is told as a refusal',
+    edits: [
+      {
+        file: `${RESP}/answer.ts`,
+        find: 'this.out.error(failureText(code));',
+        replace: "this.out.error(failureText(code === 'UNCERTAIN' ? 'UNAVAILABLE' : code));",
+      },
+    ],
+  },
+  {
+    id: 'RESP2',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a pipelined EXEC runs although its WATCH was refused',
+    edits: [
+      {
+        file: `${RESP}/answer.ts`,
+        find: 'if (state.watch !== null) state.watch.isBroken = true;',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'RESP3',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a pipelined EXEC does not wait for the revisions of WATCH',
+    edits: [
+      { file: `${RESP}/commands/watch.ts`, find: 'call.blocks = keys.length > 0;', replace: '' },
+    ],
+  },
+  {
+    id: 'RESP4',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a watched key that the connection creates and deletes counts as unchanged',
+    edits: [
+      {
+        file: `${RESP}/commands/watch.ts`,
+        find: 'watched.isBroken ||= wasSet || rows.revision !== 0;',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'RESP5',
+    tier: 2,
+    violates: ['LIVE'],
+    note: 'a connection stays blocked after its blocking request has failed',
+    edits: [
+      {
+        file: `${RESP}/answer.ts`,
+        find: '    state.listing = null;\n    this.#unblock();',
+        replace: '    state.listing = null;',
+      },
+    ],
+  },
+];
+
+export const REDIS_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,0 +1,177 @@
+/**
+ * A client that speaks Redis' protocol: pipelines in RESP2 and RESP3, as arrays and inline, cut at
+ * random bytes.
+ *
+ * It knows only what a Redis client can know. An error that starts with UNCERTAIN, or a lost
+ * connection, leaves the outcome unknown. After any other error the command must not have run.
+ */
+import type { NodeId } from '../../src/base/units.ts';
+import { latin1, latin1Bytes } from '../../src/core/protocol/resp/arguments.ts';
+import {
+  encodeCommands,
+  RespReader,
+  type RespReply,
+  textOf,
+} from '../../src/core/protocol/resp/client.ts';
+import type { ClientConnection } from '../world/net-clients.ts';
+import type { Stream } from '../world/streams.ts';
+import { eventKind } from '../world/trace.ts';
+import type { Cluster } from './cluster.ts';
+import type { History } from './history.ts';
+import { recur } from './recur.ts';
+import { type RedisRequest, RedisRequests, wrong } from './redis-requests.ts';
+
+const REDIS_EVENT = eventKind('redis');
+/** Bounds the client's share of a run's cost. */
+const REQUESTS_MAX = 600;
+const IN_FLIGHT_MAX = 24;
+const REFUSALS = /^(CLUSTERDOWN|TRYAGAIN|OOM|MISCONF|ERR FEATURE_LEVEL_TOO_LOW) /;
+
+export interface RedisClientOptions {
+  readonly name: string;
+  readonly cluster: Cluster;
+  readonly nodes: readonly NodeId[];
+  readonly history: History;
+  readonly nextOrder: () => number;
+}
+
+interface Link {
+  connection: ClientConnection | null;
+  readonly reader: RespReader;
+  readonly order: number;
+  readonly asked: RedisRequest[];
+  isConnected: boolean;
+  /** When the connection last made progress. */
+  activeAtMs: number;
+  /** The end of the last pipeline, which is held back for a moment. */
+  unsent: string;
+}
+
+export class RedisClient {
+  readonly #options: RedisClientOptions;
+  readonly #stream: Stream;
+  readonly #requests: RedisRequests;
+  #link: Link | null = null;
+  #requestsLeft = REQUESTS_MAX;
+  #isOver = false;
+
+  constructor(options: RedisClientOptions) {
+    const { name, cluster, history } = options;
+    this.#options = options;
+    this.#stream = cluster.world.streams.stream(`redis:${name}`);
+    const { keys } = cluster.config.workload;
+    const order = (): number => this.#link!.order;
+    this.#requests = new RedisRequests({ name, stream: this.#stream, history, keys, order });
+  }
+
+  /** Acts about every `meanMs`; never if that is 0. */
+  start(meanMs: number): void {
+    const { scheduler } = this.#options.cluster.world;
+    recur({ scheduler, kind: REDIS_EVENT, stream: this.#stream, meanMs }, () => {
+      if (this.#isOver) return 'over';
+      this.#act();
+      return 'again';
+    });
+  }
+
+  end(): void {
+    this.#isOver = true;
+    this.#drop();
+  }
+
+  #act(): void {
+    const { world, config } = this.#options.cluster;
+    const link = this.#link;
+    if (link === null) this.#connect();
+    else if (link.unsent !== '') this.#send(link, '');
+    else if (link.isConnected && link.asked.length < IN_FLIGHT_MAX && this.#requestsLeft > 0) {
+      this.#ask(link);
+    } else if (world.elapsedMs() - link.activeAtMs > config.workload.patienceMs) this.#drop();
+  }
+
+  #connect(): void {
+    if (this.#requestsLeft <= 0) return;
+    const { cluster, nodes, name, nextOrder } = this.#options;
+    const link: Link = {
+      connection: null,
+      reader: new RespReader(),
+      order: nextOrder(),
+      asked: [],
+      isConnected: false,
+      activeAtMs: cluster.world.elapsedMs(),
+      unsent: '',
+    };
+    this.#link = link;
+    link.connection = cluster.world.net.connect(this.#stream.pick(nodes), name, {
+      connected: () => {
+        link.isConnected = true;
+      },
+      received: (bytes) => {
+        if (link === this.#link) this.#receive(link, bytes);
+      },
+      closed: () => {
+        link.connection = null;
+        if (link === this.#link) this.#drop();
+      },
+    });
+  }
+
+  #drop(): void {
+    const link = this.#link;
+    if (link === null) return;
+    this.#link = null;
+    link.connection?.close(this.#stream.permille(500));
+    for (const { pending } of link.asked)
+      for (const call of pending) this.#options.history.lost(call);
+  }
+
+  #ask(link: Link): void {
+    const stream = this.#stream;
+    const requests: RedisRequest[] = [];
+    if (stream.permille(50)) {
+      const words = ['HELLO', stream.pick(['2', '3'])];
+      requests.push({ words, pending: [], served: () => {} });
+    }
+    for (let n = stream.between(1, 3); n > 0; n--) requests.push(...this.#requests.draw());
+    let text = '';
+    for (const request of requests) {
+      const { words } = request;
+      text += stream.permille(100) ? `${words.join(' ')}\r\n` : latin1(encodeCommands([words]));
+      link.asked.push(request);
+    }
+    this.#requestsLeft -= requests.length;
+    const cut = stream.permille(300) ? stream.between(1, text.length) : text.length;
+    link.unsent = text.slice(0, cut);
+    this.#send(link, text.slice(cut));
+  }
+
+  /** Sends what is held back, and holds back `next`. */
+  #send(link: Link, next: string): void {
+    link.connection?.send(latin1Bytes(link.unsent));
+    link.unsent = next;
+  }
+
+  #receive(link: Link, bytes: Uint8Array): void {
+    link.activeAtMs = this.#options.cluster.world.elapsedMs();
+    for (const reply of link.reader.receive(bytes)) {
+      const request = link.asked.shift() ?? wrong('a reply without a request');
+      if (reply.kind === '-') this.#failed(request, reply);
+      else request.served(reply);
+    }
+    if (link.reader.isBroken) wrong('a malformed reply');
+  }
+
+  #failed({ words, pending }: RedisRequest, reply: RespReply): void {
+    const { history, cluster } = this.#options;
+    const text = textOf(reply)!;
+    const isUnknown = text.startsWith('UNCERTAIN ');
+    const spansGroups = words[0] === 'KEYS' && cluster.config.node.settings.groupCount > 1;
+    if (!isUnknown && !REFUSALS.test(text) && !(spansGroups && text.startsWith('CROSSSLOT '))) {
+      wrong(`${words.join(' ')} is refused with ${text}`);
+    }
+    for (const call of pending) {
+      if (isUnknown) history.lost(call);
+      else history.void(call);
+    }
+  }
+}

@@ -1,0 +1,65 @@
+/** A scripted client of Redis' protocol: one connection to one node. */
+import type { NodeId } from '../../src/base/units.ts';
+import { latin1, latin1Bytes } from '../../src/core/protocol/resp/arguments.ts';
+import {
+  encodeCommands,
+  RespReader,
+  type RespReply,
+  type Word,
+} from '../../src/core/protocol/resp/client.ts';
+import type { ClientConnection } from '../world/net-clients.ts';
+import type { Scenario } from './scenario.ts';
+
+/** A string stands for its words. */
+export type RedisCommand = string | readonly Word[];
+
+export class ScriptedRedisClient {
+  readonly connection: ClientConnection;
+  isClosed = false;
+  readonly #scenario: Scenario;
+  readonly #replies: RespReply[] = [];
+
+  constructor(scenario: Scenario, node: number) {
+    const reader = new RespReader();
+    let isConnected = false;
+    this.#scenario = scenario;
+    this.connection = scenario.world.net.connect(node as NodeId, 'redis', {
+      connected: () => {
+        isConnected = true;
+      },
+      received: (bytes) => {
+        for (const reply of reader.receive(bytes)) this.#replies.push(reply);
+      },
+      closed: () => {
+        this.isClosed = true;
+      },
+    });
+    scenario.until(() => isConnected);
+  }
+
+  sendRaw(text: string): void {
+    this.connection.send(latin1Bytes(text));
+  }
+
+  send(commands: readonly RedisCommand[]): void {
+    const words = commands.map((it) => (typeof it === 'string' ? it.split(' ') : it));
+    this.connection.send(encodeCommands(words));
+  }
+
+  /** Waits for `count` replies, or fewer if the connection closes. */
+  read(count: number): RespReply[] {
+    this.#scenario.until(() => this.#replies.length >= count || this.isClosed);
+    return this.#replies.splice(0, count);
+  }
+
+  /** The bytes of the next `count` replies, or of all that have arrived. */
+  texts(count = this.#replies.length): string[] {
+    return this.read(count).map(({ bytes }) => latin1(bytes));
+  }
+
+  /** Sends a pipeline and returns the bytes of its replies. */
+  ask(...commands: RedisCommand[]): string[] {
+    this.send(commands);
+    return this.texts(commands.length);
+  }
+}

@@ -13,6 +13,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['client', () => import('./cli/client.ts')],
   ['bench', () => import('./cli/bench.ts')],
   ['config', () => import('./cli/config.ts')],
+  ['import', () => import('./cli/import.ts')],
   ['status', () => import('./cli/status.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],

@@ -1,0 +1,125 @@
+/**
+ * `kv import`: copies the strings of a running Redis into a cluster, with their expiry.
+ *
+ * It overwrites keys and deletes none, so it can be repeated. The keys that it cannot take go to
+ * stdout, one a line. Progress and errors go to stderr.
+ */
+import { type Command, Option } from 'commander';
+import { EXIT } from '../base/errors.ts';
+import type { Address } from '../client/address.ts';
+import { addresses, timeoutOption } from './arguments.ts';
+import { printable } from './client/quoting.ts';
+import { ImportFailure } from './import/failure.ts';
+import { parseRedisUrl, Source } from './import/source.ts';
+import { Target } from './import/target.ts';
+import { exitOnClosedStdout } from './output.ts';
+
+const TIMEOUT_MS = 30_000;
+/** The cluster that `npm start` boots. */
+const DEFAULT_ADDRESSES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+const URL_FORM = 'redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS';
+const PROGRESS_MS = { terminal: 100, log: 2000 };
+
+interface ImportFlags {
+  readonly to: readonly Address[];
+  readonly match: string;
+  readonly timeout: number;
+}
+
+export function register(program: Command): void {
+  program
+    .command('import')
+    .description('copy the strings of a running Redis, with their expiry')
+    .argument('<url>', `${URL_FORM}; REDISCLI_AUTH may hold the password`)
+    .addOption(
+      new Option('--to <addresses>', "the cluster's nodes, HOST:PORT with commas")
+        .argParser(addresses)
+        .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
+    )
+    .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
+    .addOption(timeoutOption(TIMEOUT_MS))
+    .action(async (url: string, flags: ImportFlags) => {
+      exitOnClosedStdout(EXIT.ERROR);
+      const progress = new Progress();
+      try {
+        await copy(url, flags, progress);
+        progress.finish();
+        process.exitCode = progress.skipped === 0 ? EXIT.OK : EXIT.ERROR;
+      } catch (error) {
+        if (!(error instanceof ImportFailure)) throw error;
+        progress.fail(error.message);
+        process.exitCode = error.exit;
+      }
+    });
+}
+
+async function copy(text: string, flags: ImportFlags, progress: Progress): Promise<void> {
+  const url = parseRedisUrl(text);
+  // The message leaves out the text, which may hold a password.
+  if (url === null) throw new ImportFailure(EXIT.USAGE, `the source must be ${URL_FORM}.`);
+  const source = new Source(url, flags.timeout);
+  const target = new Target(flags.to, flags.timeout);
+  try {
+    const { REDISCLI_AUTH = '' } = process.env;
+    const { keys, notes } = await source.open(REDISCLI_AUTH);
+    await target.open();
+    for (const note of notes) progress.say(`note: ${note}`);
+    progress.start(keys);
+    for await (const { items, skipped } of source.batches(flags.match)) {
+      await target.write(items);
+      progress.copied += items.length;
+      progress.skipped += skipped.length;
+      if (skipped.length > 0) progress.erase();
+      for (const { key, type, reason } of skipped) {
+        process.stdout.write(`${printable(key)}\t${printable(Buffer.from(type))}\t${reason}\n`);
+      }
+      progress.show();
+    }
+  } finally {
+    source.close();
+    target.close();
+  }
+}
+
+const keysText = (count: number): string => `${count} ${count === 1 ? 'key' : 'keys'}`;
+
+/** One line that is rewritten on a terminal, and a line now and then elsewhere. */
+class Progress {
+  copied = 0;
+  skipped = 0;
+  #total = 0;
+  #shownAt = performance.now();
+  readonly #isTerminal = process.stderr.isTTY === true;
+
+  start(total: number): void {
+    this.#total = total;
+    this.say(`Redis has ${keysText(total)}`);
+  }
+
+  show(): void {
+    const now = performance.now();
+    if (now - this.#shownAt < PROGRESS_MS[this.#isTerminal ? 'terminal' : 'log']) return;
+    this.#shownAt = now;
+    this.erase();
+    const line = `copied ${this.copied} of about ${keysText(this.#total)}, skipped ${this.skipped}`;
+    process.stderr.write(this.#isTerminal ? line : `${line}\n`);
+  }
+
+  erase(): void {
+    if (this.#isTerminal) process.stderr.write('\r\x1b[K');
+  }
+
+  say(line: string): void {
+    this.erase();
+    process.stderr.write(`${line}\n`);
+  }
+
+  finish(): void {
+    this.say(`copied ${keysText(this.copied)}, skipped ${this.skipped}`);
+  }
+
+  fail(message: string): void {
+    this.say(`error: ${message}`);
+    if (this.copied > 0) this.say(`copied ${keysText(this.copied)}; it is safe to import again`);
+  }
+}

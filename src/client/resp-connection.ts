@@ -1,0 +1,88 @@
+/** A pipelined connection to a Redis server, or to a node in Redis' protocol. */
+import net from 'node:net';
+import tls from 'node:tls';
+import {
+  encodeCommands,
+  RespReader,
+  type RespReply,
+  type Word,
+} from '../core/protocol/resp/client.ts';
+import type { Address } from './address.ts';
+
+export interface RespOptions {
+  /** How long the server may be silent while replies are due. */
+  readonly timeoutMs: number;
+  readonly usesTls?: boolean;
+}
+
+/** The connection ended before the replies came. The commands may have run. */
+export class ConnectionLost extends Error {}
+
+export class RespConnection {
+  readonly #socket: net.Socket;
+  readonly #reader = new RespReader();
+  readonly #replies: RespReply[] = [];
+  readonly #timeoutMs: number;
+  #lostBecause: string | null = null;
+  #wake: () => void = () => {};
+
+  constructor({ host, port }: Address, { timeoutMs, usesTls = false }: RespOptions) {
+    const name = net.isIP(host) === 0 ? { servername: host } : {};
+    const socket = usesTls ? tls.connect({ host, port, ...name }) : net.connect({ host, port });
+    this.#socket = socket.setNoDelay();
+    this.#timeoutMs = timeoutMs;
+    socket.on('data', (bytes: Buffer) => {
+      for (const reply of this.#reader.receive(bytes)) this.#replies.push(reply);
+      if (this.#reader.isBroken) this.#lose("it does not speak Redis' protocol");
+      this.#wake();
+    });
+    socket.on('timeout', () => this.#lose(`no reply within ${timeoutMs} ms`));
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      this.#lose(error.message || `${error.code}`),
+    );
+    socket.on('close', () => this.#lose('it closed the connection'));
+  }
+
+  /** Throws ConnectionLost. Wait for one call before the next. */
+  async pipeline(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
+    this.write(encodeCommands(commands));
+    const replies = await this.read(commands.length);
+    if (replies.length < commands.length) throw new ConnectionLost(this.#lostBecause!);
+    return replies;
+  }
+
+  async call(...words: Word[]): Promise<RespReply> {
+    return (await this.pipeline([words]))[0]!;
+  }
+
+  write(bytes: Uint8Array): void {
+    if (this.#lostBecause === null) this.#socket.write(bytes);
+  }
+
+  /** The next `count` replies, or fewer if the connection ends. */
+  async read(count: number): Promise<RespReply[]> {
+    this.#socket.setTimeout(this.#timeoutMs);
+    while (this.#replies.length < count && this.#lostBecause === null) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    this.#socket.setTimeout(0);
+    return this.#replies.splice(0, count);
+  }
+
+  /** Why the connection has ended, or null. */
+  get lostBecause(): string | null {
+    return this.#lostBecause;
+  }
+
+  close(): void {
+    this.#lose('the connection was closed');
+  }
+
+  #lose(reason: string): void {
+    this.#lostBecause ??= reason;
+    this.#socket.destroy();
+    this.#wake();
+  }
+}

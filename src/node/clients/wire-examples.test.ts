@@ -6,13 +6,11 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
-import { Replica } from '../store/fixture.ts';
-import { OPERATION, STATUS } from '../types.ts';
-import { partsOf } from './fixture.ts';
-import { FrameWriter } from './frame-writer.ts';
-import { ProtocolOut } from './requests.ts';
-import { protocol } from './step.ts';
-import { FLAG, REQUEST } from './wire.ts';
+import { partsOf } from '../../core/protocol/fixture.ts';
+import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { ProtocolOut } from '../../core/protocol/requests.ts';
+import { protocol } from '../../core/protocol/step.ts';
+import { FLAG, REQUEST } from '../../core/protocol/wire.ts';
 import {
   newReplyView,
   writeFailure,
@@ -21,7 +19,9 @@ import {
   writeRedirect,
   writeResult,
   writeWelcome,
-} from './writer.ts';
+} from '../../core/protocol/writer.ts';
+import { Replica } from '../../core/store/fixture.ts';
+import { OPERATION, STATUS } from '../../core/types.ts';
 
 const PAGE = new URL('../../../docs/protocol/wire.md', import.meta.url);
 

@@ -64,7 +64,7 @@ async function install(folder: string): Promise<Map<string, CommandLine>> {
   const goWriter = join(folder, 'go-writer');
   const pip = ['-m', 'pip', 'install', '--quiet', '--target', join(folder, 'python')];
   await Promise.all([
-    output(['npm', 'ci', '--ignore-scripts', '--prefer-offline'], { cwd: CLIENTS }),
+    output(['npm', 'ci', '--ignore-scripts'], { cwd: CLIENTS }),
     output(['python3', ...pip, '-r', 'requirements.txt'], { cwd: CLIENTS }),
     output(['go', 'build', '-buildvcs=false', '-o', goWriter], { cwd: join(CLIENTS, 'go') }),
   ]);

@@ -8,6 +8,7 @@ import { currentConfiguration, type RaftState } from '../../src/core/raft/state.
 import type { Configuration, Member } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
 import type { FaultRecord } from '../world/faults.ts';
+import type { Cluster } from './cluster.ts';
 
 export interface Happening {
   readonly timeMs: number;
@@ -69,6 +70,8 @@ interface Seen {
 
 export class Chronicle {
   readonly happenings: Happening[] = [];
+  /** Called before the run starts, for observers that need more than the story. */
+  onStart: ((cluster: Cluster) => void) | null = null;
   readonly #seen = new Map<string, Seen>();
 
   fault({ timeUs, kind, node }: FaultRecord): void {

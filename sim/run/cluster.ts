@@ -167,6 +167,7 @@ export class Cluster {
   recordTo(chronicle: Chronicle): void {
     this.#chronicle = chronicle;
     this.world.faults.observe = (record) => chronicle.fault(record);
+    chronicle.onStart?.(this);
   }
 
   /**

@@ -148,7 +148,7 @@ func (c *Client) IncrementFloat(ctx context.Context, key string, by float64) (fl
 
 // Append appends to the value and returns the new length.
 func (c *Client) Append(ctx context.Context, key, value string) (int64, error) {
-	return c.do(ctx, "append", Append(key, value)).Int()
+	return c.Do(ctx, Append(key, value)).Int()
 }
 
 // Expire makes the key expire after ttl, and reports whether it exists.

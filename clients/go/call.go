@@ -62,6 +62,8 @@ func commandCall(operation string, c Command) *call {
 		it.operation, it.command = "put", cmdPut
 	case plain && c.operation == opIncrement:
 		it.operation, it.command = "increment", cmdIncrement
+	case plain && c.operation == opAppend:
+		it.operation, it.command = "append", cmdAppend
 	default:
 		return transactionCall(cmp.Or(operation, "transaction"), 0, []Command{c})
 	}

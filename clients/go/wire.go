@@ -23,6 +23,7 @@ const (
 	cmdCloseSession = 0x22
 	cmdSwap         = 0x23
 	cmdIncrement    = 0x24
+	cmdAppend       = 0x25
 	cmdTransaction  = 0x26
 	cmdRead         = 0x27
 

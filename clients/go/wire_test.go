@@ -49,8 +49,8 @@ func (v vector) call() *call {
 		return commandCall("", Increment(key, must(strconv.ParseInt(value, 10, 64))))
 	case "TRANSACTION":
 		return transactionCall("", 1, []Command{Check{"lock", Revision(7)}.OrSkip(0), PutTTL("k", "v", 1500*time.Millisecond)})
-	case "APPEND": // The client appends with a transaction, which returns the length.
-		return &call{command: 0x25, payload: appendStrings(nil, key, value)}
+	case "APPEND":
+		return commandCall("", Append(key, value))
 	case "HELLO":
 		return &call{command: cmdHello, payload: helloPayload(v.Features, v.Client)}
 	case "COMPARE_AND_SWAP":

@@ -21,6 +21,7 @@ _PLAIN = {
     _commands.SET: ("put", _wire.PUT),
     _commands.DELETE: ("delete", _wire.DEL),
     _commands.INCREMENT: ("increment", _wire.INCREMENT),
+    _commands.APPEND: ("append", _wire.APPEND),
 }
 
 

@@ -23,8 +23,8 @@ def encode(it: Vector) -> tuple[int, bytes]:
     match it["command"]:
         case "HELLO":
             return _wire.HELLO, _wire.hello(it["features"], it["client"].encode())
-        case "APPEND":  # The client appends with a transaction, which returns the length.
-            return 0x25, _wire.string(key) + _wire.string(value)
+        case "APPEND":
+            request = _requests.append(key, value)
         case "GET":
             request = _requests.get(key, False)
         case "PUT":

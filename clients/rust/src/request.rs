@@ -30,6 +30,9 @@ impl Request {
             (Operation::Increment, false) => {
                 ("increment", wire::INCREMENT, wire::strings(&[&it.key, &it.value]))
             }
+            (Operation::Append, false) => {
+                ("append", wire::APPEND, wire::strings(&[&it.key, &it.value]))
+            }
             _ => return Self::transaction(operation, &[], std::slice::from_ref(it)),
         };
         Ok(Self { payload, key_hash: fnv1a(&it.key), ..Self::bare(operation, command) })

@@ -14,6 +14,7 @@ pub const OPEN_SESSION: u8 = 0x21;
 pub const CLOSE_SESSION: u8 = 0x22;
 pub const COMPARE_AND_SWAP: u8 = 0x23;
 pub const INCREMENT: u8 = 0x24;
+pub const APPEND: u8 = 0x25;
 pub const TRANSACTION: u8 = 0x26;
 pub const READ: u8 = 0x27;
 

@@ -40,8 +40,7 @@ fn encode(it: &Value) -> (u8, Vec<u8>) {
                 hello(it["features"].as_u64().unwrap() as u32, it["client"].as_str().unwrap()),
             );
         }
-        // The client appends with a transaction, which returns the length.
-        "APPEND" => return (0x25, strings(&[&key, &value])),
+        "APPEND" => Request::single("", &Command::append(key, value)),
         "READ" => return (READ, unhex(&it["payload"])),
         "PING" => return (PING, vec![]),
         "METRICS" => return (METRICS, vec![]),

@@ -9,6 +9,7 @@ from typing import cast
 from ._call import Call
 from ._lane import Connection, Lane
 from ._options import split_address
+from ._sockets import tune
 
 _CHUNK_BYTES = 256 << 10
 
@@ -88,6 +89,7 @@ class _Socket(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        tune(transport.get_extra_info("socket"))
         self.write()
 
     def data_received(self, data: bytes) -> None:

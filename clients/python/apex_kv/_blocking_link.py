@@ -16,6 +16,7 @@ from collections.abc import Callable
 from ._call import Call
 from ._lane import Connection, Lane
 from ._options import split_address
+from ._sockets import tune
 
 _WAIT_SECONDS_MAX = 3600
 
@@ -163,7 +164,7 @@ class BlockingLink:
             sock = socket.create_connection(
                 split_address(connection.address), self._connect_timeout
             )
-            sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            tune(sock)
             sock.setblocking(False)
         except (OSError, ValueError) as error:
             reason = str(error)

@@ -20,6 +20,7 @@ test('the development cluster, the client and the benchmark run as written', asy
     );
     const bench = `./build/kv --bench 127.0.0.1:${port} --threads 8 --ops 1000`;
     expect(shell(bench)).toMatch(/^all +1000 /m);
+    expect(shell(`${bench} | python3 scripts/bench-graph.py`)).toMatch(/[#█]/);
     expect(shell('./dev-run.sh bench --ops 1000')).toMatch(/^all +1000 /m);
     expect(shell('./dev-run.sh logs')).toContain('leader');
   } finally {

@@ -64,19 +64,29 @@ export class Ring {
   /** The group that owns the key in bytes [from, to). Allocates nothing. */
   ownerOf(bytes: Uint8Array, from: number, to: number): GroupId {
     if (this.#only !== null) return this.#only;
+    this.#hashKey(bytes, from, to);
+    return this.ownerOfPoint(this.#hash.high, this.#hash.low);
+  }
+
+  /** Where a key lies, and the group that owns it. */
+  pointOf(key: Uint8Array): RingPoint {
+    this.#hashKey(key, 0, key.length);
+    const { high, low } = this.#hash;
+    return { high, low, group: this.ownerOfPoint(high, low) };
+  }
+
+  #hashKey(bytes: Uint8Array, from: number, to: number): void {
     let open = indexOfByte(bytes, OPEN, from, to);
     while (open >= 0) {
       const close = indexOfByte(bytes, CLOSE, open + 1, to);
       if (close < 0) break;
-      if (close > open + 1) return this.#ownerOfBytes(bytes, open + 1, close);
+      if (close > open + 1) {
+        this.#hash.hash(bytes, open + 1, close);
+        return;
+      }
       open = indexOfByte(bytes, OPEN, close + 1, to);
     }
-    return this.#ownerOfBytes(bytes, from, to);
-  }
-
-  #ownerOfBytes(bytes: Uint8Array, from: number, to: number): GroupId {
     this.#hash.hash(bytes, from, to);
-    return this.ownerOfPoint(this.#hash.high, this.#hash.low);
   }
 
   /** The group of the first point at or after (high, low). */
@@ -94,6 +104,11 @@ export class Ring {
 
 /** The ring of groups 0…groupCount - 1. */
 export function buildRing(groupCount: number, vnodes = VNODES): Ring {
+  return new Ring(ringPoints(groupCount, vnodes));
+}
+
+/** The points of groups 0…groupCount - 1, by group. */
+export function ringPoints(groupCount: number, vnodes = VNODES): RingPoint[] {
   assert(groupCount > 0 && vnodes > 0, 'internal', 'a ring without groups');
   const hash = new Wyhash(0, 0);
   const bytes = new Uint8Array(8);
@@ -106,7 +121,7 @@ export function buildRing(groupCount: number, vnodes = VNODES): Ring {
       points.push({ high: hash.high, low: hash.low, group });
     }
   }
-  return new Ring(points);
+  return points;
 }
 
 /** Equal points sort by group, so a search for the first finds the lowest group. */

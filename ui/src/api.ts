@@ -1,0 +1,56 @@
+/** Requests to a node's API. Every failure becomes an `ApiError` with a cause and a remedy. */
+import type { ErrorBody } from '../../src/runtime/api/types.ts';
+import { HOME_URL } from './live.ts';
+
+export class ApiError extends Error {
+  readonly body: ErrorBody;
+
+  constructor(body: ErrorBody) {
+    super(body.detail);
+    this.body = body;
+  }
+}
+
+export function errorBodyOf(error: unknown): ErrorBody {
+  if (error instanceof ApiError) return error.body;
+  return { code: 'ERROR', detail: String(error), remedy: 'Reload the page.' };
+}
+
+export interface Call {
+  readonly method?: 'PUT' | 'POST' | 'DELETE';
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string | Uint8Array<ArrayBuffer>;
+  /** The node to ask; by default the one that served the page. */
+  readonly url?: string;
+}
+
+export async function call(path: string, options: Call = {}): Promise<Response> {
+  const { method = 'GET', query, body = null, url = HOME_URL } = options;
+  const headers = { ...options.headers, ...(method === 'GET' ? {} : { 'x-apex-kv': '1' }) };
+  const search = new URLSearchParams({ ...query, quiet: '' });
+  const address = `${url}/api/v1/${path}${path.includes('?') ? '&' : '?'}${search}`;
+  const response = await fetch(address, { method, headers, body }).catch(() => {
+    throw new ApiError(method === 'GET' ? NO_ANSWER : OUTCOME_UNKNOWN);
+  });
+  const status = Number(response.headers.get('x-apex-status') ?? response.status);
+  if (status < 400) return response;
+  const unreadable = { ...NO_ANSWER, detail: `the node answered with status ${status}` };
+  throw new ApiError(await response.json().catch(() => unreadable));
+}
+
+export async function callJson<Body>(path: string, options: Call = {}): Promise<Body> {
+  return (await call(path, options)).json();
+}
+
+const NO_ANSWER: ErrorBody = {
+  code: 'UNAVAILABLE',
+  detail: 'the node does not answer',
+  remedy: 'Start it, or open the dashboard of another node.',
+};
+
+const OUTCOME_UNKNOWN: ErrorBody = {
+  code: 'UNCERTAIN',
+  detail: 'the node did not answer, so a change may or may not have been applied',
+  remedy: 'Read the key before you try again.',
+};

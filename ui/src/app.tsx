@@ -1,0 +1,143 @@
+/** The frame of every page: navigation, the state of the connection, and the theme. */
+import type { ComponentType } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { clock } from './format.ts';
+import { HOME_URL, type Live, live } from './live.ts';
+import logo from './logo.svg';
+import type { PageProps } from './page-props.ts';
+import { LatencyPage } from './pages/latency.tsx';
+import { LogsPage } from './pages/logs.tsx';
+import { OverviewPage } from './pages/overview.tsx';
+import { RingPage } from './pages/ring.tsx';
+import { Empty, Notice } from './parts/basics.tsx';
+import { Icon, type IconName } from './parts/icon.tsx';
+import { linkTo, route } from './route.ts';
+import { useShared } from './shared-value.ts';
+import { SimulatorPage } from './simulator/page.tsx';
+import { theme, toggleTheme } from './theme.ts';
+import { verdictOf } from './verdict.ts';
+
+interface Page {
+  readonly name: IconName;
+  readonly title: string;
+  readonly about: string;
+  readonly Body: ComponentType<PageProps>;
+}
+
+const PAGES: readonly Page[] = [
+  {
+    name: 'overview',
+    title: 'Overview',
+    about: 'What the cluster is doing now',
+    Body: OverviewPage,
+  },
+  {
+    name: 'ring',
+    title: 'Ring',
+    about: 'Which group owns a key, and who leads it',
+    Body: RingPage,
+  },
+  {
+    name: 'latency',
+    title: 'Latency',
+    about: 'How long requests take, and where',
+    Body: LatencyPage,
+  },
+  { name: 'logs', title: 'Logs', about: 'The last lines of every node', Body: LogsPage },
+  {
+    name: 'simulator',
+    title: 'Simulator',
+    about: "The server's own code under simulated faults, run in your browser",
+    Body: SimulatorPage,
+  },
+];
+
+export function App() {
+  const { page: name, query } = useShared(route);
+  const state = useShared(live);
+  const page = PAGES.find((each) => each.name === name) ?? PAGES[0]!;
+  const heading = useRef<HTMLHeadingElement>(null);
+  const shown = useRef(page);
+  useEffect(() => {
+    document.title = `${page.title} · APEX-KV`;
+    if (shown.current === page) return;
+    shown.current = page;
+    // Tells screen readers that the page has changed.
+    heading.current?.focus();
+    scrollTo(0, 0);
+  }, [page]);
+  return (
+    <div class="shell">
+      <Sidebar current={page} state={state} />
+      <main>
+        <div class="page-head">
+          <h1 ref={heading} tabIndex={-1}>
+            {page.title}
+          </h1>
+          <p>{page.about}</p>
+        </div>
+        <Connection state={state} />
+        {state.view === null ? (
+          <Empty title="Connecting to the node…" />
+        ) : (
+          <page.Body view={state.view} samples={state.samples} query={query} />
+        )}
+      </main>
+    </div>
+  );
+}
+
+function Sidebar({ current, state }: { current: Page; state: Live }) {
+  const other = useShared(theme) === 'dark' ? 'light' : 'dark';
+  const { view, isLost } = state;
+  const verdict = view === null || isLost ? null : verdictOf(view);
+  return (
+    <header class="sidebar">
+      <a class="brand" href={linkTo('overview')}>
+        <img src={logo} alt="" width="28" height="28" />
+        APEX-KV
+      </a>
+      <nav aria-label="Pages">
+        {PAGES.map(({ name, title }) => (
+          <a key={name} href={linkTo(name)} aria-current={name === current.name && 'page'}>
+            <Icon name={name} />
+            {title}
+          </a>
+        ))}
+      </nav>
+      <div class="sidebar-foot">
+        <div class="pulse">
+          <span class={`status ${verdict?.tone ?? 'idle'}`} role="status">
+            {verdict?.word.split(',')[0] ?? 'Not connected'}
+          </span>
+          {view !== null && <small>as node {view.self} sees it</small>}
+        </div>
+        <button
+          type="button"
+          class="plain"
+          aria-label={`Use the ${other} theme`}
+          onClick={toggleTheme}
+        >
+          <Icon name={other} />
+        </button>
+      </div>
+    </header>
+  );
+}
+
+function Connection({ state: { view, isLost, url, home, receivedAt } }: { state: Live }) {
+  if (isLost) {
+    return (
+      <Notice tone="bad" title="No node answers">
+        The page keeps trying. {view !== null && `It shows the cluster as of ${clock(receivedAt)}.`}
+      </Notice>
+    );
+  }
+  if (url === HOME_URL) return null;
+  return (
+    <Notice tone="warn" title={`Node ${home}, which served this page, does not answer`}>
+      The page now follows node {view?.self}. For keys, the console and the simulator, open{' '}
+      <a href={`${url}/ui/${location.hash}`}>the dashboard of node {view?.self}</a>.
+    </Notice>
+  );
+}

@@ -1,0 +1,13 @@
+import 'uplot/dist/uPlot.min.css';
+import './styles/base.css';
+import './styles/shell.css';
+import './styles/parts.css';
+import './styles/pages.css';
+import './styles/simulator.css';
+import { render } from 'preact';
+import { App } from './app.tsx';
+import { follow } from './live.ts';
+
+document.getElementById('fallback')?.remove();
+follow();
+render(<App />, document.body);

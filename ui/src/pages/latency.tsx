@@ -1,0 +1,189 @@
+/** The distribution of latencies over time, and the stages of a request. */
+import { useState } from 'preact/hooks';
+import type uPlot from 'uplot';
+import type { Stage } from '../../../src/node/metrics/stages.ts';
+import type { Histogram, Latency } from '../../../src/runtime/api/types.ts';
+import { compact, micros, percentile } from '../format.ts';
+import type { PageProps } from '../page-props.ts';
+import { Card, Empty, Head, NodeSelect, Scroll, Segments, Tile } from '../parts/basics.tsx';
+import { type Line, Plot } from '../parts/plot.tsx';
+import {
+  latenciesOf,
+  mean,
+  merged,
+  microsAt,
+  quantile,
+  quantilePosition,
+  READS,
+  REQUESTS,
+  type Sample,
+  type Selector,
+  total,
+  WRITES,
+} from '../samples.ts';
+import { colorOf } from '../theme.ts';
+
+const MINUTE_SAMPLES = 60;
+/** The heat map shows at least the buckets up to 20 ms. */
+const BUCKETS_MIN = 8;
+const KINDS = [
+  [REQUESTS, 'All'],
+  [READS, 'Reads'],
+  [WRITES, 'Writes'],
+] as const;
+const SPANS = [
+  [true, 'Since the start'],
+  [false, 'Last minute'],
+] as const;
+const PERCENTILES = [
+  [0.5, 'Median'],
+  [0.9, 'p90'],
+  [0.99, 'p99'],
+  [0.999, 'p99.9'],
+] as const;
+
+export function LatencyPage({ view, samples: all }: PageProps) {
+  const [{ select }, setKind] = useState({ select: REQUESTS });
+  const [only, setOnly] = useState<number | null>(null);
+  const [isWhole, setWhole] = useState(true);
+  const isShown = ({ node }: { node: number }): boolean => only === null || node === only;
+  const samples = all.map(({ time, nodes }) => ({ time, nodes: nodes.filter(isShown) }));
+  const latencies = isWhole
+    ? view.nodes.filter(isShown).flatMap(({ figures }) => figures?.latency ?? [])
+    : latenciesOf(samples.slice(-MINUTE_SAMPLES));
+  const requests = merged(latencies, select);
+  const edges = view.edgesMicros;
+  return (
+    <>
+      <div class="toolbar">
+        <Segments
+          label="Requests"
+          value={select}
+          options={KINDS}
+          onChange={(next) => setKind({ select: next })}
+        />
+        <Segments label="Period" value={isWhole} options={SPANS} onChange={setWhole} />
+        <NodeSelect nodes={view.nodes} value={only} onChange={setOnly} />
+      </div>
+      <div class="tiles">
+        {PERCENTILES.map(([fraction, title]) => (
+          <Tile
+            key={title}
+            title={title}
+            value={percentile(quantile(requests, fraction, edges), edges)}
+          >
+            {compact(Math.floor(total(requests) * (1 - fraction)))} of {compact(total(requests))}{' '}
+            were slower
+          </Tile>
+        ))}
+      </div>
+      <HeatMap samples={samples} select={select} edges={edges} />
+      <Stages latencies={latencies} edges={edges} />
+    </>
+  );
+}
+
+function HeatMap(props: {
+  samples: readonly Sample[];
+  select: Selector;
+  edges: readonly number[];
+}) {
+  const { samples, select, edges } = props;
+  const histogramOf = (sample: Sample): Histogram => merged(latenciesOf([sample]), select);
+  const columns = samples.map(histogramOf);
+  const used = columns.map(({ counts }) => counts.findLastIndex((count) => count > 0) + 1);
+  const lines: Line[] = [
+    {
+      label: 'p99',
+      color: 'candidate',
+      value: (each) => quantilePosition(histogramOf(each), 0.99),
+    },
+    { label: 'median', color: 'text', value: (each) => quantilePosition(histogramOf(each), 0.5) },
+  ];
+  return (
+    <Card title="Heat map">
+      <Plot
+        label="Heat map of latencies over time, with the median and the 99th percentile"
+        samples={samples}
+        lines={lines}
+        format={(position) => micros(microsAt(position, edges))}
+        height={280}
+        range={[0, Math.max(BUCKETS_MIN, ...used)]}
+        backdrop={(plot) => drawCells(plot, columns)}
+      >
+        {!used.some(Boolean) && 'No requests since this page was opened'}
+      </Plot>
+      <p class="hint">
+        Each column is about a second. The stronger a cell's colour, the more of that second's
+        requests took that long. Nodes measure from reading a request to writing its reply.
+      </p>
+    </Card>
+  );
+}
+
+function drawCells(plot: uPlot, columns: readonly Histogram[]): void {
+  const { ctx, data, bbox } = plot;
+  ctx.save();
+  ctx.fillStyle = colorOf('leader');
+  for (const [at, column] of columns.entries()) {
+    const time = data[0][at]!;
+    const left = Math.max(bbox.left, plot.valToPos(data[0][at - 1] ?? time - 1, 'x', true));
+    const width = plot.valToPos(time, 'x', true) - left;
+    for (const [bucket, count] of column.counts.entries()) {
+      if (count === 0) continue;
+      // The root keeps rare slow requests visible.
+      ctx.globalAlpha = 0.1 + 0.9 * Math.sqrt(count / total(column));
+      const top = plot.valToPos(bucket + 1, 'y', true);
+      const height = plot.valToPos(bucket, 'y', true) - top;
+      ctx.fillRect(left, top + 1, width > 5 ? width - 1 : width, height - 1);
+    }
+  }
+  ctx.restore();
+}
+
+/** Each stage, and the stages that end before it starts. */
+const STAGES: readonly (readonly [stage: Stage, about: string, after: readonly Stage[]])[] = [
+  ['queue', 'waits to be put into a log entry', []],
+  ['replicate', 'a majority stores the entry', ['queue']],
+  ['fsync', 'meanwhile, each disk syncs it', ['queue']],
+  ['apply', 'the store executes it', ['queue', 'replicate']],
+  ['reply', 'the reply goes to the socket', ['queue', 'replicate', 'apply']],
+];
+
+function Stages({ latencies, edges }: { latencies: readonly Latency[]; edges: readonly number[] }) {
+  const of = (stage: Stage): Histogram => merged(latencies, ({ stages }) => [stages[stage]]);
+  const spanOf = (stages: readonly Stage[]): number =>
+    stages.reduce((sum, stage) => sum + (mean(of(stage)) ?? 0), 0);
+  const whole = Math.max(...STAGES.map(([stage, , after]) => spanOf([...after, stage])));
+  const share = (stages: readonly Stage[]): string => `${(99 * spanOf(stages)) / whole}%`;
+  return (
+    <Card title="Where a write spends its time" aside={<small>measured once per batch</small>}>
+      {whole === 0 ? (
+        <Empty title="Nothing was written in this period" />
+      ) : (
+        <Scroll title="Table of stages">
+          <table class="figures stages">
+            <Head columns={['Stage', 'Time line', 'Mean', 'p99']} />
+            <tbody>
+              {STAGES.map(([stage, about, after]) => (
+                <tr key={stage}>
+                  <th scope="row">
+                    {stage} <small>{about}</small>
+                  </th>
+                  <td>
+                    <div
+                      class={`bar ${stage}`}
+                      style={{ marginLeft: share(after), width: share([stage]) }}
+                    />
+                  </td>
+                  <td>{micros(mean(of(stage)))}</td>
+                  <td>{percentile(quantile(of(stage), 0.99, edges), edges)}</td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </Scroll>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,225 @@
+/** Is anything wrong, who leads, and how busy is the cluster? */
+import type { ClusterView, NodeView } from '../../../src/runtime/api/types.ts';
+import {
+  capital,
+  compact,
+  count,
+  duration,
+  micros,
+  NONE,
+  nodeList,
+  percentile,
+  plural,
+  size,
+} from '../format.ts';
+import type { PageProps } from '../page-props.ts';
+import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
+import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
+import { type Line, Plot } from '../parts/plot.tsx';
+import { linkTo } from '../route.ts';
+import {
+  latenciesOf,
+  merged,
+  quantile,
+  READS,
+  REQUESTS,
+  rate,
+  type Sample,
+  WRITES,
+} from '../samples.ts';
+import { majorityOf, verdictOf } from '../verdict.ts';
+
+const RECENT_SAMPLES = 10;
+
+export function OverviewPage({ view, samples }: PageProps) {
+  const { tone, word, text } = verdictOf(view);
+  return (
+    <>
+      <Notice tone={tone} title={word}>
+        {text}
+      </Notice>
+      {view.problems.length > 0 && <Problems view={view} />}
+      <Tiles view={view} samples={samples} />
+      <div class="columns">
+        <Topology view={view} />
+        <Traffic view={view} samples={samples} />
+      </div>
+      <Nodes view={view} />
+    </>
+  );
+}
+
+function Problems({ view }: { view: ClusterView }) {
+  return (
+    <Card title="Problems">
+      <ul class="problems">
+        {view.problems.map(({ severity, nodes, code, detail, remedy }) => (
+          <li key={`${code} ${nodes}`}>
+            <span class={`status ${severity === 'error' ? 'bad' : 'warn'}`}>
+              {capital(nodeList(nodes))}
+            </span>
+            <div>
+              <strong>{capital(detail)}</strong> <code class="tag">{code}</code>
+              <p>
+                <Prose text={remedy} />
+              </p>
+            </div>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Tiles({ view, samples }: Omit<PageProps, 'query'>) {
+  const { nodes, settings, edgesMicros, groups } = view;
+  const figures = nodes.flatMap((node) => node.figures ?? []);
+  const own = nodes.find(({ node }) => node === groups[0]?.leader)?.figures ?? figures[0];
+  const last = samples.at(-1);
+  const recent = merged(latenciesOf(samples.slice(-RECENT_SAMPLES)), REQUESTS);
+  const median = quantile(recent, 0.5, edgesMicros);
+  const clients = figures.reduce((sum, { connections }) => sum + connections, 0);
+  const quota = settings === null ? null : settings.quota * settings.groups;
+  return (
+    <div class="tiles">
+      <Tile title="Requests a second" value={compact(last ? rate(last, REQUESTS) : null)}>
+        from {plural(clients, 'connection')}
+      </Tile>
+      <Tile
+        title="Latency, p99"
+        value={percentile(quantile(recent, 0.99, edgesMicros), edgesMicros)}
+      >
+        {median === null ? 'no recent requests' : `median ${percentile(median, edgesMicros)}`}
+      </Tile>
+      <Tile title="Keys" value={count(own?.keys ?? null)}>
+        {settings !== null && `writes are ${settings.durability}`}
+      </Tile>
+      <Tile title="Data" value={own ? size(own.bytes) : NONE}>
+        {own && quota !== null && (
+          <>
+            <progress aria-label="Quota used" value={own.bytes} max={quota} /> of {size(quota)}
+          </>
+        )}
+      </Tile>
+    </div>
+  );
+}
+
+function graphNode({ node: id, state, role, term, lag, figures }: NodeView): GraphNode {
+  if (state === 'down') return { id, kind: 'down', title: 'Down', note: 'no answer' };
+  if (figures === null)
+    return { id, kind: 'paused', title: 'No status', note: 'no answer by HTTP' };
+  if (role === null) return { id, kind: 'paused', title: 'Waiting', note: figures.phase };
+  const kind = role === 'pre-candidate' ? 'candidate' : role;
+  const note =
+    lag === null || role === 'leader' ? `term ${term}` : `term ${term} · lag ${compact(lag)}`;
+  return { id, kind, title: capital(role), note };
+}
+
+function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
+  const [group] = groups;
+  const misses = (from: number, to: number): boolean => {
+    const { state, figures } = nodes.find(({ node }) => node === from)!;
+    return state === 'down' || (figures?.peersDown.includes(to) ?? false);
+  };
+  const links = pairsOf(nodes.map(({ node }) => node)).map(([left, right]) =>
+    linkOf([left, right], misses(left, right) || misses(right, left), group?.leader ?? null),
+  );
+  const voters = group?.voters.length || nodes.length;
+  const committed = group && (
+    <small>{plural(group.commitIndex, 'entry', 'entries')} committed</small>
+  );
+  return (
+    <Card title="Cluster" aside={committed} class="topology">
+      <Graph nodes={nodes.map(graphNode)} links={links} />
+      <p class="hint">
+        The <b>leader</b> puts every write into its log and sends it to the <b>followers</b>. A
+        write is committed once {majorityOf(voters)} of {plural(voters, 'node')} stored it;{' '}
+        <b>lag</b> counts the entries that a node still lacks. If the leader fails, the others elect
+        a new one for the next <b>term</b>. <a href={linkTo('simulator')}>Watch an election</a>
+      </p>
+    </Card>
+  );
+}
+
+const RATE_LINES: readonly Line[] = [
+  { label: 'reads', color: 'follower', value: (sample) => rate(sample, READS) },
+  { label: 'writes', color: 'leader', value: (sample) => rate(sample, WRITES) },
+];
+
+function Traffic({ view, samples }: Omit<PageProps, 'query'>) {
+  const at = (fraction: number) => (sample: Sample) =>
+    quantile(merged(latenciesOf([sample]), REQUESTS), fraction, view.edgesMicros);
+  const percentiles: Line[] = [
+    { label: 'p99', color: 'candidate', value: at(0.99) },
+    { label: 'median', color: 'leader', value: at(0.5) },
+  ];
+  const isIdle = !samples.some((sample) => rate(sample, REQUESTS));
+  const shared = { samples, height: 178 };
+  return (
+    <div class="stack">
+      <Card title="Requests a second">
+        <Plot {...shared} label="Reads and writes a second" lines={RATE_LINES} format={compact}>
+          {isIdle && 'No requests since this page was opened'}
+        </Plot>
+      </Card>
+      <Card title="Latency">
+        <Plot {...shared} label="Latency over time" lines={percentiles} format={micros}>
+          {isIdle && 'No requests since this page was opened'}
+        </Plot>
+      </Card>
+    </div>
+  );
+}
+
+const COLUMNS = [
+  'Node',
+  'Role',
+  'Address',
+  'Term',
+  'Lag',
+  'Clients',
+  'Memory',
+  'Disk free',
+  'Uptime',
+  'Version',
+];
+
+function Nodes({ view }: { view: ClusterView }) {
+  return (
+    <Card title="Nodes" aside={view.cluster && <small>cluster {view.cluster.slice(0, 8)}</small>}>
+      <Scroll title="Table of nodes">
+        <table class="figures nodes">
+          <Head columns={COLUMNS} />
+          <tbody>
+            {view.nodes.map((node) => (
+              <NodeRow key={node.node} node={node} />
+            ))}
+          </tbody>
+        </table>
+      </Scroll>
+    </Card>
+  );
+}
+
+function NodeRow({ node }: { node: NodeView }) {
+  const { kind, title } = graphNode(node);
+  const { figures } = node;
+  return (
+    <tr>
+      <th scope="row">{node.node}</th>
+      <td>
+        <span class={`status ${kind}`}>{title}</span>
+        {figures?.ready === false && <small> not ready</small>}
+      </td>
+      <td class="mono">{node.address}</td>
+      <td>{count(node.term)}</td>
+      <td>{count(node.lag)}</td>
+      <td>{count(figures?.connections ?? null)}</td>
+      <td>{figures ? size(figures.memoryBytes) : NONE}</td>
+      <td>{figures ? size(figures.diskFreeBytes) : NONE}</td>
+      <td>{figures ? duration(figures.uptimeMs) : NONE}</td>
+      <td>{figures?.version ?? NONE}</td>
+    </tr>
+  );
+}

@@ -1,0 +1,36 @@
+/** Line icons on a grid of 24. They are decoration: the control around one has the name. */
+
+const circle = (x: number, y: number, radius: number): string =>
+  `M${x - radius} ${y}a${radius} ${radius} 0 1 0 ${2 * radius} 0a${radius} ${radius} 0 1 0 ${-2 * radius} 0`;
+
+const PATHS = {
+  overview: `${circle(12, 6, 3)}${circle(5.5, 18, 2.5)}${circle(18.5, 18, 2.5)}M10.5 8.8 7 15.7M13.5 8.8l3.5 6.9`,
+  keys: `${circle(8, 16, 4.5)}M11.3 12.7 20 4M16.5 7.5l3 3`,
+  console: 'M4 6l6 6-6 6M13 18h7',
+  ring: `${circle(12, 12, 8.5)}${circle(12, 12, 1)}M13 11l5-5`,
+  latency: 'M3 13h4l3-8 4 14 3-6h4',
+  logs: 'M4 6h2M10 6h10M4 12h2M10 12h10M4 18h2M10 18h6',
+  simulator: 'M9 3h6M10 3v6l-5.5 10a1.4 1.4 0 0 0 1.2 2h12.6a1.4 1.4 0 0 0 1.2-2L14 9V3M7 15h10',
+  light: `${circle(12, 12, 4)}M12 2v2M12 20v2M2 12h2M20 12h2M5 5l1.4 1.4M17.6 17.6 19 19M5 19l1.4-1.4M17.6 6.4 19 5`,
+  dark: 'M20 14.5A8.5 8.5 0 1 1 9.5 4 7 7 0 0 0 20 14.5',
+  good: `${circle(12, 12, 9)}M8 12.5l2.7 2.7L16 9.5`,
+  warn: 'M12 4 2.8 20h18.4zM12 10v4M12 17v.1',
+  bad: `${circle(12, 12, 9)}M9 9l6 6M15 9l-6 6`,
+  play: 'M8 5v14l11-7z',
+  pause: 'M8 5v14M16 5v14',
+  back: 'M15 6l-6 6 6 6',
+  forward: 'M9 6l6 6-6 6',
+  first: 'M18 6l-6 6 6 6M7 6v12',
+  last: 'M6 6l6 6-6 6M17 6v12',
+  folder: 'M3 6h6l2 2.5h10V19H3z',
+} as const;
+
+export type IconName = keyof typeof PATHS;
+
+export function Icon({ name }: { name: IconName }) {
+  return (
+    <svg class="icon" viewBox="0 0 24 24" aria-hidden="true">
+      <path d={PATHS[name]} />
+    </svg>
+  );
+}

@@ -1,0 +1,96 @@
+/** Rates and percentiles, from the difference between two readings of the nodes' histograms. */
+import type { ClusterView, Histogram, Latency, NodeFigures } from '../../src/runtime/api/types.ts';
+
+/** What the nodes did between two views. A node that missed one of them is absent. */
+export interface Sample {
+  /** Milliseconds since 1970, by the browser's clock. */
+  readonly time: number;
+  readonly nodes: readonly NodeSample[];
+}
+
+interface NodeSample {
+  readonly node: number;
+  readonly seconds: number;
+  readonly latency: Latency;
+}
+
+export type Selector = (latency: Latency) => readonly Histogram[];
+
+export const READS: Selector = ({ reads }) => [reads];
+export const WRITES: Selector = ({ writes }) => [writes];
+export const REQUESTS: Selector = ({ reads, writes }) => [reads, writes];
+
+export function sampleBetween(before: ClusterView, after: ClusterView, time: number): Sample {
+  const nodes = after.nodes.flatMap(({ node, figures }) => {
+    const earlier = before.nodes.find((each) => each.node === node)?.figures;
+    const change = earlier && figures ? changeOf(earlier, figures) : null;
+    return change === null ? [] : [{ node, ...change }];
+  });
+  return { time, nodes };
+}
+
+/** Null after a restart, which resets the counters. */
+function changeOf(before: NodeFigures, after: NodeFigures): Omit<NodeSample, 'node'> | null {
+  const seconds = (after.uptimeMs - before.uptimeMs) / 1000;
+  const { latency: old } = before;
+  const { latency: now } = after;
+  if (before.startedAt !== after.startedAt || seconds <= 0 || !old || !now) return null;
+  const stages = Object.entries(now.stages).map(([stage, histogram]) => [
+    stage,
+    minus(histogram, old.stages[stage as keyof Latency['stages']]),
+  ]);
+  const reads = minus(now.reads, old.reads);
+  const writes = minus(now.writes, old.writes);
+  return { seconds, latency: { reads, writes, stages: Object.fromEntries(stages) } };
+}
+
+function minus(left: Histogram, right: Histogram): Histogram {
+  const counts = left.counts.map((count, at) => count - (right.counts[at] ?? 0));
+  return { counts, sumMicros: left.sumMicros - right.sumMicros };
+}
+
+export function merged(latencies: readonly Latency[], select: Selector): Histogram {
+  const counts: number[] = [];
+  let sumMicros = 0;
+  for (const histogram of latencies.flatMap(select)) {
+    for (const [at, count] of histogram.counts.entries()) counts[at] = (counts[at] ?? 0) + count;
+    sumMicros += histogram.sumMicros;
+  }
+  return { counts, sumMicros };
+}
+
+export const latenciesOf = (samples: readonly Sample[]): Latency[] =>
+  samples.flatMap(({ nodes }) => nodes.map(({ latency }) => latency));
+
+export const total = ({ counts }: Histogram): number => counts.reduce((sum, one) => sum + one, 0);
+
+export function mean(histogram: Histogram): number | null {
+  return total(histogram) === 0 ? null : histogram.sumMicros / total(histogram);
+}
+
+/** Per second, over all nodes. Null if no node reported. */
+export function rate({ nodes }: Sample, select: Selector): number | null {
+  const rates = nodes.map(({ latency, seconds }) => total(merged([latency], select)) / seconds);
+  return rates.length === 0 ? null : rates.reduce((sum, one) => sum + one);
+}
+
+/** Where a quantile lies, in buckets: 2.5 is the middle of the third. Null without samples. */
+export function quantilePosition(histogram: Histogram, fraction: number): number | null {
+  let wanted = total(histogram) * fraction;
+  for (const [at, count] of histogram.counts.entries()) {
+    if (count > 0 && wanted <= count) return at + wanted / count;
+    wanted -= count;
+  }
+  return null;
+}
+
+/** Interpolates within the bucket, as Prometheus does. The last bucket has no upper edge. */
+export function microsAt(position: number | null, edges: readonly number[]): number | null {
+  if (position === null) return null;
+  const at = Math.min(Math.floor(position), edges.length);
+  const low = edges[at - 1] ?? 0;
+  return low + ((edges[at] ?? low) - low) * (position - at);
+}
+
+export const quantile = (histogram: Histogram, fraction: number, edges: readonly number[]) =>
+  microsAt(quantilePosition(histogram, fraction), edges);

@@ -1,0 +1,174 @@
+/** Choose a run, have the worker record it, and show its result. The link holds the choice. */
+import { useEffect, useState } from 'preact/hooks';
+import { bare, inSeconds, replayCommand } from '../../../sim/cli/print.ts';
+import { isWholeSchedule } from '../../../sim/run/schedule.ts';
+import { capital, count } from '../format.ts';
+import type { PageProps } from '../page-props.ts';
+import { Empty, Notice, Select } from '../parts/basics.tsx';
+import { linkTo } from '../route.ts';
+import { FAULTS, FIRST_RUN, NODES_MAX, orderOf, parametersOfFile } from './order.ts';
+import { Player } from './player.tsx';
+import type { Order, Recording } from './recording.ts';
+
+/** Set by the build: the known bug in this page's simulator. */
+declare const MUTANT: string | null;
+
+const FAULT_NAMES = Object.keys(FAULTS);
+const NODE_OPTIONS = [
+  [null, 'Nodes: by seed'] as const,
+  ...Array.from({ length: NODES_MAX }, (_, at) => [`${at + 1}`, `Nodes: ${at + 1}`] as const),
+];
+
+export function SimulatorPage({ query: given }: PageProps) {
+  const query = given.has('seed') ? given : FIRST_RUN;
+  const order = orderOf(query);
+  const name = JSON.stringify(order);
+  const mutant = query.get('mutant');
+  return (
+    <>
+      <Form key={`form ${name}`} query={query} />
+      {mutant !== null && mutant !== MUTANT && (
+        <Notice tone="warn" title={`This run needs the known bug ${mutant}, which this page lacks`}>
+          Build the page with <code>node ui/build.ts --mutant {mutant}</code> and reload it.
+        </Notice>
+      )}
+      {typeof order === 'string' ? (
+        <Notice tone="bad" title={order} />
+      ) : (
+        <Run key={name} order={order} query={query} />
+      )}
+    </>
+  );
+}
+
+function Form({ query }: { query: URLSearchParams }) {
+  const [seed, setSeed] = useState(query.get('seed')!);
+  const [nodes, setNodes] = useState(query.get('nodes'));
+  const [faults, setFaults] = useState(query.get('faults')?.split(',') ?? FAULT_NAMES);
+  const [fileError, setFileError] = useState<string | null>(null);
+  const run = (chosen: string): void => {
+    const classes = faults.length === FAULT_NAMES.length ? null : faults.join();
+    location.hash = linkTo('simulator', {
+      seed: chosen,
+      nodes,
+      groups: query.get('groups'),
+      faults: classes,
+    });
+  };
+  const toggle = (name: string): void =>
+    setFaults(FAULT_NAMES.filter((each) => faults.includes(each) !== (each === name)));
+  const open = async (file: File | undefined): Promise<void> => {
+    if (file === undefined) return;
+    const parameters = parametersOfFile(await file.text());
+    if (typeof parameters === 'string') setFileError(parameters);
+    else location.hash = linkTo('simulator', parameters);
+  };
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    run(seed);
+  };
+  return (
+    <>
+      <form class="toolbar" onSubmit={submit}>
+        <label class="field">
+          Seed
+          <input
+            class="mono seed"
+            value={seed}
+            onInput={({ currentTarget }) => setSeed(currentTarget.value)}
+          />
+        </label>
+        <Select label="Nodes" value={nodes} options={NODE_OPTIONS} onChange={setNodes} />
+        <fieldset class="segments many" aria-label="Faults">
+          {Object.entries(FAULTS).map(([name, text]) => (
+            <button
+              key={name}
+              type="button"
+              aria-pressed={faults.includes(name)}
+              disabled={`${faults}` === name}
+              onClick={() => toggle(name)}
+            >
+              {text}
+            </button>
+          ))}
+        </fieldset>
+        <button type="submit" class="primary">
+          Run
+        </button>
+        <button type="button" onClick={() => run(`${Math.floor(Math.random() * 100_000)}`)}>
+          Random
+        </button>
+        <label class="button">
+          Open schedule
+          <input
+            type="file"
+            accept=".json"
+            class="unseen"
+            onChange={({ currentTarget }) => open(currentTarget.files?.[0])}
+          />
+        </label>
+      </form>
+      {fileError !== null && <Notice tone="bad" title={fileError} />}
+    </>
+  );
+}
+
+function Run({ order, query }: { order: Order; query: URLSearchParams }) {
+  const [outcome, setOutcome] = useState<Recording | string | null>(null);
+  useEffect(() => {
+    const worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
+    const end = (result: Recording | string): void => {
+      worker.terminate();
+      setOutcome(result);
+    };
+    worker.addEventListener('message', ({ data }) => end(data));
+    worker.addEventListener('error', ({ message }) =>
+      end(message ?? 'Its code could not be loaded from the node.'),
+    );
+    worker.postMessage(order);
+    return () => worker.terminate();
+  }, []);
+  if (outcome === null) {
+    return (
+      <div class="card" aria-busy="true">
+        <Empty title={`Simulating seed ${order.seed}…`}>
+          A whole cluster runs in virtual time, and every step is checked. This takes a few seconds.
+        </Empty>
+      </div>
+    );
+  }
+  if (typeof outcome === 'string') {
+    return (
+      <Notice tone="bad" title="The simulator did not run">
+        {outcome}
+      </Notice>
+    );
+  }
+  return (
+    <>
+      <Result recording={outcome} />
+      <Player recording={outcome} query={query} />
+    </>
+  );
+}
+
+const TONES = { pass: 'good', undecided: 'warn', violation: 'bad' } as const;
+
+function Result({ recording: { report, order } }: { recording: Recording }) {
+  const { seed, verdict, checker, simulatedMs, events, operations, digest } = report;
+  const titles = {
+    pass: `Seed ${seed} passed every check`,
+    undecided: `Seed ${seed} is undecided: ${report.message}`,
+    violation: `Seed ${seed} violates ${checker}`,
+  };
+  return (
+    <Notice tone={TONES[verdict]} title={titles[verdict]}>
+      {verdict === 'violation' && `${capital(bare(report))}. `}
+      {inSeconds(simulatedMs)} simulated, {count(events)} events, {count(operations)} requests,
+      digest <code>{digest}</code>.{' '}
+      {isWholeSchedule(order.spec.schedule) && (
+        <code>{replayCommand(seed, order.spec, MUTANT)}</code>
+      )}
+    </Notice>
+  );
+}

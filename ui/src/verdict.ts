@@ -1,0 +1,40 @@
+/** The cluster's health in two sentences. */
+import type { ClusterView } from '../../src/runtime/api/types.ts';
+import { capital, nodeList, plural } from './format.ts';
+
+export type Tone = 'good' | 'warn' | 'bad';
+
+export interface Verdict {
+  readonly tone: Tone;
+  readonly word: string;
+  readonly text: string;
+}
+
+export function verdictOf({ nodes, groups, problems }: ClusterView): Verdict {
+  // A node that is connected but gives no status still votes.
+  const working = nodes.filter(({ state, figures }) => figures?.ready ?? state === 'silent');
+  const isWorking = (id: number | null): boolean => working.some(({ node }) => node === id);
+  const [first] = groups;
+  if (first === undefined || !groups.every(({ leader }) => isWorking(leader))) {
+    const text = 'There is no working leader. Reads and writes wait or fail until one is elected.';
+    return { tone: 'bad', word: 'Unavailable', text };
+  }
+  const spare = Math.min(
+    ...groups.map(({ voters }) => voters.filter(isWorking).length - majorityOf(voters.length)),
+  );
+  const leaders = [...new Set(groups.map(({ leader }) => leader!))];
+  const lead =
+    groups.length === 1
+      ? `Node ${first.leader} leads term ${first.term}.`
+      : `${capital(nodeList(leaders))} ${leaders.length === 1 ? 'leads' : 'lead'} the groups.`;
+  const margin =
+    spare > 0
+      ? `The cluster can lose ${plural(spare, 'node')} and keep serving.`
+      : 'If a node fails now, the cluster stops serving.';
+  const text = `${lead} ${margin}`;
+  if (working.length < nodes.length) return { tone: 'warn', word: 'Degraded', text };
+  if (problems.length > 0) return { tone: 'warn', word: 'Serving, with warnings', text };
+  return { tone: 'good', word: 'Healthy', text };
+}
+
+export const majorityOf = (voters: number): number => Math.floor(voters / 2) + 1;

@@ -157,6 +157,8 @@ export class Daemon {
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
     this.net.stopListening();
+    // Its idle client connection would delay the stop.
+    this.#closeApi();
     this.#loop.accept({ kind: 'admin', request: { kind: 'stop' } });
   }
 
@@ -222,6 +224,7 @@ export class Daemon {
       version,
       node,
       metrics,
+      listeners,
       lines: log.recent,
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),

@@ -31,13 +31,14 @@ const CONFIG_PATH = '/api/v1/config';
 export function serveHttp(server: Server, sources: HttpSources): () => void {
   const api = new Api(sources);
   server.on('request', (request, response) => {
-    const [, path = '', search] = /^([^?]*)(.*)$/s.exec(request.url ?? '/')!;
+    const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '/')!;
     const route = api.find(path);
     const query = new URLSearchParams(search);
+    const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
       route === null
         ? respond(sources, request)
-        : api.answer(route, { request, response, query, rest: path.slice(route.path.length - 1) });
+        : api.answer(route, { request, response, query, search, rest });
     answering.then(
       (answer) => answer !== null && send(response, answer),
       (error: unknown) => send(response, text(500, `error: ${String(error)}\n`)),

@@ -20,6 +20,8 @@ export const SOCKETS_MAX = Math.min(16_384, descriptorsLeft());
 const RESERVED_SOCKETS = Math.min(256, Math.floor(SOCKETS_MAX / 4));
 export const CLIENTS_MAX = SOCKETS_MAX - RESERVED_SOCKETS;
 const HTTP_SOCKETS_MAX = 256;
+/** Fits the longest key, percent-encoded in a URL. */
+const HTTP_HEAD_BYTES_MAX = 208 * 1024;
 
 export interface ListenerPorts {
   readonly port: number;
@@ -79,7 +81,7 @@ export function closeListeners({ clients, peers, gossip, http: web }: Listeners)
 }
 
 export function newHttpServer(): http.Server {
-  const server = http.createServer();
+  const server = http.createServer({ maxHeaderSize: HTTP_HEAD_BYTES_MAX });
   server.maxConnections = HTTP_SOCKETS_MAX;
   // Without this Node closes at the client's FIN, and drops a response that is not ready yet.
   return Object.assign(server, { httpAllowHalfOpen: true });

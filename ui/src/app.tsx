@@ -2,6 +2,7 @@
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { clock } from './format.ts';
+import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
 import logo from './logo.svg';
 import type { PageProps } from './page-props.ts';
@@ -31,6 +32,7 @@ const PAGES: readonly Page[] = [
     about: 'What the cluster is doing now',
     Body: OverviewPage,
   },
+  { name: 'keys', title: 'Keys', about: 'Find, read and edit what is stored', Body: KeysPage },
   {
     name: 'ring',
     title: 'Ring',

@@ -1,10 +1,12 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { HttpListener } from '../listeners.ts';
 import type { RecentLines } from '../recent-lines.ts';
 import { isMemberOrigin, whyForbidden } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { clusterView } from './cluster.ts';
 import { Events, STREAMS_MAX } from './events.ts';
+import { Keys } from './keys.ts';
 import { clusterLogs, logPage } from './logs.ts';
 import { Members } from './members.ts';
 import { Page } from './page.ts';
@@ -13,12 +15,15 @@ import type { ClusterView, NodeStatus } from './types.ts';
 
 export interface ApiSources extends StatusSources {
   readonly lines: RecentLines;
+  readonly listeners: HttpListener;
 }
 
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly query: URLSearchParams;
+  /** The query as it was sent, with its `?`. */
+  readonly search: string;
   /** The part of the path that follows the route's, still percent-encoded. */
   readonly rest: string;
 }
@@ -37,10 +42,13 @@ export interface Route {
 const READING = ['GET', 'HEAD'];
 const PUBLIC = { methods: READING, isPrivate: false, isShared: true };
 const LOGS = { methods: READING, isPrivate: true, isShared: true };
+const DATA = { methods: READING, isPrivate: true, isShared: false };
+const LOOPBACK_OF: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
 
 export class Api {
   readonly #sources: ApiSources;
   readonly #members: Members;
+  readonly #keys: Keys;
   readonly #events = new Events(() => this.#view());
   readonly #routes: readonly Route[];
 
@@ -48,6 +56,9 @@ export class Api {
     this.#sources = sources;
     const members = new Members(sources.node.config);
     this.#members = members;
+    const { host, ports } = sources.listeners;
+    const address = { host: LOOPBACK_OF[host] ?? host, port: ports.port };
+    this.#keys = new Keys(address);
     const page = new Page(members.all);
     const logs = { self: sources.node.config.id, lines: sources.lines };
     const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
@@ -67,6 +78,13 @@ export class Api {
         ...LOGS,
         path: '/api/v1/cluster/logs',
         answer: async ({ query }) => json(200, await clusterLogs(logs, members, query)),
+      },
+      { ...DATA, path: '/api/v1/keys', answer: (each) => this.#keys.list(each) },
+      {
+        ...DATA,
+        path: '/api/v1/kv/*',
+        methods: [...READING, 'PUT', 'DELETE'],
+        answer: (each) => this.#keys.one(each),
       },
     ];
   }
@@ -88,6 +106,7 @@ export class Api {
 
   close(): void {
     this.#members.close();
+    this.#keys.close();
   }
 
   #refusal({ methods, isPrivate, isShared }: Route, request: IncomingMessage): Answer | null {

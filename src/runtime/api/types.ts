@@ -116,3 +116,10 @@ export interface LogPage {
 export interface ClusterLogs {
   readonly nodes: readonly (LogPage | { readonly node: number; readonly error: ErrorBody })[];
 }
+
+export interface KeyPage {
+  /** Percent-encoded, in no order. */
+  readonly keys: readonly string[];
+  /** Null: the scan is complete. */
+  readonly cursor: string | null;
+}

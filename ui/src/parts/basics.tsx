@@ -1,7 +1,7 @@
 /** The small parts that all pages use. */
 import type { ComponentChildren } from 'preact';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
-import { capital, visible } from '../format.ts';
+import { capital, count, visible } from '../format.ts';
 import type { Tone } from '../verdict.ts';
 import { Icon } from './icon.tsx';
 
@@ -96,7 +96,7 @@ export function Select<Value>({ label, value, options, onChange }: ChoiceProps<V
       onChange={({ currentTarget }) => onChange(options[currentTarget.selectedIndex]![0])}
     >
       {options.map(([, text], at) => (
-        <option key={text} value={at}>
+        <option key={at} value={at}>
           {text}
         </option>
       ))}
@@ -147,5 +147,57 @@ export function Head({ columns }: { columns: readonly string[] }) {
         ))}
       </tr>
     </thead>
+  );
+}
+
+/** Pages through `total` items. `first` is the position of the first one shown. */
+export function Pager(props: {
+  first: number;
+  size: number;
+  total: number;
+  onPage: (page: number) => void;
+}) {
+  const { first, size, total, onPage } = props;
+  if (total <= size) return <small>{count(total)}</small>;
+  const page = first / size;
+  return (
+    <div class="pager">
+      <small>
+        {count(first + 1)}–{count(Math.min(total, first + size))} of {count(total)}
+      </small>
+      <button
+        type="button"
+        class="plain"
+        aria-label="Previous page"
+        disabled={page === 0}
+        onClick={() => onPage(page - 1)}
+      >
+        <Icon name="back" />
+      </button>
+      <button
+        type="button"
+        class="plain"
+        aria-label="Next page"
+        disabled={first + size >= total}
+        onClick={() => onPage(page + 1)}
+      >
+        <Icon name="forward" />
+      </button>
+    </div>
+  );
+}
+
+export function FileButton({ text, onFile }: { text: string; onFile: (file: File) => void }) {
+  const choose = (input: HTMLInputElement): void => {
+    const file = input.files?.[0];
+    if (file !== undefined) onFile(file);
+    // Otherwise choosing the same file again would do nothing.
+    input.value = '';
+  };
+  return (
+    <label class="button">
+      {text}
+      <input type="file" class="unseen" onChange={({ currentTarget }) => choose(currentTarget)} />
+    </label>
   );
 }

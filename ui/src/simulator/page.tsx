@@ -4,7 +4,7 @@ import { bare, inSeconds, replayCommand } from '../../../sim/cli/print.ts';
 import { isWholeSchedule } from '../../../sim/run/schedule.ts';
 import { capital, count } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
-import { Empty, Notice, Select } from '../parts/basics.tsx';
+import { Empty, FileButton, Notice, Select } from '../parts/basics.tsx';
 import { linkTo } from '../route.ts';
 import { FAULTS, FIRST_RUN, NODES_MAX, orderOf, parametersOfFile } from './order.ts';
 import { Player } from './player.tsx';
@@ -57,8 +57,7 @@ function Form({ query }: { query: URLSearchParams }) {
   };
   const toggle = (name: string): void =>
     setFaults(FAULT_NAMES.filter((each) => faults.includes(each) !== (each === name)));
-  const open = async (file: File | undefined): Promise<void> => {
-    if (file === undefined) return;
+  const open = async (file: File): Promise<void> => {
     const parameters = parametersOfFile(await file.text());
     if (typeof parameters === 'string') setFileError(parameters);
     else location.hash = linkTo('simulator', parameters);
@@ -79,7 +78,7 @@ function Form({ query }: { query: URLSearchParams }) {
           />
         </label>
         <Select label="Nodes" value={nodes} options={NODE_OPTIONS} onChange={setNodes} />
-        <fieldset class="segments many" aria-label="Faults">
+        <fieldset class="segments" aria-label="Faults">
           {Object.entries(FAULTS).map(([name, text]) => (
             <button
               key={name}
@@ -98,15 +97,7 @@ function Form({ query }: { query: URLSearchParams }) {
         <button type="button" onClick={() => run(`${Math.floor(Math.random() * 100_000)}`)}>
           Random
         </button>
-        <label class="button">
-          Open schedule
-          <input
-            type="file"
-            accept=".json"
-            class="unseen"
-            onChange={({ currentTarget }) => open(currentTarget.files?.[0])}
-          />
-        </label>
+        <FileButton text="Open schedule" onFile={open} />
       </form>
       {fileError !== null && <Notice tone="bad" title={fileError} />}
     </>

@@ -1,0 +1,162 @@
+/**
+ * /api/v1/kv/KEY and /api/v1/keys: the store over HTTP.
+ *
+ * 1. Requests go through the JavaScript client to this node's client port. So they are
+ *    linearizable, forwarded and limited like all others.
+ * 2. A key's revision is its ETag, which makes If-Match a compare-and-swap.
+ * 3. A value is always sent as plain bytes, so that no browser renders it.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import {
+  ApexClient,
+  ApexError,
+  type Command,
+  type Condition,
+  type PutExpiry,
+} from '../../../clients/js/apex_kv.mjs';
+import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { type Answer, json, refusal, withHeaders } from './answer.ts';
+import type { Exchange } from './api.ts';
+import { readBody } from './body.ts';
+import { decodeKey, encodeKey } from './key-text.ts';
+import type { KeyPage } from './types.ts';
+
+/** Each may hold a value of 8 MiB. */
+export const REQUESTS_MAX = 32;
+const TIMEOUT_MS = 8000;
+const VISITS_DEFAULT = 1000;
+
+const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
+  [EXIT.UNAVAILABLE, 503],
+  [EXIT.OVERLOADED, 503],
+  [EXIT.OUTCOME_UNKNOWN, 504],
+]);
+
+export class Keys {
+  readonly #client: ApexClient;
+  #requests = 0;
+
+  constructor(address: { readonly host: string; readonly port: number }) {
+    // Without a session, a write whose reply is lost is reported and not retried.
+    const options = { redirects: false, sessions: false, timeoutMs: TIMEOUT_MS };
+    this.#client = new ApexClient([address], options);
+  }
+
+  one(exchange: Exchange): Promise<Answer> {
+    const { request, rest, search } = exchange;
+    // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
+    const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
+    return this.#guarded(async () => {
+      if (key === null)
+        return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
+      const isReading = request.method === 'GET' || request.method === 'HEAD';
+      return isReading ? this.#read(key) : this.#change(key, exchange);
+    });
+  }
+
+  list({ query, search }: Exchange): Promise<Answer> {
+    return this.#guarded(async () => {
+      const cursor = query.get('cursor') ?? '0';
+      if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
+      const prefix = bytesParameter(search, 'prefix') ?? '';
+      const count = Number(query.get('count') ?? VISITS_DEFAULT);
+      const page = await this.#client.scanPage(BigInt(cursor), { prefix, count });
+      const next = page.cursor === 0n ? null : `${page.cursor}`;
+      return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
+    });
+  }
+
+  close(): void {
+    void this.#client.close();
+  }
+
+  async #read(key: Uint8Array): Promise<Answer> {
+    const { results } = await this.#client.transaction(
+      [],
+      [
+        { op: 'get', key },
+        { op: 'ttl', key },
+      ],
+    );
+    const [entry, ttl] = results;
+    if (!entry?.value) return MISSING;
+    const ttlMs = Number(ttl?.value);
+    const headers = {
+      etag: `"${entry.revision}"`,
+      'content-disposition': 'attachment',
+      ...(ttlMs > 0 ? { 'x-apex-ttl-ms': `${ttlMs}` } : {}),
+    };
+    return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
+  }
+
+  async #change(key: Uint8Array, { request, query }: Exchange): Promise<Answer> {
+    const value = await readBody(request, VALUE_BYTES_MAX);
+    if (value === null) return refusal(413, 'VALUE_TOO_LARGE', 'a value has at most 8 MiB');
+    const condition = conditionOf(request.headers);
+    const expiry = expiryOf(query.get('ttlMs'));
+    if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
+    if (expiry === null) return refusal(400, 'MALFORMED', 'ttlMs is a positive integer or "keep"');
+    const command: Command =
+      request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
+    const conditions = condition === null ? [] : [{ key, ...condition }];
+    const { succeeded, revision, results } = await this.#client.transaction(conditions, [command]);
+    if (!succeeded) {
+      const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
+      return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
+    }
+    if (results[0]?.status === 'NOT_FOUND') return MISSING;
+    return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
+  }
+
+  async #guarded(work: () => Promise<Answer>): Promise<Answer> {
+    if (this.#requests >= REQUESTS_MAX) {
+      return refusal(503, 'OVERLOADED', `${REQUESTS_MAX} requests for keys are in progress`);
+    }
+    this.#requests++;
+    try {
+      return await work();
+    } catch (error) {
+      if (error instanceof ApexError) return refusalOf(error);
+      throw error;
+    } finally {
+      this.#requests--;
+    }
+  }
+}
+
+const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
+
+/** URLSearchParams would replace bytes that are not UTF-8. */
+function bytesParameter(search: string, name: string): Uint8Array | null {
+  const text = new RegExp(`[?&]${name}=([^&]*)`).exec(search)?.[1];
+  return text === undefined ? null : decodeKey(text.replaceAll('+', ' '));
+}
+
+/** A string says what is wrong. A condition that we cannot check must not be ignored. */
+function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (noneMatch !== undefined) {
+    const isValid = noneMatch === '*' && match === undefined;
+    return isValid ? { is: 'absent' } : 'If-None-Match takes only *, and no If-Match';
+  }
+  if (match === undefined) return null;
+  if (match === '*') return { is: 'present' };
+  const revision = /^"?(\d{1,16})"?$/.exec(match)?.[1];
+  if (revision === undefined) return 'If-Match takes * or one revision';
+  return { is: 'revision', revision: BigInt(revision) };
+}
+
+function expiryOf(text: string | null): PutExpiry | null {
+  if (text === null) return {};
+  if (text === 'keep') return { keepTtl: true };
+  return /^[1-9]\d{0,14}$/.test(text) ? { ttlMs: Number(text) } : null;
+}
+
+/** The client has a few codes of its own, for bad arguments and for a closed client. */
+function refusalOf({ code, detail }: ApexError): Answer {
+  if (isErrorCode(code))
+    return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
+  if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
+  return refusal(503, 'UNAVAILABLE', detail);
+}

@@ -1,0 +1,105 @@
+/**
+ * Finds the keys with a prefix. The store has no order, so this scans it page by page and sorts
+ * what it found. It stops after a batch, and continues on request.
+ */
+import { useEffect, useState } from 'preact/hooks';
+import type { ErrorBody } from '../../../src/runtime/api/types.ts';
+import { errorBodyOf } from '../api.ts';
+import { scan } from './store.ts';
+
+const BATCH_KEYS = 2000;
+const BATCH_CHARACTERS = 2_000_000;
+/** Beyond this the user must choose a longer prefix. */
+export const KEYS_MAX = 50_000;
+const VISITS_MIN = 500;
+const VISITS_MAX = 16_000;
+/** Waits for the next keystroke. */
+const TYPING_MS = 150;
+
+export interface Listing {
+  readonly prefix: string;
+  readonly keys: readonly string[];
+  /** Null: these are all. */
+  readonly cursor: string | null;
+  readonly visited: number;
+  readonly isBusy: boolean;
+  readonly error: ErrorBody | null;
+}
+
+const started = (prefix: string): Listing => ({
+  prefix,
+  keys: [],
+  cursor: '0',
+  visited: 0,
+  isBusy: true,
+  error: null,
+});
+
+/** Numbers sort by value: `user:9` comes before `user:10`. */
+const { compare } = new Intl.Collator('en', { numeric: true });
+
+async function* batch(from: Listing): AsyncGenerator<Listing> {
+  let listing = from;
+  let visits = VISITS_MIN;
+  let characters = 0;
+  try {
+    while (listing.isBusy && listing.cursor !== null) {
+      const page = await scan(listing.prefix, listing.cursor, visits);
+      const keys =
+        page.keys.length === 0
+          ? listing.keys
+          : [...new Set([...listing.keys, ...page.keys])].sort(compare);
+      characters += page.keys.join('').length;
+      const hasRoom = keys.length < from.keys.length + BATCH_KEYS && characters < BATCH_CHARACTERS;
+      const isBusy = hasRoom && page.cursor !== null;
+      listing = {
+        ...listing,
+        keys,
+        cursor: page.cursor,
+        visited: listing.visited + visits,
+        isBusy,
+      };
+      if (page.keys.length < VISITS_MIN / 2) visits = Math.min(2 * visits, VISITS_MAX);
+      yield listing;
+    }
+  } catch (error) {
+    yield { ...listing, isBusy: false, error: errorBodyOf(error) };
+  }
+}
+
+export function useListing(prefix: string) {
+  const [listing, setListing] = useState(started(prefix));
+  /** A new value starts a batch. */
+  const [order, setOrder] = useState({ isRestart: true });
+  useEffect(() => {
+    const isRestart = order.isRestart || prefix !== listing.prefix;
+    const from = isRestart ? started(prefix) : { ...listing, isBusy: true, error: null };
+    let isWanted = true;
+    setListing(from);
+    const timer = setTimeout(async () => {
+      for await (const next of batch(from)) {
+        if (!isWanted) return;
+        setListing(next);
+      }
+    }, TYPING_MS);
+    return () => {
+      isWanted = false;
+      clearTimeout(timer);
+    };
+  }, [prefix, order]);
+  /** Records the page's own change, without a new scan. */
+  const note = (key: string, exists: boolean): void =>
+    setListing((old) => {
+      const others = old.keys.filter((each) => each !== key);
+      return {
+        ...old,
+        keys: exists && key.startsWith(old.prefix) ? [...others, key].sort(compare) : others,
+      };
+    });
+  return {
+    listing,
+    note,
+    more: () => setOrder({ isRestart: false }),
+    refresh: () => setOrder({ isRestart: true }),
+  };
+}

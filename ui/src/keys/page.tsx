@@ -1,0 +1,139 @@
+/** The prefix tree, the list of keys, and the editor of the chosen key. */
+import { useMemo, useState } from 'preact/hooks';
+import { compact, count, plural } from '../format.ts';
+import type { PageProps } from '../page-props.ts';
+import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
+import { Icon } from '../parts/icon.tsx';
+import { linkWith, replaceQuery } from '../route.ts';
+import { Editor } from './editor.tsx';
+import { KEYS_MAX, type Listing, useListing } from './listing.ts';
+import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
+
+/** Together with the tree's rows, at most 200 are in the document. */
+const LIST_ROWS = 100;
+const PATH_ROWS = 20;
+const CHILD_ROWS = 70;
+
+export function KeysPage({ view, query }: PageProps) {
+  const prefix = query.get('prefix') ?? '';
+  const key = query.get('key');
+  const isNew = key === null && query.has('new');
+  const { listing, note, more, refresh } = useListing(prefix);
+  const total = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
+  const openExact = (event: Event): void => {
+    event.preventDefault();
+    location.hash = linkWith({ key: prefix, new: null });
+  };
+  return (
+    <>
+      <form class="toolbar" onSubmit={openExact}>
+        <input
+          type="search"
+          class="mono grow"
+          aria-label="Prefix"
+          placeholder="Type a prefix, or a key and Enter"
+          spellcheck={false}
+          autocapitalize="off"
+          value={plainKey(prefix)}
+          onInput={({ currentTarget }) => replaceQuery({ prefix: typedKey(currentTarget.value) })}
+        />
+        <button type="button" onClick={refresh}>
+          Refresh
+        </button>
+        <a class="button primary" href={linkWith({ key: null, new: '' })}>
+          New key
+        </a>
+      </form>
+      {listing.error !== null && <Failure error={listing.error} />}
+      <div class={`keys ${key !== null || isNew ? 'editing' : ''}`}>
+        <Tree listing={listing} total={total} />
+        <List key={listing.prefix} listing={listing} total={total} current={key} onMore={more} />
+        <section class="card editor" aria-label="Value">
+          {key !== null || isNew ? (
+            <Editor key={key ?? 0} name={key} prefix={prefix} onChange={note} />
+          ) : (
+            <Empty title="No key is open">Choose one to see and edit its value.</Empty>
+          )}
+        </section>
+      </div>
+    </>
+  );
+}
+
+function Tree({ listing, total }: { listing: Listing; total: number }) {
+  const { prefix, keys, cursor } = listing;
+  const { path, children } = useMemo(() => branchesOf(prefix, keys), [keys]);
+  const above = path.slice(-PATH_ROWS);
+  const row = (branch: Branch, depth: number) => (
+    <li key={branch.prefix} style={{ paddingLeft: `${10 * Math.min(depth, 6)}px` }}>
+      <a href={linkWith({ prefix: branch.prefix })} aria-current={branch.prefix === prefix}>
+        <Icon name="folder" />
+        <span>{branch.prefix === '' ? 'all keys' : shownKey(branch.name)}</span>
+        {branch.count !== null && (
+          <small>
+            {compact(branch.count)}
+            {cursor !== null && branch.prefix !== '' && '+'}
+          </small>
+        )}
+      </a>
+    </li>
+  );
+  return (
+    <Card title="Prefixes" class="tree">
+      <ul class="rows">
+        {row({ prefix: '', name: '', depth: 0, count: total }, 0)}
+        {[...above, ...children.slice(0, CHILD_ROWS)].map((branch) =>
+          row(branch, branch.depth + 1),
+        )}
+      </ul>
+      {children.length > CHILD_ROWS && (
+        <p class="hint">and {count(children.length - CHILD_ROWS)} more</p>
+      )}
+    </Card>
+  );
+}
+
+function List(props: {
+  listing: Listing;
+  total: number;
+  current: string | null;
+  onMore: () => void;
+}) {
+  const { listing, total, current, onMore } = props;
+  const { prefix, keys, cursor, visited, isBusy, error } = listing;
+  const [page, setPage] = useState(0);
+  const first = Math.min(page, Math.max(0, Math.ceil(keys.length / LIST_ROWS) - 1)) * LIST_ROWS;
+  const share = Math.min(99, (100 * visited) / Math.max(1, total));
+  return (
+    <Card
+      title="Keys"
+      class="list"
+      aside={<Pager first={first} size={LIST_ROWS} total={keys.length} onPage={setPage} />}
+    >
+      {keys.length === 0 && cursor === null && (
+        <Empty title={prefix === '' ? 'The store is empty' : 'No key has this prefix'} />
+      )}
+      <ul class="rows" key={first}>
+        {keys.slice(first, first + LIST_ROWS).map((key) => (
+          <li key={key}>
+            <a href={linkWith({ key, new: null })} aria-current={key === current}>
+              <span>{shownKey(key)}</span>
+            </a>
+          </li>
+        ))}
+      </ul>
+      {cursor !== null && error === null && (
+        <div class="toolbar partial" aria-busy={isBusy}>
+          <small class="grow">
+            {plural(keys.length, 'key')} found in {share < 1 ? 'under 1' : share.toFixed(0)} % of
+            the store.
+            {keys.length >= KEYS_MAX && ' Type a longer prefix to find others.'}
+          </small>
+          <button type="button" disabled={isBusy || keys.length >= KEYS_MAX} onClick={onMore}>
+            {isBusy ? 'Searching…' : 'Find more'}
+          </button>
+        </div>
+      )}
+    </Card>
+  );
+}

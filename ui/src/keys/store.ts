@@ -1,0 +1,69 @@
+/** The page's calls to the store. Keys are percent-encoded throughout. */
+import type { KeyPage } from '../../../src/runtime/api/types.ts';
+import { ApiError, call, callJson } from '../api.ts';
+
+export type Bytes = Uint8Array<ArrayBuffer>;
+
+export interface Entry {
+  readonly value: Bytes;
+  /** 0: the key does not exist. */
+  readonly revision: number;
+  /** By the browser's clock. Null: never. */
+  readonly expiresAt: number | null;
+}
+
+export const ABSENT: Entry = { value: new Uint8Array(0), revision: 0, expiresAt: null };
+
+const pathOf = (key: string): string => `kv/?key=${key}`;
+
+/** Turns one expected error into a value. */
+function unless<Value>(code: string, value: Value) {
+  return (error: unknown): Value => {
+    if (error instanceof ApiError && error.body.code === code) return value;
+    throw error;
+  };
+}
+
+export async function read(key: string): Promise<Entry> {
+  const response = await call(pathOf(key)).catch(unless('NOT_FOUND', null));
+  if (response === null) return ABSENT;
+  const ttlMs = response.headers.get('x-apex-ttl-ms');
+  return {
+    value: new Uint8Array(await response.arrayBuffer()),
+    revision: Number(response.headers.get('etag')?.replace(/\D/g, '')),
+    expiresAt: ttlMs === null ? null : Date.now() + Number(ttlMs),
+  };
+}
+
+/** A number of milliseconds, the key's present expiry, or none. */
+export type Ttl = number | 'keep' | null;
+
+/** Returns the new revision, or null if the key no longer has `revision`. */
+export async function write(
+  key: string,
+  revision: number,
+  value: Bytes,
+  ttl: Ttl,
+): Promise<number | null> {
+  const query = ttl === null ? {} : { ttlMs: `${ttl}` };
+  const request = {
+    method: 'PUT',
+    headers: { 'if-match': `"${revision}"` },
+    query,
+    body: value,
+  } as const;
+  const answer = await callJson<{ revision: number }>(pathOf(key), request).catch(
+    unless('CONDITION_FAILED', null),
+  );
+  return answer?.revision ?? null;
+}
+
+/** False if the key no longer has `revision`. */
+export function remove(key: string, revision: number): Promise<boolean> {
+  const request = { method: 'DELETE', headers: { 'if-match': `"${revision}"` } } as const;
+  return call(pathOf(key), request).then(() => true, unless('CONDITION_FAILED', false));
+}
+
+export function scan(prefix: string, cursor: string, count: number): Promise<KeyPage> {
+  return callJson(`keys?prefix=${prefix}`, { query: { cursor, count: `${count}` } });
+}

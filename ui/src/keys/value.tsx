@@ -1,0 +1,120 @@
+/** Shows a value as text, JSON or bytes. Plain text can be edited. */
+import { useMemo, useState } from 'preact/hooks';
+import { isUtf8 } from '../../../src/base/text.ts';
+import { size } from '../format.ts';
+import { Empty, Pager, Scroll, Segments } from '../parts/basics.tsx';
+import type { Bytes } from './store.ts';
+import {
+  EDITED_BYTES_MAX,
+  editableText,
+  hexDump,
+  jsonTokens,
+  PREVIEW_BYTES,
+  previewOf,
+} from './value-text.ts';
+
+type Form = 'text' | 'json' | 'bytes';
+
+const FORMS = [
+  ['text', 'Text'],
+  ['json', 'JSON'],
+  ['bytes', 'Bytes'],
+] as const;
+const DUMP_BYTES = 1024;
+
+interface ValueProps {
+  readonly value: Bytes;
+  readonly onEdit: (value: Bytes) => void;
+}
+
+export function Value({ value, onEdit }: ValueProps) {
+  const [form, setForm] = useState<Form>(() => {
+    if ((jsonTokens(value)?.length ?? 0) > 1) return 'json';
+    return isUtf8(value) ? 'text' : 'bytes';
+  });
+  const [page, setPage] = useState(0);
+  const first = page * DUMP_BYTES < value.length ? page * DUMP_BYTES : 0;
+  return (
+    <>
+      <div class="card-head">
+        <Segments<Form> label="Form of the value" value={form} options={FORMS} onChange={setForm} />
+        {form === 'bytes' && (
+          <Pager first={first} size={DUMP_BYTES} total={value.length} onPage={setPage} />
+        )}
+        {form === 'json' && <small>To edit it, choose Text</small>}
+      </div>
+      {form === 'text' && <Text value={value} onEdit={onEdit} />}
+      {form === 'json' && <Json value={value} />}
+      {form === 'bytes' && (
+        <Scroll title="Value as bytes" class="value">
+          <pre class="dump">
+            {hexDump(value.subarray(first, first + DUMP_BYTES), first, innerWidth < 1340 ? 8 : 16)}
+          </pre>
+        </Scroll>
+      )}
+    </>
+  );
+}
+
+function Text({ value, onEdit }: ValueProps) {
+  /** What the user typed stays editable, whatever it is. */
+  const [typed, setTyped] = useState<{ value: Bytes; text: string } | null>(null);
+  const text = useMemo(() => (typed?.value === value ? typed.text : editableText(value)), [value]);
+  const edit = (next: string): void => {
+    const bytes = new TextEncoder().encode(next);
+    setTyped({ value: bytes, text: next });
+    onEdit(bytes);
+  };
+  if (text !== null) {
+    return (
+      <textarea
+        class="value"
+        aria-label="Value as text"
+        spellcheck={false}
+        value={text}
+        onInput={({ currentTarget }) => edit(currentTarget.value)}
+      />
+    );
+  }
+  const reason = value.length > EDITED_BYTES_MAX ? 'is too large' : 'is not plain text';
+  return (
+    <>
+      <Preview title="Value as text" value={value} />
+      <small>This value {reason}, so it is read-only here. To change it, upload a file.</small>
+    </>
+  );
+}
+
+export function Preview({ title, value }: { title: string; value: Bytes }) {
+  return (
+    <Scroll title={title} class="value">
+      <pre>{previewOf(value)}</pre>
+      {value.length > PREVIEW_BYTES && <small>and {size(value.length - PREVIEW_BYTES)} more</small>}
+    </Scroll>
+  );
+}
+
+function Json({ value }: { value: Bytes }) {
+  const spans = useMemo(
+    () =>
+      jsonTokens(value)?.map(({ kind, text }, at) =>
+        kind === 'mark' ? (
+          text
+        ) : (
+          <span key={at} class={kind}>
+            {text}
+          </span>
+        ),
+      ),
+    [value],
+  );
+  return (
+    <Scroll title="Value as JSON" class="value">
+      {spans ? (
+        <pre class="json">{spans}</pre>
+      ) : (
+        <Empty title="This value is not JSON, or too large to format" />
+      )}
+    </Scroll>
+  );
+}

@@ -47,6 +47,7 @@ if (!values['if-stale'] || isStale()) {
       assetsInlineLimit: 0,
       modulePreload: false,
       reportCompressedSize: false,
+      rolldownOptions: { checks: { bundlerTimings: false } },
     },
   });
 }

@@ -96,7 +96,8 @@ async function announce(): Promise<void> {
     say(`node ${node.id}  clients 127.0.0.1:${node.port}  http 127.0.0.1:${node.httpPort}${role}`);
   }
   say('');
-  const [{ port } = { port: 0 }] = nodes;
+  const { port, httpPort } = nodes[0]!;
+  say(`Dashboard:   http://127.0.0.1:${httpPort}/ui/`);
   say(`Talk to it:  ./build/kv --client 127.0.0.1:${port}        Stop it: Ctrl-C`);
   say(`Logs:        ${LOG_FILES}`);
 }

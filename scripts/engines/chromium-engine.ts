@@ -12,7 +12,7 @@ import type { EngineAnswer, EngineOrder } from './simulator.ts';
 const NAMES = ['chromium', 'chromium-browser'];
 
 /** `program` is a path; null: the first Chromium on PATH. */
-export async function chromiumEngine(program: string | null): Promise<Engine> {
+export function findChromium(program: string | null): string {
   const executablePath = program ?? onPath();
   if (executablePath === null || !existsSync(executablePath)) {
     const where = program === null ? 'on PATH' : `at ${program}`;
@@ -20,6 +20,11 @@ export async function chromiumEngine(program: string | null): Promise<Engine> {
       `there is no Chromium ${where}; on Debian: apt-get install chromium, elsewhere: --chromium PATH`,
     );
   }
+  return executablePath;
+}
+
+export async function chromiumEngine(program: string | null): Promise<Engine> {
+  const executablePath = findChromium(program);
   const launch = (): Promise<Browser> => chromium.launch({ executablePath });
   const browser = await launch();
   const name = `chromium ${browser.version()}`;

@@ -28,6 +28,8 @@ import {
 import type { NativeListeners } from '../runtime/native/listeners.ts';
 import { openListenersFor } from '../runtime/open-listeners.ts';
 import { RaftTraceFile } from '../runtime/raft-trace-file.ts';
+import { Console } from './client/console.ts';
+import { COMMANDS, complete } from './client/help.ts';
 import { askedOf, endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
 import { SERVICE, VERSION } from './version.ts';
@@ -127,6 +129,7 @@ async function runNode(
     warnings,
     asked: askedOf(flags),
     journal: null,
+    grammar: { commands: COMMANDS, complete, open: (client) => new Console(client) },
     raftTrace,
   });
   const end = await Promise.race([daemon.ended, stopOnSignal(daemon, log)]);

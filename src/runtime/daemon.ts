@@ -23,6 +23,7 @@ import type { NodeDriver, NodePorts } from '../node/contract.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
+import type { Grammar } from './api/consoles.ts';
 import { LINGER_MS } from './client-sockets.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import { disableCopyOnWrite } from './copy-on-write.ts';
@@ -70,6 +71,8 @@ export interface DaemonOptions {
   readonly journal: Journal | null;
   /** Receives Raft events for an external checker. The caller closes it. Null: no trace. */
   readonly raftTrace: RaftTraceFile | null;
+  /** The commands of the dashboard's console. Without them it has none. */
+  readonly grammar?: Grammar;
 }
 
 export type DaemonEnd =
@@ -225,6 +228,7 @@ export class Daemon {
       node,
       metrics,
       listeners,
+      grammar: this.#options.grammar,
       lines: log.recent,
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),

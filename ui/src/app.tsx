@@ -6,6 +6,7 @@ import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
 import logo from './logo.svg';
 import type { PageProps } from './page-props.ts';
+import { ConsolePage } from './pages/console.tsx';
 import { LatencyPage } from './pages/latency.tsx';
 import { LogsPage } from './pages/logs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
@@ -33,6 +34,7 @@ const PAGES: readonly Page[] = [
     Body: OverviewPage,
   },
   { name: 'keys', title: 'Keys', about: 'Find, read and edit what is stored', Body: KeysPage },
+  { name: 'console', title: 'Console', about: 'The commands of kv client', Body: ConsolePage },
   {
     name: 'ring',
     title: 'Ring',

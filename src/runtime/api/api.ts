@@ -1,10 +1,12 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { HttpListener } from '../listeners.ts';
 import type { RecentLines } from '../recent-lines.ts';
 import { isMemberOrigin, whyForbidden } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { clusterView } from './cluster.ts';
+import { Consoles, type Grammar } from './consoles.ts';
 import { Events, STREAMS_MAX } from './events.ts';
 import { Keys } from './keys.ts';
 import { clusterLogs, logPage } from './logs.ts';
@@ -16,6 +18,8 @@ import type { ClusterView, NodeStatus } from './types.ts';
 export interface ApiSources extends StatusSources {
   readonly lines: RecentLines;
   readonly listeners: HttpListener;
+  /** Undefined: there is no console. */
+  readonly grammar: Grammar | undefined;
 }
 
 export interface Exchange {
@@ -44,11 +48,12 @@ const PUBLIC = { methods: READING, isPrivate: false, isShared: true };
 const LOGS = { methods: READING, isPrivate: true, isShared: true };
 const DATA = { methods: READING, isPrivate: true, isShared: false };
 const LOOPBACK_OF: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
+const STORE_TIMEOUT_MS = 8000;
 
 export class Api {
   readonly #sources: ApiSources;
   readonly #members: Members;
-  readonly #keys: Keys;
+  readonly #client: ApexClient;
   readonly #events = new Events(() => this.#view());
   readonly #routes: readonly Route[];
 
@@ -56,9 +61,8 @@ export class Api {
     this.#sources = sources;
     const members = new Members(sources.node.config);
     this.#members = members;
-    const { host, ports } = sources.listeners;
-    const address = { host: LOOPBACK_OF[host] ?? host, port: ports.port };
-    this.#keys = new Keys(address);
+    this.#client = openClient(sources.listeners);
+    const { grammar } = sources;
     const page = new Page(members.all);
     const logs = { self: sources.node.config.id, lines: sources.lines };
     const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
@@ -79,13 +83,8 @@ export class Api {
         path: '/api/v1/cluster/logs',
         answer: async ({ query }) => json(200, await clusterLogs(logs, members, query)),
       },
-      { ...DATA, path: '/api/v1/keys', answer: (each) => this.#keys.list(each) },
-      {
-        ...DATA,
-        path: '/api/v1/kv/*',
-        methods: [...READING, 'PUT', 'DELETE'],
-        answer: (each) => this.#keys.one(each),
-      },
+      ...keyRoutes(new Keys(this.#client)),
+      ...(grammar === undefined ? [] : [consoleRoute(new Consoles(grammar, this.#client))]),
     ];
   }
 
@@ -106,7 +105,7 @@ export class Api {
 
   close(): void {
     this.#members.close();
-    this.#keys.close();
+    void this.#client.close();
   }
 
   #refusal({ methods, isPrivate, isShared }: Route, request: IncomingMessage): Answer | null {
@@ -139,6 +138,26 @@ export class Api {
     );
     return clusterView(members.all, statusOf(this.#sources), others);
   }
+}
+
+/** A client of this node. Without a session, a write whose reply is lost is reported, not retried. */
+function openClient({ host, ports }: HttpListener): ApexClient {
+  const options = { redirects: false, sessions: false, timeoutMs: STORE_TIMEOUT_MS };
+  return new ApexClient(LOOPBACK_OF[host] ?? host, ports.port, options);
+}
+
+function keyRoutes(keys: Keys): Route[] {
+  const methods = [...READING, 'PUT', 'DELETE'];
+  return [
+    { ...DATA, path: '/api/v1/keys', answer: (each) => keys.list(each) },
+    { ...DATA, path: '/api/v1/kv/*', methods, answer: (each) => keys.one(each) },
+  ];
+}
+
+function consoleRoute(consoles: Consoles): Route {
+  const answer = (each: Exchange) =>
+    each.request.method === 'POST' ? consoles.run(each) : consoles.help(each);
+  return { ...DATA, path: '/api/v1/console', methods: [...READING, 'POST'], answer };
 }
 
 /** Browsers log every status from 400 on as an error, also the expected ones such as a conflict. */

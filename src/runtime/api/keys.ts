@@ -8,7 +8,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import {
-  ApexClient,
+  type ApexClient,
   ApexError,
   type Command,
   type Condition,
@@ -24,7 +24,6 @@ import type { KeyPage } from './types.ts';
 
 /** Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;
-const TIMEOUT_MS = 8000;
 const VISITS_DEFAULT = 1000;
 
 const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
@@ -37,10 +36,8 @@ export class Keys {
   readonly #client: ApexClient;
   #requests = 0;
 
-  constructor(address: { readonly host: string; readonly port: number }) {
-    // Without a session, a write whose reply is lost is reported and not retried.
-    const options = { redirects: false, sessions: false, timeoutMs: TIMEOUT_MS };
-    this.#client = new ApexClient([address], options);
+  constructor(client: ApexClient) {
+    this.#client = client;
   }
 
   one(exchange: Exchange): Promise<Answer> {
@@ -65,10 +62,6 @@ export class Keys {
       const next = page.cursor === 0n ? null : `${page.cursor}`;
       return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
     });
-  }
-
-  close(): void {
-    void this.#client.close();
   }
 
   async #read(key: Uint8Array): Promise<Answer> {

@@ -1,0 +1,242 @@
+import http from 'node:http';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { gossipPortOf, httpPortOf, openListeners } from '../listeners.ts';
+import {
+  bootOn,
+  closeCluster,
+  good,
+  isSettled,
+  type Member,
+  removeDirectory,
+  temporaryDirectory,
+  until,
+} from '../testing/cluster.ts';
+import { freePort, HOST } from '../testing/ports.ts';
+import { STREAMS_MAX } from './events.ts';
+import { REQUESTS_MAX } from './keys.ts';
+import type { ClusterView, KeyPage } from './types.ts';
+
+let folder: string;
+let members: Member[];
+
+beforeAll(async () => {
+  folder = await temporaryDirectory();
+  const taken = new Set<number>();
+  const listeners = [];
+  while (listeners.length < 3) {
+    const port = await freePort(taken);
+    const ports = {
+      port,
+      peerPort: null,
+      gossipPort: gossipPortOf(port),
+      httpPort: httpPortOf(port),
+    };
+    listeners.push(good(await openListeners(HOST, ports)));
+  }
+  members = await bootOn(folder, listeners);
+  await until(() => isSettled(members));
+});
+
+afterAll(async () => {
+  await closeCluster(members);
+  await removeDirectory(folder);
+});
+
+const portOf = (node: number): number => members[node - 1]!.listeners.ports.httpPort;
+const CHANGE = { 'x-apex-kv': '1' };
+
+/** Not `fetch`, which rewrites paths and refuses some headers. */
+function begin(line: string, headers: http.OutgoingHttpHeaders = {}) {
+  const [method, path] = line.split(' ');
+  const request = http.request({
+    host: HOST,
+    port: portOf(2),
+    method,
+    path,
+    headers,
+    agent: false,
+  });
+  const response = new Promise<http.IncomingMessage>((resolve, reject) =>
+    request.on('response', resolve).on('error', reject),
+  );
+  return { request, response };
+}
+
+async function ask(
+  line: string,
+  headers: http.OutgoingHttpHeaders = {},
+  body: string | Buffer = '',
+) {
+  const { request, response } = begin(line, headers);
+  request.end(body);
+  const answer = await response;
+  const text = Buffer.concat(await answer.toArray()).toString();
+  return { status: answer.statusCode, headers: answer.headers, text };
+}
+
+describe('the cluster', () => {
+  test('every node is listed with its role, and none has a problem', async () => {
+    await until(async () => {
+      const { nodes, groups, problems }: ClusterView = JSON.parse(
+        (await ask('GET /api/v1/cluster')).text,
+      );
+      const leaders = nodes.filter(({ role }) => role === 'leader').map(({ node }) => node);
+      const states = nodes.map(({ state, lag }) => `${state} ${lag}`);
+      return (
+        `${leaders}` === `${groups[0]?.leader}` &&
+        `${states}` === 'up 0,up 0,up 0' &&
+        problems.length === 0
+      );
+    });
+  });
+
+  test('event streams are bounded, and a closed one frees its place', async () => {
+    const streams = Array.from({ length: STREAMS_MAX }, () => begin('GET /api/v1/events'));
+    for (const { request } of streams) request.end();
+    const [first] = await Promise.all(streams.map(({ response }) => response));
+    expect((await ask('GET /api/v1/events')).status).toBe(503);
+    let text = '';
+    first!.on('data', (chunk) => {
+      text += chunk;
+    });
+    await until(() => text.includes('event: cluster\ndata: {"self":2,'));
+    for (const { request } of streams) request.destroy();
+    await until(async () => {
+      const { request, response } = begin('GET /api/v1/events');
+      request.end();
+      const { statusCode } = await response;
+      request.destroy();
+      return statusCode === 200;
+    });
+  });
+
+  test('only files of the page are served', async () => {
+    for (const path of [
+      '/ui/../build.ts',
+      '/ui/../index.html',
+      '/ui/..%2findex.html',
+      '/ui//etc/x.js',
+    ]) {
+      expect((await ask(`GET ${path}`)).status).toBe(404);
+    }
+  });
+});
+
+describe('keys', () => {
+  test('a revision is the ETag, and a condition on it decides a change', async () => {
+    const created = await ask(
+      'PUT /api/v1/kv/a/b?ttlMs=900000',
+      { ...CHANGE, 'if-none-match': '*' },
+      '<p>',
+    );
+    const read = await ask('GET /api/v1/kv/a%2Fb');
+    expect(read).toMatchObject({
+      text: '<p>',
+      headers: { etag: created.headers.etag, 'content-type': 'application/octet-stream' },
+    });
+    expect(Number(read.headers['x-apex-ttl-ms'])).toBeLessThanOrEqual(900_000);
+    const seen = { ...CHANGE, 'if-match': read.headers.etag };
+    expect((await ask('PUT /api/v1/kv/a/b', { ...CHANGE, 'if-none-match': '*' })).status).toBe(412);
+    expect((await ask('PUT /api/v1/kv/a/b', seen, 'two')).status).toBe(200);
+    expect((await ask('PUT /api/v1/kv/a/b', seen, 'three')).status).toBe(412);
+    expect((await ask('DELETE /api/v1/kv/a/b', seen)).status).toBe(412);
+    const kept = await ask('GET /api/v1/kv/a/b');
+    expect([kept.text, kept.headers['x-apex-ttl-ms']]).toEqual(['two', undefined]);
+    expect((await ask('DELETE /api/v1/kv/a/b', CHANGE)).status).toBe(200);
+    expect((await ask('DELETE /api/v1/kv/a/b', CHANGE)).status).toBe(404);
+    expect(await ask('GET /api/v1/kv/a/b?quiet')).toMatchObject({
+      status: 200,
+      headers: { 'x-apex-status': '404' },
+    });
+  });
+
+  test('a listing pages through every key with the prefix, in a spelling that reads it', async () => {
+    const keys = ['p%FF', 'p%FF%00', 'p%FF%20%2B', 'p%FF/../x'];
+    for (const key of [...keys, 'other']) await ask(`PUT /api/v1/kv/${key}`, CHANGE, key);
+    const found: string[] = [];
+    for (let cursor: string | null = '0'; cursor !== null; ) {
+      const page: KeyPage = JSON.parse(
+        (await ask(`GET /api/v1/keys?prefix=p%ff&count=2&cursor=${cursor}`)).text,
+      );
+      found.push(...page.keys);
+      cursor = page.cursor;
+    }
+    expect(found.sort()).toEqual(keys);
+    for (const key of found) expect((await ask(`GET /api/v1/kv/?key=${key}`)).text).toBe(key);
+  });
+
+  test.each([
+    ['PUT /api/v1/kv/bad?ttlMs=0', {}, 400],
+    ['PUT /api/v1/kv/bad?ttlMs=5s', {}, 400],
+    ['PUT /api/v1/kv/bad', { 'if-match': 'W/"1"' }, 400],
+    ['PUT /api/v1/kv/bad', { 'if-none-match': '"1"' }, 400],
+    ['PUT /api/v1/kv/', {}, 400],
+    ['GET /api/v1/keys?cursor=x', {}, 400],
+    ['GET /api/v1/keys?cursor=99999999999999999999', {}, 400],
+    ['GET /api/v1/keys?count=many', {}, 400],
+    ['POST /api/v1/kv/bad', {}, 405],
+  ])('%s with %j is refused', async (line, headers, status) => {
+    expect((await ask(line, { ...CHANGE, ...headers })).status).toBe(status);
+    expect((await ask('GET /api/v1/kv/bad')).status).toBe(404);
+  });
+
+  test('a key or value beyond its limit is refused with its code', async () => {
+    expect((await ask(`PUT /api/v1/kv/${'%FF'.repeat(65_537)}`, CHANGE)).text).toContain(
+      'KEY_TOO_LARGE',
+    );
+    const value = Buffer.alloc(8 * 1024 * 1024 + 1);
+    expect((await ask('PUT /api/v1/kv/bad', CHANGE, value)).text).toContain('VALUE_TOO_LARGE');
+  });
+
+  test('requests in progress are bounded, and an aborted upload stores nothing', async () => {
+    const headers = { ...CHANGE, 'content-length': 10, expect: '100-continue' };
+    const uploads = Array.from({ length: REQUESTS_MAX }, () =>
+      begin('PUT /api/v1/kv/half', headers),
+    );
+    for (const { response } of uploads) response.catch(() => {});
+    await Promise.all(
+      uploads.map(({ request }) => new Promise((resolve) => request.on('continue', resolve))),
+    );
+    expect((await ask('GET /api/v1/kv/half')).status).toBe(503);
+    for (const { request } of uploads) request.write('half', () => request.destroy());
+    await until(async () => (await ask('GET /api/v1/kv/half')).status === 404);
+  });
+});
+
+describe('pages of other origins', () => {
+  test('they change nothing and read nothing private', async () => {
+    const strangers = [
+      { origin: 'http://example.test' },
+      { origin: 'null' },
+      { 'sec-fetch-site': 'cross-site' },
+      { host: 'example.test', origin: 'http://example.test' },
+      { 'x-forwarded-for': '192.0.2.1' },
+    ];
+    for (const headers of strangers) {
+      for (const line of [
+        'PUT /api/v1/kv/x',
+        'GET /api/v1/kv/x',
+        'GET /api/v1/keys',
+        'GET /api/v1/logs',
+        'GET /api/v1/cluster/logs',
+      ]) {
+        expect((await ask(line, { ...CHANGE, ...headers })).status).toBe(403);
+      }
+      expect((await ask('GET /api/v1/status', headers)).headers).not.toHaveProperty(
+        'access-control-allow-origin',
+      );
+    }
+    expect((await ask('PUT /api/v1/kv/x')).status).toBe(403);
+    expect((await ask('GET /api/v1/kv/x')).status).toBe(404);
+  });
+
+  test("another node's dashboard reads the logs, but no key", async () => {
+    const origin = `http://localhost:${portOf(1)}`;
+    expect(await ask('GET /api/v1/cluster/logs', { origin })).toMatchObject({
+      status: 200,
+      headers: { 'access-control-allow-origin': origin },
+    });
+    expect((await ask('GET /api/v1/keys', { origin })).status).toBe(403);
+    expect((await ask('PUT /api/v1/kv/x', { ...CHANGE, origin })).status).toBe(403);
+  });
+});

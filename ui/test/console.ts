@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Page } from 'playwright-core';
+import { SESSIONS_MAX } from '../../src/runtime/api/consoles.ts';
+import { checkView, type Site, see, textOf, until } from './browser.ts';
+
+const input = (page: Page) => page.getByRole('textbox', { name: 'Command' });
+
+/** Returns the output. */
+async function enter(page: Page, line: string): Promise<string> {
+  await input(page).fill(line);
+  await input(page).press('Enter');
+  const turn = page.locator('.turn:last-child', { hasText: `> ${line}` });
+  return textOf(turn.locator('pre').nth(1));
+}
+
+export function consoleTests(site: Site): void {
+  test('it runs the commands of kv client, with help, completion and history', () =>
+    site.visit(async (page) => {
+      await page.goto(site.url(2, 'console'));
+      assert.equal(await enter(page, 'PUT greeting <b>hello</b> world'), 'OK');
+      assert.equal(await site.kv('GET', 'greeting'), '<b>hello</b> world\n');
+      assert.equal(await enter(page, 'GET greeting'), '<b>hello</b> world');
+      assert.match(await enter(page, 'GTE greeting'), /did you mean GET/);
+      assert.match(await enter(page, 'HELP INCR'), /^INCR key/);
+      await enter(page, 'MULTI');
+      await enter(page, 'INCR visits');
+      assert.equal(await site.client.get('visits'), null);
+      await enter(page, 'EXEC');
+      assert.equal(await site.client.get('visits'), '1');
+      await input(page).press('ArrowUp');
+      await until(async () => (await input(page).inputValue()) === 'EXEC');
+      await input(page).fill('app');
+      await see(page, 'Tab: APPEND');
+      await input(page).press('Tab');
+      await until(async () => (await input(page).inputValue()) === 'APPEND ');
+      await checkView(page, 'console');
+    }));
+
+  test('terminal escapes and 8 MiB of bytes come as bounded text', () =>
+    site.visit(async (page) => {
+      await site.client.put('red', '\x1b[31mred');
+      await site.client.put('noise', Buffer.alloc(8 * 1024 * 1024, 0xfe));
+      await page.goto(site.url(2, 'console'));
+      assert.equal(await enter(page, 'GET red'), '"\\u{1b}[31mred"');
+      assert((await enter(page, 'GET noise')).length < 300_000);
+      assert.equal(await enter(page, 'DEL noise'), 'OK');
+    }));
+
+  test('a line of a transaction that the node has forgotten does not run alone', () =>
+    site.visit(async (page) => {
+      await page.goto(site.url(2, 'console'));
+      await enter(page, 'MULTI');
+      const request = { method: 'POST', headers: { 'x-apex-kv': '1' }, body: 'PING' };
+      for (let opened = 0; opened < SESSIONS_MAX; opened++) {
+        await fetch(`http://${site.cluster.httpAddress(2)}/api/v1/console`, request);
+      }
+      assert.match(await enter(page, 'PUT alone 1'), /^SESSION_EXPIRED/);
+      assert.equal(await site.client.get('alone'), null);
+      assert.equal(await enter(page, 'PING'), 'PONG');
+    }));
+}

@@ -1,0 +1,17 @@
+/** `npm run test:ui`: every page in Chromium, against one real cluster. */
+import { after, suite } from 'node:test';
+import { Site } from './browser.ts';
+import { clusterTests, failureTests } from './cluster.ts';
+import { consoleTests } from './console.ts';
+import { keyTests } from './keys.ts';
+import { simulatorTests } from './simulator.ts';
+
+const site = await Site.open();
+after(() => site.close());
+
+suite('overview, ring, latency and logs', () => clusterTests(site));
+suite('console', () => consoleTests(site));
+suite('simulator', () => simulatorTests(site));
+suite('failing nodes', () => failureTests(site));
+// Last, because a million keys make restarts slow.
+suite('keys', () => keyTests(site));

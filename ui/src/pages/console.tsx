@@ -99,8 +99,8 @@ export function ConsolePage() {
       <section ref={terminal} class="card terminal mono" aria-label="Console">
         <Scroll title="Output">
           <p class="remark">
-            These commands act on the real data. Try <code>PUT greeting hello</code>, then{' '}
-            <code>GET greeting</code>.
+            These commands act on the real data, and read no @file. Try{' '}
+            <code>PUT greeting hello</code>, then <code>GET greeting</code>.
           </p>
           <div role="log">
             {turns.map(({ id, echo, text, isError, remedy }) => (

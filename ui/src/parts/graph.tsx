@@ -97,7 +97,7 @@ function Disc(props: { node: GraphNode; point: Point; radius: number; count: num
           <text class="title" y={textY}>
             {node.title}
           </text>
-          <text class="note" y={textY + 16}>
+          <text class="note" y={textY + 17}>
             {node.note}
           </text>
         </>

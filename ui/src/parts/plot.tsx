@@ -88,7 +88,7 @@ function optionsOf(props: () => PlotProps): uPlot.Options {
     cursor: { y: false, drag: { x: false, y: false } },
     legend: { markers: { width: 0, fill: (_, at) => colorOf(lines[at - 1]?.color ?? 'line') } },
     scales: {
-      x: { range: (_, first, last) => timeRange(first, last) },
+      x: { range: () => timeRange(props().samples) },
       y: { range: (_, __, most) => [...(props().range ?? [0, Math.max(most * 1.15, 4)])] },
     },
     axes: [{ ...axis, size: 28, space: 90, grid: { show: false }, values: times }, yAxis],
@@ -97,9 +97,10 @@ function optionsOf(props: () => PlotProps): uPlot.Options {
   };
 }
 
-function timeRange(first: number | null, last: number | null): uPlot.Range.MinMax {
-  const end = last ?? Date.now() / 1000;
-  return [Math.min(first ?? end, end - SPAN_SECONDS_MIN), end];
+function timeRange(samples: readonly Sample[]): uPlot.Range.MinMax {
+  const end = (samples.at(-1)?.time ?? Date.now()) / 1000;
+  const first = (samples[0]?.time ?? Number.POSITIVE_INFINITY) / 1000;
+  return [Math.min(first, end - SPAN_SECONDS_MIN), end];
 }
 
 /** The legend shows the value under the pointer, or else the latest. */

@@ -1,5 +1,5 @@
 /** Moves a cursor over a recording, and shows the cluster at the cursor. */
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import { Card, Select } from '../parts/basics.tsx';
 import { Icon, type IconName } from '../parts/icon.tsx';
 import { replaceQuery } from '../route.ts';
@@ -22,7 +22,8 @@ export function Player({ recording, query }: { recording: Recording; query: URLS
     time === 0 && !matchMedia('(prefers-reduced-motion)').matches,
   );
   const isMoving = isPlaying && time < end;
-  useEffect(() => {
+  // A deferred effect would let the cursor move one more frame after a pause.
+  useLayoutEffect(() => {
     if (!isMoving) return;
     let before = performance.now();
     let frame = requestAnimationFrame(function advance() {

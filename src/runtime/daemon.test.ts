@@ -53,7 +53,7 @@ describe('a cluster of one', () => {
 
   test('rejects unknown paths and methods', async () => {
     const [member] = stage.members;
-    expect((await ask(member!, '/')).status).toBe(404);
+    expect((await ask(member!, '/nothing')).status).toBe(404);
     const url = `http://127.0.0.1:${member!.listeners.ports.httpPort}/metrics`;
     expect((await fetch(url, { method: 'POST' })).status).toBe(405);
     const head = await fetch(url, { method: 'HEAD' });

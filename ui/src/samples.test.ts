@@ -15,7 +15,7 @@ function viewOf(
   };
   return {
     nodes: nodes.map((each, node) => ({ node, figures: each && figuresOf(each) })),
-  } as ClusterView;
+  } as unknown as ClusterView;
 }
 
 test('a rate adds the nodes by their own clocks, and skips those that restarted or were away', () => {

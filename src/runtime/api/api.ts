@@ -13,7 +13,7 @@ import { clusterLogs, logPage } from './logs.ts';
 import { Members } from './members.ts';
 import { Page } from './page.ts';
 import { type StatusSources, statusOf } from './status.ts';
-import type { ClusterView, NodeStatus } from './types.ts';
+import type { ClusterView, ErrorBody, NodeStatus } from './types.ts';
 
 export interface ApiSources extends StatusSources {
   readonly lines: RecentLines;
@@ -59,7 +59,7 @@ export class Api {
 
   constructor(sources: ApiSources) {
     this.#sources = sources;
-    const members = new Members(sources.node.config);
+    const members = new Members(sources.node.config, sources.listeners.ports.httpPort);
     this.#members = members;
     this.#client = openClient(sources.listeners);
     const { grammar } = sources;
@@ -84,7 +84,7 @@ export class Api {
         answer: async ({ query }) => json(200, await clusterLogs(logs, members, query)),
       },
       ...keyRoutes(new Keys(this.#client)),
-      ...(grammar === undefined ? [] : [consoleRoute(new Consoles(grammar, this.#client))]),
+      consoleRoute(grammar && new Consoles(grammar, this.#client)),
     ];
   }
 
@@ -154,9 +154,17 @@ function keyRoutes(keys: Keys): Route[] {
   ];
 }
 
-function consoleRoute(consoles: Consoles): Route {
-  const answer = (each: Exchange) =>
-    each.request.method === 'POST' ? consoles.run(each) : consoles.help(each);
+const NO_CONSOLE: ErrorBody = {
+  code: 'UNKNOWN_COMMAND',
+  detail: 'a node that runs inside another program has no console',
+  remedy: 'Use `kv client`.',
+};
+
+function consoleRoute(consoles: Consoles | undefined): Route {
+  const answer = (each: Exchange): Answer | Promise<Answer> => {
+    if (consoles === undefined) return json(404, NO_CONSOLE);
+    return each.request.method === 'POST' ? consoles.run(each) : consoles.help(each);
+  };
   return { ...DATA, path: '/api/v1/console', methods: [...READING, 'POST'], answer };
 }
 

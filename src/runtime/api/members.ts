@@ -13,10 +13,13 @@ export class Members {
   readonly all: readonly NodeAddress[];
   readonly #agent = new http.Agent({ keepAlive: true, maxSockets: 4 });
 
-  constructor({ addresses }: NodeConfig) {
+  constructor({ id, addresses }: NodeConfig, ownPort: number) {
     this.all = [...addresses]
       .map(([node, address]) => {
-        const web = address.replace(/\d+$/, (port) => `${httpPortOf(Number(port))}`);
+        const web = address.replace(
+          /\d+$/,
+          (port) => `${node === id ? ownPort : httpPortOf(Number(port))}`,
+        );
         return { node, address, url: `http://${web}` };
       })
       .sort((left, right) => left.node - right.node);

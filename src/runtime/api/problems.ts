@@ -98,7 +98,7 @@ function findings({ state, lag, figures }: NodeView, settings: SettingsStatus | 
 
 const DOWN: Words = {
   code: 'NODE_DOWN',
-  detail: 'the node is down or cut off, so the cluster survives fewer failures',
+  detail: 'the node is down or cut off',
   remedy: 'Start it on its data directory. If the disk is lost, start it empty with the same id.',
 };
 

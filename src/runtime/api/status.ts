@@ -58,9 +58,10 @@ function settingsOf(node: NodeState): SettingsStatus | null {
 
 function groupStatus({ id, raft, store }: Group): GroupStatus {
   const { voters, learners } = currentConfiguration(raft);
-  const lags = (raft.leading?.progress ?? []).map(({ member, matchIndex }) => {
-    const isSelf = member.id === raft.config.self.id;
-    return [member.id, isSelf ? 0 : Math.max(0, raft.commitIndex - matchIndex)];
+  const lags = (raft.leading?.progress ?? []).flatMap(({ member, matchIndex }) => {
+    if (member.id === raft.config.self.id) return [[member.id, 0]];
+    // A new leader knows nothing about a member's log until that member answers.
+    return matchIndex === 0 ? [] : [[member.id, Math.max(0, raft.commitIndex - matchIndex)]];
   });
   return {
     group: id,

@@ -88,7 +88,7 @@ export interface NodeView extends NodeAddress {
   /** Role and term are those of group 0. */
   readonly role: Role | null;
   readonly term: number | null;
-  /** Committed entries that it lacks, over all groups. Null without a leader. */
+  /** Committed entries that it lacks, over all groups. Null if no leader knows. */
   readonly lag: number | null;
   readonly figures: NodeFigures | null;
 }

@@ -56,7 +56,7 @@ function useEditing({ name, onChange }: EditorProps, key: string) {
     const result = await work().catch((failure) => setError(errorBodyOf(failure)));
     setState(result === 'saved' ? result : 'idle');
   };
-  const load = () => attempt(async () => edit(draftOf(await read(key))));
+  const load = () => attempt(async () => edit(draftOf(name === null ? ABSENT : await read(key))));
   useEffect(() => void (draft === null && load()), []);
   const save = ({ revision, expiresAt: kept }: Entry) =>
     attempt(async () => {
@@ -177,7 +177,7 @@ function Actions(props: {
       >
         Save
       </button>
-      {exists && (
+      {(exists || isChanged(draft)) && (
         <button type="button" onClick={editing.load}>
           {isChanged(draft) ? 'Discard' : 'Reload'}
         </button>

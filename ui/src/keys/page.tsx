@@ -17,8 +17,9 @@ const CHILD_ROWS = 70;
 export function KeysPage({ view, query }: PageProps) {
   const prefix = query.get('prefix') ?? '';
   const key = query.get('key');
-  const isNew = key === null && query.has('new');
+  const isEditing = key !== null || query.has('new');
   const { listing, note, more, refresh } = useListing(prefix);
+  const isBlank = listing.error !== null && listing.keys.length === 0 && !isEditing;
   const total = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
   const openExact = (event: Event): void => {
     event.preventDefault();
@@ -31,7 +32,7 @@ export function KeysPage({ view, query }: PageProps) {
           type="search"
           class="mono grow"
           aria-label="Prefix"
-          placeholder="Type a prefix, or a key and Enter"
+          placeholder="Prefix or key"
           spellcheck={false}
           autocapitalize="off"
           value={plainKey(prefix)}
@@ -45,11 +46,11 @@ export function KeysPage({ view, query }: PageProps) {
         </a>
       </form>
       {listing.error !== null && <Failure error={listing.error} />}
-      <div class={`keys ${key !== null || isNew ? 'editing' : ''}`}>
+      <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />
         <List key={listing.prefix} listing={listing} total={total} current={key} onMore={more} />
         <section class="card editor" aria-label="Value">
-          {key !== null || isNew ? (
+          {isEditing ? (
             <Editor key={key ?? 0} name={key} prefix={prefix} onChange={note} />
           ) : (
             <Empty title="No key is open">Choose one to see and edit its value.</Empty>

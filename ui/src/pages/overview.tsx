@@ -49,6 +49,9 @@ export function OverviewPage({ view, samples }: PageProps) {
   );
 }
 
+/** The ids of stores and clusters have 32 digits. */
+const shortIds = (text: string): string => text.replace(/\b([\da-f]{8})[\da-f]{24}\b/g, '$1');
+
 function Problems({ view }: { view: ClusterView }) {
   return (
     <Card title="Problems">
@@ -59,7 +62,7 @@ function Problems({ view }: { view: ClusterView }) {
               {capital(nodeList(nodes))}
             </span>
             <div>
-              <strong>{capital(detail)}</strong> <code class="tag">{code}</code>
+              <strong>{capital(shortIds(detail))}</strong> <code class="tag">{code}</code>
               <p>
                 <Prose text={remedy} />
               </p>

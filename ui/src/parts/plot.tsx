@@ -53,7 +53,9 @@ export function Plot(props: PlotProps) {
       chart.destroy();
     };
   }, [colors]);
-  useLayoutEffect(() => plot.current?.setData(dataOf(props)));
+  useLayoutEffect(() => {
+    plot.current?.setData(dataOf(props));
+  });
   return (
     <div class="plot">
       <div ref={container} role="img" aria-label={props.label} />
@@ -77,7 +79,7 @@ function optionsOf(props: () => PlotProps): uPlot.Options {
     ...axis,
     size: 58,
     grid: { stroke: colorOf('line'), width: 1 },
-    values: (_, splits) => splits.map(format),
+    values: (_, splits) => splits.map((value) => (props().children ? '' : format(value))),
     ...(range === undefined ? {} : { incrs: [1, 2], space: 16 }),
   };
   const times: uPlot.Axis.Values = (_, splits) => splits.map((time) => clock(time * 1000));

@@ -18,7 +18,7 @@ export const NODES_MAX = 7;
 const GROUPS_MAX = 64;
 
 /** The run that a newcomer sees first. */
-export const FIRST_RUN = new URLSearchParams('seed=7&nodes=5&groups=1&faults=net,process');
+export const FIRST_RUN = new URLSearchParams('seed=8&nodes=5&groups=1&faults=net,process');
 
 /** The order, or what is wrong with it. */
 export function orderOf(query: URLSearchParams): Order | string {

@@ -39,10 +39,12 @@ export function record(order: Order): Recording {
   chronicle.onStart = (cluster) => recorders.push(new Recorder(cluster, order.group));
   const report = runOne(order.seed, order.spec, { ...NO_OBSERVERS, chronicle });
   const { nodes, flights, cuts, groupCount } = recorders[0]!;
-  const story = chronicle.happenings
-    .filter(({ what }) => !what.includes('(group ') || what.endsWith(`(group ${order.group})`))
+  for (const flight of flights) flight.arrival &&= Math.min(flight.arrival, report.simulatedMs + 1);
+  const story = chronicle.happenings.flatMap(({ timeMs, node, what: whole }) => {
+    const [, what = whole, group = order.group] = /^(.*) \(group (\d+)\)$/.exec(whole) ?? [];
     // The chronicle rounds down. At the end of that millisecond the change has happened.
-    .map((happening) => ({ ...happening, time: happening.timeMs + 0.999 }));
+    return Number(group) === order.group ? [{ time: timeMs + 0.999, node, what }] : [];
+  });
   return { order, report, groupCount, nodes, flights, cuts, story };
 }
 
@@ -108,11 +110,17 @@ class Recorder {
   #notePacket(fate: MessageFate, packet: Packet): void {
     const { channel, source, target, bytes } = packet;
     if (channel !== 'frame') return;
-    if (fate === 'delivered') {
-      for (const flight of this.#inFlight.get(bytes) ?? []) flight.arrival = this.#now;
+    if (fate === 'delivered' || fate === 'dropped') {
+      const arrival = fate === 'dropped' ? null : this.#now;
+      for (const flight of this.#inFlight.get(bytes) ?? []) flight.arrival = arrival;
     } else if (fate === 'sent') {
       this.#paths.set(`${source}>${target}`, [source, target]);
-      const route = { time: this.#now, from: source, to: target, arrival: null };
+      const route = {
+        time: this.#now,
+        from: source,
+        to: target,
+        arrival: Number.POSITIVE_INFINITY,
+      };
       const flights = this.#messagesOf(packet).map((message) => ({
         ...route,
         ...describe(message),

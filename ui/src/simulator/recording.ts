@@ -1,6 +1,5 @@
 /** The record of a simulated run. Times are milliseconds since its start, and lists are in order. */
 import type { RunSpec, SeedReport } from '../../../sim/cli/report.ts';
-import type { Happening } from '../../../sim/run/chronicle.ts';
 import type { Role } from '../../../src/core/raft/state.ts';
 
 /** How many of a log's last entries are recorded. */
@@ -30,7 +29,7 @@ export interface Flight {
   readonly to: number;
   readonly kind: 'entries' | 'heartbeat' | 'vote' | 'reply';
   readonly text: string;
-  /** Null: it never arrives. */
+  /** Null: it is lost. */
   arrival: number | null;
 }
 
@@ -48,7 +47,11 @@ export interface Recording {
   readonly nodes: readonly (readonly NodeMoment[])[];
   readonly flights: readonly Flight[];
   readonly cuts: readonly Cuts[];
-  readonly story: readonly (Happening & { readonly time: number })[];
+  readonly story: readonly {
+    readonly time: number;
+    readonly node: number;
+    readonly what: string;
+  }[];
 }
 
 /** The position of the last item at or before `time`, or -1. */

@@ -11,8 +11,10 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds kRefresh{900};
 
-bool is_durable_write(const Operation& operation) {
-  return operation.kind == Kind::kWrite && operation.sync;
+// The log writes whole blocks. The synced pieces of a snapshot start and end anywhere.
+bool is_log_flush(const Operation& operation) {
+  return operation.kind == Kind::kWrite && operation.sync && operation.offset % kBlockBytes == 0 &&
+         operation.part_bytes() % kBlockBytes == 0;
 }
 
 // The files on which an operation must wait for earlier ones.
@@ -133,7 +135,7 @@ Operation* Disk::next(std::unique_lock<std::mutex>& lock) {
 // Unblocks the operations that waited for this one, and queues its completion. Needs the lock.
 void Disk::finish(std::unique_ptr<Operation> owned) {
   Operation* const operation = owned.release();
-  if (!is_durable_write(*operation)) {
+  if (!is_log_flush(*operation)) {
     others_running_--;
     if (!others_.empty()) has_work_.notify_one();
   }
@@ -162,7 +164,7 @@ bool Disk::is_first(Operation* operation) {
 }
 
 void Disk::make_ready(Operation* operation) {
-  (is_durable_write(*operation) ? durable_ : others_).push_back(operation);
+  (is_log_flush(*operation) ? durable_ : others_).push_back(operation);
 }
 
 bool Disk::refresh_free() {

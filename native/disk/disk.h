@@ -5,8 +5,8 @@
 // 1. Operations on one file run one at a time, in submission order. Different files run in
 //    parallel. A rename waits for, and blocks, both of its names.
 // 2. Every operation runs and completes exactly once. `stop` drops those that have not started.
-// 3. Durable writes go first and have one worker reserved, so that zero-filling and snapshots never
-//    delay the log.
+// 3. Durable writes of whole blocks go first and have one worker reserved, so that zero-filling and
+//    snapshots never keep the log from a worker.
 // 4. A worker calls `wake` when the completion queue becomes non-empty: once per batch.
 // 5. An idle worker refreshes the free space at least once a second.
 //

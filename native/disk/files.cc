@@ -23,6 +23,7 @@ Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
   const int flags = O_RDWR | O_CLOEXEC | (create ? O_CREAT : 0);
   base::UniqueFd fd(::open(path_of(name).c_str(), flags, 0666));
   if (!fd.is_open()) return {errno, Call::kOpen};
+  List closing;
   const std::lock_guard lock(mutex_);
   handles_.emplace_back();
   handle = &handles_.back();
@@ -30,7 +31,7 @@ Outcome Files::take(const std::string& name, bool create, Handle*& handle) {
   handle->fd = std::move(fd);
   handle->is_used = true;
   by_name_[name] = std::prev(handles_.end());
-  if (handles_.size() > handles_max_) close_oldest();
+  if (handles_.size() > handles_max_) drop_oldest(closing);
   return {};
 }
 
@@ -43,8 +44,9 @@ Outcome Files::rename(const std::string& source, const std::string& target) {
   if (std::rename(path_of(source).c_str(), path_of(target).c_str()) != 0) {
     return {errno, Call::kRename};
   }
+  List closing;
   const std::lock_guard lock(mutex_);
-  drop(target);
+  drop(target, closing);
   const auto moved = by_name_.find(source);
   if (moved == by_name_.end()) return {};
   const auto handle = moved->second;
@@ -56,8 +58,9 @@ Outcome Files::rename(const std::string& source, const std::string& target) {
 
 Outcome Files::remove(const std::string& name) {
   if (::unlink(path_of(name).c_str()) != 0) return {errno, Call::kUnlink};
+  List closing;
   const std::lock_guard lock(mutex_);
-  drop(name);
+  drop(name, closing);
   return {};
 }
 
@@ -66,19 +69,19 @@ std::size_t Files::open_count() {
   return handles_.size();
 }
 
-void Files::close_oldest() {
+void Files::drop_oldest(List& closing) {
   for (auto handle = handles_.begin(); handle != handles_.end(); ++handle) {
     if (handle->is_used) continue;
     by_name_.erase(handle->name);
-    handles_.erase(handle);
+    closing.splice(closing.end(), handles_, handle);
     return;
   }
 }
 
-void Files::drop(const std::string& name) {
+void Files::drop(const std::string& name, List& closing) {
   const auto known = by_name_.find(name);
   if (known == by_name_.end()) return;
-  handles_.erase(known->second);
+  closing.splice(closing.end(), handles_, known->second);
   by_name_.erase(known);
 }
 

@@ -4,6 +4,8 @@
 //    closed: the cache exceeds its limit rather than refuse an operation.
 // 2. A handle is clean if all its file's bytes are known to be synced. A new handle is not clean,
 //    because the file's bytes may be only in the page cache.
+// 3. Handles are closed outside the lock. The last close of a removed file frees its blocks and
+//    cached pages, and every flush of the log would wait for that.
 #pragma once
 
 #include <list>
@@ -46,8 +48,9 @@ class Files final {
 
  private:
   using List = std::list<Handle>;
-  void close_oldest();
-  void drop(const std::string& name);
+  // Both move the handle to `closing`, which the caller destroys after unlocking (rule 3).
+  void drop_oldest(List& closing);
+  void drop(const std::string& name, List& closing);
 
   const std::string directory_;
   const std::size_t handles_max_;

@@ -232,9 +232,9 @@ const rows: readonly MutantRow[] = [
       },
       {
         file: 'src/node/storage/log-limits.ts',
-        find: '  if (newBytes * 4 >= dueBytes) return true;\n',
+        find: '  if (newBytes >= dueBytes) return true;\n',
         replace: `  const { log } = raft;
-  if (bytesBetween(log, log.baseIndex, lastIndex(log)) * 4 >= dueBytes) return true;
+  if (bytesBetween(log, log.baseIndex, lastIndex(log)) >= dueBytes) return true;
 `,
       },
     ],

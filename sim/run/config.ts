@@ -197,7 +197,7 @@ const LARGE_VALUE_BYTES = 40_000;
 /** Small sizes split writes, reads and messages into many pieces. */
 function drawSizes(stream: Stream, appendBytesMax: number) {
   const chunkBytesMax = stream.pick([300, 2_000, 262_144]);
-  return {
+  const sizes = {
     readsMax: stream.pick([8, 4_096, 4_096]),
     forwardsMax: stream.pick([2, 256, 256]),
     logSizes: {
@@ -227,6 +227,9 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
     snapshotLogEntries: stream.pick([300, NODE_DEFAULTS.snapshotLogEntries]),
     forwardRowsMax: stream.pick([3, NODE_DEFAULTS.forwardRowsMax]),
   };
+  // With 1, every small flush that follows another closely waits.
+  const missCredit = stream.pick([1, 4, WAL_SIZES.missCredit]);
+  return { ...sizes, logSizes: { ...sizes.logSizes, missCredit } };
 }
 
 /** Usually all sessions fit. In some runs, sessions expire while their clients still use them. */

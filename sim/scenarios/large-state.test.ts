@@ -33,7 +33,9 @@ for (const { nodes, leftKib } of [
       disk.onOperation = (phase, _, code) => {
         if (phase === 'completed' && code === 'ENOSPC') failures++;
       };
-      disk.occupy(disk.freeBytes() - leftKib * KIB);
+      // The log removes the dead segments that it has kept.
+      const keptBytes = scenario.state(id).wal!.free.length * SMALL.segmentBytes;
+      disk.occupy(disk.freeBytes() + keptBytes - leftKib * KIB);
     }
     const client = scenario.client(scenario.awaitLeader());
     let refusal: string | null = null;

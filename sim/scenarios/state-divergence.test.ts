@@ -2,11 +2,12 @@
 import { expect, test } from 'vitest';
 import { nodeId } from '../../src/base/units.ts';
 import { isRenaming } from '../../src/core/snapshots/state.ts';
+import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
-function working(nodes: number): Scenario {
-  const scenario = startScenario(nodes, { hashMs: 50 });
+function working(nodes: number, knobs: Partial<NodeKnobs> = {}): Scenario {
+  const scenario = startScenario(nodes, { hashMs: 50, ...knobs });
   const hasWorked = (): boolean =>
     scenario.leader() !== null &&
     scenario.cluster
@@ -77,7 +78,8 @@ test('periodic hash checks have no effect on replicas that agree', () => {
 });
 
 test('a wrong snapshot being renamed compacts the log, and the leader takes one that closes the gap', () => {
-  const scenario = working(3);
+  // With slow renames the log would stall if it needed a new segment.
+  const scenario = working(3, { segmentBytes: 8 * 2 ** 20 });
   const leader = scenario.leader()!;
   const id = scenario.follower();
   for (const node of [leader, id]) scenario.snapshot(node);

@@ -44,11 +44,11 @@ export interface NodeConfig extends RaftTuning {
   readonly logSizes: WalSizes;
   /** The log's size limit on disk. If the stored data is larger, its size is the limit. */
   readonly logDiskBytesMax: number;
-  /** A snapshot is due after this many bytes of entries. */
+  /** A snapshot is due after this many bytes of entries, or more if the content is large. */
   readonly snapshotLogBytes: number;
   /** It is also due after this many entries in all groups. The log holds four times as many. */
   readonly snapshotLogEntries: number;
-  /** Bytes of a snapshot that one turn encodes. */
+  /** Bytes of a snapshot that one turn encodes at full speed (snapshots/pace.ts). */
   readonly snapshotSliceBytes: number;
   readonly snapshotSizes: SnapshotSizes;
   readonly regionBytes: number;

@@ -154,6 +154,18 @@ interface Unsynced {
   marks: { readonly raftTicket: number; readonly index: LogIndex }[];
 }
 
+/** What snapshots/pace.ts remembers between the slices of a save. */
+interface Pace {
+  /** The snapshot was requested, so something waits for it. */
+  readonly isUrgent: boolean;
+  /** The WAL's written bytes, the node's request count and the time, at the last slice. */
+  logBytes: number;
+  requests: number;
+  slicedAt: Millis;
+  /** When the node last had a request or wrote to its log. */
+  busyAt: Millis;
+}
+
 /** When to take the next local snapshot, and the progress of the running one. */
 interface Saving {
   isWanted: boolean;
@@ -169,8 +181,8 @@ interface Saving {
   coveredBytes: number;
   /** The WAL's written bytes when the last save began. */
   logBytesAtStart: number;
-  /** The same at the last slice. The next slice grows with the difference. */
-  logBytesAtSlice: number;
+  /** Belongs to the running or last save. */
+  pace: Pace | null;
   /** Multiplies the slice size after abandoned attempts. */
   sliceFactor: number;
   /** Belongs to the running or last save. Null once that save is confirmed. */
@@ -231,7 +243,7 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
       newBytes: 0,
       coveredBytes: 0,
       logBytesAtStart: 0,
-      logBytesAtSlice: 0,
+      pace: null,
       sliceFactor: 1,
       confirmation: null,
       releasable: ZERO_INDEX,

@@ -20,6 +20,7 @@ function newNode(pending: readonly object[] = []): NodeState {
     pending: new Map(pending.entries()),
     segments: [{ file: 'wal-0000000000000003.segment' }],
     spare: null,
+    free: [],
   };
   const groups = [{ id: 0, files }];
   return { config: { id: 1 }, phase: 'serving', wal, groups } as unknown as NodeState;
@@ -38,6 +39,7 @@ test('a node knows every file of its log and of its snapshots', () => {
   expect(() => runCheck(newNode())).not.toThrow();
   for (const left of [
     'wal-0000000000000002.segment',
+    'wal-0000000000000002.free',
     'wal-next.tmp',
     'snapshot-0-0000000000000003.snapshot',
     'snapshot-0.tmp',

@@ -5,7 +5,7 @@
 import type { DiskFile } from '../../../src/core/disk.ts';
 import { snapshotFile } from '../../../src/core/snapshots/names.ts';
 import { isRenaming, type SnapshotsState } from '../../../src/core/snapshots/state.ts';
-import { sequenceOf, type WalState } from '../../../src/core/wal/state.ts';
+import type { WalState } from '../../../src/core/wal/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
 
@@ -30,12 +30,11 @@ export function checkNoOrphanFiles(node: NodeState, listed: readonly DiskFile[])
 /** Whether WAL files are being removed or renamed. */
 function isMovingFiles({ preallocation, pending }: WalState): boolean {
   if (preallocation !== null) return true;
-  for (const { kind } of pending.values()) if (kind === 'removal') return true;
-  return false;
+  return [...pending.values()].some(({ kind }) => kind === 'removal' || kind === 'recycling');
 }
 
-const isOfLog = ({ segments, spare }: WalState, name: string): boolean =>
-  sequenceOf(name) > 0 && (spare?.file === name || segments.some(({ file }) => file === name));
+const isOfLog = ({ segments, spare, free }: WalState, name: string): boolean =>
+  spare?.file === name || [...segments, ...free].some(({ file }) => file === name);
 
 function isOfGroup(state: SnapshotsState, name: string): boolean {
   const { config, phase, files, removals, own, incoming } = state;

@@ -118,6 +118,15 @@ describe('a connection under load', () => {
     expect(tally.total().latency.quantile(0.5)).toBeGreaterThan(40_000);
   });
 
+  test('with a rate, the last of four connections starts after three quarters of its interval', async () => {
+    const { address } = await serve();
+    const plan = { ...PLAN, addresses: [address], connections: 4, operations: 4, rate: 20 };
+    const last = new Load(plan, sharesOf(plan)[3]!);
+    await last.connect();
+    await last.run();
+    expect(last.endedAt - last.startedAt).toBeGreaterThanOrEqual(150);
+  });
+
   test('reports a refused connection', async () => {
     const server = await TinyServer.open();
     const { address } = server;

@@ -31,7 +31,7 @@ export interface SnapshotsConfig {
   readonly writeBytesMax: number;
   /** Bytes that may wait for the disk in each lane. */
   readonly bufferBytesMax: number;
-  /** A temporary file is synced at least this often, so that its last sync is short. */
+  /** A temporary file is synced at least this often, so that every sync is short. */
   readonly unsyncedBytesMax: number;
   readonly readBytesMax: number;
   /** The data limit of one message. */
@@ -69,7 +69,7 @@ const KIB = 1024;
 export const SNAPSHOT_SIZES: SnapshotSizes = {
   writeBytesMax: 1024 * KIB,
   bufferBytesMax: 4096 * KIB,
-  unsyncedBytesMax: 2048 * KIB,
+  unsyncedBytesMax: 256 * KIB,
   readBytesMax: 4096 * KIB,
   chunkBytesMax: 256 * KIB,
   windowBytesMax: 1024 * KIB,

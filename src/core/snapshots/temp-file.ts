@@ -12,6 +12,7 @@
  *    files, and the new one is either complete or still under its temporary name.
  * 5. A full disk abandons the file. A failed write or sync stops the node, because the disk's
  *    content is then unknown.
+ * 6. The file is synced in small pieces, because the log's flushes queue behind each in the device.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Failure, failure } from '../../base/errors.ts';
@@ -23,7 +24,7 @@ import { type FileIdentity, sameFile } from './message.ts';
 import { snapshotFile } from './names.ts';
 import type { SnapshotsOut } from './out.ts';
 import { newScan, nextRead, takeRead } from './scan.ts';
-import { fail, isRenaming, type SnapshotsState, submit } from './state.ts';
+import { fail, isRenaming, type SnapshotsConfig, type SnapshotsState, submit } from './state.ts';
 import type { Lane, TempFile } from './work.ts';
 
 /** The result of a disk completion, for save.ts or receive.ts. */
@@ -130,10 +131,16 @@ function nextWrite(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskO
     tempFile.stage = tempFile.header === null ? 'sync' : 'seal';
     return nextOperation(state, lane, tempFile);
   }
+  if (lane.kind === 'own' && !hasPiece(state.config, tempFile)) return null;
   const parts = takeParts(tempFile, state.config.writeBytesMax);
   const sync = tempFile.unsyncedBytes + tempFile.writingBytes >= state.config.unsyncedBytesMax;
   tempFile.unsyncedBytes = sync ? 0 : tempFile.unsyncedBytes + tempFile.writingBytes;
   return { kind: 'write', file: lane.file, offset: tempFile.writtenBytes, parts, sync };
+}
+
+/** A local snapshot arrives in small slices. Collecting them saves a write and a turn for each. */
+function hasPiece(config: SnapshotsConfig, { isComplete, queuedBytes }: TempFile): boolean {
+  return isComplete || queuedBytes >= Math.min(config.unsyncedBytesMax, config.bufferBytesMax);
 }
 
 /** Dequeues as many parts as fit one write, and at least one. */

@@ -14,11 +14,13 @@ test('many small entries are copied in order, over several flushes', () => {
   bench.release(0, 30);
   const flushes: number[] = [];
   while (bench.disk.inFlight.length > 0) {
+    const before = bench.state.stats.copiedRecords;
     bench.complete();
-    const { copiesInFlight } = bench.state;
-    if (copiesInFlight > 0 && copiesInFlight !== flushes.at(-1)) flushes.push(copiesInFlight);
+    const copied = bench.state.stats.copiedRecords - before;
+    if (copied > 0) flushes.push(copied);
   }
-  expect(flushes).toEqual([1024, 476]);
+  // Three flushes of 32 KiB, and the rest.
+  expect(flushes).toEqual([453, 453, 453, 141]);
   bench.reopen(DROP_ALL);
   expect(bench.recovered!.groups.find((it) => it.group === 7)!.entries).toHaveLength(1500);
 });

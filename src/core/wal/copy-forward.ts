@@ -9,12 +9,14 @@
  *    round. So no record is copied endlessly, and an idle log writes nothing.
  * 3. A copy is flagged and repeats durable state from memory. It waits while the group has a
  *    truncation, hard state or snapshot mark in flight, because it would follow and undo them.
- * 4. Copies fill the space after a flush's appended records, up to COPIES_PER_FLUSH.
+ * 4. Copies fill the space after a flush's appended records. Writers wait for that flush or behind
+ *    it, so it grows only to COPY_BYTES, or to twice its size. Small writes leave segments that are
+ *    mostly padding, so a round can have tens of thousands of copies.
  */
 import type { LogIndex } from '../../base/units.ts';
 import { ZERO_INDEX, ZERO_TICKET } from '../../base/units.ts';
 import type { WalRecord } from '../types.ts';
-import { BLOCK_BYTES, flushBytes } from './flush.ts';
+import { BLOCK_BYTES, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
 import type { GroupLedger } from './ledger.ts';
 import { entryCopy, hardStateCopy, snapshotCopy, sortedGroups } from './ledger.ts';
 import type { LoggedRecord } from './record.ts';
@@ -24,6 +26,8 @@ import type { CopyCandidate, WalState } from './state.ts';
 const LIVE_SHARE_MAX = 4;
 /** Filling a whole flush with small records would make the turn too long. */
 const COPIES_PER_FLUSH = 1024;
+/** A flush of this size takes a disk about as long as one of a single block. */
+const COPY_BYTES = 8 * BLOCK_BYTES - FLUSH_HEADER_BYTES;
 
 export const hasCopies = (state: WalState): boolean => state.copies.length > 0;
 
@@ -98,10 +102,13 @@ export function appendCopies(state: WalState, records: LoggedRecord[], bytesMax:
   if (!hasCopies(state)) return;
   let bytes = 0;
   for (const logged of records) bytes += logged.bytes;
+  // Nobody writes during a repair.
+  const enoughBytes = state.phase === 'ready' ? Math.max(COPY_BYTES, 2 * bytes) : bytesMax;
   for (let count = 0; count < COPIES_PER_FLUSH; count++) {
     const nextBytes = nextCopyBytes(state);
     const isFirst = records.length === 0;
     if (nextBytes === 0 || (!isFirst && bytes + nextBytes > bytesMax)) return;
+    if (count > 0 && bytes + nextBytes > enoughBytes) return;
     const candidate = state.copies.pop()!;
     const row = state.ledger.groups.get(candidate.group)!;
     records.push(loggedCopy(copyOf(state, row, candidate)!, row));

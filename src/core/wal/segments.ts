@@ -15,12 +15,12 @@
  */
 
 import { assert } from '../../base/assert.ts';
-import { clearList } from '../../base/lists.ts';
 import type { Millis } from '../../base/units.ts';
 import { NEVER } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation } from '../disk.ts';
 import { BLOCK_BYTES, flushBytes } from './flush.ts';
 import { newSegment } from './ledger.ts';
+import { takeDeadFile } from './recycle.ts';
 import type { Preallocation, WalOut, WalState } from './state.ts';
 import { fail, NEXT_SEGMENT_FILE, segmentFile, submit, tailOf } from './state.ts';
 
@@ -93,17 +93,13 @@ function makeSegment(state: WalState, bytes: number, out: WalOut): void {
   if (state.preallocation !== null || state.retryAt !== NEVER) return;
   const { spare } = state;
   state.spare = null;
-  const source = spare?.file ?? takeRetired(state, bytes);
+  const source = spare?.file ?? takeDeadFile(state, bytes);
+  // A kept file is being renamed. Its completion leads here again.
+  if (source === null && state.free.length > 0) return;
   const sequence = spare?.sequence ?? state.nextSequence++;
   const step = source === null ? 'create' : 'rename-source';
   state.preallocation = { step, sequence, bytes, source };
   submit(state, out, preallocationOperation(state.preallocation), { kind: 'preallocation' });
-}
-
-/** Takes a dead file of at most `bytes` for recycling, or returns null. */
-function takeRetired(state: WalState, bytes: number): string | null {
-  const at = state.retired.findIndex((file) => file.bytes <= bytes);
-  return at < 0 ? null : state.retired.splice(at, 1)[0]!.file;
 }
 
 function preallocationOperation(preallocation: Preallocation): DiskOperation {
@@ -187,12 +183,4 @@ export function retireSegments(state: WalState): void {
     state.segments.shift();
     state.retired.push({ file: oldest.file, bytes: oldest.bytes });
   }
-}
-
-/** Removes the dead files that were not recycled. */
-export function removeRetired(state: WalState, out: WalOut): void {
-  for (const { file } of state.retired) {
-    submit(state, out, { kind: 'remove', file }, { kind: 'removal' });
-  }
-  clearList(state.retired);
 }

@@ -15,7 +15,7 @@ import { Distribution } from '../../base/distribution.ts';
 import type { Failure } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import type { GroupId, LogIndex, Millis, StoreId, Ticket } from '../../base/units.ts';
-import { NEVER, ZERO_TICKET } from '../../base/units.ts';
+import { millis, NEVER, ZERO_TICKET } from '../../base/units.ts';
 import type { DiskCompletion, DiskOperation, DiskSubmission } from '../disk.ts';
 import type { Durability, MissingEntry, RecoveredGroup, WalRecord } from '../types.ts';
 import type { Position } from './flush.ts';
@@ -45,12 +45,19 @@ export interface WalConfig {
   readonly queueHeadroomBytes: number;
   /** The size limit of one read during recovery. */
   readonly readBytesMax: number;
+  /** A flush that waits in vain stops this many later ones from waiting (flush-wait.ts). */
+  readonly missCredit: number;
 }
 
-/** The size limits that a node can configure, besides the segment size. */
+/** The limits that a node can configure, besides the segment size. */
 export type WalSizes = Pick<
   WalConfig,
-  'zeroedAheadMax' | 'flushBytesMax' | 'queueBytesMax' | 'queueHeadroomBytes' | 'readBytesMax'
+  | 'zeroedAheadMax'
+  | 'flushBytesMax'
+  | 'queueBytesMax'
+  | 'queueHeadroomBytes'
+  | 'readBytesMax'
+  | 'missCredit'
 >;
 
 const MIB = 1024 * 1024;
@@ -61,6 +68,7 @@ export const WAL_SIZES: WalSizes = {
   queueBytesMax: 64 * MIB,
   queueHeadroomBytes: 32 * MIB,
   readBytesMax: MIB,
+  missCredit: 512,
 };
 
 export function defaultWalConfig(storeId: StoreId): WalConfig {
@@ -91,6 +99,8 @@ export type WalEvent =
   | { readonly kind: 'durability'; readonly durability: Durability }
   /** Frees entries up to `index`, as far as a durable snapshot mark covers them. */
   | { readonly kind: 'release'; readonly group: GroupId; readonly index: LogIndex }
+  /** Keeps dead files for reuse while the log's footprint is within `bytesMax`. Initially 0. */
+  | { readonly kind: 'recycle'; readonly bytesMax: number }
   /** Supplies the missing entries listed in `recovered.damage`. Others are ignored. */
   | { readonly kind: 'repair'; readonly entries: readonly Uint8Array[] };
 
@@ -159,12 +169,31 @@ export interface Preallocation {
   readonly source: string | null;
 }
 
+/** A dead file of `segmentBytes` that is kept for reuse. */
+export interface FreeFile {
+  readonly file: string;
+  /** False while the rename to `file` is in flight. */
+  isRenamed: boolean;
+}
+
+/** The state of flush-wait.ts. */
+export interface FlushWait {
+  /** When the running wait ends. NEVER: no flush waits. */
+  until: Millis;
+  /** The last append before the running wait. */
+  afterTicket: Ticket;
+  /** When a flush was last allowed to start. */
+  flushedAt: Millis;
+  credit: number;
+}
+
 /** The purpose of an outstanding disk ticket. */
 export type Pending =
   | { readonly kind: 'flush'; readonly flush: Flush }
   | { readonly kind: 'barrier'; readonly end: Position }
   | { readonly kind: 'preallocation' }
   | { readonly kind: 'removal' }
+  | { readonly kind: 'recycling'; readonly kept: FreeFile; readonly source: string }
   | { readonly kind: 'recovery'; readonly operation: DiskOperation };
 
 /** A live record that waits to be copied forward. */
@@ -208,12 +237,16 @@ export interface WalState {
   retryAt: Millis;
   /** Files of dead segments. */
   readonly retired: { readonly file: string; readonly bytes: number }[];
+  /** Oldest first. */
+  readonly free: FreeFile[];
+  recycleBytesMax: number;
   /** Higher than every sequence seen. */
   nextSequence: number;
 
   readonly queue: LoggedRecord[];
   queuedBytes: number;
   lastTicket: Ticket;
+  readonly flushWait: FlushWait;
   /** In the order of the log. */
   readonly flushes: Flush[];
   /** The end of the submitted flushes. */
@@ -270,10 +303,13 @@ export function initialState(config: WalConfig): WalState {
     preallocation: null,
     retryAt: NEVER,
     retired: [],
+    free: [],
+    recycleBytesMax: 0,
     nextSequence: 1,
     queue: [],
     queuedBytes: 0,
     lastTicket: ZERO_TICKET,
+    flushWait: { until: NEVER, afterTicket: ZERO_TICKET, flushedAt: millis(0), credit: 0 },
     flushes: [],
     end: LOG_START,
     doneEnd: LOG_START,
@@ -328,6 +364,7 @@ export function fail(state: WalState, out: WalOut, why: string | Failure): void 
     state.queuedBytes = 0;
     state.markAt = NEVER;
     state.retryAt = NEVER;
+    state.flushWait.until = NEVER;
   }
   out.failed = state.failure;
 }
@@ -339,6 +376,11 @@ export const NEXT_SEGMENT_FILE = 'wal-next.tmp';
 export function segmentFile(sequence: number): string {
   return `wal-${sequence.toString(16).padStart(16, '0')}.segment`;
 }
+
+/** The name of a dead segment's file while it is kept for reuse. */
+export const freeFileOf = (segment: string): string => segment.replace('.segment', '.free');
+
+export const isFreeFile = (file: string): boolean => /^wal-[0-9a-f]{16}\.free$/.test(file);
 
 /** Parses the sequence from a file name; 0: not a segment. */
 export function sequenceOf(file: string): number {
@@ -385,7 +427,7 @@ export function footprintBytes(state: WalState): number {
   let bytes = (state.spare?.bytes ?? 0) + (state.preallocation?.bytes ?? 0);
   for (const segment of state.segments) bytes += segment.bytes;
   for (const file of state.retired) bytes += file.bytes;
-  return bytes;
+  return bytes + state.free.length * state.config.segmentBytes;
 }
 
 /** The hard limit for `queuedBytes`. */

@@ -4,7 +4,9 @@
  *   flush.ts record.ts payload.ts   encoding (docs/formats/wal.md)
  *   ledger.ts                       the index of live records
  *   queue.ts writer.ts              append → flush → durable
- *   segments.ts copy-forward.ts     creating and freeing files
+ *   flush-wait.ts                   when a small flush waits for the next append
+ *   segments.ts copy-forward.ts     creating and freeing segments
+ *   recycle.ts                      reusing their files
  *   recovery/                       reading, truncating and repairing the log at start
  *
  * The log does not decode commands, take snapshots or know other machines. It describes disk
@@ -21,7 +23,8 @@ import { chooseCopies } from './copy-forward.ts';
 import { append, applyDurability, release } from './queue.ts';
 import { onRecovery, openLog } from './recovery/read.ts';
 import { finishRepair, repair } from './recovery/repair.ts';
-import { keepSpare, onPreallocationStep, removeRetired, retireSegments } from './segments.ts';
+import { onRecycled, recycleRetired } from './recycle.ts';
+import { keepSpare, onPreallocationStep, retireSegments } from './segments.ts';
 import type { WalConfig, WalEvent, WalOut, WalState } from './state.ts';
 import { fail, hasFlush, initialState } from './state.ts';
 import { onBarrier, onFlush, requestSyncMarker, startFlushes } from './writer.ts';
@@ -31,7 +34,7 @@ export const wal: Core<WalConfig, WalState, WalEvent, WalOut> = {
   step,
   deadline: (state) => {
     const markAt = state.isMarkWaiting ? NEVER : state.markAt;
-    return Math.min(markAt, state.retryAt) as Millis;
+    return Math.min(markAt, state.retryAt, state.flushWait.until) as Millis;
   },
   check,
 };
@@ -44,7 +47,7 @@ function step(state: WalState, event: WalEvent, now: Millis, out: WalOut): void 
   chooseCopies(state);
   startFlushes(state, now, out);
   keepSpare(state, out);
-  removeRetired(state, out);
+  recycleRetired(state, out);
   finishRepair(state, out);
 }
 
@@ -69,6 +72,9 @@ function dispatch(state: WalState, event: WalEvent, now: Millis, out: WalOut): v
       return;
     case 'release':
       release(state, event);
+      return;
+    case 'recycle':
+      state.recycleBytesMax = event.bytesMax;
       return;
     case 'repair':
       repair(state, event.entries);
@@ -95,6 +101,9 @@ function onCompletion(state: WalState, completion: DiskCompletion, now: Millis, 
       return;
     case 'removal':
       if (completion.code === 'EIO') fail(state, out, 'EIO while removing a dead segment');
+      return;
+    case 'recycling':
+      onRecycled(state, pending, completion, out);
       return;
     case 'recovery':
       onRecovery(state, pending.operation, completion, out);

@@ -2,7 +2,7 @@
  * Turns queued records into flushes, and reports them durable when the flushes complete.
  *
  * 1. Group commit: at the limit of flushes in flight, records collect for the next flush. Only the
- *    flush that contains a record makes it durable.
+ *    flush that contains a record makes it durable. A small flush may also wait (flush-wait.ts).
  * 2. Durability is a prefix: a flush that completes before an earlier one waits for it.
  * 3. `unsafe` skips the sync of flushes that hold only new entries. A synced flush confirms all
  *    earlier ones, so it waits for them. If they are in another file, that file is synced first.
@@ -17,6 +17,7 @@ import { logIndex, NEVER, ZERO_TICKET } from '../../base/units.ts';
 import type { DiskCompletion } from '../disk.ts';
 import { appendCopies, hasCopies, nextCopyBytes } from './copy-forward.ts';
 import { comparePositions, FLUSH_HEADER_BYTES, flushBytes } from './flush.ts';
+import { mustFlushWait } from './flush-wait.ts';
 import type { Segment } from './ledger.ts';
 import { applyRecord, groupOf, releaseEntries } from './ledger.ts';
 import { encodeFlush } from './payload.ts';
@@ -40,6 +41,7 @@ function startFlush(state: WalState, now: Millis, out: WalOut): boolean {
   const firstBytes = state.queue.length > 0 ? minPayloadBytes(state) : nextCopyBytes(state);
   const isMarker = firstBytes === 0;
   if (isMarker && now < state.markAt) return false;
+  if (mustFlushWait(state, now)) return deferSyncMarker(state, now);
   if (tailFreeBytes(state, isMarker) < flushBytes(firstBytes)) {
     if (!rollOver(state, firstBytes, out)) {
       if (!isMarker && startSyncMarker(state, now, out)) return true;

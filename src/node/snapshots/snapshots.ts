@@ -33,6 +33,7 @@ import {
   confirmationDeadline,
   mayFinishSave,
 } from './confirmation.ts';
+import { beginPace, nextSliceBytes } from './pace.ts';
 
 export function snapshotsCompleted(node: NodeState, id: number, completion: DiskCompletion): void {
   const event = { kind: 'disk', completion } as const;
@@ -286,10 +287,10 @@ const isWanted = ({ store, raft, saving }: Group): boolean =>
   saving.isWanted && store.appliedIndex > raft.snapshotIndex;
 
 function beginSave(node: NodeState, group: Group): void {
+  beginPace(node, group, group.saving.isWanted || group.saving.isDamaged);
   group.saving.isWanted = false;
   group.saving.coveredBytes = group.saving.newBytes;
   group.saving.logBytesAtStart = loggedBytes(node);
-  group.saving.logBytesAtSlice = loggedBytes(node);
   const { appliedIndex: index, appliedTerm: term } = group.store;
   const configuration = configurationAt(group.raft, index);
   const meta = { group: group.id, index, term, configuration };
@@ -307,14 +308,12 @@ function continueSave(node: NodeState, group: Group): void {
 
 function saveSlice(node: NodeState, group: Group): void {
   if (!wantsBytes(group.files)) return;
+  const bytesMax = nextSliceBytes(node, group);
+  if (bytesMax === 0) return;
   const { storeOut: out } = node;
   out.snapshot = null;
   out.snapshotDone = false;
   out.snapshotAbandoned = false;
-  // Save faster than the log grows, or the snapshot would never free any of it.
-  const grownBytes = loggedBytes(node) - group.saving.logBytesAtSlice;
-  group.saving.logBytesAtSlice += grownBytes;
-  const bytesMax = (node.config.snapshotSliceBytes + 2 * grownBytes) * group.saving.sliceFactor;
   stepStore(node, group.store, { kind: 'snapshot-slice', bytesMax });
   const { snapshot, snapshotDone, snapshotAbandoned } = out;
   if (snapshotAbandoned) abandon(node, group);

@@ -18,6 +18,7 @@
  * 6. A node is also short if its last snapshot did not fit, because the log cannot be freed without
  *    one. Space for the next snapshot is not reserved: the state is on disk twice during a save,
  *    and that is no shortage.
+ * 7. The log keeps dead segments for reuse only while the disk is far from short.
  */
 import { type Millis, millis } from '../../base/units.ts';
 import { sameMember } from '../../core/members.ts';
@@ -30,10 +31,11 @@ import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import type { Group } from '../group.ts';
+import { stepWal } from '../replication/persist.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import type { NodeState } from '../state.ts';
-import { isSnapshotOutOfSpace, reservedBytes } from './log-limits.ts';
+import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
 
 const POLL_MS = 100;
 const REPORT_MS = 500;
@@ -83,6 +85,7 @@ export function watchDiskSpace(node: NodeState): void {
     space.pollAt = millis(now + POLL_MS);
     space.level = levelOf(node);
     noteNearlyFull(node);
+    limitRecycling(node);
     if (space.level !== 'ample') requestSnapshots(node);
   }
   if (space.level === 'ample') space.ampleAt = now;
@@ -97,6 +100,14 @@ function levelOf(node: NodeState): SpaceLevel {
   if (node.space.freeBytes >= node.config.diskReserveBytes && !isSnapshotOutOfSpace(node))
     return 'ample';
   return isSpaceGuaranteed(node, 0) ? 'short' : 'exhausted';
+}
+
+/** Twice the log's limit is enough for a full log and the next snapshot (rule 7). */
+function limitRecycling(node: NodeState): void {
+  const limitBytes = logLimitBytes(node);
+  const isFarFromShort = node.space.freeBytes >= node.config.diskReserveBytes + 2 * limitBytes;
+  const bytesMax = isFarFromShort ? limitBytes : 0;
+  if (bytesMax !== node.wal!.recycleBytesMax) stepWal(node, { kind: 'recycle', bytesMax });
 }
 
 /** Reports a nearly full disk at once, while the entries in flight still fit. */

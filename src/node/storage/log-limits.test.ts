@@ -4,7 +4,7 @@ import { newLog } from '../../core/raft/log.ts';
 import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
-import { isLogLong } from './log-limits.ts';
+import { isLogLong, replayBytesMax } from './log-limits.ts';
 
 const MIB = 1024 * 1024;
 
@@ -24,4 +24,13 @@ test('only applied entries make a snapshot due', () => {
   expect(isDue(snapshotLogBytes, 0)).toBe(true);
   expect(isDue(snapshotLogBytes - 1, 0)).toBe(false);
   expect(isDue(MIB, 2 * snapshotLogBytes)).toBe(false);
+});
+
+test.each([
+  [1, 64],
+  [40, 80],
+  [300, 96],
+  [2048, 512],
+])('%i MiB of content make a snapshot due after %i MiB of entries', (contentMib, dueMib) => {
+  expect(replayBytesMax(NODE_DEFAULTS.snapshotLogBytes, contentMib * MIB)).toBe(dueMib * MIB);
 });

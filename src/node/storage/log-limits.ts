@@ -17,8 +17,9 @@
  *    segments still exist. Otherwise only the limit on uncommitted bytes applies. That includes a
  *    follower whose snapshot confirmation has stalled (confirmation.ts), and a disk that was too
  *    full for the last snapshot.
- * 4. The limit grows with the stored data, and a quarter of it makes a snapshot due. So the cost of
- *    snapshots stays proportional to the bytes written.
+ * 4. The limit grows with the stored data, and so do the entry bytes that make a snapshot due. So
+ *    the cost of snapshots stays proportional to the bytes written. Padding costs nothing to replay.
+ *    It makes a snapshot due only when the log is five eighths full.
  * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
  *    number that makes a snapshot due.
  * 6. While a member receives a snapshot, the leader keeps later entries in memory, even past newer
@@ -41,7 +42,7 @@ const SEGMENTS_ON_TOP = 3;
 const FULL_ENTRIES = 4;
 
 /** The log's size limit on disk. */
-function logLimitBytes(node: NodeState): number {
+export function logLimitBytes(node: NodeState): number {
   let contentBytes = 0;
   for (const { store } of node.groups) contentBytes += store.table.logicalBytes;
   return Math.max(node.config.logDiskBytesMax, contentBytes);
@@ -52,7 +53,8 @@ export const loggedBytes = (node: NodeState): number => node.wal!.stats.writtenB
 
 /**
  * Whether a group's next snapshot is due. The triggers are its share of the entries, their bytes,
- * and the disk bytes written since the last snapshot began (small flushes take whole blocks).
+ * and the log's size on disk (small flushes take whole blocks). Another group may keep the log
+ * large, so the last also needs a quarter of the limit written since this group's snapshot began.
  * Unapplied entries do not count. A snapshot would not cover them, so snapshots would run back to
  * back under load.
  */
@@ -62,9 +64,18 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   if (store.appliedIndex <= raft.snapshotIndex) return false;
   const newEntries = store.appliedIndex - raft.snapshotIndex;
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
-  const dueBytes = Math.max(node.config.snapshotLogBytes * 4, store.table.logicalBytes);
-  if (newBytes * 4 >= dueBytes) return true;
-  return (loggedBytes(node) - logBytesAtStart) * 4 >= logLimitBytes(node);
+  const dueBytes = replayBytesMax(node.config.snapshotLogBytes, store.table.logicalBytes);
+  if (newBytes >= dueBytes) return true;
+  if ((loggedBytes(node) - logBytesAtStart) * 4 < logLimitBytes(node)) return false;
+  return usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
+}
+
+/**
+ * The entry bytes that make a snapshot due. Twice the content keeps snapshots at a third of all
+ * bytes written. But the entries also stay in memory, so large content gets less: a quarter.
+ */
+export function replayBytesMax(leastBytes: number, contentBytes: number): number {
+  return Math.max(leastBytes, Math.min(2 * contentBytes, 1.5 * leastBytes), contentBytes / 4);
 }
 
 /** Whether the group's state is safe to snapshot. */
@@ -98,11 +109,22 @@ function fullBytes(node: NodeState): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
 
+const slowBytes = (node: NodeState): number => (fullBytes(node) * 7) / 8;
+
 /** The entries in memory as a fraction of their limit (rule 5). */
 function entryShare({ groups, config }: NodeState): number {
   let entries = 0;
   for (const { raft } of groups) entries += raft.log.entries.length;
   return entries / (FULL_ENTRIES * config.snapshotLogEntries);
+}
+
+/**
+ * Bytes that the log may still grow before writers are throttled. 0 also if the entry count comes
+ * near its limit.
+ */
+export function unthrottledBytes(node: NodeState): number {
+  if (entryShare(node) * 8 > 5) return 0;
+  return Math.max(0, slowBytes(node) - usedBytes(node.wal!));
 }
 
 /** Whether `bytes` of entries may go into the log now (rule 3). */
@@ -127,7 +149,7 @@ export const reservedBytes = (node: NodeState): number => node.reservedBytes;
 /** Decides once a turn whether to throttle writers (rule 2). */
 export function throttleWriters(node: NodeState): void {
   if (node.wal === null) return;
-  const isLong = usedBytes(node.wal) * 8 > fullBytes(node) * 7 || entryShare(node) * 8 > 7;
+  const isLong = usedBytes(node.wal) > slowBytes(node) || entryShare(node) * 8 > 7;
   const awaitsSnapshot = isLong && canShorten(node);
   paceFollowers(node, awaitsSnapshot);
   if (awaitsSnapshot || isForwardingPaused(node)) node.throttledSince ??= node.now;

@@ -22,7 +22,7 @@ import { BLOCK_BYTES, readFlushVersion, segmentSalt, WAL_VERSION } from '../flus
 import type { Segment } from '../ledger.ts';
 import { newLedger, newSegment } from '../ledger.ts';
 import type { WalOut, WalState } from '../state.ts';
-import { fail, NEXT_SEGMENT_FILE, sequenceOf } from '../state.ts';
+import { fail, isFreeFile, NEXT_SEGMENT_FILE, sequenceOf } from '../state.ts';
 import { classifyTail } from './classify.ts';
 import { planEnd, runPlan } from './finish.ts';
 import type { LoadedSegment, Recovery } from './replay.ts';
@@ -63,7 +63,7 @@ function onListed(state: WalState, listed: readonly DiskFile[], out: WalOut): vo
   for (const { name, bytes } of listed) {
     const sequence = sequenceOf(name);
     if (sequence > 0) files.push(newSegment(sequence, name, bytes));
-    else if (name === NEXT_SEGMENT_FILE) deadFiles.push(name);
+    else if (name === NEXT_SEGMENT_FILE || isFreeFile(name)) deadFiles.push(name);
   }
   files.sort((left, right) => left.sequence - right.sequence);
   state.nextSequence = (files.at(-1)?.sequence ?? 0) + 1;

@@ -1,8 +1,8 @@
 /**
  * An append-only buffer for outgoing bytes.
  *
- * Taken bytes may stay in flight for long, so the arena never reuses them. Many small pieces share
- * one slab, which the garbage collector frees after the last one is sent.
+ * Taken bytes may stay in flight for long, so the arena reuses them only after `rewind`. Many small
+ * pieces share one slab, which the garbage collector frees after the last one is sent.
  *
  *   slab: | taken | taken | pending        |  free  |
  *                         ^ start          ^ used
@@ -31,11 +31,18 @@ export class Arena {
     return at;
   }
 
-  /** Returns the pending bytes, possibly none. The arena never changes them again. */
+  /** Returns the pending bytes, possibly none. They stay unchanged until `rewind`. */
   take(): Uint8Array {
     const piece = this.bytes.subarray(this.start, this.used);
     this.start = this.used;
     return piece;
+  }
+
+  /** Reuses the slab, unless it is oversized. No bytes may be pending or still in use. */
+  rewind(): void {
+    if (this.bytes.length > SLAB_BYTES_MAX) this.bytes = new Uint8Array(0);
+    this.start = 0;
+    this.used = 0;
   }
 
   #newSlab(size: number): void {

@@ -85,7 +85,7 @@ export class ReplyWriter {
     if (resp === null) this.#writeResult(slots, slots.at(slot));
     else this.#writeResp(resp, slots, slots.at(slot));
     slots.release(slot);
-    slots.setKept(slot, (resp === null ? this.#writer : this.#resp.out.arena).take());
+    slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
   }
 
   /** Sends everything written so far. */
@@ -115,7 +115,9 @@ export class ReplyWriter {
   #sendWritten(id: ConnectionId): void {
     if (this.#writer.pendingBytes > 0) this.#send(id, this.#writer.take());
     const { arena } = this.#resp.out;
-    if (arena.pendingBytes > 0) this.#send(id, arena.take());
+    if (arena.pendingBytes === 0) return;
+    this.#send(id, arena.take());
+    if (!this.#net.keepsBytes) arena.rewind();
   }
 
   #writeResp(state: RespState, slots: Slots, at: number): void {

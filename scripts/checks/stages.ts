@@ -1,8 +1,7 @@
 /**
  * The lists of stages behind `npm test`, `npm run test:core` and `npm run ci`.
  *
- * A new kind of check (the fuzz targets, the clients' tests …) is
- * one more line in the right list, in the commit that brings what it checks.
+ * A new kind of check is one more line in the right list, in the commit that brings what it checks.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -18,6 +17,9 @@ const SIMULATOR_SEEDS = '1..12';
 /** The seeds that are compared across engines, in both worlds. */
 const ENGINE_SEEDS = '1..5';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
+
+/** The counters' full minute is on demand. */
+const CLIENT_CHECKS = ['tests', 'corpus', 'install', 'snippets', 'counters', '--seconds', '9'];
 
 /** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
@@ -38,6 +40,8 @@ export function stagesOf(list: ListName): readonly Stage[] {
         types('pure'),
         types('sim'),
         types('all'),
+        tool('types (dashboard)', ['tsc', '-p', 'ui']),
+        tool('types (JavaScript client)', ['tsc', '-p', 'clients/js']),
         lint,
         fileSizes,
         importRules,
@@ -47,6 +51,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
     case 'ci':
       return [
         ...stagesOf('test'),
+        tool('deployment files', ['scripts/deploy/lint.sh']),
         native(),
         exclusive('native faults', ['scripts/native-faults.sh']),
         mutants,
@@ -55,6 +60,11 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('integration', ['scripts/integration-test.sh']),
         exclusive('storms', ['node', 'scripts/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
+        exclusive('clients', ['node', 'clients/conformance/main.ts', ...CLIENT_CHECKS]),
+        exclusive('redis', ['node', 'scripts/redis/main.ts']),
+        exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
+        exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball']),
+        exclusive('production guide', ['node', 'scripts/deploy/production.ts']),
       ];
   }
 }

@@ -79,8 +79,10 @@ class ToyStore {
         return this.#changed();
       case OPERATION.PUT:
         return this.#set(key, value);
-      case OPERATION.APPEND:
-        return this.#set(key, (current ?? '') + value);
+      case OPERATION.APPEND: {
+        const whole = (current ?? '') + value;
+        return { ...this.#set(key, whole), status: STATUS.VALUE, value: `${whole.length}` };
+      }
       case OPERATION.INCREMENT: {
         if (!/^-?\d+$/.test(value)) return this.#result(STATUS.NOT_AN_INTEGER);
         const sum = String(Number(current ?? '0') + Number(value));

@@ -18,8 +18,8 @@
  *    follower whose snapshot confirmation has stalled (confirmation.ts), and a disk that was too
  *    full for the last snapshot.
  * 4. The limit grows with the stored data, and so do the entry bytes that make a snapshot due. So
- *    the cost of snapshots stays proportional to the bytes written. Padding costs nothing to replay.
- *    It makes a snapshot due only when the log is five eighths full.
+ *    the cost of snapshots stays proportional to the bytes written. Padding costs nothing to
+ *    replay. It makes a snapshot due only when the log is five eighths full.
  * 5. Even a tiny entry costs memory, so the number of entries has a fixed limit: four times the
  *    number that makes a snapshot due.
  * 6. While a member receives a snapshot, the leader keeps later entries in memory, even past newer

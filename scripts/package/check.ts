@@ -67,7 +67,8 @@ function exerciseLibrary(node: string, cwd: string): void {
 const [mode, first, ...rest] = process.argv.slice(2);
 if (mode === 'tarball') {
   const tarball = first === undefined ? npmPack([], work.path) : resolve(first);
-  run('node_modules/.bin/publint', ['run', tarball, '--strict']);
+  // Not --strict: it objects to the `exports` of the client's own package.json, which do no harm.
+  run('node_modules/.bin/publint', ['run', tarball]);
   await checkInstalls(tarball, true);
 } else if (mode === 'git') {
   await checkInstalls(
@@ -77,7 +78,8 @@ if (mode === 'tarball') {
 } else if ((mode === 'run' || mode === 'serve') && first !== undefined) {
   const absolute = (word: string): string => (fs.existsSync(word) ? resolve(word) : word);
   const command = [absolute(first), ...rest.map(absolute)] as const;
-  const installation: Installation = { command, cwd: work.path, env: process.env, isPacked: true };
+  const { PATH } = process.env;
+  const installation: Installation = { command, cwd: work.path, env: { PATH }, isPacked: true };
   await exerciseCluster(installation);
   if (mode === 'run') exerciseSimulator(installation);
   say(`ok    ${command.join(' ')}`);

@@ -32,12 +32,12 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   const ends = Promise.all(nodes.map(async (node) => (await once(node, 'exit'))[0]));
   try {
     for (const port of ports) await until(() => isServed(port, '/readyz'));
+    assert.equal(await isServed(first, '/ui/'), installation.isPacked, 'the dashboard');
     const [one, , three] = ports.map((port) => `${HOST}:${port}`) as [string, string, string];
     assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
     assert.equal(kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
     // This load runs in worker threads, which load their own modules.
     kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
-    assert.equal(await isServed(first, '/ui/'), installation.isPacked, 'the dashboard');
   } finally {
     for (const node of nodes) node.kill('SIGTERM');
     process.stderr.write((await complaints).join(''));

@@ -39,7 +39,7 @@ export function buildExecutable({ platform, node, output }: ExecutableTarget): v
 
 function nodeFlags(): string[] {
   const heap = /^heap='(.+)'$/m.exec(readFileSync('bin/kv', 'utf8'))![1]!;
-  const preload = readFileSync('scripts/package/worker-files.mjs').toString('base64');
+  const preload = readFileSync('scripts/package/preload.mjs').toString('base64');
   return [
     ...heap.split(' '),
     '--experimental-vfs',

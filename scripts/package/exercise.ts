@@ -45,13 +45,15 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   assert.deepEqual(await ends, [0, 0, 0]);
   assert.deepEqual(await complaints, ['', '', '']);
   const expected = installation.isPacked ? /"net":"native".*"disk":"native"/ : /no-native-helper/;
-  for (const log of await logs) assert.match(log, expected);
+  for (const log of (await logs).slice(0, -1)) assert.match(log, expected);
 }
 
 function startNode(installation: Installation, ports: readonly number[], at: number): ChildProcess {
   const { command, cwd, env } = installation;
   const peers = ports.map((port, other) => `${HOST}:${port}:${other + 1}`).toSpliced(at, 1);
   const flags = ['--id', `${at + 1}`, '--port', `${ports[at]}`, '--peers', peers.join(',')];
+  // The last node runs on the plain ports, which every installation must have.
+  if (at === ports.length - 1) flags.push('--disk', 'node', '--net', 'node');
   return spawn(command[0], [...command.slice(1), ...flags], { cwd, env });
 }
 

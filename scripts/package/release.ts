@@ -49,6 +49,8 @@ async function buildRelease(version: string): Promise<void> {
 
   say('building the npm package');
   await buildContents(platforms);
+  // These serve only a clone. npm would warn users about the script `prepare`.
+  run('npm', ['pkg', 'delete', 'scripts', 'allowScripts', 'devDependencies']);
   npmPack(['--ignore-scripts'], output);
   say('building the executables and their archive');
   buildBinaries(version, work.path, output);

@@ -58,6 +58,14 @@ const FAULT_WORDS: Readonly<Record<string, string>> = {
   'disk-misdirected-write': 'its disk writes in the wrong place',
   'slow-cpu': 'its processor gets slow',
   'clock-step': 'its clock jumps',
+  eclipse: 'is isolated while it leads',
+  removed: 'is removed from a group',
+  'stopped-as-asked': 'stops as it was asked to',
+  'lost-down': 'stays down from now on',
+  'lost-frozen': 'stays paused from now on',
+  'lost-cut': 'stays cut off from now on',
+  'lost-deaf': 'receives nothing from now on',
+  'lost-mute': 'reaches no other node from now on',
 };
 
 interface Seen {

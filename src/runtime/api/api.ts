@@ -140,9 +140,9 @@ export class Api {
   }
 }
 
-/** A client of this node. Without a session, a write whose reply is lost is reported, not retried. */
+/** A client of this node. Its session retries a write exactly once across a change of leader. */
 function openClient({ host, ports }: HttpListener): ApexClient {
-  const options = { redirects: false, sessions: false, timeoutMs: STORE_TIMEOUT_MS };
+  const options = { redirects: false, timeoutMs: STORE_TIMEOUT_MS };
   return new ApexClient(LOOPBACK_OF[host] ?? host, ports.port, options);
 }
 

@@ -9,8 +9,8 @@ import { replaceQuery } from '../route.ts';
 
 const PREVIEWS = [2, 3, 4, 8];
 const RADIUS = 160;
-/** Stretches overlap by this share of a turn, so that no gap shows between them. */
-const SEAM = 0.001;
+/** Stretches overlap by this share of their mean length, so that no gap shows between them. */
+const SEAM = 0.1;
 const TURN = 2 ** 32;
 
 /** The stretch of the ring that ends at a point, in turns. It belongs to that point's group. */
@@ -105,7 +105,7 @@ const byGroup = (arcs: readonly Arc[]): [number, Arc[]][] =>
 
 function Drawing({ arcs, point }: { arcs: readonly Arc[]; point: RingPoint }) {
   const stretch = ({ from, to }: Arc) =>
-    `M${at(from, RADIUS)}A${RADIUS} ${RADIUS} 0 0 1 ${at(to + SEAM, RADIUS)}`;
+    `M${at(from, RADIUS)}A${RADIUS} ${RADIUS} 0 0 1 ${at(to + SEAM / arcs.length, RADIUS)}`;
   const tick = ({ to }: Arc) => `M${at(to, RADIUS + 15)}L${at(to, RADIUS + 24)}`;
   const turns = point.high / TURN;
   const percent = `${(100 * turns).toFixed(1)} %`;

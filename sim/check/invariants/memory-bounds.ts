@@ -28,6 +28,8 @@ const CONTENT: ReadonlySet<string> = new Set([
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);
+/** A request column whose name other fields have too. */
+const REPLY_COLUMN = '.connections.out.requests.reply';
 
 interface Collection {
   readonly path: string;
@@ -50,7 +52,7 @@ function largestCollection(node: object): Collection {
   const open: { readonly value: object; readonly path: string }[] = [{ value: node, path: '' }];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { value, path } = next;
-    if (seen.has(value) || ArrayBuffer.isView(value)) continue;
+    if (seen.has(value) || ArrayBuffer.isView(value) || path === REPLY_COLUMN) continue;
     seen.add(value);
     const size = sizeOf(value);
     if (size > largest.size) largest = { path, size };

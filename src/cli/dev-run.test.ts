@@ -102,7 +102,7 @@ test('npm start prints only addresses, and no other command mistakes its cluster
   await expect.poll(() => output, { timeout: 90_000 }).toContain('Talk to it');
   // A small or busy machine may cause warnings.
   const shown = output.replace(/^node \d warn: .*\n/gm, '');
-  expect.soft(shown).toMatch(/^(node \d {2}clients .*\n){3}\nTalk to it/);
+  expect.soft(shown).toMatch(/^(node \d {2}clients .*\n){3}\nDashboard: .*\nTalk to it/);
   expect.soft((await run(SCRIPT, 'logs')).text).toContain('the node is serving');
 
   const env = { ...environment(), APEX_DEV_FOLDER: join(scratch, 'second') };

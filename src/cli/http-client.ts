@@ -1,7 +1,7 @@
 /** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
 import http from 'node:http';
 import type { Address } from '../client/address.ts';
-import { reasonOf as socketReasonOf } from '../client/connection.ts';
+import { reasonOf as socketReasonOf } from '../client/socket-error.ts';
 
 const HTTP_PORT_OFFSET = 2000;
 const PORT_MAX = 65_535;

@@ -14,6 +14,7 @@ const PAGES = [
   'clients.ts',
   '../../swim/world.ts',
   '../../run/run.ts',
+  '../../run/transaction-client.ts',
 ];
 
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();

@@ -13,7 +13,7 @@
 import net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
-import { reasonOf } from '../../client/connection.ts';
+import { reasonOf } from '../../client/socket-error.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { NO_STATUS, ReplyReader, readRefusal } from '../../core/protocol/replies.ts';

@@ -6,7 +6,7 @@
 import net from 'node:net';
 import { getSystemErrorMessage } from 'node:util';
 import { type Address, addressText } from '../../client/address.ts';
-import { reasonOf } from '../../client/connection.ts';
+import { reasonOf } from '../../client/socket-error.ts';
 import type { Addon, LoadHandle } from '../../runtime/native/addon.ts';
 import { BUCKETS } from './histogram.ts';
 import { zipfOf } from './keys.ts';

@@ -15,7 +15,7 @@ const FIRST_SEGMENT = 'wal-0000000000000001.segment';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 /** More than the log that a node keeps before it takes a snapshot. */
-const SNAPSHOT_AFTER_VALUES = 80;
+const SNAPSHOT_AFTER_VALUES = 112;
 
 export const alone: Scenario = {
   name: 'alone',

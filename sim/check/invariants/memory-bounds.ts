@@ -28,7 +28,7 @@ const CONTENT: ReadonlySet<string> = new Set([
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);
-/** A request column whose name other fields have too. */
+/** A request column, sized by the busiest turn. Only the replies that it still holds count. */
 const REPLY_COLUMN = '.connections.out.requests.reply';
 
 interface Collection {
@@ -52,9 +52,9 @@ function largestCollection(node: object): Collection {
   const open: { readonly value: object; readonly path: string }[] = [{ value: node, path: '' }];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { value, path } = next;
-    if (seen.has(value) || ArrayBuffer.isView(value) || path === REPLY_COLUMN) continue;
+    if (seen.has(value) || ArrayBuffer.isView(value)) continue;
     seen.add(value);
-    const size = sizeOf(value);
+    const size = sizeOf(path === REPLY_COLUMN ? (value as unknown[]).filter(Boolean) : value);
     if (size > largest.size) largest = { path, size };
     for (const [name, inner] of partsOf(value)) {
       if (typeof inner !== 'object' || inner === null || CONTENT.has(name)) continue;

@@ -15,7 +15,7 @@ import { textOf } from '../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../integration/cluster.ts';
 import { connect, PATIENCE_MS } from './redis-server.ts';
 import { type CommandLine, output } from './run.ts';
-import { benchmarkUntilError, checkBenchmark, checkCli } from './tools.ts';
+import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
 
 const CLIENTS = fileURLToPath(new URL('../../test/redis-clients', import.meta.url));
 const LIBRARIES = ['ioredis', 'iovalkey', 'node-redis', 'keyv', 'connect-redis'];
@@ -85,7 +85,7 @@ export async function programs(cluster: Cluster): Promise<string> {
   await checkCli(port);
   await checkBenchmark(port);
   const writes = await writeThroughKill(cluster, commands);
-  await checkBenchmark(port);
+  for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
   const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
   const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
   const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
@@ -109,10 +109,8 @@ async function writeThroughKill(
       await Promise.all(writers.slice(-2).map((writer) => writer.untilMoreAcks()));
     }
     const leader = await cluster.untilLeader();
-    await benchmarkUntilError(cluster.address(cluster.others(leader)[0]!), async () => {
-      await cluster.end(leader, 'SIGKILL');
-      await cluster.untilLeader(cluster.others(leader));
-    });
+    await cluster.end(leader, 'SIGKILL');
+    await cluster.untilLeader(cluster.others(leader));
     cluster.start(leader);
     await Promise.all(writers.map((writer) => writer.untilMoreAcks()));
   } finally {

@@ -13,6 +13,8 @@ export interface RunOptions {
   readonly cwd?: string;
   readonly input?: Uint8Array;
   readonly env?: Readonly<Record<string, string>>;
+  /** Kills the program, whose status is then null. */
+  readonly stop?: AbortSignal;
 }
 
 export interface Ran {
@@ -24,6 +26,7 @@ export interface Ran {
 export async function run([program, ...args]: CommandLine, options: RunOptions = {}): Promise<Ran> {
   const env = { ...process.env, ...options.env };
   const child = spawn(program, args, { cwd: options.cwd, env, timeout: RUN_MS_MAX });
+  options.stop?.addEventListener('abort', () => child.kill('SIGKILL'));
   // A program may end without reading its input. Its status tells why.
   child.stdin.on('error', () => {}).end(options.input);
   const [[status], stdout, stderr] = await Promise.all([

@@ -1,15 +1,17 @@
 /** Redis' own programs: redis-cli and redis-benchmark. */
 import assert from 'node:assert/strict';
 import { asciiBytes } from '../../src/base/text.ts';
-import type { Address } from '../../src/client/address.ts';
 import { encodeCommands, textOf } from '../../src/core/protocol/resp/client.ts';
-import { until } from '../integration/cluster.ts';
+import { type Cluster, until } from '../integration/cluster.ts';
 import { connect, PATIENCE_MS } from './redis-server.ts';
 import { output, run } from './run.ts';
 
 /** The key that redis-benchmark increments. */
 const COUNTER = 'counter:__rand_int__';
 const PIPED_KEYS = 2000;
+const ROUND_TRIPS = 4000;
+/** More requests than a run will make. redis-benchmark counts in 32 bits. */
+const ENDLESS = 2_000_000_000;
 
 export async function checkCli(port: number): Promise<void> {
   const cli = (args: string, input: Uint8Array = new Uint8Array(0)): Promise<string> =>
@@ -39,25 +41,40 @@ export async function checkBenchmark(port: number): Promise<void> {
 }
 
 /**
- * Increments at a follower while `kill` ends the leader. redis-benchmark stops at the first error
- * reply from any server, and that must be the unknown outcome. No increment that was seen is lost.
+ * Runs each test at a follower while the leader is killed. redis-benchmark stops at the first error
+ * reply, so there must be none. Every increment must count once.
  */
-export async function benchmarkUntilError(node: Address, kill: () => Promise<void>): Promise<void> {
+export async function benchmarkThroughKill(cluster: Cluster, pipeline: number): Promise<void> {
+  await cluster.untilReady();
+  const leader = await cluster.untilLeader();
+  const node = cluster.address(cluster.others(leader)[0]!);
   const connection = connect(node);
   const count = async (): Promise<number> => Number(textOf(await connection.call('GET', COUNTER)));
+  const stop = new AbortController();
+  const start = (test: string, requests: number) =>
+    run(benchmark(node.port, `-t ${test} -P ${pipeline} -n ${requests}`), { stop: stop.signal });
   try {
-    const start = await count();
-    const running = run(benchmark(node.port, '-t incr -n 100000000'));
-    let seen = start;
+    await connection.call('SET', COUNTER, '0');
+    const endless = ['ping', 'set', 'get', 'mset'].map((test) => start(test, ENDLESS));
+    const increments = ROUND_TRIPS * pipeline;
+    const counting = start('incr', increments);
+    let seen = 0;
     await until('redis-benchmark counts', PATIENCE_MS, async () => {
       seen = await count();
-      return seen > start;
+      return seen > 0;
     });
-    await kill();
-    assert.match((await running).stderr, /Error from server: UNCERTAIN/);
-    await until('the counter is served', PATIENCE_MS, async () => !Number.isNaN(await count()));
-    assert.ok((await count()) >= seen, 'increments were lost');
+    await cluster.end(leader, 'SIGKILL');
+    assert.ok(seen * 2 < increments, 'the benchmark ended too early for the kill');
+    const { status, stderr } = await counting;
+    assert.deepEqual([status, stderr, await count()], [0, '', increments]);
+    stop.abort();
+    for (const ran of await Promise.all(endless)) {
+      assert.deepEqual([ran.status, ran.stderr], [null, '']);
+    }
   } finally {
+    stop.abort();
     connection.close();
   }
+  cluster.start(leader);
+  await cluster.untilReady();
 }

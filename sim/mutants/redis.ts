@@ -2,6 +2,7 @@
 import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 
 const RESP = 'src/core/protocol/resp';
+const OUTCOMES = 'src/node/forwarding/outcomes.ts';
 
 const rows: readonly MutantRow[] = [
   {
@@ -64,6 +65,26 @@ const rows: readonly MutantRow[] = [
         replace: '    state.listing = null;',
       },
     ],
+  },
+  {
+    id: 'RESP6',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a follower resends writes as soon as the term changes, before it has seen the log',
+    edits: [
+      {
+        file: OUTCOMES,
+        find: '  if (!areOutcomesKnown(group, stream)) return true;',
+        replace: '  if (group.raft.currentTerm === stream.term) return true;',
+      },
+    ],
+  },
+  {
+    id: 'RESP7',
+    tier: 2,
+    violates: ['LIN'],
+    note: 'a follower resends a read although a later write of its connection has run',
+    edits: [{ file: OUTCOMES, find: 'slot < lastRun.get(requester)! || ', replace: '' }],
   },
 ];
 

@@ -49,19 +49,6 @@ test('a lock is extended and released only by its holder', () => {
   expect(invalid.join('')).toBe('-ERR syntax error\r\n'.repeat(4));
 });
 
-test('a write that loses its leader is UNCERTAIN, and the connection goes on with the next', () => {
-  const { scenario, client } = start(3);
-  const leader = scenario.awaitLeader();
-  scenario.isolate(leader);
-  expect(client.ask('INCR n', 'GET n', 'PING')).toEqual([
-    error('UNCERTAIN '),
-    error('CLUSTERDOWN '),
-    '+PONG\r\n',
-  ]);
-  scenario.awaitNewLeader(leader);
-  expect(client.ask('SET k v', 'GET k')).toEqual([OK, bulk('v')]);
-});
-
 test('without a leader, a client can connect, and EXEC does not follow a refused WATCH', () => {
   const { scenario, node, client } = start(3, { requestTimeoutMs: 500 });
   scenario.isolate(node);

@@ -3,7 +3,7 @@
  *
  *   0  u8  format version (1)
  *   1  u8  kind: COMMANDS, CONFIGURATION, FORMATION
- *   2  u16 zero
+ *   2  u16 number of origins plus one, or zero (forward/origins.ts)
  *   4  u32 group
  *   8  u64 term
  *  16  u64 index
@@ -51,15 +51,13 @@ export function encodeEntry(
   return bytes;
 }
 
-/** Fills in the header of an entry whose body is already at byte 48. */
+/** Fills in the header of an entry whose body is already at byte 48. Keeps bytes 2 and 3. */
 export function sealEntry(
   bytes: Uint8Array,
   head: Pick<EntryHeader, 'kind' | 'group' | 'term' | 'index' | 'stamp' | 'count'>,
 ): void {
   bytes[0] = ENTRY_VERSION;
   bytes[1] = head.kind;
-  bytes[2] = 0;
-  bytes[3] = 0;
   putU32(bytes, 4, head.group);
   putU64(bytes, 8, head.term);
   putU64(bytes, 16, head.index);
@@ -112,4 +110,5 @@ export function isEntryBodyIntact(
 export const entryTerm = (bytes: Uint8Array): Term => getU64(bytes, 8) as Term;
 export const entryIndex = (bytes: Uint8Array): LogIndex => getU64(bytes, 16) as LogIndex;
 export const entryStamp = (bytes: Uint8Array): number => getU64(bytes, 24);
+export const entryCount = (bytes: Uint8Array): number => getU32(bytes, 32);
 export const entryKind = (bytes: Uint8Array): EntryKind => bytes[1] as EntryKind;

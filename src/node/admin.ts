@@ -1,6 +1,7 @@
 /** Carries out an operator's requests. */
 import { unreachable } from '../base/assert.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../core/entry.ts';
+import { writeOrigins } from '../core/forward/origins.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
 import { type Group, isLeading } from './group.ts';
@@ -44,6 +45,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
 function propose(node: NodeState, group: Group, command: Uint8Array): void {
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + command.length);
   bytes.set(command, ENTRY_HEADER_BYTES);
+  writeOrigins(bytes, []);
   if (checkLevel(node, group, levelSetBy(bytes)) !== null) return;
   const entryKind = ENTRY_KIND.COMMANDS;
   stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });

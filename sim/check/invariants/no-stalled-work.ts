@@ -3,7 +3,8 @@
  *
  * 1. Messages that waited for a sync are sent when it completes.
  * 2. Requests for a remote leader are forwarded in the same turn. When that leadership ends, they
- *    fail in the next turn, because no reply will come.
+ *    fail in the next turn, because no reply will come. Tracked ones wait only until an entry of a
+ *    later term is applied.
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
  * 5. Requests that wait for a leader continue in the turn after one is known.
@@ -42,14 +43,15 @@ export class StalledWorkCheck {
       if (hasUnapplied && nodeDeadline(node) > now) {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
-      if (stream !== null) this.#checkStream(group, stream, config.forwardWindowBytes);
+      if (stream !== null) this.#checkStream(node, group, stream);
       if (group.routing.parked.length > 0) this.#checkParked(group);
     }
   }
 
   #checkParked({ raft, routing }: Group): void {
     const { parked } = routing;
-    if (raft.leader === NOBODY) return;
+    if (raft.leader === NOBODY || (routing.stream?.term ?? raft.currentTerm) < raft.currentTerm)
+      return;
     if (this.#led.has(parked)) {
       const { id } = raft.config.self;
       violate('liveness', `node ${id} keeps requests that are for node ${raft.leader}`);
@@ -57,7 +59,7 @@ export class StalledWorkCheck {
     this.#led.add(parked);
   }
 
-  #checkStream({ raft }: Group, stream: ForwardStream, windowBytes: number): void {
+  #checkStream(node: NodeState, { raft, store }: Group, stream: ForwardStream): void {
     const { id } = raft.config.self;
     if (stream.batched.rows.count > 0) {
       violate('liveness', `node ${id} keeps requests that are for node ${stream.leader.id}`);
@@ -66,7 +68,13 @@ export class StalledWorkCheck {
     const { leaderMember } = raft;
     const isSameLeader = leaderMember?.id === leader.id && leaderMember.store === leader.store;
     if (isSameLeader && raft.currentTerm === stream.term) return;
-    if (outlastsSilence(stream, raft.currentTerm, windowBytes)) return;
+    if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) return;
+    if (stream.outstanding.some(({ isTracked }) => isTracked)) {
+      if (store.appliedTerm <= stream.term) return;
+      if (nodeDeadline(node) > node.now) {
+        violate('liveness', `node ${id} sleeps although it knows the outcome of its requests`);
+      }
+    }
     if (this.#over.has(stream)) {
       violate(
         'liveness',

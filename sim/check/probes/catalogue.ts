@@ -76,6 +76,7 @@ const CLUSTER = {
   'read-refused-cut-off': 'A leader that had lost touch with a quorum refused its reads.',
   'read-over-leader-change': 'A leader saw a higher term while reads waited for confirmation.',
   'forward-lost': 'A leader failed or went silent before it answered forwarded requests.',
+  'forward-outlived-term': 'A Redis request at a follower waited for the log of a later term.',
   'request-parked': 'A request waited for a leader.',
   'slow-reader-closed': 'A client that did not read its replies was disconnected.',
   'reader-evicted':

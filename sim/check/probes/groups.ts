@@ -2,6 +2,8 @@
  * Probes for one group on one node. They compare its Raft state with the state after the previous
  * turn. This costs a few comparisons; expensive work runs only after a change.
  */
+
+import { NOBODY } from '../../../src/base/units.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { isVoter } from '../../../src/core/members.ts';
 import { lastIndex, lastTerm } from '../../../src/core/raft/log.ts';
@@ -13,6 +15,7 @@ import {
 } from '../../../src/core/raft/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import type { ForwardStream } from '../../../src/node/forwarding/follower.ts';
+import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { ProbeLedger } from './ledger.ts';
 
@@ -229,6 +232,9 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   if (raft.isClockSkewed !== seen.isSkewed) {
     seen.isSkewed = raft.isClockSkewed;
     probes.sometimes('clock-skew-seen', seen.isSkewed);
+  }
+  if (isAwaitingOutcomes(group) && raft.leader !== NOBODY) {
+    probes.sometimes('forward-outlived-term', true);
   }
   if (stream !== seen.stream) {
     probes.sometimes('forward-lost', (seen.stream?.outstanding.length ?? 0) > 0);

@@ -3,7 +3,7 @@
  * the FORWARD channel. Little-endian, 8-byte aligned.
  *
  *   request   0 u64 nonce · 8 u64 term · 16 u64 sequence · 24 u64 lowest unanswered sequence
- *            32 u32 command count · 36 u32 zero · 40 the commands (command.ts), in order
+ *            32 u32 command count · 36 u32 flags · 40 the commands (command.ts), in order
  *   reply     0 u64 nonce · 8 u64 term · 16 u64 sequence · 24 u32 row count · 28 u32 zero
  *            32 rows: u8 kind · u8 status · u16 zero · u32 bytes · u64 revision · bytes, padded to 8
  *   question  asks for progress: a request's head with the question's number as its sequence
@@ -15,6 +15,7 @@
  *
  * A stream is (sender's store, nonce of its boot, group, term of the target leader); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.
+ * Flag 1 asks the leader to record origins (origins.ts); older versions ignore it.
  * A row's kind: 0 a result with its value, 1 refused with an error code in its bytes, 2 unknown.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
@@ -28,6 +29,7 @@ export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;
 export const REPLY_HEAD_BYTES = 32;
 export const ROW_HEAD_BYTES = 16;
+export const REQUEST_FLAG = { RECORD_ORIGINS: 1 } as const;
 export const ROW_KIND = { RESULT: 0, REFUSED: 1, UNKNOWN: 2 } as const;
 
 export interface ForwardRequest {
@@ -38,15 +40,19 @@ export interface ForwardRequest {
   readonly count: number;
 }
 
-export function encodeRequestHead(request: ForwardRequest): Uint8Array {
+export function encodeRequestHead(request: ForwardRequest, flags = 0): Uint8Array {
   const head = new Uint8Array(REQUEST_HEAD_BYTES);
   putU64(head, 0, request.nonce);
   putU64(head, 8, request.term);
   putU64(head, 16, request.sequence);
   putU64(head, 24, request.lowestUnanswered);
   putU32(head, 32, request.count);
+  putU32(head, 36, flags);
   return head;
 }
+
+/** The flags of a head that `readRequestHead` has accepted. */
+export const requestFlags = (bytes: Uint8Array, at: number): number => getU32(bytes, at + 36);
 
 function areSafe(bytes: Uint8Array, at: number, words: number): boolean {
   for (let word = 0; word < words; word++) if (!isSafeU64(bytes, at + word * 8)) return false;

@@ -461,6 +461,7 @@ export class Connections {
 class ClientRequester implements Requester {
   readonly kind = 'client';
   readonly id: ConnectionId;
+  readonly origin = null;
   readonly #connections: Connections;
 
   constructor(connections: Connections, id: ConnectionId) {

@@ -65,6 +65,16 @@ export class Slots {
     return slot >= this.head && slot < this.tail && this.state[this.at(slot)] === SLOT.PENDING;
   }
 
+  /** The newest request that has run, or may have, and waits for earlier replies. -1: none. */
+  lastThatMayHaveRun(): number {
+    for (let slot = this.tail - 1; slot >= this.head; slot--) {
+      const at = this.at(slot);
+      const hasResult = this.state[at] === SLOT.RESULT || this.state[at] === SLOT.KEPT;
+      if (hasResult || this.failure[at]?.code === 'UNCERTAIN') return slot;
+    }
+    return -1;
+  }
+
   push(seq: number, command: number, flags: number, since: number): number {
     if (this.pending === this.seq.length) this.#grow();
     const slot = this.tail++;

@@ -2,7 +2,8 @@
  * The follower's side of forwarding: sends requests to the leader in one ordered stream per group.
  *
  * 1. A stream belongs to one leader and term. When either changes, unanswered writes end as
- *    unknown. They are never sent to another leader, so nothing runs twice.
+ *    unknown, so that nothing runs twice. Those of Redis clients wait until the log shows their
+ *    outcome (outcomes.ts).
  * 2. Messages may be lost or duplicated. The leader runs each batch once, in order (leader.ts).
  * 3. An overdue batch is not simply resent, because copies would pile up on a slow link. The
  *    follower queries the leader's progress instead. Links keep order: a batch that did not arrive
@@ -15,12 +16,13 @@
 
 import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8 } from '../../base/text.ts';
-import { type Millis, NOBODY, type Term } from '../../base/units.ts';
+import { type LogIndex, type Millis, NOBODY, type Term } from '../../base/units.ts';
 import {
   encodeRequestHead,
   FORWARD_TYPE,
   PAUSE_NONCE,
   REPLY_HEAD_BYTES,
+  REQUEST_FLAG,
   type ReplyRow,
   ROW_KIND,
   readReplyHead,
@@ -40,6 +42,7 @@ import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { receivePause } from './back-pressure.ts';
 import { receiveRequest } from './leader.ts';
+import { areOutcomesKnown, awaitOutcomes, hasRedisRequest } from './outcomes.ts';
 import { RETRIED, retryReads } from './retry-reads.ts';
 
 const QUERY_HEARTBEATS = 2;
@@ -54,6 +57,10 @@ export interface Outstanding {
   /** The number of the last progress query before this batch was sent. */
   lastQuery: number;
   readonly requests: ReadRows;
+  /** Whether our log will show the outcome of its writes (outcomes.ts). */
+  isTracked: boolean;
+  /** Whose requests have not been ended because the leader was lost. */
+  waitingClients: 'all' | 'redis' | 'none';
 }
 
 export interface ForwardStream {
@@ -61,6 +68,8 @@ export interface ForwardStream {
   readonly nonce: number;
   readonly leader: Member;
   readonly term: Term;
+  /** The last applied entry that was searched for our writes, or preceded the stream. */
+  seenIndex: LogIndex;
   nextSequence: number;
   /** The last batch that was sent. Later ones wait for space in the window. */
   sentSequence: number;
@@ -97,11 +106,12 @@ export function outlastsSilence(stream: ForwardStream, term: Term, windowBytes: 
   return term === stream.term && stream.sentBytes * LARGE_PER_WINDOW >= windowBytes;
 }
 
-function newStream(leader: Member, term: Term, nonce: number): ForwardStream {
+function newStream({ raft, store }: Group, leader: Member, nonce: number): ForwardStream {
   return {
     nonce,
     leader,
-    term,
+    term: raft.currentTerm,
+    seenIndex: store.appliedIndex,
     nextSequence: 1,
     sentSequence: 0,
     queries: 0,
@@ -142,7 +152,7 @@ export function forward(node: NodeState, group: Group, request: RoutedRequest): 
 }
 
 function openStream(node: NodeState, group: Group, leader: Member): ForwardStream {
-  group.routing.stream ??= newStream(leader, group.raft.currentTerm, nextNonce(node));
+  group.routing.stream ??= newStream(group, leader, nextNonce(node));
   return group.routing.stream;
 }
 
@@ -160,8 +170,7 @@ export function endStaleStreams(node: NodeState): void {
     const isSameLeader = raft.leaderMember !== null && sameMember(raft.leaderMember, stream.leader);
     if (isSameLeader && raft.currentTerm === stream.term && raft.leader !== NOBODY) continue;
     if (outlastsSilence(stream, raft.currentTerm, node.config.forwardWindowBytes)) continue;
-    group.routing.stream = null;
-    for (const { requests } of stream.outstanding) endUnknown(requests.rows);
+    if (!awaitOutcomes(node, group, stream)) group.routing.stream = null;
   }
 }
 
@@ -181,9 +190,15 @@ function closeBatch(node: NodeState, group: Group): void {
   const requests = stream.batched.take();
   stream.batchedBytes = 0;
   markSent(node, requests.rows);
-  const sequence = stream.nextSequence++;
-  const batch = { sequence, since: node.now, sentAt: node.now, lastQuery: 0, requests };
-  stream.outstanding.push(batch);
+  stream.outstanding.push({
+    sequence: stream.nextSequence++,
+    since: node.now,
+    sentAt: node.now,
+    lastQuery: 0,
+    requests,
+    isTracked: hasRedisRequest(node, requests.rows),
+    waitingClients: 'all',
+  });
   sendWaiting(node, group, stream);
 }
 
@@ -202,13 +217,14 @@ function sendWaiting(node: NodeState, group: Group, stream: ForwardStream): void
 function sendBatch(node: NodeState, group: Group, stream: ForwardStream, batch: Outstanding): void {
   batch.sentAt = node.now;
   batch.lastQuery = stream.queries;
-  const head = encodeRequestHead({
+  const request = {
     nonce: stream.nonce,
     term: stream.term,
     sequence: batch.sequence,
     lowestUnanswered: stream.outstanding[0]!.sequence,
     count: batch.requests.batch.count,
-  });
+  };
+  const head = encodeRequestHead(request, batch.isTracked ? REQUEST_FLAG.RECORD_ORIGINS : 0);
   const message = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REQUEST, group: group.id };
   node.peers!.send(stream.leader, message, [head, batch.requests.batch.bytes]);
 }
@@ -229,12 +245,14 @@ function queryProgress(node: NodeState, group: Group, stream: ForwardStream): vo
   node.peers!.send(stream.leader, message, [head]);
 }
 
-/** When the next progress query is due. */
+/** When the next progress query is due. At once if waiting requests can be routed again. */
 export function forwardDeadline(node: NodeState): number {
   let deadline = Number.POSITIVE_INFINITY;
-  for (const { routing } of node.groups) {
-    const { stream } = routing;
-    if (stream !== null) deadline = Math.min(deadline, nextQueryAt(node, stream));
+  for (const group of node.groups) {
+    const { stream } = group.routing;
+    if (stream === null) continue;
+    if (areOutcomesKnown(group, stream)) return node.now;
+    deadline = Math.min(deadline, nextQueryAt(node, stream));
   }
   return deadline;
 }

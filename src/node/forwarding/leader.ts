@@ -25,14 +25,17 @@ import {
   FORWARD_TYPE,
   type ForwardRequest,
   REPLY_HEAD_BYTES,
+  REQUEST_FLAG,
   REQUEST_HEAD_BYTES,
   ROW_KIND,
   readRequestHead,
   replyRowBytes,
+  requestFlags,
   STREAMS_PER_BOOT,
   writeReplyHead,
   writeReplyRow,
 } from '../../core/forward/codec.ts';
+import type { BatchName } from '../../core/forward/origins.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
@@ -171,7 +174,7 @@ export class ServedStreams {
   }
 
   /** Opens a batch and returns the requester of its rows. */
-  open(stream: ServedStream, sequence: number, count: number): Requester {
+  open(stream: ServedStream, sequence: number, count: number, flags = 0): Requester {
     const rows: ServedRow[] = [];
     for (let row = 0; row < count; row++) {
       rows.push({ kind: ROW_KIND.UNKNOWN, status: 0, revision: 0, value: NO_BYTES, isDone: false });
@@ -191,7 +194,9 @@ export class ServedStreams {
     };
     stream.batches.set(sequence, batch);
     this.#batches.set(this.#nextBatch, batch);
-    return new PeerRequester(this, this.#nextBatch++);
+    const isNamed = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
+    const origin = isNamed ? { node: stream.from.id, nonce: stream.nonce, sequence } : null;
+    return new PeerRequester(this, this.#nextBatch++, origin);
   }
 
   complete(batchId: number, slot: number, lane: ResultLane, at: number): void {
@@ -320,10 +325,12 @@ export class ServedStreams {
 class PeerRequester implements Requester {
   readonly kind = 'peer';
   readonly id: number;
+  readonly origin: BatchName | null;
   readonly #served: ServedStreams;
 
-  constructor(served: ServedStreams, id: number) {
+  constructor(served: ServedStreams, id: number, origin: BatchName | null) {
     this.id = id;
+    this.origin = origin;
     this.#served = served;
   }
 
@@ -396,7 +403,7 @@ export function receiveRequest(
     node.counters.badFrames++;
     return;
   }
-  // Ignore requests for another leader or term. The sender ends them as unknown.
+  // Ignore requests for another leader or term. They never run, which outcomes.ts relies on.
   if (!isLeading(group) || group.raft.currentTerm !== request.term) return;
   const stream = node.served.stream(from, group, request);
   if (stream === null) return;
@@ -414,7 +421,11 @@ export function receiveRequest(
   if (known !== undefined && known.reply !== null) sendReply(node, known);
   if (request.sequence !== stream.lastSequence + 1) return;
   stream.lastSequence = request.sequence;
-  execute(node, { stream, request }, view.bytes, { at: view.bodyAt + REQUEST_HEAD_BYTES, end });
+  const flags = requestFlags(view.bytes, view.bodyAt);
+  execute(node, { stream, request, flags }, view.bytes, {
+    at: view.bodyAt + REQUEST_HEAD_BYTES,
+    end,
+  });
 }
 
 function reportProgress(node: NodeState, stream: ServedStream, query: number): void {
@@ -431,13 +442,19 @@ function reportProgress(node: NodeState, stream: ServedStream, query: number): v
   node.peers!.send(stream.from, head, [encodeRequestHead(progress)]);
 }
 
+interface AcceptedBatch {
+  readonly stream: ServedStream;
+  readonly request: ForwardRequest;
+  readonly flags: number;
+}
+
 function execute(
   node: NodeState,
-  { stream, request }: { readonly stream: ServedStream; readonly request: ForwardRequest },
+  { stream, request, flags }: AcceptedBatch,
   source: Uint8Array,
   range: { readonly at: number; readonly end: number },
 ): void {
-  const requester = node.served.open(stream, request.sequence, request.count);
+  const requester = node.served.open(stream, request.sequence, request.count, flags);
   stream.requestBytes += range.end - range.at;
   const command = newCommandView();
   let at = range.at;

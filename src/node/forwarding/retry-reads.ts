@@ -3,8 +3,9 @@
  * then answer everything that the leader could.
  *
  * 1. A connection's requests to one group run in order. So its later reads are retried too, and
- *    their first results are ignored. There is no retry if a write of the connection follows, or if
- *    a later batch was already answered: the read would see too much.
+ *    their first results are ignored. There is no retry if a write of the connection follows, if
+ *    a later request of it is parked, or if a later batch was already answered: the read would see
+ *    too much.
  * 2. A read is retried only if an earlier value did fit. Each round answers a request, so the
  *    retries end.
  * 3. A client with a full turn's worth of unsent replies is refused, as it would be on the leader.
@@ -39,12 +40,13 @@ export function retryReads(
   const { outstanding, nextSequence } = group.routing.stream!;
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
+  const parked = new Set(group.routing.parked.map(({ requester }) => requester));
   const reads: ForwardedRequest[] = [];
   /** For each requester, the position in `reads` of its first read to retry. */
   const first = new Map<Requester, number>();
   for (const forwarded of requestsOf([batch, ...later])) {
     const { requester, operation } = forwarded.request;
-    if (!isRead(operation)) {
+    if (!isRead(operation) || parked.has(requester)) {
       first.delete(requester);
       continue;
     }
@@ -66,7 +68,7 @@ function isReading({ connections, config }: NodeState, requester: Requester): bo
 }
 
 /** Yields the requests in execution order. */
-function* requestsOf(batches: readonly Outstanding[]): Generator<ForwardedRequest> {
+export function* requestsOf(batches: readonly Outstanding[]): Generator<ForwardedRequest> {
   const command = newCommandView();
   for (const { requests } of batches) {
     const { rows, batch } = requests;

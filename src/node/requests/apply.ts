@@ -10,6 +10,7 @@ import { logIndex } from '../../base/units.ts';
 import { entryTerm } from '../../core/entry.ts';
 import { entryAt } from '../../core/raft/log.ts';
 import { store } from '../../core/store/step.ts';
+import { answerFromLog } from '../forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from '../group.ts';
 import { notePart, noteStage, readStopwatch } from '../metrics/stages.ts';
 import { noteApplied } from '../repair/hash-checks.ts';
@@ -57,9 +58,12 @@ function applyNext(node: NodeState, group: Group): void {
   group.saving.newBytes += entry.length;
   const waiting = takeWaiting(group, index);
   const ours = waiting.find(({ term }) => term === entryTerm(entry)) ?? null;
+  const firstResult = node.storeOut.writes.count;
   if (ours !== null) applyOurs(node, group, entry, ours);
   else store.step(group.store, { kind: 'apply', entry, reads: null }, node.now, node.storeOut);
   for (const other of waiting) if (other !== ours) refuseWaiting(node, other);
+  const { stream } = group.routing;
+  if (stream !== null) answerFromLog(node, stream, entry, firstResult);
 }
 
 const NO_PROPOSALS: readonly WaitingEntry[] = [];

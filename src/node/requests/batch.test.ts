@@ -2,6 +2,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import { addOrigin, ORIGIN_BYTES, readOrigins } from '../../core/forward/origins.ts';
+import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
 import { ReadBatchBuilder, WriteBatchBuilder } from './batch.ts';
 import type { Requester } from './requester.ts';
 
@@ -23,6 +25,21 @@ function piecesOf(drawn: readonly { source: number; skip: number; size: number }
     return { bytes: SOURCES[source]!, at, size };
   });
 }
+
+test('an entry that has no space for its origins says so', () => {
+  const batch = { node: 2, nonce: 1, sequence: 1 };
+  const originsOf = (bodyBytes: number) => {
+    const writes = new WriteBatchBuilder();
+    addOrigin(writes.origins, batch, 0, 0);
+    writes.append(new Uint8Array(bodyBytes), 0, bodyBytes);
+    const { bytes } = writes.take();
+    expect(bytes.length).toBeLessThanOrEqual(ENTRY_HEADER_BYTES + ENTRY_BODY_BYTES_MAX);
+    expect(writes.origins).toEqual([]);
+    return readOrigins(bytes);
+  };
+  expect(originsOf(ENTRY_BODY_BYTES_MAX - ORIGIN_BYTES)).toHaveLength(1);
+  expect(originsOf(ENTRY_BODY_BYTES_MAX - ORIGIN_BYTES + 8)).toBe(null);
+});
 
 describe('a batch builder', () => {
   test('holds the commands in order, wherever they came from', () => {

@@ -7,8 +7,16 @@
  * 3. The caller may recycle a batch after answering it. The batch after the next reuses its memory.
  */
 
+import { clearList } from '../../base/lists.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
+import {
+  ORIGIN_BYTES,
+  ORIGINS_MAX,
+  type Origin,
+  writeOrigins,
+} from '../../core/forward/origins.ts';
 import type { ReadBatch } from '../../core/store/state.ts';
+import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
 import type { Requester } from './requester.ts';
 
 const BYTES_INITIAL = 16 * 1024;
@@ -64,9 +72,9 @@ class Bytes {
     this.#to = at + size;
   }
 
-  /** Empties the buffer into a new array, after `reserved` free bytes. */
-  take(reserved: number): Uint8Array {
-    return this.takeInto(new Uint8Array(reserved + this.used), reserved);
+  /** Empties the buffer into a new array, between `reserved` and `trailing` free bytes. */
+  take(reserved: number, trailing = 0): Uint8Array {
+    return this.takeInto(new Uint8Array(reserved + this.used + trailing), reserved);
   }
 
   /** Like `take`, into `bytes`, which must be large enough. */
@@ -94,13 +102,14 @@ class Bytes {
 }
 
 export interface WriteBatch {
-  /** Space for the entry header, then the commands, as Raft's `propose` expects. */
+  /** Space for the entry header, then the commands and their origins, as Raft's `propose` expects. */
   readonly bytes: Uint8Array;
   readonly rows: Rows;
 }
 
 export class WriteBatchBuilder {
   rows = new Rows();
+  readonly origins: Origin[] = [];
   #spare: Rows | null = null;
   readonly #body = new Bytes();
 
@@ -114,10 +123,17 @@ export class WriteBatchBuilder {
 
   /** Returns a copy of the collected writes and starts a new batch. */
   take(): WriteBatch {
-    const { rows } = this;
+    const { rows, origins } = this;
     this.rows = this.#spare ?? new Rows();
     this.#spare = null;
-    return { bytes: this.#body.take(ENTRY_HEADER_BYTES), rows };
+    const originBytes = origins.length * ORIGIN_BYTES;
+    // An entry that has no space for its origins says so, and followers wait for our reply.
+    const isFitting =
+      origins.length <= ORIGINS_MAX && this.bodyBytes + originBytes <= ENTRY_BODY_BYTES_MAX;
+    const bytes = this.#body.take(ENTRY_HEADER_BYTES, isFitting ? originBytes : 0);
+    if (isFitting) writeOrigins(bytes, origins);
+    clearList(origins);
+    return { bytes, rows };
   }
 
   /** Reuses `rows`. The caller must not use them again. */

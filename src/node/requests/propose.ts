@@ -7,6 +7,7 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
+import { addOrigin } from '../../core/forward/origins.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead } from '../../core/types.ts';
 import { queueFreeBytes } from '../../core/wal/state.ts';
@@ -37,9 +38,12 @@ export function addToBatch(node: NodeState, group: Group, request: RoutedRequest
     group.batch.reads.rows.push(requester, slot);
     return;
   }
-  if (group.batch.writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
-  group.batch.writes.append(source, at, bytes);
-  group.batch.writes.rows.push(requester, slot);
+  const { writes } = group.batch;
+  if (writes.bodyBytes + bytes > ENTRY_BODY_BYTES_MAX) proposeGroup(node, group);
+  if (requester.origin !== null)
+    addOrigin(writes.origins, requester.origin, slot, writes.rows.count);
+  writes.append(source, at, bytes);
+  writes.rows.push(requester, slot);
   if (group.raft.durability === 'strict') proposeGroup(node, group);
 }
 

@@ -2,6 +2,7 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import type { GroupId, LogIndex } from '../../base/units.ts';
+import type { BatchName } from '../../core/forward/origins.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -20,6 +21,8 @@ export interface Requester {
   readonly kind: 'client' | 'peer';
   /** The number of the connection or batch. It is unique within its kind. */
   readonly id: number;
+  /** The forwarded batch, if its sender wants it named in the entries of its writes. */
+  readonly origin: BatchName | null;
   /** Whether the request still waits for its reply. */
   isOpen(slot: number): boolean;
   /** Replies with the result in `row` of `lane`. */

@@ -12,6 +12,7 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { isRead, isTransaction } from '../../core/types.ts';
 import type { Connection } from '../clients/connections.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
+import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
 import { type Group, isLeading } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -20,7 +21,7 @@ import { findGroup, type NodeState } from '../state.ts';
 import { isThrottling } from '../storage/log-limits.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
-import { park } from './park.ts';
+import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
 import { ownerOfTransaction } from './transactions.ts';
@@ -120,7 +121,7 @@ function faultOf(group: Group): Failure | null {
 
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
 export function execute(node: NodeState, group: Group, request: RoutedRequest): void {
-  if (group.routing.parked.length > 0) park(node, group, request);
+  if (group.routing.parked.length > 0 || isAwaitingOutcomes(group)) park(node, group, request);
   else if (isLeading(group)) addToBatch(node, group, request);
   else if (group.raft.leader !== NOBODY && request.requester.kind === 'client')
     forward(node, group, request);
@@ -147,15 +148,10 @@ function readStale(
 
 /** Once there is a leader, parked requests run before new ones. */
 function unpark(node: NodeState, group: Group): void {
-  if (group.routing.parked.length === 0) return;
+  if (group.routing.parked.length === 0 || isAwaitingOutcomes(group)) return;
   if (!isLeading(group) && group.raft.leader === NOBODY) return;
-  const waiting = group.routing.parked;
-  group.routing.parked = [];
-  group.routing.parkedBytes = 0;
-  for (const { requester, slot, operation, command } of waiting) {
+  for (const parked of takeParked(group)) {
     // A request that was refused meanwhile must not be applied.
-    if (!requester.isOpen(slot)) continue;
-    const request = { requester, slot, operation, source: command, at: 0, bytes: command.length };
-    execute(node, group, request);
+    if (parked.requester.isOpen(parked.slot)) execute(node, group, requestOf(parked));
   }
 }

@@ -1,0 +1,156 @@
+/** A follower finds the outcome of its Redis clients' writes in the log when the leader fails. */
+import { expect, test } from 'vitest';
+import type { NodeKnobs } from '../run/config.ts';
+import { startScenario } from './directed.ts';
+import { ScriptedRedisClient } from './redis-client.ts';
+
+const error = (start: string): unknown => expect.stringMatching(new RegExp(`^-${start}`));
+const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
+
+function start(knobs: Partial<NodeKnobs> = {}) {
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  scenario.request((native) => native.remove('k'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const [near, far] = scenario.others(leader) as [number, number];
+  const client = new ScriptedRedisClient(scenario, near);
+  const drop = (source: number, target: number) =>
+    scenario.world.net.drop((it) => it.source === source && it.target === target);
+  /** Sends a pipeline that the leader commits with the other follower. We hear nothing of it. */
+  const sendUnheard = (...commands: Parameters<ScriptedRedisClient['ask']>) => {
+    const rule = drop(leader, near);
+    const before = scenario.replica(leader)!.store.appliedIndex;
+    client.send(commands);
+    scenario.until(() => scenario.replica(leader)!.store.appliedIndex > before);
+    return rule;
+  };
+  return { scenario, leader, near, far, client, drop, sendUnheard };
+}
+
+test('requests that never reached the leader run at the next one, before later requests', () => {
+  const { scenario, leader, client } = start();
+  scenario.kill(leader);
+  client.send(['INCR n', 'GET n', 'PING']);
+  for (let n = 0; n < 100; n++) {
+    scenario.pass(scenario.timeouts(1) / 25);
+    client.send(['INCR n']);
+  }
+  expect(client.texts(3)).toEqual([':1\r\n', bulk('1'), '+PONG\r\n']);
+  expect(client.texts(100)).toEqual(Array.from({ length: 100 }, (_, n) => `:${n + 2}\r\n`));
+  scenario.finish();
+});
+
+test('a write that the lost leader committed gets its result and does not run again', () => {
+  const { scenario, leader, near, client, drop, sendUnheard } = start();
+  sendUnheard('INCR n', 'PING', 'APPEND s ab', 'GETSET s c');
+  drop(near, leader);
+  client.send(['INCR n', 'GET n']);
+  scenario.kill(leader);
+  expect(client.texts(6)).toEqual([
+    ...[':1\r\n', '+PONG\r\n', ':2\r\n', bulk('ab')],
+    ...[':2\r\n', bulk('2')],
+  ]);
+});
+
+test('a write that only the deposed leader holds runs once', () => {
+  const { scenario, leader, near, far, client, drop } = start();
+  const rules = [drop(leader, near), drop(leader, far)];
+  expect(client.ask('INCR n')).toEqual([':1\r\n']);
+  for (const rule of rules) scenario.release(rule);
+  scenario.converge();
+  expect(client.ask('GET n')).toEqual([bulk('1')]);
+});
+
+test('a read is refused if a later write of its connection has run', () => {
+  const { scenario, leader, client, sendUnheard } = start();
+  sendUnheard('INCR n', 'GET n', 'INCR n', 'GET n');
+  scenario.kill(leader);
+  expect(client.texts(4)).toEqual([':1\r\n', error('CLUSTERDOWN '), ':2\r\n', bulk('2')]);
+});
+
+test('the writes of two followers in one entry are told apart', () => {
+  const { scenario, leader, near, far, client } = start();
+  const other = new ScriptedRedisClient(scenario, far);
+  scenario.pause(leader);
+  client.send(['INCRBY a 5']);
+  other.send(['INCRBY b 7']);
+  scenario.pass(10);
+  // The entry reaches the followers. Their acknowledgements are lost, so the leader never replies.
+  scenario.world.net.drop(({ target }) => target === leader);
+  const { lastIndex } = scenario.log(near);
+  scenario.resume(leader);
+  scenario.until(() => [near, far].every((id) => scenario.log(id).lastIndex > lastIndex));
+  scenario.kill(leader);
+  expect([...client.texts(1), ...other.texts(1)]).toEqual([':5\r\n', ':7\r\n']);
+});
+
+test('a leader that was only silent answers in the same term', () => {
+  const { scenario, leader, near, client, sendUnheard } = start();
+  const { currentTerm } = scenario.replica(near)!.raft;
+  const rule = sendUnheard('INCR n', 'GET n');
+  scenario.pass(scenario.timeouts(4));
+  client.send(['INCR n']);
+  scenario.pass(10);
+  scenario.release(rule);
+  expect(client.texts(3)).toEqual([':1\r\n', bulk('1'), ':2\r\n']);
+  expect(scenario.replica(leader)!.raft.currentTerm).toBe(currentTerm);
+});
+
+test('a write is UNCERTAIN if a snapshot replaced its entry', () => {
+  const { scenario, leader, near, far, client, sendUnheard } = start({ trailingEntries: 0 });
+  sendUnheard('INCR n');
+  const index = scenario.replica(leader)!.store.appliedIndex;
+  scenario.until(() => scenario.replica(far)!.store.appliedIndex >= index);
+  scenario.snapshot(far);
+  scenario.until(() => scenario.log(far).baseIndex >= index);
+  scenario.kill(leader);
+  const sentAt = scenario.state(near).now;
+  expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
+  expect(scenario.state(near).now - sentAt).toBeLessThan(scenario.timeouts(20));
+  expect(client.ask('GET n')).toEqual([bulk('1')]);
+});
+
+test('a write is UNCERTAIN if the leader records no origins, like an older version', () => {
+  const { scenario, leader, client, sendUnheard } = start();
+  const { writes } = scenario.replica(leader)!.batch;
+  const take = writes.take.bind(writes);
+  writes.take = () => {
+    writes.origins.length = 0;
+    const batch = take();
+    batch.bytes.fill(0, 2, 4);
+    return batch;
+  };
+  sendUnheard('INCR n');
+  scenario.kill(leader);
+  expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
+  expect(client.ask('GET n')).toEqual([bulk('1')]);
+});
+
+test('a write is UNCERTAIN if no leader comes in time', () => {
+  const { scenario, near, client } = start({ requestTimeoutMs: 1_000 });
+  scenario.isolate(near);
+  expect(client.ask('INCR n', 'GET n')).toEqual([error('UNCERTAIN '), error('CLUSTERDOWN ')]);
+});
+
+test('a node that stops tells its waiting clients before it closes', () => {
+  const { scenario, leader, near, far, client } = start();
+  scenario.kill(leader);
+  scenario.kill(far);
+  client.send(['INCR n']);
+  scenario.pass(scenario.timeouts(3));
+  scenario.shutDown(near);
+  expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
+});
+
+test('a native client of the same node does not wait for a leader', () => {
+  const { scenario, leader, near, far, client } = start();
+  const native = scenario.client(near);
+  scenario.kill(leader);
+  scenario.pause(far);
+  client.send(['INCR n']);
+  native.put('k', 'v');
+  expect(native.answer()?.outcome).toBe('unknown');
+  expect(client.texts()).toEqual([]);
+  scenario.resume(far);
+  expect(client.texts(1)).toEqual([':1\r\n']);
+});

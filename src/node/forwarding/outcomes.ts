@@ -1,0 +1,128 @@
+/**
+ * Hides a change of leader from the Redis clients of a follower. They have no sessions, so they
+ * cannot safely resend a write whose reply was lost. The follower finds its outcome in the log.
+ *
+ * 1. A batch with a Redis request is tracked: the leader records the origin of its writes in their
+ *    entry (core/forward/origins.ts). When the follower applies that entry, it has their results.
+ * 2. The leader of a term proposes a batch in that term or never. So once the follower has applied
+ *    an entry of a later term, every write that it has not seen will never run. It routes those
+ *    again, with the unanswered reads, ahead of all requests that arrived meanwhile.
+ * 3. A connection's requests run in order. So a request is refused instead if a later one of its
+ *    connection has run, or may have.
+ * 4. Tracking ends if the follower may have missed a write: a snapshot replaced entries, or an entry
+ *    has no origins. The batch then depends on the leader's reply, like an untracked one.
+ * 5. Native clients do not wait. They have sessions and can try another node.
+ */
+
+import { entryCount, entryIndex, entryTerm } from '../../core/entry.ts';
+import { type Origin, readOrigins } from '../../core/forward/origins.ts';
+import type { Group } from '../group.ts';
+import { isClosing } from '../lifecycle/stopping.ts';
+import type { Rows } from '../requests/batch.ts';
+import { parkFirst } from '../requests/park.ts';
+import { endUnknown, type Requester, refuseOne } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+import type { ForwardStream, Outstanding } from './follower.ts';
+import { requestsOf } from './retry-reads.ts';
+
+function isRedisClient({ connections }: NodeState, { id }: Requester): boolean {
+  return (connections.find(id)?.protocol.resp ?? null) !== null;
+}
+
+export function hasRedisRequest(node: NodeState, { count, requester }: Rows): boolean {
+  for (let row = 0; row < count; row++) {
+    if (row > 0 && requester[row] === requester[row - 1]) continue;
+    if (isRedisClient(node, requester[row]!)) return true;
+  }
+  return false;
+}
+
+/** Answers our writes in `entry`, which was just applied. Its results start at `firstResult`. */
+export function answerFromLog(
+  node: NodeState,
+  stream: ForwardStream,
+  entry: Uint8Array,
+  firstResult: number,
+): void {
+  if (entryIndex(entry) !== stream.seenIndex + 1) endTracking(stream);
+  stream.seenIndex = entryIndex(entry);
+  if (entryTerm(entry) !== stream.term || entryCount(entry) === 0) return;
+  if (!stream.outstanding.some(({ isTracked }) => isTracked)) return;
+  const origins = readOrigins(entry);
+  if (origins === null) endTracking(stream);
+  for (const origin of origins ?? []) {
+    if (origin.batch.node !== node.config.id || origin.batch.nonce !== stream.nonce) continue;
+    const batch = stream.outstanding.find(({ sequence }) => sequence === origin.batch.sequence);
+    if (batch !== undefined) answerRows(node, batch, origin, firstResult);
+  }
+}
+
+function answerRows(node: NodeState, batch: Outstanding, origin: Origin, first: number): void {
+  const { requester, slot } = batch.requests.rows;
+  const lane = node.storeOut.writes;
+  for (let n = 0; n < origin.count; n++) {
+    const row = origin.row + n;
+    const result = first + origin.ordinal + n;
+    // The value exceeded this turn's budget. The leader's reply may still bring it.
+    if (lane.isShort(result)) batch.isTracked = false;
+    else requester[row]!.complete(slot[row]!, lane, result);
+  }
+}
+
+function endTracking({ outstanding }: ForwardStream): void {
+  for (const batch of outstanding) batch.isTracked = false;
+}
+
+/**
+ * Runs each turn while the stream's leader is silent or replaced. Ends the requests that cannot or
+ * need not wait for their outcome. Returns whether others still wait.
+ */
+export function awaitOutcomes(node: NodeState, group: Group, stream: ForwardStream): boolean {
+  if (group.store.appliedIndex !== stream.seenIndex || isClosing(node.stopping)) {
+    endTracking(stream);
+  }
+  for (const batch of stream.outstanding) {
+    const left = batch.isTracked ? 'redis' : 'none';
+    if (batch.waitingClients === left) continue;
+    batch.waitingClients = left;
+    if (left === 'none') endUnknown(batch.requests.rows);
+    else endNativeRequests(node, batch.requests.rows);
+  }
+  if (!stream.outstanding.some(({ isTracked }) => isTracked)) return false;
+  if (!areOutcomesKnown(group, stream)) return true;
+  routeAgain(node, group, stream);
+  return false;
+}
+
+export const areOutcomesKnown = ({ store }: Group, { term }: ForwardStream): boolean =>
+  store.appliedTerm > term;
+
+/** Whether new requests must wait, so that they do not overtake those of an earlier term. */
+export const isAwaitingOutcomes = ({ raft, routing }: Group): boolean =>
+  routing.stream !== null && routing.stream.term !== raft.currentTerm;
+
+function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): void {
+  for (let row = 0; row < count; row++) {
+    if (!isRedisClient(node, requester[row]!)) requester[row]!.endUnknown(slot[row]!);
+  }
+}
+
+/** Parks the open requests, none of which has had an effect (rules 2 and 3). */
+function routeAgain(node: NodeState, group: Group, { outstanding }: ForwardStream): void {
+  const { connections, config } = node;
+  const expiredAt = connections.micros - config.requestTimeoutMs * 1000;
+  const lastRun = new Map<Requester, number>();
+  const again = [];
+  for (const batch of outstanding) {
+    for (const { request } of requestsOf([batch])) {
+      const { requester, slot } = request;
+      const slots = connections.find(requester.id)?.slots;
+      if (slots?.isOpen(slot) !== true) continue;
+      if (!lastRun.has(requester)) lastRun.set(requester, slots.lastThatMayHaveRun());
+      if (slot < lastRun.get(requester)! || slots.since[slots.at(slot)]! < expiredAt) {
+        refuseOne(node, requester, slot, 'UNAVAILABLE');
+      } else again.push({ request, since: batch.since });
+    }
+  }
+  parkFirst(node, group, again);
+}

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cerrno>
 #include <chrono>
+#include <fstream>
 #include <thread>
 
 #include "test/check.h"
@@ -234,6 +235,37 @@ TEST("a file that does not fit takes no space; its existing bytes count") {
   CHECK_EQUAL(ground.run(create("a", 131071)), 0);
   faults.free_bytes = 65536;
   CHECK_EQUAL(ground.run(create("b", 65536)), 0);
+}
+
+TEST("a large file is freed in steps, unless a backup has it open or linked") {
+  constexpr std::uint64_t kBytes = std::uint64_t{8} << 20;
+  Ground ground;
+  const std::string path = ground.scratch.path() + "/large";
+  const auto syncs_of_removal = [&] {
+    faults.sync_calls = 0;
+    CHECK_EQUAL(ground.run(on_file(Kind::kRemove, "large")), 0);
+    CHECK(!std::filesystem::exists(path));
+    return faults.sync_calls.load();
+  };
+  CHECK_EQUAL(ground.run(create("large", kBytes)), 0);
+  CHECK_EQUAL(syncs_of_removal(), 3);
+
+  CHECK_EQUAL(ground.run(create("large", kBytes)), 0);
+  std::filesystem::create_hard_link(path, path + ".backup");
+  CHECK_EQUAL(syncs_of_removal(), 0);
+  CHECK_EQUAL(std::filesystem::file_size(path + ".backup"), kBytes);
+
+  CHECK_EQUAL(ground.run(create("large", kBytes)), 0);
+  std::ifstream reader(path);
+  CHECK_EQUAL(syncs_of_removal(), 0);
+  CHECK_EQUAL(static_cast<std::uint64_t>(reader.seekg(0, std::ios::end).tellg()), kBytes);
+
+  // The removed bytes do not matter, so an error only ends the steps.
+  CHECK_EQUAL(ground.run(create("large", kBytes)), 0);
+  faults.sync_error = ENOSPC;
+  CHECK_EQUAL(syncs_of_removal(), 1);
+  faults.sync_error = 0;
+  CHECK_EQUAL(ground.run(write("a", 4096, Bytes(4096, 8), true)), 0);
 }
 
 TEST("a read error is reported and affects no other operation") {

@@ -1,5 +1,6 @@
 #include "disk/file_io.h"
 
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -8,7 +9,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <climits>
+#include <csignal>
+#include <thread>
 
 namespace apex::disk {
 namespace {
@@ -19,6 +23,8 @@ alignas(kBlockBytes) const std::uint8_t kZeros[kZeroBytes] = {};
 
 // A write that returns 0 without an error would otherwise be retried forever.
 constexpr int kNoProgress = EIO;
+
+constexpr std::chrono::milliseconds kShrinkPause{2};
 
 }  // namespace
 
@@ -124,6 +130,25 @@ int sync_data(int fd) {
   while ((result = ::fdatasync(fd)) != 0 && errno == EINTR) {
   }
   return result == 0 ? 0 : errno;
+}
+
+std::uint64_t orphan_bytes(int fd) {
+  struct stat status {};
+  if (::fstat(fd, &status) != 0 || status.st_nlink != 0) return 0;
+  // The kernel grants a write lease only to a file's single descriptor. It reports a broken lease
+  // with a signal, so choose one that is ignored by default.
+  if (::fcntl(fd, F_SETSIG, SIGURG) != 0 || ::fcntl(fd, F_SETLEASE, F_WRLCK) != 0) return 0;
+  (void)::fcntl(fd, F_SETLEASE, F_UNLCK);
+  return static_cast<std::uint64_t>(status.st_size);
+}
+
+void shrink_gradually(int fd, std::uint64_t bytes, std::uint64_t step_bytes) {
+  while (bytes > step_bytes) {
+    bytes -= step_bytes;
+    // A file system with a journal frees the blocks at its commit, which the sync forces.
+    if (::ftruncate(fd, static_cast<off_t>(bytes)) != 0 || sync_data(fd) != 0) return;
+    std::this_thread::sleep_for(kShrinkPause);
+  }
 }
 
 }  // namespace apex::disk

@@ -52,4 +52,12 @@ bool has_space(int fd, std::uint64_t end);
 // Syncs the file's data and the metadata needed to read it. Never retry it after a failure.
 int sync_data(int fd);
 
+// The size of a removed file that only `fd` keeps alive. 0 if it has another name, another
+// descriptor may be open, or that is unknown.
+std::uint64_t orphan_bytes(int fd);
+
+// Frees a removed file's blocks in steps, with pauses for other writes. After an error the close
+// frees the rest.
+void shrink_gradually(int fd, std::uint64_t bytes, std::uint64_t step_bytes);
+
 }  // namespace apex::disk

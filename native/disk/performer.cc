@@ -22,6 +22,9 @@ constexpr std::size_t kDirectBytesMax = std::size_t{64} << 10;
 constexpr std::uint64_t kUnsyncedZeroBytes = std::uint64_t{1} << 20;
 // The chunk size of a direct read.
 constexpr std::size_t kReadBytes = std::size_t{1} << 20;
+// A removed file is freed in steps of this size, or of this fraction if it is very large.
+constexpr std::uint64_t kShrinkBytes = std::uint64_t{2} << 20;
+constexpr std::uint64_t kShrinkStepsMax = 256;
 
 double now_seconds() {
   const auto now = std::chrono::steady_clock::now().time_since_epoch();
@@ -83,7 +86,7 @@ Outcome Performer::dispatch(Operation& operation, AlignedBuffer& staging) {
     case Kind::kRename:
       return files_.rename(operation.file, operation.target);
     case Kind::kRemove:
-      return files_.remove(operation.file);
+      return remove(operation);
     case Kind::kSyncDirectory:
       return sync_directory();
     case Kind::kList:
@@ -244,6 +247,22 @@ Outcome Performer::sync_handle(Operation& operation, Handle& handle) {
   operation.sync_seconds = now_seconds() - begun;
   handle.is_clean = true;
   return {};
+}
+
+// Freeing a large file at once can stall the log's flushes for 100 ms, above all where the file
+// system discards freed blocks. A backup that has the file open or linked keeps all its bytes.
+Outcome Performer::remove(const Operation& operation) {
+  const base::UniqueFd fd(::open(files_.path_of(operation.file).c_str(), O_RDWR | O_CLOEXEC));
+  const Outcome removed = files_.remove(operation.file);
+  if (removed.failed() || !fd.is_open() || has_failed_sync_.load(std::memory_order_acquire)) {
+    return removed;
+  }
+  const std::uint64_t bytes = orphan_bytes(fd.get());
+  // Without the sync, a crash could bring back the name with a shortened file.
+  if (bytes > 2 * kShrinkBytes && !sync_directory().failed()) {
+    shrink_gradually(fd.get(), bytes, std::max(kShrinkBytes, bytes / kShrinkStepsMax));
+  }
+  return removed;
 }
 
 Outcome Performer::sync_directory() {

@@ -50,6 +50,7 @@ class Performer final {
   bool read_past_cache(Operation& operation, AlignedBuffer& staging, Outcome& outcome);
   Outcome sync(Operation& operation);
   Outcome sync_handle(Operation& operation, Handle& handle);
+  Outcome remove(const Operation& operation);
   Outcome sync_directory();
   Outcome list(Operation& operation);
   Outcome sync_failed(int error);

@@ -12,7 +12,8 @@ function start(knobs: Partial<NodeKnobs> = {}) {
   scenario.request((native) => native.remove('k'));
   scenario.converge();
   const leader = scenario.awaitLeader();
-  const [near, far] = scenario.others(leader) as [number, number];
+  const near = scenario.others(leader)[0]!;
+  const far = scenario.others(leader)[1]!;
   const client = new ScriptedRedisClient(scenario, near);
   const drop = (source: number, target: number) =>
     scenario.world.net.drop((it) => it.source === source && it.target === target);

@@ -53,7 +53,11 @@ export function snapshotTaken(
   const { log, config } = state;
   const trailing = { entries: config.trailingEntries, bytes: config.trailingBytesMax };
   const base = newestWithin(log, index, trailing);
-  const oldest = Math.min(before, newestWithin(log, index, keptMax)) as LogIndex;
+  // Measuring the log takes long, and matters only for a follower that received a snapshot.
+  const isAwaited = state.leading?.progress.some(
+    ({ snapshotIndex, matchIndex }) => snapshotIndex > 0 && matchIndex < base,
+  );
+  const oldest = Math.min(before, isAwaited ? newestWithin(log, index, keptMax) : base) as LogIndex;
   forgetThrough(state, neededBase(state, { base, before, oldest }, now));
 }
 

@@ -12,7 +12,8 @@
  *    files, and the new one is either complete or still under its temporary name.
  * 5. A full disk abandons the file. A failed write or sync stops the node, because the disk's
  *    content is then unknown.
- * 6. The file is synced in small pieces, because the log's flushes queue behind each in the device.
+ * 6. The file is synced and read back in small pieces, because the log's flushes queue behind each
+ *    in the device.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { type Failure, failure } from '../../base/errors.ts';
@@ -34,6 +35,7 @@ export type TempFileResult =
   | { readonly kind: 'durable'; readonly header: FileHeader }
   | { readonly kind: 'abandoned'; readonly failure: Failure };
 
+const VERIFY_READS = 256;
 const NO_RESULT: TempFileResult = { kind: 'none' };
 
 /** Starts a file in the lane. Any previous one must have been abandoned. */
@@ -115,7 +117,7 @@ function nextOperation(
     case 'sync':
       return { kind: 'sync', file };
     case 'verify':
-      return nextRead(tempFile.scan!, state.config.readBytesMax);
+      return nextRead(tempFile.scan!, verifyBytes(state.config, tempFile));
     case 'rename':
       return rename(state, lane, tempFile);
     case 'sync-directory':
@@ -141,6 +143,12 @@ function nextWrite(state: SnapshotsState, lane: Lane, tempFile: TempFile): DiskO
 /** A local snapshot arrives in small slices. Collecting them saves a write and a turn for each. */
 function hasPiece(config: SnapshotsConfig, { isComplete, queuedBytes }: TempFile): boolean {
   return isComplete || queuedBytes >= Math.min(config.unsyncedBytesMax, config.bufferBytesMax);
+}
+
+/** Clients wait while a piece is read and checked. A large file still takes few round trips. */
+function verifyBytes(config: SnapshotsConfig, { writtenBytes }: TempFile): number {
+  const pieceBytes = Math.max(config.unsyncedBytesMax, Math.ceil(writtenBytes / VERIFY_READS));
+  return Math.min(pieceBytes, config.readBytesMax);
 }
 
 /** Dequeues as many parts as fit one write, and at least one. */

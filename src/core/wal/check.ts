@@ -60,7 +60,7 @@ function countLive(state: WalState): Map<Segment, number> {
   for (const row of state.ledger.groups.values()) {
     count(row.hardStateSegment);
     count(row.snapshotSegment);
-    for (const entry of row.entries.values()) count(entry.segment);
+    for (const segment of row.entries.segments()) count(segment);
   }
   return counts;
 }
@@ -81,7 +81,7 @@ function checkGroup(row: GroupLedger): void {
   const lastIndex = row.lastIndex ?? row.highIndex;
   let expected = Math.max(row.lowIndex, 1);
   for (; row.entries.size > 0 && expected <= lastIndex; expected++) {
-    const isThere = row.entries.has(expected as typeof row.highIndex);
+    const isThere = row.entries.segmentOf(expected) !== null;
     assert(isThere, 'index-order', 'the log has a gap');
   }
   const isJoined = row.entries.size === 0 || row.lowIndex <= row.snapshotIndex + 1;

@@ -71,18 +71,19 @@ export function listCopies(state: WalState, through: number): void {
   for (const row of sortedGroups(state.ledger)) {
     const { group } = row;
     if ((row.hardStateSegment?.sequence ?? Number.POSITIVE_INFINITY) <= through) {
-      state.copies.push({ group, what: 'hard-state', index: ZERO_INDEX });
+      state.copies.push({ group, what: 'hard-state', index: ZERO_INDEX, lastIndex: ZERO_INDEX });
     }
     if ((row.snapshotSegment?.sequence ?? Number.POSITIVE_INFINITY) <= through) {
-      state.copies.push({ group, what: 'snapshot', index: ZERO_INDEX });
+      state.copies.push({ group, what: 'snapshot', index: ZERO_INDEX, lastIndex: ZERO_INDEX });
     }
-    for (let index = row.lowIndex; index <= row.highIndex; index++) {
-      const entry = row.entries.get(index);
-      if (entry === undefined || entry.segment.sequence > through) continue;
-      state.copies.push({ group, what: 'entry', index });
+    const isOld = (at: number) => (row.entries.segmentOf(at)?.sequence ?? through + 1) <= through;
+    let lastIndex = row.highIndex;
+    while (lastIndex >= row.lowIndex && !isOld(lastIndex)) lastIndex--;
+    if (lastIndex >= row.lowIndex) {
+      state.copies.push({ group, what: 'entry', index: row.lowIndex, lastIndex });
     }
   }
-  // Reversed for pop(), because shift() moves every item of a long array.
+  // The next candidate is the last.
   state.copies.reverse();
 }
 
@@ -92,9 +93,16 @@ export function nextCopyBytes(state: WalState): number {
     const row = state.ledger.groups.get(state.copies.at(-1)!.group)!;
     const record = copyOf(state, row, state.copies.at(-1)!);
     if (record !== null) return row.unsettledCount === 0 ? recordBytes(record) : 0;
-    state.copies.pop();
+    advance(state, row);
   }
   return 0;
+}
+
+/** Moves on to the next candidate, past entries that were released meanwhile. */
+function advance({ copies }: WalState, { lowIndex }: GroupLedger): void {
+  const candidate = copies.at(-1)!;
+  candidate.index = Math.max(candidate.index + 1, lowIndex) as LogIndex;
+  if (candidate.index > candidate.lastIndex) copies.pop();
 }
 
 /** Appends copies to a flush's records as long as its payload stays within `bytesMax`. */
@@ -109,9 +117,10 @@ export function appendCopies(state: WalState, records: LoggedRecord[], bytesMax:
     const isFirst = records.length === 0;
     if (nextBytes === 0 || (!isFirst && bytes + nextBytes > bytesMax)) return;
     if (count > 0 && bytes + nextBytes > enoughBytes) return;
-    const candidate = state.copies.pop()!;
+    const candidate = state.copies.at(-1)!;
     const row = state.ledger.groups.get(candidate.group)!;
     records.push(loggedCopy(copyOf(state, row, candidate)!, row));
+    advance(state, row);
     state.copiesInFlight++;
     state.stats.copiedRecords++;
     bytes += nextBytes;
@@ -138,7 +147,7 @@ function copyOf(state: WalState, row: GroupLedger, candidate: CopyCandidate): Wa
   if (candidate.what === 'snapshot') {
     return (row.snapshotSegment?.sequence ?? 0) <= through ? snapshotCopy(row) : null;
   }
-  const entry = row.entries.get(candidate.index as LogIndex);
-  if (entry === undefined || entry.segment.sequence > through) return null;
+  const segment = row.entries.segmentOf(candidate.index);
+  if (segment === null || segment.sequence > through) return null;
   return entryCopy(row, candidate.index);
 }

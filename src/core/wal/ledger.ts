@@ -18,8 +18,9 @@ import { assert } from '../../base/assert.ts';
 import { compareBytes } from '../../base/bytes.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { logIndex, ZERO_INDEX, ZERO_TERM } from '../../base/units.ts';
-import { ENTRY_HEADER_BYTES } from '../entry.ts';
+import { ENTRY_HEADER_BYTES, entryTerm } from '../entry.ts';
 import type { HardState, WalRecord } from '../types.ts';
+import { LiveEntries, type LiveEntry } from './live-entries.ts';
 import type { LoggedRecord } from './record.ts';
 
 /** A file of the log. */
@@ -35,17 +36,6 @@ export interface Segment {
   flushesInFlight: number;
 }
 
-export interface LiveEntry {
-  /** Header and body; the header alone while `intact` is false. */
-  readonly bytes: Uint8Array;
-  /** False: the body was lost to damage and has not been supplied yet. */
-  readonly intact: boolean;
-  readonly term: Term;
-  /** Bytes its record takes in the log. */
-  readonly recordBytes: number;
-  readonly segment: Segment;
-}
-
 export interface GroupLedger {
   readonly group: GroupId;
   hardState: HardState;
@@ -58,7 +48,7 @@ export interface GroupLedger {
   /** Bounds of the keys in `entries`. */
   lowIndex: LogIndex;
   highIndex: LogIndex;
-  readonly entries: Map<LogIndex, LiveEntry>;
+  readonly entries: LiveEntries;
   isHardStateInDoubt: boolean;
   isLogInDoubt: boolean;
   /** The state after all appended records, durable or not. */
@@ -107,7 +97,7 @@ export function groupOf(ledger: Ledger, group: GroupId): GroupLedger {
     lastIndex: null,
     lowIndex: ZERO_INDEX,
     highIndex: ZERO_INDEX,
-    entries: new Map(),
+    entries: new LiveEntries(),
     isHardStateInDoubt: ledger.hasUnknownLoss,
     isLogInDoubt: ledger.hasUnknownLoss,
     appendedLastIndex: ZERO_INDEX,
@@ -174,13 +164,7 @@ function applyCopy(
 }
 
 function liveEntry(logged: LoggedRecord, record: EntryRecord, segment: Segment): LiveEntry {
-  return {
-    bytes: record.bytes,
-    intact: logged.intact,
-    term: record.term,
-    recordBytes: logged.bytes,
-    segment,
-  };
+  return { bytes: record.bytes, intact: logged.intact, recordBytes: logged.bytes, segment };
 }
 
 /** Compares only the headers, which hold group, term, index, stamp and the body's CRC. */
@@ -191,9 +175,7 @@ export function isSameEntry(left: Uint8Array, right: Uint8Array): boolean {
 
 function applyTruncate(row: GroupLedger, from: LogIndex): boolean {
   if (from === 0) return false;
-  for (let index = row.highIndex; index >= from && index >= row.lowIndex; index--) {
-    dropEntry(row, index);
-  }
+  row.entries.remove(Math.max(from, row.lowIndex), row.highIndex);
   row.highIndex = Math.min(row.highIndex, from - 1) as LogIndex;
   row.lastIndex = (from - 1) as LogIndex;
   return true;
@@ -242,26 +224,15 @@ function moveSmall(source: Segment | null, target: Segment, kind: keyof typeof S
 
 /** Adds an entry, replacing any older copy. */
 export function placeEntry(row: GroupLedger, index: LogIndex, entry: LiveEntry): void {
-  dropEntry(row, index);
   row.lowIndex = row.entries.size === 0 ? index : logIndex(Math.min(row.lowIndex, index));
   row.highIndex = row.entries.size === 0 ? index : logIndex(Math.max(row.highIndex, index));
   row.entries.set(index, entry);
-  entry.segment.liveCount++;
-  entry.segment.liveBytes += entry.recordBytes;
-}
-
-function dropEntry(row: GroupLedger, index: LogIndex): void {
-  const entry = row.entries.get(index);
-  if (entry === undefined) return;
-  entry.segment.liveCount--;
-  entry.segment.liveBytes -= entry.recordBytes;
-  row.entries.delete(index);
 }
 
 /** Forgets the entries at or below `index`: they are in a durable snapshot. */
 export function releaseEntries(row: GroupLedger, index: LogIndex): void {
   const end = Math.min(index, row.highIndex);
-  for (let at = row.lowIndex; at <= end; at++) dropEntry(row, at);
+  row.entries.remove(row.lowIndex, end);
   if (row.lowIndex <= end) row.lowIndex = (end + 1) as LogIndex;
 }
 
@@ -285,7 +256,13 @@ export function noteUnknownLoss(ledger: Ledger): void {
 export function entryCopy(row: GroupLedger, index: LogIndex): WalRecord {
   const entry = row.entries.get(index);
   assert(entry?.intact === true, 'durable-quorum', 'a lost entry cannot be copied');
-  return { kind: 'entry', group: row.group, index, term: entry.term, bytes: entry.bytes };
+  return {
+    kind: 'entry',
+    group: row.group,
+    index,
+    term: entryTerm(entry.bytes),
+    bytes: entry.bytes,
+  };
 }
 
 /** The group's hard state as a record: from memory, never from old bytes. */

@@ -196,11 +196,13 @@ export type Pending =
   | { readonly kind: 'recycling'; readonly kept: FreeFile; readonly source: string }
   | { readonly kind: 'recovery'; readonly operation: DiskOperation };
 
-/** A live record that waits to be copied forward. */
+/** A live record, or a range of entries, that waits to be copied forward. */
 export interface CopyCandidate {
   readonly group: GroupId;
   readonly what: 'hard-state' | 'snapshot' | 'entry';
-  readonly index: LogIndex;
+  /** The next entry of the range, and its last. Entries in newer segments are skipped. */
+  index: LogIndex;
+  readonly lastIndex: LogIndex;
 }
 
 export interface WalStats {

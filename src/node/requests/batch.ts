@@ -8,6 +8,7 @@
  */
 
 import { clearList } from '../../base/lists.ts';
+import { SmallBytes } from '../../base/small-bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
   ORIGIN_BYTES,
@@ -72,12 +73,7 @@ class Bytes {
     this.#to = at + size;
   }
 
-  /** Empties the buffer into a new array, between `reserved` and `trailing` free bytes. */
-  take(reserved: number, trailing = 0): Uint8Array {
-    return this.takeInto(new Uint8Array(reserved + this.used + trailing), reserved);
-  }
-
-  /** Like `take`, into `bytes`, which must be large enough. */
+  /** Empties the buffer into `bytes`, after `reserved` free bytes. */
   takeInto(bytes: Uint8Array, reserved: number): Uint8Array {
     if (this.#copied > 0) bytes.set(this.#bytes.subarray(0, this.#copied), reserved);
     bytes.set(this.#source.subarray(this.#from, this.#to), reserved + this.#copied);
@@ -111,6 +107,7 @@ export class WriteBatchBuilder {
   rows = new Rows();
   readonly origins: Origin[] = [];
   #spare: Rows | null = null;
+  readonly #entries = new SmallBytes();
   readonly #body = new Bytes();
 
   get bodyBytes(): number {
@@ -130,7 +127,8 @@ export class WriteBatchBuilder {
     // An entry that has no space for its origins says so, and followers wait for our reply.
     const isFitting =
       origins.length <= ORIGINS_MAX && this.bodyBytes + originBytes <= ENTRY_BODY_BYTES_MAX;
-    const bytes = this.#body.take(ENTRY_HEADER_BYTES, isFitting ? originBytes : 0);
+    const length = ENTRY_HEADER_BYTES + this.bodyBytes + (isFitting ? originBytes : 0);
+    const bytes = this.#body.takeInto(this.#entries.allocate(length), ENTRY_HEADER_BYTES);
     if (isFitting) writeOrigins(bytes, origins);
     clearList(origins);
     return { bytes, rows };
@@ -170,7 +168,7 @@ export class ReadBatchBuilder {
     const { used } = this.#body;
     const spare = this.#spare;
     const reusable = spare !== null && spare.batch.bytes.length >= used ? spare.batch.bytes : null;
-    const bytes = reusable === null ? this.#body.take(0) : this.#body.takeInto(reusable, 0);
+    const bytes = this.#body.takeInto(reusable ?? new Uint8Array(used), 0);
     const batch = { bytes, used, count: rows.count, ordinals: this.#ordinals };
     this.rows = spare?.rows ?? new Rows();
     this.#ordinals = spare?.batch.ordinals ?? new Uint32Array(nextCapacity(rows.count));

@@ -134,7 +134,7 @@ test('an idle node writes its snapshot at full speed', () => {
 });
 
 test('a snapshot keeps pace with the log, so that no writer is throttled', () => {
-  // At one small slice per millisecond it would need 1.4 s. The log has room for 0.3 s.
+  // At one small slice in 4 ms it would need 5.6 s. The log has room for 0.3 s.
   const { state, seen, send } = watchedNode(6_000, { snapshotSliceBytes: 16 * KIB });
   while (seen.snapshots < 1) {
     send();

@@ -158,8 +158,9 @@ interface Unsynced {
 interface Pace {
   /** The snapshot was requested, so something waits for it. */
   readonly isUrgent: boolean;
-  /** The WAL's written bytes, the node's request count and the time, at the last slice. */
+  /** At the last slice: the WAL's written bytes, `newBytes`, the node's requests and the time. */
   logBytes: number;
+  entryBytes: number;
   requests: number;
   slicedAt: Millis;
   /** When the node last had a request or wrote to its log. */

@@ -96,6 +96,8 @@ describe('an encoded entry', () => {
   test('is the same whether its body is copied in or already in place', () => {
     const bytes = new Uint8Array(ENTRY_HEADER_BYTES + PUT.length).fill(0xee);
     bytes.set(PUT, ENTRY_HEADER_BYTES);
+    // The proposer writes the number of origins.
+    bytes.fill(0, 2, 4);
     sealEntry(bytes, HEAD);
     expect(toHex(bytes)).toBe(toHex(encodeEntry(HEAD, PUT)));
   });

@@ -13,7 +13,8 @@ function setup() {
     lastTicket: 5,
     durableTicket: 4,
   };
-  const stream = { leader: LEADER, term: 3, batched: { rows: { count: 0 } } };
+  const outstanding = [{ isTracked: false }];
+  const stream = { leader: LEADER, term: 3, outstanding, batched: { rows: { count: 0 } } };
   const waiting: { index: number }[] = [];
   const parked: object[] = [];
   const group = {
@@ -21,7 +22,7 @@ function setup() {
     unsynced: { held: { count: 1 } },
     routing: { stream, parked },
     proposals: { waiting },
-    store: { appliedIndex: 7 },
+    store: { appliedIndex: 7, appliedTerm: 3 },
   };
   const node = { config: { id: 1 }, groups: [group], records: [], now: 100 };
   const stalledWork = new StalledWorkCheck();
@@ -52,6 +53,15 @@ test('forwarding stops one turn after the leadership ends', () => {
   raft.currentTerm = 4;
   turn();
   expect(turn).toThrow('still forwards to node 2, leader of term 3');
+});
+
+test('tracked requests may wait for the log of the next term, and others behind them', () => {
+  const { raft, stream, parked, turn } = setup();
+  raft.currentTerm = 4;
+  stream.outstanding[0]!.isTracked = true;
+  parked.push({});
+  turn();
+  expect(turn).not.toThrow();
 });
 
 test('a request gets its reply when its entry is applied', () => {

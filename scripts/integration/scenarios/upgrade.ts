@@ -1,6 +1,8 @@
 /** From the first release to this version and feature level 3, as an operator does it. */
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { addressText } from '../../../src/client/address.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { connect } from '../../redis/redis-server.ts';
 import { type Cluster, until } from '../cluster.ts';
 import { CURRENT, LAUNCHER } from '../node-process.ts';
 import { RELEASE, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
@@ -102,6 +104,7 @@ async function demandMixedService({ cluster, load }: Stage, leaders: number[]): 
     const wanted = acknowledged.size + WRITES_PER_LEADER;
     await until('acknowledged writes', WITHIN_MS, async () => acknowledged.size >= wanted);
     await load.restAndVerify();
+    await writeAsRedisClient(cluster);
     await demandNewOperationsRefused(cluster, NEW_NODE);
     const { status, complaints } = await setLevel(cluster);
     demand(status !== 0, 'the level was raised while a member is old');
@@ -111,6 +114,18 @@ async function demandMixedService({ cluster, load }: Stage, leaders: number[]): 
     return true;
   });
   return refusal;
+}
+
+/** A new leader records the origins of forwarded Redis writes. Old members must apply them alike. */
+async function writeAsRedisClient(cluster: Cluster): Promise<void> {
+  for (const id of cluster.ids) {
+    if (cluster.member(id).program !== CURRENT) continue;
+    const connection = connect(cluster.address(id));
+    await until(`a Redis write at node ${id}`, WITHIN_MS, async () => {
+      return textOf(await connection.call('SET', 'redis', `${id}`)) === 'OK';
+    }).finally(() => connection.close());
+  }
+  await untilAgreed(cluster);
 }
 
 async function depose(cluster: Cluster, leader: number): Promise<void> {

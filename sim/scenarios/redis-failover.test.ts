@@ -155,3 +155,29 @@ test('a native client of the same node does not wait for a leader', () => {
   scenario.resume(far);
   expect(client.texts(1)).toEqual([':1\r\n']);
 });
+
+test('a read is not retried behind a later write that waits for a leader', () => {
+  const { scenario, leader, near, client } = start({ forwardReplyBytesMax: 32_768 });
+  const value = 'v'.repeat(2_048);
+  client.ask(`SET k ${value}`);
+  scenario.converge();
+  // The reply has space for only some of the values. It arrives after the follower gave up on
+  // its leader.
+  const { net } = scenario.world;
+  const isToUs = (it: { source: number; target: number }) =>
+    it.source === leader && it.target === near;
+  const replies = net.hold((it) => isToUs(it) && it.bytes.length > value.length);
+  const others = net.drop((it) => isToUs(it) && it.bytes.length <= value.length);
+  client.send(Array(32).fill('GET k'));
+  const { raft, routing } = scenario.replica(near)!;
+  scenario.until(() => raft.leader !== leader);
+  client.send(['SET k later']);
+  scenario.until(() => routing.parked.length > 0);
+  scenario.release(replies);
+  scenario.pass(10);
+  scenario.release(others);
+  const reads = client.texts(32);
+  expect(reads).toContain(bulk(value));
+  expect(reads).not.toContain(bulk('later'));
+  expect(client.texts(1)).toEqual(['+OK\r\n']);
+});

@@ -1,5 +1,5 @@
 /** A sparse file image. It stores only pages that were written. */
-import { BytePool } from './byte-pool.ts';
+import { BytePool } from '../../src/base/byte-pool.ts';
 
 export const SECTOR_BYTES = 512;
 export const PAGE_BYTES = 4_096;

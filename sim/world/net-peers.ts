@@ -16,9 +16,9 @@
  * 7. Rules intercept single messages at delivery: `hold` sets them aside and `drop` discards them.
  */
 import { assert } from '../../src/base/assert.ts';
+import { BytePool } from '../../src/base/byte-pool.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import type { NetEvent } from '../../src/ports/net.ts';
-import { BytePool } from './byte-pool.ts';
 import type { PathKnobs, PeerKnobs } from './config.ts';
 import type { FaultLedger } from './faults.ts';
 import type { Scheduler } from './scheduler.ts';

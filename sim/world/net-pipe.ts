@@ -5,9 +5,9 @@
  * them. With `checkFrozen`, `wasModified` detects if it did.
  */
 
+import { BytePool } from '../../src/base/byte-pool.ts';
 import { crc32c } from '../../src/base/crc32c.ts';
 import { clearList } from '../../src/base/lists.ts';
-import { BytePool } from './byte-pool.ts';
 
 const pool = new BytePool();
 

@@ -7,8 +7,8 @@
  * 3. The caller may recycle a batch after answering it. The batch after the next reuses its memory.
  */
 
+import { BytePool } from '../../base/byte-pool.ts';
 import { clearList } from '../../base/lists.ts';
-import { SmallBytes } from '../../base/small-bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
 import {
   ORIGIN_BYTES,
@@ -21,6 +21,8 @@ import { ENTRY_BODY_BYTES_MAX } from '../../core/types.ts';
 import type { Requester } from './requester.ts';
 
 const BYTES_INITIAL = 16 * 1024;
+/** Small, because one entry in the log keeps its whole buffer alive. */
+const ENTRY_POOL_BYTES = 16 * 1024;
 /** 32 bytes. Allocating a longer array costs a small turn more than its other work on it. */
 const ORDINALS_INITIAL = 8;
 const NONE = new Uint8Array(0);
@@ -107,7 +109,7 @@ export class WriteBatchBuilder {
   rows = new Rows();
   readonly origins: Origin[] = [];
   #spare: Rows | null = null;
-  readonly #entries = new SmallBytes();
+  readonly #entries = new BytePool(ENTRY_POOL_BYTES);
   readonly #body = new Bytes();
 
   get bodyBytes(): number {
@@ -128,7 +130,7 @@ export class WriteBatchBuilder {
     const isFitting =
       origins.length <= ORIGINS_MAX && this.bodyBytes + originBytes <= ENTRY_BODY_BYTES_MAX;
     const length = ENTRY_HEADER_BYTES + this.bodyBytes + (isFitting ? originBytes : 0);
-    const bytes = this.#body.takeInto(this.#entries.allocate(length), ENTRY_HEADER_BYTES);
+    const bytes = this.#body.takeInto(this.#entries.blank(length), ENTRY_HEADER_BYTES);
     if (isFitting) writeOrigins(bytes, origins);
     clearList(origins);
     return { bytes, rows };

@@ -1,7 +1,7 @@
 /**
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
- *   node scripts/redis/main.ts [differential] [import] [programs] [--seed N] [--commands N]
+ *   node scripts/redis/main.ts [differential] [import] [programs] [haproxy] [--seed N] [--commands N]
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cluster } from '../integration/cluster.ts';
 import { differential } from './differential.ts';
+import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { programs } from './programs.ts';
 
@@ -28,6 +29,7 @@ const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
   ],
   ['import', importFromRedis],
   ['programs', programs],
+  ['haproxy', behindHaproxy],
 ]);
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];

@@ -101,6 +101,7 @@ export class Node implements NodeDriver {
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
       throttledSince: null,
+      leaderContactAt: null,
       diskProgress: newDiskProgress(),
       space: newDiskSpace(),
       counters: newCounters(),

@@ -137,6 +137,8 @@ export interface NodeState {
   nextReclaim: Millis;
   /** Since when a long log or a busy leader has throttled writers, or null. */
   throttledSince: Millis | null;
+  /** When every group last had a leader that this node heard. Null: not since the start. */
+  leaderContactAt: Millis | null;
   readonly diskProgress: DiskProgress;
   readonly counters: Counters;
   readonly timings: Timings;

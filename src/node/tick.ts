@@ -14,6 +14,7 @@ import { hashesDeadline, tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
 import { rebuildDeadline, tickRebuilds } from './repair/rebuild.ts';
 import { expiryDeadline, tickExpiry } from './replication/expiry.ts';
+import { noteLeaderContact } from './replication/leader-contact.ts';
 import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { noteOwnCommit } from './requests/freshness.ts';
@@ -37,6 +38,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: tickFormation, deadline: formationDeadline },
   { phase: 'serving', tick: tickWal, deadline: walDeadline },
   { phase: 'serving', tick: tickGroups, deadline: groupsDeadline },
+  { phase: 'serving', tick: noteLeaderContact, deadline: null },
   { phase: 'serving', tick: answerDiscardRequests, deadline: null },
   { phase: 'serving', tick: tickSnapshots, deadline: snapshotsDeadline },
   { phase: 'serving', tick: tickRebuilds, deadline: rebuildDeadline },

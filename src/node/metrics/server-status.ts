@@ -3,6 +3,7 @@ import type { ServerStatus } from '../../core/protocol/resp/writer.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { liveKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
+import { isCutOff } from '../replication/leader-contact.ts';
 import type { NodeState } from '../state.ts';
 
 /** A quorum, without the leader. */
@@ -21,6 +22,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     leaderId: first?.raft.leader ?? 0,
     syncedReplicas: first === undefined ? 0 : syncedReplicas(first),
     isLoading: node.phase !== 'serving',
+    isCutOff: isCutOff(node),
     wallMs: node.wall,
     uptimeMs: node.now,
     connections: connections.count,

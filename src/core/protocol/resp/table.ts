@@ -10,6 +10,7 @@ import { MULTI_COMMANDS } from './commands/multi.ts';
 import { SERVER_COMMANDS } from './commands/server.ts';
 import { SET_COMMANDS } from './commands/set.ts';
 import { STRING_COMMANDS } from './commands/strings.ts';
+import { helpCommand } from './help.ts';
 import { EMPTY_ARRAY } from './replies.ts';
 import type { RespWriter } from './writer.ts';
 
@@ -104,6 +105,11 @@ function buildEntries(): Entry[] {
       entries.push(entry);
     }
     if (subword !== undefined) entry.subcommands.push({ command, word: subword, subcommands: [] });
+  }
+  for (const { command, subcommands } of entries) {
+    if (subcommands.length === 0) continue;
+    const others = subcommands.map((entry) => entry.command);
+    subcommands.push({ command: helpCommand(command, others), word: 'HELP', subcommands: [] });
   }
   return entries;
 }

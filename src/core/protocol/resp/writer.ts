@@ -20,6 +20,8 @@ export interface ServerStatus {
   readonly syncedReplicas: number;
   /** The node is starting or stopping, and refuses commands. */
   readonly isLoading: boolean;
+  /** The node has no leader, and not just because of an election. */
+  readonly isCutOff: boolean;
   readonly wallMs: number;
   readonly uptimeMs: number;
   readonly connections: number;

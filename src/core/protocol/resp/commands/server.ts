@@ -1,6 +1,6 @@
 /**
- * The commands about the server. Every node describes itself as a standalone Redis master, because
- * clients may send it any command. Figures that we do not have are left out.
+ * The commands about the server. A node with a quorum describes itself as a standalone Redis master,
+ * because clients may send it any command. Figures that we do not have are left out.
  */
 import { matchesGlob } from '../../../../base/glob.ts';
 import { TX } from '../../../transaction.ts';
@@ -13,6 +13,9 @@ import { REDIS_VERSION } from './connection.ts';
 import { hasFlushSyntax } from './keys.ts';
 
 type Fields = Readonly<Record<string, string | number>>;
+
+/** Balancers look for `role:master`. This is how a Redis replica without its master reports. */
+const CUT_OFF: Fields = { role: 'slave', master_link_status: 'down' };
 
 function sectionsOf(status: ServerStatus): Readonly<Record<string, Fields>> {
   const { keys, storeBytes } = status;
@@ -47,7 +50,7 @@ function sectionsOf(status: ServerStatus): Readonly<Record<string, Fields>> {
       rejected_connections: status.connectionsRefused,
       evicted_keys: 0,
     },
-    Replication: { role: 'master', connected_slaves: 0 },
+    Replication: { ...(status.isCutOff ? CUT_OFF : { role: 'master' }), connected_slaves: 0 },
     Cluster: { cluster_enabled: 0 },
     Keyspace: keys === 0 ? {} : { db0: `keys=${keys},expires=${expires},avg_ttl=0` },
   };

@@ -1,0 +1,28 @@
+/** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
+import { NOBODY } from '../../base/units.ts';
+import { isLeading } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+/**
+ * An election with several split votes still ends within this many election timeouts. A shorter
+ * time would make a balancer drop all nodes at once, and with them the requests that wait.
+ */
+const LEADERLESS_TIMEOUTS_MAX = 10;
+
+/** A leader counts as its own contact, because it steps down when it loses its quorum. */
+export function noteLeaderContact(node: NodeState): void {
+  if (node.groups.length === 0) return;
+  let oldest = node.now;
+  for (const group of node.groups) {
+    const { leader, lastLeaderContact } = group.raft;
+    if (leader === NOBODY) return;
+    if (!isLeading(group) && lastLeaderContact < oldest) oldest = lastLeaderContact;
+  }
+  node.leaderContactAt = oldest;
+}
+
+/** The node has had no leader since its start, or for longer than an election takes. */
+export function isCutOff({ phase, now, leaderContactAt, config }: NodeState): boolean {
+  if (phase !== 'serving' || leaderContactAt === null) return true;
+  return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
+}

@@ -11,7 +11,7 @@ import {
   stateCheck,
 } from './health.ts';
 
-const diagnosis = { problems: [], unknownTo: [] };
+const diagnosis = { problems: [], unknownTo: [], awaited: [] };
 const NOW = 100_000;
 const ANNOUNCE_MS = 200;
 const around = {
@@ -129,7 +129,7 @@ describe('without a leader', () => {
 
   test('a wrong address is given as the cause', () => {
     const node = nodeOf({ cluster: 'c', heard: [] });
-    const found = { problems: ['a wrong port'], unknownTo: [] };
+    const found = { ...diagnosis, problems: ['a wrong port'] };
     expect(explainNoLeader(node, down(), found)).toBe('NO_LEADER: a wrong port');
     expect(explainNoLeader(node, down(2, 3), found)).toMatch(/^QUORUM_LOST: a wrong port\. Also /);
   });
@@ -230,6 +230,23 @@ test('a voter without a known address counts as unreachable', () => {
     isGood: false,
     detail: expect.stringMatching(/cannot reach a majority/),
   });
+});
+
+test('a node that has just started waits for its live peers, and not for a dead one', () => {
+  const node = nodeOf({ cluster: 'c', heard: [] });
+  const peersWith = (state: string, linksDown: NodeId[], isHeard = true) => {
+    Object.assign(node, { swim: { members: new Map([[3, { state }]]) } });
+    Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 2 } });
+    const awaited = [{ id: 3 as NodeId, isHeard }];
+    const waiting = { ...around, linksDown, diagnosis: { ...diagnosis, awaited } };
+    const { isGood, detail } = checksOf(node, waiting).find(({ name }) => name === 'peers')!;
+    return [isGood, detail.split(';')[0]];
+  };
+  expect(peersWith('alive', [])).toEqual([false, 'node 3 has not reached this node yet']);
+  expect(peersWith('suspect', down(3))).toEqual([false, 'this node has not reached node 3 yet']);
+  expect(peersWith('alive', [], false)[0]).toBe(false);
+  expect(peersWith('suspect', [], false)).toEqual([true, 'all connected']);
+  expect(peersWith('dead', [])).toEqual([true, 'all connected']);
 });
 
 test('a node is not ready until it has caught up, or when it lags for too long', () => {

@@ -9,6 +9,7 @@ import { NOBODY, type NodeId } from '../base/units.ts';
 import { isFormed } from '../core/raft/configurations.ts';
 import { hasQuorum, majorityOf } from '../core/raft/quorum.ts';
 import { currentConfiguration, type RaftState } from '../core/raft/state.ts';
+import { isLive } from '../core/swim/state.ts';
 import type { Member } from '../core/types.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
@@ -335,15 +336,36 @@ function cluster(node: NodeState): Check {
 
 /**
  * Passes if this node reaches a quorum. Otherwise it can follow, but cannot vote or acknowledge,
- * and an operator who stops the next node would take the cluster down.
+ * and an operator who stops the next node would take the cluster down. For the same reason,
+ * a node that has just started must first be connected with every live peer, in both directions.
  */
-function peers({ groups, config }: NodeState, { linksDown }: Surroundings): Check {
+function peers(node: NodeState, around: Surroundings): Check {
+  const { groups, config } = node;
+  const { linksDown } = around;
   const isHeardBy = ({ id }: Member): boolean =>
     id === config.id || (config.ids.includes(id) && !linksDown.includes(id));
   const isGood = groups.every(({ raft }) => hasQuorum(currentConfiguration(raft), isHeardBy));
   const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
-  const detail = isGood ? down : `${down}; this node cannot reach a majority of the voters`;
-  return { name: 'peers', isGood, detail };
+  const fault = isGood
+    ? explainAwaited(node, around)
+    : `${down}; this node cannot reach a majority of the voters`;
+  return { name: 'peers', isGood: fault === null, detail: fault ?? down };
+}
+
+/** Null: no live peer is awaited. Gossip tells a frozen peer from one that never answers. */
+function explainAwaited({ swim }: NodeState, around: Surroundings): string | null {
+  const waits = around.diagnosis.awaited
+    .filter(({ id, isHeard }) => {
+      const state = swim?.members.get(id)?.state ?? 'dead';
+      return isHeard ? isLive(state) : state === 'alive';
+    })
+    .map(({ id }) =>
+      around.linksDown.includes(id)
+        ? `this node has not reached node ${id} yet`
+        : `node ${id} has not reached this node yet`,
+    );
+  if (waits.length === 0) return null;
+  return `${waits.join(', ')}; a cached DNS record may be old. If this lasts, check --peers and firewalls`;
 }
 
 /** An unreachable node is not ready. A node without gossip or HTTP is. */

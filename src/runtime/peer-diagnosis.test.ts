@@ -1,4 +1,6 @@
 /** Daemons started with wrong ids and addresses name the mistake, on both nets. */
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { describe, expect, type TestContext, test } from 'vitest';
 import { nodeId } from '../base/units.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
@@ -49,6 +51,7 @@ async function boot(context: TestContext, id: number, listeners: Opened, peers: 
       settings: DEFAULT_SETTINGS,
       segmentBytes: 1024 * 1024,
       regionBytes: 1024 * 1024,
+      probePeriodMs: 200,
     },
     listeners,
     directory,
@@ -69,9 +72,26 @@ async function boot(context: TestContext, id: number, listeners: Opened, peers: 
     (await fetch(`http://${HOST}:${listeners.ports.httpPort}/readyz`)).text();
   return {
     net: daemon.net,
+    page,
+    isReady: () => context.expect.poll(page, PATIENT).not.toContain('[-]'),
     says: (text: string) => context.expect.poll(page, PATIENT).toContain(text),
     logs: (text: string) => context.expect.poll(() => lines.join(''), PATIENT).toContain(text),
   };
+}
+
+/** An address that stands for a cached DNS record. It leads to `target` only while it is fresh. */
+async function cachedAddress(context: TestContext, target: Opened) {
+  const record = { port: 0, isFresh: false };
+  const server = createServer((caller) => {
+    caller.on('error', () => {});
+    if (!record.isFresh) return void caller.destroy();
+    const called = connect(target.ports.port, HOST).on('error', () => caller.destroy());
+    caller.pipe(called).pipe(caller);
+  });
+  await once(server.listen(0, HOST), 'listening');
+  context.onTestFinished(() => void server.close());
+  record.port = (server.address() as AddressInfo).port;
+  return record;
 }
 
 const NETS = [
@@ -123,12 +143,26 @@ describe.concurrent.each(NETS)('on the $net net', { timeout: 120_000 }, ({ open 
     expect(link.answer).toEqual(first);
   });
 
+  test('a node is ready only once its live peers reach it', async (context) => {
+    const [a, b, c] = [await open(), await open(), await open()];
+    const peers = [entry(1, a), entry(2, b), entry(3, c)];
+    const record = await cachedAddress(context, c);
+    const one = await boot(context, 1, a, peers);
+    await boot(context, 2, b, peers.with(2, { ...entry(3, c), port: record.port }));
+    const three = await boot(context, 3, c, peers);
+    await three.says('[-] peers: node 2 has not reached this node yet');
+    await one.isReady();
+    expect(await three.page()).toContain('[-] peers: node 2 has not reached this node yet');
+    record.isFresh = true;
+    await three.isReady();
+  });
+
   test('nodes that were started correctly find no problem', async (context) => {
     const [a, b] = [await open(), await open()];
     const peers = [entry(1, a), entry(2, b)];
     for (const { net } of [await boot(context, 1, a, peers), await boot(context, 2, b, peers)]) {
       await until(() => (net.links[0]!.answer?.reached ?? null) !== null);
-      expect(net.diagnosePeers()).toEqual({ problems: [], unknownTo: [] });
+      expect(net.diagnosePeers()).toEqual({ problems: [], unknownTo: [], awaited: [] });
     }
   });
 });
@@ -140,6 +174,7 @@ test('a node that no peer answers or calls checks its own flags', () => {
     listening: { host: HOST, port: 7001 },
     listed: null,
     isNeverCalled: true,
+    awaited: [],
     links: [{ endpoint, answer: null, isUnreachable: false, remoteAddress: null }],
   };
   const message = (change: Partial<PeerView>) =>

@@ -1,6 +1,7 @@
 /** Names mistakes in `--id`, `--port`, `--listen` and `--peers` from what the links have learned. */
 import { isIP } from 'node:net';
 import type { NodeId } from '../base/units.ts';
+import type { AwaitedPeer } from './first-contact.ts';
 import type { GreetingAnswer, Instance } from './greeting-answer.ts';
 import type { PeerLink } from './peer-link.ts';
 
@@ -17,6 +18,7 @@ export interface PeerView {
   readonly listed: HostPort | null;
   /** No peer has connected since the start, though they have had the time. */
   readonly isNeverCalled: boolean;
+  readonly awaited: readonly AwaitedPeer[];
   readonly links: readonly Link[];
 }
 
@@ -27,9 +29,11 @@ export interface PeerDiagnosis {
   readonly problems: readonly string[];
   /** The peers that answer, if none of them lists this node; otherwise empty. */
   readonly unknownTo: readonly NodeId[];
+  /** The peers that may run, but were never connected in both directions (first-contact.ts). */
+  readonly awaited: readonly AwaitedPeer[];
 }
 
-export const NO_PROBLEMS: PeerDiagnosis = { problems: [], unknownTo: [] };
+export const NO_PROBLEMS: PeerDiagnosis = { problems: [], unknownTo: [], awaited: [] };
 
 const LISTEN_REMEDY = 'start it with --listen and an address that its peers reach, or 0.0.0.0';
 
@@ -49,6 +53,7 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
   return {
     problems: [...new Set(found.filter((problem) => problem !== null))],
     unknownTo: isUnknown ? answers.map(({ from }) => from.node) : [],
+    awaited: view.awaited,
   };
 }
 

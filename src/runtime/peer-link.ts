@@ -78,6 +78,8 @@ export class PeerLink {
   /** When the connection was established. */
   #upSince = 0;
   isUp = false;
+  /** A dial has failed or a connection was lost since the start. Precautions do not count. */
+  hasFailed = false;
   framesSent = 0;
   framesDropped = 0;
   /** The remote address of the last connection; null before the first. */
@@ -192,6 +194,7 @@ export class PeerLink {
       this.dial();
       return;
     }
+    this.hasFailed = true;
     if (this.#isReportedUp) this.#options.changed(false);
     this.#isReportedUp = false;
     if (this.#isClosed) return;

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import type { NodeId } from '../base/units.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { DaemonNetOptions } from './daemon-net.ts';
+import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance } from './greeting-answer.ts';
 import type { HttpListener } from './listeners.ts';
@@ -24,6 +25,7 @@ export class PeerLinks {
   readonly all: readonly PeerLink[];
   readonly #byId: ReadonlyMap<NodeId, PeerLink>;
   readonly #streams: PeerStreams;
+  readonly #firstContact: FirstContact;
   readonly #self: Instance;
   readonly #listening: HostPort;
   readonly #listed: HostPort | null;
@@ -63,6 +65,8 @@ export class PeerLinks {
       called: (node) => this.find(node)?.called(performance.now()),
       reportNoise,
     });
+    const isCalledBy = (node: NodeId): boolean => this.#streams.isCalledBy(node);
+    this.#firstContact = new FirstContact(this.all, isCalledBy, performance.now());
   }
 
   start(): void {
@@ -86,11 +90,13 @@ export class PeerLinks {
 
   diagnose(): PeerDiagnosis {
     const since = this.#uncalledSince;
+    const now = performance.now();
     return diagnosePeers({
       self: this.#self,
       listening: this.#listening,
       listed: this.#listed,
-      isNeverCalled: since !== null && performance.now() - since >= CALLED_WITHIN_MS,
+      isNeverCalled: since !== null && now - since >= CALLED_WITHIN_MS,
+      awaited: this.#firstContact.awaited(now),
       links: this.all,
     });
   }

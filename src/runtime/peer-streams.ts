@@ -128,6 +128,10 @@ export class PeerStreams {
     return { push, closed: () => this.#forget(incoming, node) };
   }
 
+  isCalledBy(node: NodeId): boolean {
+    return this.#incoming.has(node);
+  }
+
   /** Rule 5. */
   repeatAnswers(): void {
     for (const [node, all] of this.#incoming) {

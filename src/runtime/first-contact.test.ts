@@ -7,7 +7,7 @@ const LATER = 60_000;
 function start() {
   const endpoint = { id: nodeId(2), host: 'kv2', port: 7001, gossipPort: 8001 };
   const peer = { endpoint, reachesPeer: false, isUp: false, hasFailed: false, calls: false };
-  const contact = new FirstContact([Object.assign(peer, { answer: null })], () => peer.calls, 0);
+  const contact = new FirstContact([peer], () => peer.calls, 0);
   return (change: Partial<typeof peer>, now: number): boolean => {
     Object.assign(peer, change);
     return contact.awaited(now).length > 0;

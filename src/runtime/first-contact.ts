@@ -15,13 +15,7 @@ import type { PeerLink } from './peer-link.ts';
 /** A running peer whose dials are refused dials again within this time. */
 const REDIALS_WITHIN_MS = 1500;
 
-type Link = Pick<PeerLink, 'endpoint' | 'reachesPeer' | 'isUp' | 'hasFailed' | 'answer'>;
-
-export interface AwaitedPeer {
-  readonly id: NodeId;
-  /** It has answered or called. A connection alone may be the work of a frozen peer's kernel. */
-  readonly isHeard: boolean;
-}
+type Link = Pick<PeerLink, 'endpoint' | 'reachesPeer' | 'isUp' | 'hasFailed'>;
 
 export class FirstContact {
   readonly #startedAt: number;
@@ -35,7 +29,8 @@ export class FirstContact {
     this.#startedAt = now;
   }
 
-  awaited(now: number): AwaitedPeer[] {
+  /** Call this whenever a connection opens: it may be gone again before anyone asks. */
+  update(now: number): void {
     const hadTime = now - this.#startedAt >= REDIALS_WITHIN_MS;
     this.#awaited = this.#awaited.filter((link) => {
       if (this.#isCalledBy(link.endpoint.id)) return !link.reachesPeer;
@@ -43,8 +38,10 @@ export class FirstContact {
       const isAbsent = !link.reachesPeer && (link.hasFailed || link.isUp);
       return !(isAbsent && hadTime);
     });
-    return this.#awaited.map(({ endpoint: { id }, answer }) => {
-      return { id, isHeard: answer?.from.node === id || this.#isCalledBy(id) };
-    });
+  }
+
+  awaited(now: number): NodeId[] {
+    this.update(now);
+    return this.#awaited.map(({ endpoint }) => endpoint.id);
   }
 }

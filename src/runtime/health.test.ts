@@ -234,18 +234,16 @@ test('a voter without a known address counts as unreachable', () => {
 
 test('a node that has just started waits for its live peers, and not for a dead one', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
-  const peersWith = (state: string, linksDown: NodeId[], isHeard = true) => {
+  const peersWith = (state: string, linksDown: NodeId[]) => {
     Object.assign(node, { swim: { members: new Map([[3, { state }]]) } });
     Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 2 } });
-    const awaited = [{ id: 3 as NodeId, isHeard }];
+    const awaited = down(3);
     const waiting = { ...around, linksDown, diagnosis: { ...diagnosis, awaited } };
     const { isGood, detail } = checksOf(node, waiting).find(({ name }) => name === 'peers')!;
     return [isGood, detail.split(';')[0]];
   };
   expect(peersWith('alive', [])).toEqual([false, 'node 3 has not reached this node yet']);
   expect(peersWith('suspect', down(3))).toEqual([false, 'this node has not reached node 3 yet']);
-  expect(peersWith('alive', [], false)[0]).toBe(false);
-  expect(peersWith('suspect', [], false)).toEqual([true, 'all connected']);
   expect(peersWith('dead', [])).toEqual([true, 'all connected']);
 });
 

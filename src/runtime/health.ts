@@ -352,14 +352,14 @@ function peers(node: NodeState, around: Surroundings): Check {
   return { name: 'peers', isGood: fault === null, detail: fault ?? down };
 }
 
-/** Null: no live peer is awaited. Gossip tells a frozen peer from one that never answers. */
+/**
+ * Null: no live peer is awaited. The kernel of a frozen peer still accepts connections, so gossip
+ * must declare it dead. A suspicion is not enough: a peer that cannot reach us causes those too.
+ */
 function explainAwaited({ swim }: NodeState, around: Surroundings): string | null {
   const waits = around.diagnosis.awaited
-    .filter(({ id, isHeard }) => {
-      const state = swim?.members.get(id)?.state ?? 'dead';
-      return isHeard ? isLive(state) : state === 'alive';
-    })
-    .map(({ id }) =>
+    .filter((id) => isLive(swim?.members.get(id)?.state ?? 'dead'))
+    .map((id) =>
       around.linksDown.includes(id)
         ? `this node has not reached node ${id} yet`
         : `node ${id} has not reached this node yet`,

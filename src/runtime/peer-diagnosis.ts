@@ -1,7 +1,6 @@
 /** Names mistakes in `--id`, `--port`, `--listen` and `--peers` from what the links have learned. */
 import { isIP } from 'node:net';
 import type { NodeId } from '../base/units.ts';
-import type { AwaitedPeer } from './first-contact.ts';
 import type { GreetingAnswer, Instance } from './greeting-answer.ts';
 import type { PeerLink } from './peer-link.ts';
 
@@ -18,7 +17,7 @@ export interface PeerView {
   readonly listed: HostPort | null;
   /** No peer has connected since the start, though they have had the time. */
   readonly isNeverCalled: boolean;
-  readonly awaited: readonly AwaitedPeer[];
+  readonly awaited: readonly NodeId[];
   readonly links: readonly Link[];
 }
 
@@ -30,7 +29,7 @@ export interface PeerDiagnosis {
   /** The peers that answer, if none of them lists this node; otherwise empty. */
   readonly unknownTo: readonly NodeId[];
   /** The peers that may run, but were never connected in both directions (first-contact.ts). */
-  readonly awaited: readonly AwaitedPeer[];
+  readonly awaited: readonly NodeId[];
 }
 
 export const NO_PROBLEMS: PeerDiagnosis = { problems: [], unknownTo: [], awaited: [] };

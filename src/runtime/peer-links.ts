@@ -53,8 +53,10 @@ export class PeerLinks {
       .filter(({ id }) => id !== self)
       .sort((left, right) => left.id - right.id)
       .map((endpoint) => {
-        const changed = (up: boolean): void =>
+        const changed = (up: boolean): void => {
+          if (up) this.#firstContact.update(performance.now());
           deliver({ kind: 'peer-link', peer: endpoint.id, up });
+        };
         return new PeerLink({ endpoint, greeting, dial, changed });
       });
     this.#byId = new Map(this.all.map((link) => [link.endpoint.id, link]));
@@ -85,7 +87,9 @@ export class PeerLinks {
   /** `node` has greeted on `socket`. */
   adopt(socket: IncomingSocket, node: NodeId): PeerStream {
     this.#uncalledSince = null;
-    return this.#streams.adopt(socket, node);
+    const stream = this.#streams.adopt(socket, node);
+    this.#firstContact.update(performance.now());
+    return stream;
   }
 
   diagnose(): PeerDiagnosis {

@@ -438,6 +438,13 @@ import { bytesBetween } from './log.ts';
     ],
   },
   {
+    id: 'L116',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    note: 'a disk counts as stalled while it finishes one flush of a long write after another',
+    edits: [{ file: 'src/node/storage/stalled-disk.ts', find: 'hasFlushed || ', replace: '' }],
+  },
+  {
     id: 'Q602',
     tier: 'directed',
     violates: ['LIVE', 'AVAIL'],

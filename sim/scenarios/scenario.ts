@@ -190,6 +190,12 @@ export class Scenario {
     this.world.disk(id as NodeId).stall(this.nowUs() + ms * 1_000);
   }
 
+  /** From now on, every sync of every disk takes `ms`. */
+  slowSyncs(ms: number): void {
+    const latency = { min: ms * 1_000, spread: 0, max: ms * 1_000 };
+    for (const id of this.world.nodes) this.world.disk(id).options.knobs.syncLatency = latency;
+  }
+
   /** Restarts the node with an empty disk. */
   replaceDisk(id: number): void {
     this.cluster.wipe(id as NodeId);

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { NodeId } from '../../src/base/units.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -26,6 +27,28 @@ test('a leader with a stalled disk transfers leadership to a node with a working
   scenario.until(isTransferred, { ms: 3 * electionTimeoutMs });
   scenario.request((client) => client.put('k', 'newer'));
   scenario.pass(STALL_MS);
+  scenario.finish();
+});
+
+test('a leader that syncs the many entries of one turn one by one keeps leading', () => {
+  const settings = { ...DEFAULT_SETTINGS, durability: 'strict' } as const;
+  const scenario = startScenario(3, { settings, inflightEntriesMax: 8 }, { clients: 0 });
+  scenario.request((client) => client.put('k', 'old'));
+  scenario.converge();
+  const leader = scenario.awaitLeader();
+  const { currentTerm } = scenario.replica(leader)!.raft;
+  const client = scenario.client(leader);
+  // The followers receive a few entries at a time. So they finish some while the leader's one write,
+  // of all entries, lasts four election timeouts.
+  const writes = 60;
+  scenario.slowSyncs(scenario.timeouts(4) / writes);
+  scenario.pause(leader);
+  for (let n = 0; n < writes; n++) client.put('k', `${n}`);
+  scenario.pass(1);
+  scenario.resume(leader);
+  scenario.until(() => client.replies.length === writes);
+  expect(client.replies.filter(({ code }) => code !== null)).toEqual([]);
+  expect(scenario.replica(leader)!.raft).toMatchObject({ role: 'leader', currentTerm });
   scenario.finish();
 });
 

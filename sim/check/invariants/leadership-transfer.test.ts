@@ -8,7 +8,7 @@ const TARGET = { id: 2, store: 'b' };
 
 function setup() {
   const check = new LeadershipTransferCheck();
-  const wal = {};
+  const wal = { doneEnd: { sequence: 1, offset: 0 } };
   const tickets = [{ node: 7 }];
   const leading = {
     transfer: null as object | null,
@@ -31,6 +31,7 @@ function setup() {
     } as unknown as NodeState);
   };
   return {
+    wal,
     tickets,
     leading,
     raft,
@@ -45,6 +46,14 @@ test('a disk is stalled once a write has waited for two election timeouts', () =
   runCheck(100, false);
   runCheck(100 + 2 * ELECTION_TIMEOUT_MS, true);
   tickets.shift();
+  expect(() => runCheck(800, true)).toThrow('treats a working disk as stalled');
+});
+
+test('a disk that finishes a flush is not stalled, although the write still waits', () => {
+  const { wal, runCheck } = setup();
+  runCheck(100, false);
+  wal.doneEnd = { sequence: 1, offset: 4_096 };
+  runCheck(500, false);
   expect(() => runCheck(800, true)).toThrow('treats a working disk as stalled');
 });
 

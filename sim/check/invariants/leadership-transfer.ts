@@ -2,6 +2,7 @@
  * availability: a leadership transfer blocks writes, so it must help.
  *
  * 1. A leader transfers because of its disk only if the disk is stalled and the target is ahead.
+ *    A disk that finishes flushes is not stalled.
  * 2. A node that is stopping accepts no transfer. It would have to transfer again at once.
  */
 import type { NodeId } from '../../../src/base/units.ts';
@@ -19,11 +20,12 @@ type Transfer = NonNullable<RaftState['leading']>['transfer'];
 
 interface PendingWrite {
   ticket: number;
+  doneEnd: WalState['doneEnd'];
   since: number;
 }
 
 export class LeadershipTransferCheck {
-  /** The oldest pending write of each WAL, and when it became the oldest. */
+  /** The oldest pending write of each WAL, and when the WAL last made progress. */
   readonly #disks = new WeakMap<WalState, PendingWrite>();
   readonly #transfers = new WeakMap<Group, Transfer>();
   /** Nodes whose next turn starts with an operator's transfer request. */
@@ -75,11 +77,13 @@ export class LeadershipTransferCheck {
     }
     let pending = this.#disks.get(wal);
     if (pending === undefined) {
-      pending = { ticket, since: now };
+      pending = { ticket, doneEnd: wal.doneEnd, since: now };
       this.#disks.set(wal, pending);
     }
     if (ticket === NOTHING || ticket !== pending.ticket) pending.since = now;
+    if (wal.doneEnd !== pending.doneEnd) pending.since = now;
     pending.ticket = ticket;
+    pending.doneEnd = wal.doneEnd;
     return pending.since;
   }
 

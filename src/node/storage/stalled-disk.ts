@@ -3,12 +3,14 @@
  * and followers would commit its entries, but it could answer no client: it applies only entries on
  * its own disk.
  *
- * 1. The disk is stalled when one write has waited two election timeouts, for I/O or for space. The
- *    timer restarts after a pause of the process.
+ * 1. The disk is stalled when a write has waited two election timeouts, for I/O or for space, and no
+ *    flush has finished meanwhile. One turn's write can take many flushes: with `strict`, one for
+ *    each entry. The timer restarts after a pause of the process.
  * 2. The target must have more of the log than this node. If all disks are slow, the leader stays.
  * 3. A transfer that fails within one election timeout is retried after two.
  */
 import { type Millis, millis } from '../../base/units.ts';
+import { LOG_START, type Position } from '../../core/wal/flush.ts';
 import type { Group } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
@@ -20,6 +22,8 @@ const STALLED_TIMEOUTS = 2;
 export interface DiskProgress {
   /** The ticket of the oldest write that is not durable; 0: none. */
   pendingTicket: number;
+  /** The end of the last finished flush. Each flush has its own object. */
+  doneEnd: Position;
   since: Millis;
   checkedAt: Millis;
   isStalled: boolean;
@@ -27,6 +31,7 @@ export interface DiskProgress {
 
 export const newDiskProgress = (): DiskProgress => ({
   pendingTicket: 0,
+  doneEnd: LOG_START,
   since: millis(0),
   checkedAt: millis(0),
   isStalled: false,
@@ -49,8 +54,10 @@ export function transferIfDiskStalled(node: NodeState): void {
   const pendingTicket = oldestPendingTicket(node.groups);
   if (now - diskProgress.checkedAt >= node.config.electionTimeoutMs) diskProgress.since = now;
   diskProgress.checkedAt = now;
-  if (pendingTicket === 0 || pendingTicket !== diskProgress.pendingTicket) {
+  const hasFlushed = wal.doneEnd !== diskProgress.doneEnd;
+  if (hasFlushed || pendingTicket === 0 || pendingTicket !== diskProgress.pendingTicket) {
     diskProgress.pendingTicket = pendingTicket;
+    diskProgress.doneEnd = wal.doneEnd;
     diskProgress.since = now;
     diskProgress.isStalled = false;
     return;

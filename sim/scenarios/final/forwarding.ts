@@ -44,26 +44,51 @@ export function lostForwardedRequests(scenario: Scenario, parent: Stream): void 
 }
 
 /** Returns a function that waits for the replies and checks them. */
-function sendBurst(scenario: Scenario, stream: Stream, node: NodeId, name: string): () => void {
+export function sendBurst(
+  scenario: Scenario,
+  stream: Stream,
+  node: NodeId,
+  name: string,
+): () => void {
   const evictions = (): number => scenario.cluster.node(node)?.state.connections.evicted ?? 0;
   const evictionsBefore = evictions();
   const before = progress(scenario);
   const burst = new Burst(stream, name, node);
   burst.connection = scenario.world.net.connect(node, 'calm', burst);
   return () => {
-    scenario.wait(() => burst.isOver(), SERVED);
+    const backlogged = new Set<number>();
+    scenario.wait(() => {
+      for (const id of backloggedGroups(scenario)) backlogged.add(id);
+      return burst.isOver();
+    }, SERVED);
     burst.disconnect();
     // The replies may have exceeded the node's limit on unsent bytes.
     if (evictions() > evictionsBefore) return;
     scenario.check(burst.isAnswered(), `node ${node} leaves requests unanswered`);
     // A log that kept committing may have had more to write than fits into the request timeout.
+    // A follower's timeout starts first, so it may end although the leader's does not.
     const wasBusy = progress(scenario).some(
       ({ committed, timedOut }, id) =>
-        committed > before[id]!.committed && timedOut > before[id]!.timedOut,
+        committed > before[id]!.committed &&
+        (timedOut > before[id]!.timedOut || backlogged.has(id)),
     );
     if (wasBusy && TIMEOUT_CODES.includes(burst.refusal ?? '')) return;
     scenario.check(burst.refusal === null, `healthy node ${node} answers ${burst.refusal}`);
   };
+}
+
+/** The groups in which a proposed entry has used half of the request timeout. */
+function backloggedGroups({ cluster, knobs }: Scenario): number[] {
+  return cluster
+    .running()
+    .flatMap(({ state: { now, groups } }) =>
+      groups
+        .filter(
+          ({ proposals }) =>
+            (now - (proposals.waiting[0]?.since ?? now)) * 2 >= knobs.requestTimeoutMs,
+        )
+        .map(({ id }) => id),
+    );
 }
 
 /** For each group, the highest committed index and the highest index whose writes timed out. */

@@ -86,6 +86,41 @@ const rows: readonly MutantRow[] = [
     note: 'a follower resends a read although a later write of its connection has run',
     edits: [{ file: OUTCOMES, find: 'slot < lastRun.get(requester)! || ', replace: '' }],
   },
+  {
+    id: 'RESP8',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a follower resends a write although it may have missed its entry',
+    edits: [
+      {
+        file: OUTCOMES,
+        find: '  for (const batch of outstanding) batch.isTracked = false;\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'RESP9',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a follower misses that a snapshot replaced entries if it applies a later one first',
+    edits: [
+      {
+        file: OUTCOMES,
+        find: '  if (entryIndex(entry) !== stream.seenIndex + 1) endTracking(stream);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'RESP10',
+    tier: 'directed',
+    violates: ['LIN'],
+    note: 'a follower misses that a snapshot replaced entries if no entry follows it',
+    edits: [
+      { file: OUTCOMES, find: 'group.store.appliedIndex !== stream.seenIndex || ', replace: '' },
+    ],
+  },
 ];
 
 export const REDIS_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,5 +1,7 @@
 /** A follower finds the outcome of its Redis clients' writes in the log when the leader fails. */
 import { expect, test } from 'vitest';
+import { getU32 } from '../../src/base/bytes.ts';
+import { CHANNEL, PEER_HEADER_BYTES } from '../../src/core/protocol/peer-frame.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import { ScriptedRedisClient } from './redis-client.ts';
@@ -108,6 +110,48 @@ test('a write is UNCERTAIN if a snapshot replaced its entry', () => {
   const sentAt = scenario.state(near).now;
   expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
   expect(scenario.state(near).now - sentAt).toBeLessThan(scenario.timeouts(20));
+  expect(client.ask('GET n')).toEqual([bulk('1')]);
+});
+
+function isForwarding(frame: Uint8Array): boolean {
+  for (let at = PEER_HEADER_BYTES; at < frame.length; at += getU32(frame, at)) {
+    if (frame[at + 4] === CHANNEL.FORWARD) return true;
+  }
+  return false;
+}
+
+test('a write does not run again if entries follow the snapshot that replaced its entry', () => {
+  const { scenario, leader, near, client, sendUnheard } = start({ trailingEntries: 0 });
+  const rule = sendUnheard('INCR n');
+  const index = scenario.replica(leader)!.store.appliedIndex;
+  scenario.snapshot(leader);
+  scenario.until(() => scenario.log(leader).baseIndex >= index);
+  // The leader's snapshot and entries arrive, but not its reply.
+  const replies = scenario.world.net.drop(
+    ({ channel, bytes }) => channel === 'frame' && isForwarding(bytes),
+  );
+  scenario.release(rule);
+  scenario.until(() => scenario.replica(near)!.store.appliedIndex >= index);
+  scenario.appendEntry('other');
+  scenario.until(() => scenario.hasApplied(index + 1));
+  scenario.kill(leader);
+  scenario.release(replies);
+  expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
+  expect(client.ask('GET n')).toEqual([bulk('1')]);
+});
+
+test('a write does not run again if a snapshot replaced its entry and the next term began', () => {
+  const { scenario, leader, near, far, client, drop, sendUnheard } = start({ trailingEntries: 0 });
+  sendUnheard('INCR n');
+  const index = scenario.replica(leader)!.store.appliedIndex;
+  scenario.until(() => scenario.replica(far)!.store.appliedIndex >= index);
+  const rule = drop(far, near);
+  scenario.transfer(leader, far);
+  scenario.until(() => scenario.replica(far)!.store.appliedIndex > index);
+  scenario.snapshot(far);
+  scenario.until(() => scenario.log(far).baseIndex > index);
+  scenario.release(rule);
+  expect(client.texts(1)).toEqual([error('UNCERTAIN ')]);
   expect(client.ask('GET n')).toEqual([bulk('1')]);
 });
 

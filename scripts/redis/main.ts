@@ -1,7 +1,8 @@
 /**
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
- *   node scripts/redis/main.ts [differential] [import] [programs] [haproxy] [--seed N] [--commands N]
+ *   node scripts/redis/main.ts [differential] [import] [import-setups] [programs] [haproxy]
+ *                              [--seed N] [--commands N]
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -12,6 +13,7 @@ import { Cluster } from '../integration/cluster.ts';
 import { differential } from './differential.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
+import { importFromSetups } from './import-setups.ts';
 import { programs } from './programs.ts';
 
 const { values, positionals } = parseArgs({
@@ -28,6 +30,7 @@ const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
     (cluster) => differential(cluster, Number(values.seed), Number(values.commands)),
   ],
   ['import', importFromRedis],
+  ['import-setups', importFromSetups],
   ['programs', programs],
   ['haproxy', behindHaproxy],
 ]);

@@ -8,26 +8,28 @@ import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
 import { addresses, timeoutOption } from './arguments.ts';
-import { printable } from './client/quoting.ts';
+import { escapeControls, printable } from './client/quoting.ts';
+import { aheadMs, differenceText } from './import/clocks.ts';
 import { ImportFailure } from './import/failure.ts';
-import { parseRedisUrl, Source } from './import/source.ts';
+import { type Item, Source } from './import/source.ts';
 import { Target } from './import/target.ts';
+import { addTlsFlags, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
+import { parseRedisUrl, URL_FORM } from './import/url.ts';
 import { exitOnClosedStdout } from './output.ts';
 
 const TIMEOUT_MS = 30_000;
 /** The cluster that `npm start` boots. */
 const DEFAULT_ADDRESSES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
-const URL_FORM = 'redis://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS';
 const PROGRESS_MS = { terminal: 100, log: 2000 };
 
-interface ImportFlags {
+interface ImportFlags extends TlsFlags {
   readonly to: readonly Address[];
   readonly match: string;
   readonly timeout: number;
 }
 
 export function register(program: Command): void {
-  program
+  const command = program
     .command('import')
     .description('copy the strings of a running Redis, with their expiry')
     .argument('<url>', `${URL_FORM}; REDISCLI_AUTH may hold the password`)
@@ -37,27 +39,27 @@ export function register(program: Command): void {
         .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
     )
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
-    .addOption(timeoutOption(TIMEOUT_MS))
-    .action(async (url: string, flags: ImportFlags) => {
-      exitOnClosedStdout(EXIT.ERROR);
-      const progress = new Progress();
-      try {
-        await copy(url, flags, progress);
-        progress.finish();
-        process.exitCode = progress.skipped === 0 ? EXIT.OK : EXIT.ERROR;
-      } catch (error) {
-        if (!(error instanceof ImportFailure)) throw error;
-        progress.fail(error.message);
-        process.exitCode = error.exit;
-      }
-    });
+    .addOption(timeoutOption(TIMEOUT_MS));
+  addTlsFlags(command).action(async (url: string, flags: ImportFlags) => {
+    exitOnClosedStdout(EXIT.ERROR);
+    const progress = new Progress();
+    try {
+      await copy(url, flags, progress);
+      progress.finish();
+      process.exitCode = progress.skipped === 0 ? EXIT.OK : EXIT.ERROR;
+    } catch (error) {
+      if (!(error instanceof ImportFailure)) throw error;
+      progress.fail(error.message);
+      process.exitCode = error.exit;
+    }
+  });
 }
 
 async function copy(text: string, flags: ImportFlags, progress: Progress): Promise<void> {
   const url = parseRedisUrl(text);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw new ImportFailure(EXIT.USAGE, `the source must be ${URL_FORM}.`);
-  const source = new Source(url, flags.timeout);
+  const source = new Source(url, tlsOptionsOf(flags, url.usesTls), flags.timeout);
   const target = new Target(flags.to, flags.timeout);
   try {
     const { REDISCLI_AUTH = '' } = process.env;
@@ -65,8 +67,13 @@ async function copy(text: string, flags: ImportFlags, progress: Progress): Promi
     await target.open();
     for (const note of notes) progress.say(`note: ${note}`);
     progress.start(keys);
+    let ahead: number | null = null;
     for await (const { items, skipped } of source.batches(flags.match)) {
-      await target.write(items);
+      if (ahead === null) {
+        ahead = await compareClocks(items, source, target);
+        if (ahead !== null && ahead !== 0) progress.say(`note: ${differenceText(ahead)}`);
+      }
+      await target.write(items, ahead === 0);
       progress.copied += items.length;
       progress.skipped += skipped.length;
       if (skipped.length > 0) progress.erase();
@@ -79,6 +86,22 @@ async function copy(text: string, flags: ImportFlags, progress: Progress): Promi
     source.close();
     target.close();
   }
+}
+
+/** How many milliseconds the cluster is ahead. Null: these items do not show it. */
+async function compareClocks(
+  items: readonly Item[],
+  source: Source,
+  target: Target,
+): Promise<number | null> {
+  const leftMs = ({ expiry }: Item): bigint => expiry?.leftMs ?? 0n;
+  const expiring = items.filter(({ expiry }) => expiry !== null);
+  if (expiring.length === 0) return null;
+  const longest = expiring.reduce((best, item) => (leftMs(item) > leftMs(best) ? item : best));
+  const redis = await source.readClock(longest.key);
+  if (redis === null) return null;
+  const cluster = await target.readClock(longest);
+  return cluster === null ? null : aheadMs({ cluster, redis });
 }
 
 const keysText = (count: number): string => `${count} ${count === 1 ? 'key' : 'keys'}`;
@@ -111,7 +134,7 @@ class Progress {
 
   say(line: string): void {
     this.erase();
-    process.stderr.write(`${line}\n`);
+    process.stderr.write(`${escapeControls(line)}\n`);
   }
 
   finish(): void {

@@ -8,15 +8,25 @@ import {
   type Word,
 } from '../core/protocol/resp/client.ts';
 import type { Address } from './address.ts';
+import { reasonOf } from './socket-error.ts';
 
 export interface RespOptions {
   /** How long the server may be silent while replies are due. */
   readonly timeoutMs: number;
-  readonly usesTls?: boolean;
+  /** Null or absent: no TLS. */
+  readonly tls?: tls.ConnectionOptions | null;
 }
 
 /** The connection ended before the replies came. The commands may have run. */
-export class ConnectionLost extends Error {}
+export class ConnectionLost extends Error {
+  /** Node's code for a socket error. Null: the server closed, was silent, or sent nonsense. */
+  readonly code: string | null;
+
+  constructor(message: string, code: string | null) {
+    super(message);
+    this.code = code;
+  }
+}
 
 export class RespConnection {
   readonly #socket: net.Socket;
@@ -24,11 +34,15 @@ export class RespConnection {
   readonly #replies: RespReply[] = [];
   readonly #timeoutMs: number;
   #lostBecause: string | null = null;
+  #lostCode: string | null = null;
   #wake: () => void = () => {};
 
-  constructor({ host, port }: Address, { timeoutMs, usesTls = false }: RespOptions) {
+  constructor({ host, port }: Address, { timeoutMs, tls: secure = null }: RespOptions) {
     const name = net.isIP(host) === 0 ? { servername: host } : {};
-    const socket = usesTls ? tls.connect({ host, port, ...name }) : net.connect({ host, port });
+    const socket =
+      secure === null
+        ? net.connect({ host, port })
+        : tls.connect({ host, port, ...name, ...secure });
     this.#socket = socket.setNoDelay();
     this.#timeoutMs = timeoutMs;
     socket.on('data', (bytes: Buffer) => {
@@ -37,9 +51,7 @@ export class RespConnection {
       this.#wake();
     });
     socket.on('timeout', () => this.#lose(`no reply within ${timeoutMs} ms`));
-    socket.on('error', (error: NodeJS.ErrnoException) =>
-      this.#lose(error.message || `${error.code}`),
-    );
+    socket.on('error', (error: NodeJS.ErrnoException) => this.#lose(reasonOf(error), error.code));
     socket.on('close', () => this.#lose('it closed the connection'));
   }
 
@@ -47,7 +59,8 @@ export class RespConnection {
   async pipeline(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
     this.write(encodeCommands(commands));
     const replies = await this.read(commands.length);
-    if (replies.length < commands.length) throw new ConnectionLost(this.#lostBecause!);
+    if (replies.length < commands.length)
+      throw new ConnectionLost(this.#lostBecause!, this.#lostCode);
     return replies;
   }
 
@@ -80,7 +93,8 @@ export class RespConnection {
     this.#lose('the connection was closed');
   }
 
-  #lose(reason: string): void {
+  #lose(reason: string, code: string | null = null): void {
+    if (this.#lostBecause === null) this.#lostCode = code;
     this.#lostBecause ??= reason;
     this.#socket.destroy();
     this.#wake();

@@ -75,6 +75,21 @@ export function printable(bytes: Uint8Array): string {
   return `"${Array.from(text, escapedCharacter).join('')}"`;
 }
 
+const EVERY_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
+
+/** Makes a line safe for a terminal, when parts of it come from a server. */
+export const escapeControls = (line: string): string =>
+  line.replace(EVERY_UNPRINTABLE, escapedCharacter);
+
+/** JSON.stringify escapes only the controls below U+0020. The result parses to the same value. */
+export function printableJson(value: unknown, indent = 0): string {
+  return JSON.stringify(value, null, indent).replace(EVERY_UNPRINTABLE, (character) => {
+    if (character === '\n') return character;
+    const units = character.split('').map((unit) => unit.charCodeAt(0).toString(16));
+    return units.map((unit) => `\\u${unit.padStart(4, '0')}`).join('');
+  });
+}
+
 function escapedByte(byte: number): string {
   if (byte >= 0x80) return `\\x${byte.toString(16)}`;
   return escapedCharacter(String.fromCharCode(byte));

@@ -1,29 +1,31 @@
 /** Reads the strings of a running Redis. It sends only commands that read. */
-import { EXIT } from '../../base/errors.ts';
+import type { ConnectionOptions } from 'node:tls';
 import { encodeUtf8 } from '../../base/text.ts';
-import { type Address, addressText } from '../../client/address.ts';
+import { addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { ImportFailure } from './failure.ts';
+import { lossOf, refusalOf } from './advice.ts';
+import { clockByKey, clockByTime, type Reading } from './clocks.ts';
+import { notesOf } from './notes.ts';
+import type { RedisUrl } from './url.ts';
 
 const PAGE_KEYS = 1000;
 /** Bounds the values in memory, and in flight to the cluster. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-export interface RedisUrl {
-  readonly address: Address;
-  readonly usesTls: boolean;
-  readonly user: string;
-  readonly password: string;
-  readonly database: number;
+export interface Expiry {
+  /** The remaining time at `readAt`, which is a value of `performance.now()`. */
+  readonly leftMs: bigint;
+  readonly readAt: number;
+  /** Unix milliseconds by Redis' clock. Null before Redis 7. */
+  readonly at: bigint | null;
 }
 
 export interface Item {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Unix milliseconds, or null. */
-  readonly expiresAt: string | null;
+  readonly expiry: Expiry | null;
 }
 
 export interface Skipped {
@@ -37,43 +39,41 @@ export interface Batch {
   readonly skipped: readonly Skipped[];
 }
 
-/** Null: it is not `redis[s]://[[user]:password@]host[:port][/database]`. */
-export function parseRedisUrl(text: string): RedisUrl | null {
-  const url = URL.parse(text);
-  if (url === null || !['redis:', 'rediss:'].includes(url.protocol)) return null;
-  if (url.hostname === '' || url.search !== '' || !/^(\/\d*)?$/.test(url.pathname)) return null;
-  const unescaped = (part: string): string =>
-    part.replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
-  return {
-    address: { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 6379) },
-    usesTls: url.protocol === 'rediss:',
-    user: unescaped(url.username),
-    password: unescaped(url.password),
-    database: Number(url.pathname.slice(1)),
-  };
-}
-
 export class Source {
   readonly #url: RedisUrl;
   readonly #connection: RespConnection;
-  /** Redis 7 tells the exact expiry. Older versions tell only the remaining time. */
-  #hasExpireTime = false;
+  readonly #usesTls: boolean;
+  #hasAnswered = false;
+  /** Redis 7 also tells the exact expiry. A user may have the right to only one of the two. */
+  #tells = { remaining: true, exact: false };
 
-  constructor(url: RedisUrl, timeoutMs: number) {
+  constructor(url: RedisUrl, tls: ConnectionOptions | null, timeoutMs: number) {
     this.#url = url;
-    this.#connection = new RespConnection(url.address, { timeoutMs, usesTls: url.usesTls });
+    this.#usesTls = tls !== null;
+    this.#connection = new RespConnection(url.address, { timeoutMs, tls });
   }
 
-  /** Returns the number of keys, and a note for each part of the server that is not imported. */
+  /** Returns the number of keys, and notes on what is not imported or could not be checked. */
   async open(fallbackPassword: string): Promise<{ keys: number; notes: string[] }> {
-    const { user, database } = this.#url;
-    const password = this.#url.password || encodeUtf8(fallbackPassword);
-    if (password.length > 0) await this.#ask([['AUTH', ...(user === '' ? [] : [user]), password]]);
+    const { database } = this.#url;
+    const notes = await this.#logIn(encodeUtf8(fallbackPassword));
     if (database > 0) await this.#ask([['SELECT', `${database}`]]);
     const [size] = await this.#ask([['DBSIZE']]);
-    const [probe, info] = await this.#send([['PEXPIRETIME', ''], ['INFO']]);
-    this.#hasExpireTime = probe!.kind === ':' || textOf(probe!)!.startsWith('MOVED');
-    return { keys: Number(textOf(size!)), notes: notesOf(textOf(info!) ?? '', database) };
+    const probes = [['PEXPIRETIME', ''], ['PTTL', ''], ['INFO'], ['HELLO', '2']];
+    const [exact, remaining, info, hello] = await this.#send(probes);
+    this.#tells = { exact: mayRun(exact!), remaining: mayRun(remaining!) || !mayRun(exact!) };
+    if (!this.#tells.remaining) {
+      notes.push("could not check Redis' clock, and assumed this machine's: the user lacks +pttl");
+    }
+    notes.push(...notesOf({ info: info!, hello: hello! }, database));
+    return { keys: Number(textOf(size!)), notes };
+  }
+
+  /** `key` has an expiry. Null: Redis does not tell. */
+  readClock(key: Uint8Array): Promise<Reading | null> {
+    const { exact, remaining } = this.#tells;
+    if (exact && remaining) return clockByKey((commands) => this.#ask(commands), key);
+    return clockByTime((commands) => this.#send(commands));
   }
 
   async *batches(pattern: string): AsyncGenerator<Batch> {
@@ -88,6 +88,25 @@ export class Source {
 
   close(): void {
     this.#connection.close();
+  }
+
+  /** Returns a note if Redis refuses the URL's only word, but needs no login. */
+  async #logIn(fallback: Uint8Array): Promise<string[]> {
+    const { user, password } = this.#url;
+    const secret = password || fallback;
+    if (!user && secret.length === 0) return [];
+    const [reply] = await this.#send([user ? ['AUTH', user, secret] : ['AUTH', secret]]);
+    if (reply!.kind !== '-') return [];
+    if (user === null && password !== '' && fallback.length > 0) {
+      // The word before the @ is no password, so it is the user of REDISCLI_AUTH.
+      await this.#ask([['AUTH', password, fallback]]);
+      return [];
+    }
+    const isOneWord = fallback.length === 0 && (user === null || password === '');
+    if (isOneWord && (await this.#send([['DBSIZE']]))[0]!.kind === ':') {
+      return ['Redis refused the login in the URL; reading as its default user'];
+    }
+    throw refusalOf(this.#name, 'AUTH', textOf(reply!)!);
   }
 
   async *#readPage(keys: readonly Uint8Array[]): AsyncGenerator<Batch> {
@@ -109,21 +128,22 @@ export class Source {
 
   /** Adds to `others` the keys that have meanwhile changed their type or grown too large. */
   async #readStrings(keys: readonly Uint8Array[], others: Uint8Array[]): Promise<Item[]> {
-    const expiry = this.#hasExpireTime ? 'PEXPIRETIME' : 'PTTL';
-    const base = this.#hasExpireTime ? 0n : BigInt(Date.now());
-    const replies = await this.#ask(
-      keys.flatMap((key) => [
-        ['GET', key],
-        [expiry, key],
-      ]),
-    );
+    const { exact, remaining } = this.#tells;
+    const names = ['GET', ...(remaining ? ['PTTL'] : []), ...(exact ? ['PEXPIRETIME'] : [])];
+    const replies = await this.#ask(keys.flatMap((key) => names.map((name) => [name, key])));
+    const readAt = performance.now();
     const items: Item[] = [];
-    for (const [at, key] of keys.entries()) {
-      const { kind, value } = replies[2 * at]!;
-      const time = BigInt(textOf(replies[2 * at + 1]!)!);
-      if (value === null || time === -2n) continue;
+    for (const [row, key] of keys.entries()) {
+      const [got, ...rest] = replies.slice(row * names.length, (row + 1) * names.length);
+      const { kind, value } = got!;
+      const times = rest.map((reply) => BigInt(textOf(reply)!));
+      if (value === null || times.includes(-2n)) continue;
+      const leftMs = remaining ? times[0]! : times[0]! - BigInt(Date.now());
+      const expiry = times.includes(-1n)
+        ? null
+        : { leftMs, readAt, at: exact ? times.at(-1)! : null };
       if (kind === '-' || value.length > VALUE_BYTES_MAX) others.push(key);
-      else items.push({ key, value, expiresAt: time < 0n ? null : `${base + time}` });
+      else items.push({ key, value, expiry });
     }
     return items;
   }
@@ -144,24 +164,19 @@ export class Source {
     for (const [at, reply] of replies.entries()) {
       const text = reply.kind === '-' ? textOf(reply)! : null;
       if (text === null || text.startsWith('WRONGTYPE')) continue;
-      const message = `${this.#name} refused ${commands[at]![0]}: ${text}`;
-      if (!/^(NOAUTH|WRONGPASS|NOPERM)/.test(text)) throw new ImportFailure(EXIT.ERROR, message);
-      const remedy =
-        'Put a user that may read in the URL, with its password there or in REDISCLI_AUTH.';
-      throw new ImportFailure(EXIT.NOT_AUTHORISED, `${message} ${remedy}`);
+      throw refusalOf(this.#name, `${commands[at]![0]}`, text);
     }
     return replies;
   }
 
   async #send(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
     try {
-      return await this.#connection.pipeline(commands);
+      const replies = await this.#connection.pipeline(commands);
+      this.#hasAnswered = true;
+      return replies;
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;
-      throw new ImportFailure(
-        EXIT.UNAVAILABLE,
-        `cannot read from ${this.#name}: ${error.message}.`,
-      );
+      throw lossOf(this.#name, error, { usesTls: this.#usesTls, hasAnswered: this.#hasAnswered });
     }
   }
 
@@ -170,15 +185,7 @@ export class Source {
   }
 }
 
-function notesOf(info: string, database: number): string[] {
-  const notes = [...info.matchAll(/^db(\d+):keys=(\d+)/gm)]
-    .filter(([, index]) => Number(index) !== database)
-    .map(
-      ([, index, keys]) =>
-        `database ${index} has ${keys} keys; end the URL with /${index} to import them`,
-    );
-  if (/^cluster_enabled:1/m.test(info)) {
-    notes.push('this is one node of a Redis Cluster; import each of its masters');
-  }
-  return notes;
+/** The probe's key may belong to another node, or be closed to this user. */
+function mayRun(reply: RespReply): boolean {
+  return reply.kind === ':' || /^(MOVED|ASK|NOPERM (?!.*\bto run\b))/.test(textOf(reply)!);
 }

@@ -5,8 +5,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/errors.ts';
 import { type Address, addressText } from '../../client/address.ts';
+import { endpointsOf } from '../../client/endpoints.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
-import { textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
+import { clockByKey, type Reading } from './clocks.ts';
 import { ImportFailure } from './failure.ts';
 import type { Item } from './source.ts';
 
@@ -14,8 +16,10 @@ const RETRY_PAUSE_MS = 200;
 const PASSING = /^(CLUSTERDOWN|TRYAGAIN|UNCERTAIN) /;
 const FULL = 'the quota is used up. Raise it with `kv config set quota`.';
 
+type Commands = readonly (readonly Word[])[];
+
 export class Target {
-  readonly #addresses: readonly Address[];
+  #addresses: readonly Address[];
   readonly #timeoutMs: number;
   #failovers = 0;
   #connection: RespConnection | null = null;
@@ -27,27 +31,26 @@ export class Target {
 
   /** Tries each address once, so that a wrong one fails at once. */
   async open(): Promise<void> {
+    this.#addresses = await Array.fromAsync(endpointsOf(this.#addresses));
     const faults: string[] = [];
     for (const _ of this.#addresses) {
       const fault = await this.#attempt([['PING']]);
-      if (fault === null) return;
+      if (typeof fault !== 'string') return;
       faults.push(fault);
     }
     const message = `no node can be reached (${faults.join('; ')}). Name the cluster with --to.`;
     throw new ImportFailure(EXIT.UNAVAILABLE, message);
   }
 
-  async write(items: readonly Item[]): Promise<void> {
-    const commands = items.map(({ key, value, expiresAt }) =>
-      expiresAt === null ? ['SET', key, value] : ['SET', key, value, 'PXAT', expiresAt],
-    );
-    let fault = await this.#attempt(commands);
-    for (const endAt = performance.now() + this.#timeoutMs; fault !== null; ) {
-      if (performance.now() > endAt)
-        throw new ImportFailure(EXIT.UNAVAILABLE, `cannot write to ${fault}`);
-      await sleep(RETRY_PAUSE_MS);
-      fault = await this.#attempt(commands);
-    }
+  /** `clocksAgree`: keys keep the exact time of their expiry, and otherwise their remaining time. */
+  async write(items: readonly Item[], clocksAgree: boolean): Promise<void> {
+    await this.#persist(() => items.map((item) => commandOf(item, clocksAgree)));
+  }
+
+  /** Writes `item`, which has an expiry, and reads the cluster's clock from it. */
+  async readClock(item: Item): Promise<Reading | null> {
+    await this.write([item], false);
+    return await clockByKey((commands) => this.#persist(() => commands), item.key);
   }
 
   close(): void {
@@ -55,14 +58,27 @@ export class Target {
     this.#connection = null;
   }
 
-  /** Null: done. Otherwise it returns the failure and moves to the next address. */
-  async #attempt(commands: readonly (readonly Word[])[]): Promise<string | null> {
+  /** Builds the commands anew for each attempt, since less time remains. */
+  async #persist(commands: () => Commands): Promise<RespReply[]> {
+    let outcome = await this.#attempt(commands());
+    for (const endAt = performance.now() + this.#timeoutMs; typeof outcome === 'string'; ) {
+      if (performance.now() > endAt)
+        throw new ImportFailure(EXIT.UNAVAILABLE, `cannot write to ${outcome}`);
+      await sleep(RETRY_PAUSE_MS);
+      outcome = await this.#attempt(commands());
+    }
+    return outcome;
+  }
+
+  /** Returns the replies. Otherwise it returns the failure and moves to the next address. */
+  async #attempt(commands: Commands): Promise<RespReply[] | string> {
     const address = this.#addresses[this.#failovers % this.#addresses.length]!;
     this.#connection ??= new RespConnection(address, { timeoutMs: this.#timeoutMs });
     let fault: string;
     try {
-      const refused = (await this.#connection.pipeline(commands)).find(({ kind }) => kind === '-');
-      if (refused === undefined) return null;
+      const replies = await this.#connection.pipeline(commands);
+      const refused = replies.find(({ kind }) => kind === '-');
+      if (refused === undefined) return replies;
       fault = textOf(refused)!;
       if (!PASSING.test(fault)) throw refusal(fault);
     } catch (error) {
@@ -73,6 +89,14 @@ export class Target {
     this.#failovers++;
     return `${addressText(address)}: ${fault}`;
   }
+}
+
+function commandOf({ key, value, expiry }: Item, clocksAgree: boolean): Word[] {
+  if (expiry === null) return ['SET', key, value];
+  if (clocksAgree && expiry.at !== null) return ['SET', key, value, 'PXAT', `${expiry.at}`];
+  const leftMs = expiry.leftMs - BigInt(Math.floor(performance.now() - expiry.readAt));
+  // A key whose time is up still replaces an older copy.
+  return ['SET', key, value, 'PX', `${leftMs > 0n ? leftMs : 1n}`];
 }
 
 function refusal(text: string): ImportFailure {

@@ -1,0 +1,81 @@
+/** redis-cli's flags for TLS. Unlike redis-cli, the import also checks the server's name. */
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type ConnectionOptions, createSecureContext } from 'node:tls';
+import type { Command } from 'commander';
+import { EXIT } from '../../base/errors.ts';
+import { reasonOf } from '../../client/socket-error.ts';
+import { ImportFailure } from './failure.ts';
+
+export interface TlsFlags {
+  readonly tls?: true;
+  readonly cacert?: string;
+  readonly cacertdir?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly sni?: string;
+  readonly insecure?: true;
+}
+
+const NEED_TLS = ['cacert', 'cacertdir', 'cert', 'key', 'sni', 'insecure'] as const;
+
+export function addTlsFlags(command: Command): Command {
+  return command
+    .option('--tls', 'connect to Redis with TLS, as rediss:// does')
+    .option('--cacert <file>', "the CA certificate that Redis' certificate is checked against")
+    .option('--cacertdir <dir>', 'a directory of such CA certificates')
+    .option('--cert <file>', 'the client certificate')
+    .option('--key <file>', "the client certificate's private key (default: in the --cert file)")
+    .option('--sni <host>', "the server name to send, and to expect in Redis' certificate")
+    .option('--insecure', "do not check Redis' certificate");
+}
+
+/** Null: no TLS. Throws ImportFailure. */
+export function tlsOptionsOf(flags: TlsFlags, urlUsesTls: boolean): ConnectionOptions | null {
+  if (!urlUsesTls && flags.tls === undefined) {
+    const stray = NEED_TLS.find((name) => flags[name] !== undefined);
+    if (stray === undefined) return null;
+    throw usage(`--${stray} needs TLS. Begin the URL with rediss://, or add --tls.`);
+  }
+  return {
+    secureContext: contextOf(flags),
+    ...(flags.sni === undefined ? {} : { servername: flags.sni }),
+    ...(flags.insecure ? { rejectUnauthorized: false } : {}),
+  };
+}
+
+function contextOf(flags: TlsFlags) {
+  if (flags.cert === undefined && flags.key !== undefined) throw usage('--key needs --cert.');
+  const ca = [...read(flags, 'cacert'), ...read(flags, 'cacertdir')];
+  const [cert] = read(flags, 'cert');
+  const [key = cert] = read(flags, 'key');
+  try {
+    return createSecureContext({ ca: ca.length > 0 ? ca : undefined, cert, key });
+  } catch (error) {
+    const remedy = 'They must name a certificate and its private key, without a passphrase.';
+    throw usage(`cannot use --cert and --key (${reasonOf(error as Error)}). ${remedy}`);
+  }
+}
+
+/** The PEM files that a flag names. OpenSSL would skip a CA file in another format in silence. */
+function read(flags: TlsFlags, name: 'cacert' | 'cacertdir' | 'cert' | 'key'): Buffer[] {
+  const path = flags[name];
+  if (path === undefined) return [];
+  let files: Buffer[];
+  try {
+    files = (name === 'cacertdir' ? filesIn(path) : [path]).map((file) => readFileSync(file));
+  } catch (error) {
+    throw usage(`cannot read --${name}: ${(error as Error).message}.`);
+  }
+  const label = name === 'key' ? 'PRIVATE KEY' : 'CERTIFICATE';
+  const found = files.filter((bytes) => bytes.includes(`${label}-----`));
+  if (found.length > 0) return found;
+  throw usage(`--${name} ${path} has no ${label.toLowerCase()} in PEM format.`);
+}
+
+function filesIn(folder: string): string[] {
+  const paths = readdirSync(folder).map((name) => join(folder, name));
+  return paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
+}
+
+const usage = (message: string): ImportFailure => new ImportFailure(EXIT.USAGE, message);

@@ -1,0 +1,32 @@
+/** Redis' URL, read as redis-cli reads it. */
+import type { Address } from '../../client/address.ts';
+
+export const URL_FORM = 'redis://[[USER:]PASSWORD@]HOST[:PORT][/DATABASE], or rediss:// for TLS';
+
+export interface RedisUrl {
+  readonly address: Address;
+  readonly usesTls: boolean;
+  /** Null: there is no colon before the `@`. This and the password have one character a byte. */
+  readonly user: string | null;
+  readonly password: string;
+  readonly database: number;
+}
+
+/** Null: it does not have the form `URL_FORM`. */
+export function parseRedisUrl(text: string): RedisUrl | null {
+  const url = URL.parse(text);
+  if (url === null || !['redis:', 'rediss:'].includes(url.protocol)) return null;
+  if (url.hostname === '' || url.search !== '' || !/^(\/\d*)?$/.test(url.pathname)) return null;
+  // The parser drops a colon that no password follows.
+  const hasUser = /\/\/[^/]*:[^/]*@/.test(text);
+  return {
+    address: { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || 6379) },
+    usesTls: url.protocol === 'rediss:',
+    user: hasUser ? unescaped(url.username) : null,
+    password: unescaped(hasUser ? url.password : url.username),
+    database: Number(url.pathname.slice(1)),
+  };
+}
+
+const unescaped = (part: string): string =>
+  part.replace(/%([0-9a-f]{2})/gi, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));

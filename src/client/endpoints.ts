@@ -1,0 +1,24 @@
+/**
+ * The places to try for a list of addresses.
+ *
+ * Node tries a name's IP addresses until one accepts the connection. But the node there may not
+ * serve, or not lead, and a new connection would reach it again. So each IP address follows the name.
+ */
+import dns from 'node:dns';
+import { promisify } from 'node:util';
+import { type Address, addressText } from './address.ts';
+
+export interface Endpoint extends Address {
+  /** HOST:PORT as the user gave it, for HTTP's Host header. */
+  readonly name: string;
+}
+
+export async function* endpointsOf(addresses: readonly Address[]): AsyncGenerator<Endpoint> {
+  for (const { host, port } of addresses) {
+    const name = addressText({ host, port });
+    yield { host, port, name };
+    // The connection to the name reports a failed lookup.
+    const ips = await promisify(dns.lookup)(host, { all: true }).catch(() => []);
+    if (ips.length > 1) for (const { address } of ips) yield { host: address, port, name };
+  }
+}

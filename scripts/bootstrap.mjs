@@ -39,6 +39,8 @@ export function runScript(script, args, { needsDevPackages = false } = {}) {
   // first. The other signals go to one process and must be forwarded.
   process.on('SIGINT', () => {});
   for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
+  // Without a listener, Node would open its debugger.
+  process.on('SIGUSR1', () => {});
   child.on('error', (error) => fail(error.message));
   child.on('exit', (code, signal) => process.exit(code ?? (signal === 'SIGINT' ? 130 : 143)));
 }

@@ -7,6 +7,9 @@
 
 import { withCommand } from './cli/command-aliases.ts';
 import { type CommandFile, newProgram, runProgram } from './cli/program.ts';
+import { keepDebuggerClosed } from './cli/signals.ts';
+
+keepDebuggerClosed();
 
 const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['serve', () => import('./cli/serve.ts')],

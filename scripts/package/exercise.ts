@@ -32,6 +32,7 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   const ends = Promise.all(nodes.map(async (node) => (await once(node, 'exit'))[0]));
   try {
     for (const port of ports) await until(() => isServed(port, '/readyz'));
+    nodes[0]!.kill('SIGUSR1');
     assert.equal(await isServed(first, '/ui/'), installation.isPacked, 'the dashboard');
     const [one, , three] = ports.map((port) => `${HOST}:${port}`) as [string, string, string];
     assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
@@ -44,6 +45,7 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   }
   assert.deepEqual(await ends, [0, 0, 0]);
   assert.deepEqual(await complaints, ['', '', '']);
+  assert.match((await logs)[0]!, /ignored SIGUSR1/);
   const expected = installation.isPacked ? /"net":"native".*"disk":"native"/ : /no-native-helper/;
   for (const log of (await logs).slice(0, -1)) assert.match(log, expected);
 }

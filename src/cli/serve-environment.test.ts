@@ -5,6 +5,7 @@ import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Command } from 'commander';
@@ -48,20 +49,48 @@ const http = (): string => `${HOST}:${port + 2000}`;
 const ready = (): Promise<string> =>
   vi.waitFor(async () => {
     const answer = await fetch(`http://${http()}/readyz?verbose`);
-    const text = await answer.text();
-    expect(answer.ok, text).toBe(true);
-    return text;
+    const body = await answer.text();
+    expect(answer.ok, body).toBe(true);
+    return body;
   }, PATIENCE);
 
-test('SIGHUP is logged and ignored', async () => {
-  const { child, logged, stop } = start();
+/** If a debugger opens after all, it takes no fixed port. */
+const ANY_DEBUG_PORT = '--inspect-port=0';
+
+test('SIGHUP and SIGUSR1 are logged and ignored', async () => {
+  const { child, logged, stop } = start([], [ANY_DEBUG_PORT]);
+  const complaints = text(child.stderr);
   await ready();
-  child.kill('SIGHUP');
-  await vi.waitUntil(() => child.signalCode ?? logged('node.signal-ignored')[0], PATIENCE);
-  expect(child.signalCode).toBeNull();
+  for (const signal of ['SIGHUP', 'SIGUSR1'] as const) {
+    child.kill(signal);
+    await expect.poll(() => logged('node.signal-ignored').at(-1)?.signal, PATIENCE).toBe(signal);
+  }
   await ready();
-  expect(await stop()).toBe(0);
+  expect([await stop(), await complaints]).toEqual([0, '']);
 });
+
+test('a debugger that SIGUSR1 opened during startup is closed', async () => {
+  const early = `import { url } from 'node:inspector';
+    process.kill(process.pid, 'SIGUSR1');
+    while (!url()) await new Promise((resolve) => setTimeout(resolve));
+    process.on('exit', () => console.error('debugger:', url()));`;
+  const preload = `--import=data:text/javascript,${encodeURIComponent(early)}`;
+  const { child, logged, stop } = start([], [ANY_DEBUG_PORT, preload]);
+  const complaints = text(child.stderr);
+  await ready();
+  await stop();
+  expect(await complaints).toContain('debugger: undefined');
+  expect(logged('node.signal-ignored')).toMatchObject([{ signal: 'SIGUSR1' }]);
+});
+
+test.each([[[]], [['--net', 'node']]])(
+  'a missing address ends the node with a status that systemd restarts %j',
+  async (flags) => {
+    const node = start(['--listen', '192.0.2.1', ...flags]);
+    expect(await node.ended).toBe(5);
+    expect(node.logged('node.failed')[0].msg).toMatch(/^UNAVAILABLE: .*EADDRNOTAVAIL.*--listen/);
+  },
+);
 
 test.each(['json', 'pretty'])('a stop succeeds when the %s log has no reader', async (format) => {
   const { child, stop } = start(['--log-format', format]);

@@ -5,7 +5,8 @@
  * 2. SIGINT and SIGTERM start a graceful stop. After `STOP_WITHIN_MS`, or on a second signal, the
  *    process exits immediately. The log survives that like any crash.
  * 3. The last log line and the exit status give the reason for the exit.
- * 4. SIGHUP is ignored: log rotation and closed terminals send it, and Node undoes `nohup`.
+ * 4. SIGHUP and SIGUSR1 are logged and ignored.
+ * 5. Status 2 tells a service manager not to restart, so it is not for a fault that may pass.
  */
 import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -32,10 +33,13 @@ import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
 import { askedOf, endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
+import { ignoreSignals } from './signals.ts';
 import { SERVICE, VERSION } from './version.ts';
 
 const STOP_WITHIN_MS = 4500;
 const SIGNAL_STATUS = { SIGINT: 130, SIGTERM: 143 } as const;
+/** At boot an address, its interface or its name may arrive after the node. */
+const ADDRESS_MISSING = /\b(EADDRNOTAVAIL|ENODEV|ENOTFOUND|EAI_AGAIN|EAI_FAIL)\b/;
 
 export function register(program: Command): void {
   const command = program
@@ -50,9 +54,9 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
-  process.on('SIGHUP', (signal) => {
+  ignoreSignals((signal) => {
     const line = { component: 'node', event: 'node.signal-ignored', signal } as const;
-    log.info(line, 'ignored SIGHUP; send SIGTERM to stop the node');
+    log.info(line, `ignored ${signal}; send SIGTERM to stop the node`);
   });
   const status = await run(flags, log);
   await log.close();
@@ -70,7 +74,7 @@ async function run(flags: ServeFlags, log: DaemonLog): Promise<number> {
     const problem = quotaProblem(flags, directory);
     if (problem !== null) return logFailure(log, problem);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
-    if ('code' in listeners) return logFailure(log, listeners);
+    if ('code' in listeners) return logListenFailure(log, listeners);
     return await runTraced(flags, { log, disk, net, directory, listeners });
   } finally {
     directory.release();
@@ -207,11 +211,20 @@ function logEnd(log: DaemonLog, end: DaemonEnd): number {
   }
 }
 
-function logFailure(log: DaemonLog, { code, detail }: Failure): number {
-  const { exit, remedy } = errorRow(code);
+function logListenFailure(log: DaemonLog, failure: Failure): number {
+  if (!ADDRESS_MISSING.test(failure.detail)) return logFailure(log, failure);
+  const remedy = 'Start the node again once this machine has that address, or correct `--listen`.';
+  return logFailure(log, { code: 'UNAVAILABLE', detail: failure.detail }, remedy);
+}
+
+function logFailure(
+  log: DaemonLog,
+  { code, detail }: Failure,
+  remedy = errorRow(code).remedy,
+): number {
   log.fatal(
     { component: 'node', event: 'node.failed', code, remedy },
     `${code}: ${detail}. ${remedy}`,
   );
-  return exit;
+  return errorRow(code).exit;
 }

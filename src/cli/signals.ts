@@ -1,0 +1,30 @@
+/**
+ * Signals that must not disturb a node. Log rotation sends SIGHUP or SIGUSR1, and a closed terminal
+ * sends SIGHUP even under `nohup`, which Node undoes.
+ *
+ * Without a listener, SIGUSR1 opens Node's debugger, where any local user can run code.
+ * `--disable-sigusr1` would not do: it blocks the signal, so nothing could be logged.
+ */
+
+/** For every command, as early as possible. */
+export function keepDebuggerClosed(): void {
+  process.on('SIGUSR1', () => {});
+}
+
+export function ignoreSignals(report: (signal: NodeJS.Signals) => void): void {
+  for (const signal of ['SIGHUP', 'SIGUSR1'] as const) process.on(signal, report);
+  if (closeUnaskedDebugger()) report('SIGUSR1');
+}
+
+/** A signal during Node's own startup comes before any listener. */
+function closeUnaskedDebugger(): boolean {
+  const { NODE_OPTIONS = '' } = process.env;
+  const flags = [...process.execArgv, NODE_OPTIONS].join(' ');
+  // An editor's debugger attaches through a preloaded script, and sets this variable.
+  const isAsked = /--inspect(?![-_]p)/.test(flags) || 'VSCODE_INSPECTOR_OPTIONS' in process.env;
+  if (isAsked || !process.features.inspector) return false;
+  const inspector = process.getBuiltinModule('node:inspector');
+  if (inspector.url() === undefined) return false;
+  inspector.close();
+  return true;
+}

@@ -7,6 +7,7 @@ import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { EXIT, type ExitStatus } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { allEndpointsOf } from '../client/endpoints.ts';
 import {
   addresses,
   OUTPUT_FORMS,
@@ -66,11 +67,13 @@ async function talk(
   const isOneShot = words.length > 0;
   const input = isOneShot ? 'command' : isatty(0) && stdout.isTTY ? 'prompt' : 'script';
   const form: Form = output === 'table' ? 'text' : output;
-  const client = openClient(to, timeoutMs);
-  const note = (line: string) => stderr.write(`note: ${line}\n`);
+  // A lone name may stand for the cluster. In a list, a slow lookup must not delay the first node.
+  const client = openClient(to.length === 1 ? await allEndpointsOf(to) : to, timeoutMs);
+  const printer = new Printer({ form, stdout, stderr, isOneShot });
+  const note = (line: string) => printer.note(line);
   const shell: Shell = {
     interpreter: new Interpreter(client),
-    printer: new Printer({ form, stdout, stderr, isOneShot }),
+    printer,
     source: valueSource({ input, hasFiles: files ?? null, note }),
   };
   if (input === 'command') await runOne(words, shell);

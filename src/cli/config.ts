@@ -7,19 +7,19 @@
  * A quota below the stored size refuses every write that adds data, so it requires `--force`.
  */
 import http from 'node:http';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { type ErrorCode, errorRow, isErrorCode } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { endpointsOf } from '../client/endpoints.ts';
 import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
-import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
+import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { HTTP_HINT, type HttpResponse, httpGet, readMetric, reasonOf } from './http-client.ts';
+import { nodesOf, withNodes } from './http-nodes.ts';
 import { tableText } from './output.ts';
 import { parseSize } from './quantities.ts';
 
 const TIMEOUT_MS = 10_000;
-/** The HTTP ports of the cluster that `npm start` boots. */
-const DEFAULT_ADDRESSES = '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
 const PATH = '/api/v1/config';
 /** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
 const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
@@ -39,36 +39,35 @@ export function register(program: Command): void {
     .command('config')
     .description("show or change the cluster's replicated settings");
   withFlags(command.command('get').description('show the settings')).action(
-    async (flags: ConfigFlags) => {
+    async (_, given: ConfigFlags, get: Command) => {
+      const flags = { ...given, http: nodesOf(get) };
       await requestAndPrint(flags, (address) => httpGet(address, PATH, flags.timeout));
     },
   );
-  withFlags(command.command('set').description('change one setting'))
+  const set = command
+    .command('set')
+    .description('change one setting')
     .argument(
       '<setting>',
       'quota (a size, like 2GiB), durability (unsafe, durable, strict) or feature-level (a number; it cannot go back)',
     )
     .argument('<value>', 'the new value')
-    .option('--force', 'allow a quota below the stored size')
-    .action(async (name: string, text: string, flags: SetFlags) => {
-      const value = settingOf(name, text);
-      if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
-      if (name === 'quota' && flags.force !== true) {
-        const stored = await storedBytes(flags);
-        if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
-      }
-      const body = JSON.stringify({ [name === 'feature-level' ? 'featureLevel' : name]: value });
-      await requestAndPrint(flags, (address) => post(address, body, flags.timeout));
-    });
+    .option('--force', 'allow a quota below the stored size');
+  withFlags(set).action(async (name: string, text: string, _, given: SetFlags) => {
+    const flags = { ...given, http: nodesOf(set) };
+    const value = settingOf(name, text);
+    if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
+    if (name === 'quota' && flags.force !== true) {
+      const stored = await storedBytes(flags);
+      if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
+    }
+    const body = JSON.stringify({ [name === 'feature-level' ? 'featureLevel' : name]: value });
+    await requestAndPrint(flags, (address) => post(address, body, flags.timeout));
+  });
 }
 
 function withFlags(command: Command): Command {
-  return command
-    .addOption(
-      new Option('--http <addresses>', 'HTTP addresses, HOST:PORT with commas: client ports + 2000')
-        .argParser(addresses)
-        .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
-    )
+  return withNodes(command)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'));
 }
@@ -98,7 +97,7 @@ const tooSmall = (text: string, stored: number): string =>
 
 /** The bytes that count against the quota. 0 without a leader: the change then reports why. */
 async function storedBytes({ http: nodes, timeout }: ConfigFlags): Promise<number> {
-  for (const address of nodes) {
+  for await (const address of endpointsOf(nodes)) {
     const page = await httpGet(address, '/metrics', timeout);
     const text = typeof page === 'string' ? '' : page.body;
     if (readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
@@ -114,7 +113,7 @@ async function requestAndPrint(
 ): Promise<void> {
   let refusal: { code: ErrorCode; detail: string } | null = null;
   const reasons: string[] = [];
-  for (const address of nodes) {
+  for await (const address of endpointsOf(nodes)) {
     const page = await ask(address);
     const body = typeof page === 'string' ? null : bodyOf(page);
     if (typeof page === 'string' || body === null) {

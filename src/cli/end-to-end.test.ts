@@ -118,6 +118,17 @@ test('status names --http when it is given a client port', async () => {
   expect([complaints, exit]).toEqual([expect.stringContaining('--http HOST:PORT'), 9]);
 });
 
+test('status and config take client addresses, but not beside --http', async () => {
+  const { httpPort } = stage.members[0]!.listeners.ports;
+  const client = `127.0.0.1:${httpPort - 2000}`;
+  const [got, both] = await Promise.all([
+    kv(['config', 'get', client]),
+    kv(['status', client, '--http', client]),
+  ]);
+  expect(got).toMatchObject({ exit: 0, out: expect.stringContaining('durability\tdurable') });
+  expect(both).toMatchObject({ exit: 2, complaints: expect.stringContaining('not both') });
+});
+
 test('config: settings are shown, and changed wherever the leader is', async () => {
   const nodes = stage.members.map(httpOf).join(',');
   const set = await kv(['config', 'set', 'quota', '3GiB', '--http', nodes]);

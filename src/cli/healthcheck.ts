@@ -7,7 +7,8 @@ import type { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { addresses, duration, timeoutOption } from './arguments.ts';
-import { httpAddressOf, readinessOf } from './http-client.ts';
+import { readinessOf } from './http-client.ts';
+import { httpAddressOrExit } from './http-nodes.ts';
 
 const TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
@@ -27,20 +28,11 @@ export function register(program: Command): void {
     .option('--wait <duration>', 'keep asking for this long, until the node is ready', duration)
     .addOption(timeoutOption(TIMEOUT_MS))
     .action(async (nodes: readonly Address[], flags: HealthFlags, command: Command) => {
-      const endpoints = flags.http ? nodes : nodes.map((node) => endpointOf(node, command));
+      const endpoints = flags.http ? nodes : nodes.map((node) => httpAddressOrExit(node, command));
       const failures = await problemsOf(endpoints, flags);
       for (const problem of failures) process.stderr.write(`CLUSTER_UNHEALTHY ${problem}\n`);
       process.exitCode = failures.length === 0 ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });
-}
-
-function endpointOf(node: Address, command: Command): Address {
-  const endpoint = httpAddressOf(node);
-  if (endpoint !== null) return endpoint;
-  return command.error(
-    `error: ${addressText(node)} is not a valid client port: port + 2000 is out of range. ` +
-      'Use --http to give the HTTP address.',
-  );
 }
 
 /** Empty once all nodes are ready in the same round. Otherwise the problems of the last round. */

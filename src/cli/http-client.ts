@@ -1,6 +1,7 @@
 /** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
 import http from 'node:http';
 import type { Address } from '../client/address.ts';
+import type { Endpoint } from '../client/endpoints.ts';
 import { reasonOf as socketReasonOf } from '../client/socket-error.ts';
 
 const HTTP_PORT_OFFSET = 2000;
@@ -22,13 +23,15 @@ export function httpAddressOf({ host, port }: Address): Address | null {
 
 /** Returns the response or an error message. */
 export function httpGet(
-  { host, port }: Address,
+  address: Address | Endpoint,
   path: string,
   timeoutMs: number,
 ): Promise<HttpResponse | string> {
   return new Promise((resolve) => {
     const signal = AbortSignal.timeout(timeoutMs);
-    const request = http.get({ host, port, path, signal, agent: false }, (response) => {
+    const { host, port } = address;
+    const headers = 'name' in address ? { host: address.name } : {};
+    const request = http.get({ host, port, path, headers, signal, agent: false }, (response) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
       response.on('data', (chunk: Buffer) => {

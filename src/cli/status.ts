@@ -3,20 +3,19 @@
  *
  * All data comes from two public routes of each node: /readyz?verbose and /metrics.
  */
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
-import { addresses, type OutputForm, outputOption, timeoutOption } from './arguments.ts';
+import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
+import { escapeControls, printableJson } from './client/quoting.ts';
 import { HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
+import { nodesOf, withNodes } from './http-nodes.ts';
 import { type Column, exitOnClosedStdout, tableText } from './output.ts';
 
 const TIMEOUT_MS = 2000;
-/** The HTTP ports of the cluster that `npm start` boots. */
-const DEFAULT_ADDRESSES = '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
 const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner', 'removed'] as const;
 
 interface StatusFlags {
-  readonly http: readonly Address[];
   readonly timeout: number;
   readonly output?: OutputForm;
 }
@@ -35,17 +34,12 @@ export interface NodeStatus {
 }
 
 export function register(program: Command): void {
-  program
-    .command('status')
+  withNodes(program.command('status'))
     .description("show each node's readiness, role and progress")
-    .addOption(
-      new Option('--http <addresses>', 'HTTP addresses, HOST:PORT with commas: client ports + 2000')
-        .argParser(addresses)
-        .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
-    )
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
-    .action(async ({ http, timeout, output }: StatusFlags) => {
+    .action(async (_, { timeout, output }: StatusFlags, command: Command) => {
+      const http = nodesOf(command);
       exitOnClosedStdout();
       const nodes = await Promise.all(http.map((address) => statusOf(address, timeout)));
       const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
@@ -104,14 +98,14 @@ export function statusText(
     case 'raw':
       return nodes.map((node) => `${cellsOf(node).join('\t')}\n`).join('');
     case 'json':
-      return `${JSON.stringify(nodes, null, 2)}\n`;
+      return `${printableJson(nodes, 2)}\n`;
     case 'jsonl':
-      return nodes.map((node) => `${JSON.stringify(node)}\n`).join('');
+      return nodes.map((node) => `${printableJson(node)}\n`).join('');
   }
 }
 
 function cellsOf(node: NodeStatus): string[] {
   const { address, state, role, term, commitIndex, appliedIndex, keys, bytes, notes } = node;
   const fields = [role, term, commitIndex, appliedIndex, keys, bytes].map((it) => `${it ?? '-'}`);
-  return [address, state, ...fields, notes.join('; ') || '-'];
+  return [address, state, ...fields, escapeControls(notes.join('; ')) || '-'];
 }

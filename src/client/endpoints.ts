@@ -5,20 +5,28 @@
  * serve, or not lead, and a new connection would reach it again. So each IP address follows the name.
  */
 import dns from 'node:dns';
+import { domainToASCII } from 'node:url';
 import { promisify } from 'node:util';
 import { type Address, addressText } from './address.ts';
 
 export interface Endpoint extends Address {
-  /** HOST:PORT as the user gave it, for HTTP's Host header. */
+  /** HOST:PORT for HTTP's Host header: the name, and not its IP address. */
   readonly name: string;
 }
 
 export async function* endpointsOf(addresses: readonly Address[]): AsyncGenerator<Endpoint> {
   for (const { host, port } of addresses) {
-    const name = addressText({ host, port });
+    const name = addressText({ host: domainToASCII(host) || host, port });
     yield { host, port, name };
     // The connection to the name reports a failed lookup.
     const ips = await promisify(dns.lookup)(host, { all: true }).catch(() => []);
     if (ips.length > 1) for (const { address } of ips) yield { host: address, port, name };
   }
+}
+
+/** Looks up every name before it returns. */
+export async function allEndpointsOf(addresses: readonly Address[]): Promise<Address[]> {
+  const all: Address[] = [];
+  for await (const { host, port } of endpointsOf(addresses)) all.push({ host, port });
+  return all;
 }

@@ -100,6 +100,11 @@ export class Arguments {
     }
   }
 
+  /** Reads the optional last word STALE. */
+  stale(): boolean {
+    return [...this.options(['STALE'])].length > 0;
+  }
+
   end(): void {
     if (this.#words.next() !== null) throw new BadArguments('too many arguments');
   }

@@ -64,7 +64,7 @@ describe('a line', () => {
     ['PUT k', 'MALFORMED the value is missing (an empty one is written ""); usage: PUT key value'],
     ['GET', 'MALFORMED the key is missing (an empty one is written ""); usage: GET key [STALE]'],
     ['GET k v', 'MALFORMED only STALE may follow the key; usage: GET key [STALE]'],
-    ['TTL a b', 'MALFORMED too many arguments; usage: TTL key'],
+    ['TYPE a b', 'MALFORMED too many arguments; usage: TYPE key'],
     ['SET k hello world', 'MALFORMED "world" is not an option'],
     ['SET k v NX IFEQ w', 'MALFORMED IFEQ cannot follow NX'],
     ['SET k v EX 1 KEEPTTL', 'MALFORMED KEEPTTL cannot follow EX'],

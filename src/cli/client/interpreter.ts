@@ -8,7 +8,7 @@
  *    an invalid command or a failed WATCH, EXEC sends nothing.
  */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import type { Steps } from './commands/command.ts';
+import type { Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { Client, KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
@@ -67,7 +67,7 @@ export class Interpreter {
         return await this.#steps(conditional({ op: 'check', key: condition.key, if: condition }));
       }
       case 'keys':
-        return await this.#keys(action.pattern, sink);
+        return await this.#keys(action, sink);
       case 'watch':
         return await this.#watch(action.keys);
       case 'unwatch':
@@ -114,8 +114,10 @@ export class Interpreter {
   }
 
   async #steps({ steps, reply, request, isStale }: Steps): Promise<Reply> {
-    if (request === null) return reply((await this.#client.transaction([], steps)).results);
-    const result = await this.#client.send(request, { stale: isStale });
+    const options = { stale: isStale };
+    if (request === null)
+      return reply((await this.#client.transaction([], steps, options)).results);
+    const result = await this.#client.send(request, options);
     if (result.status !== 'CONDITION_FAILED') return replyOf(result);
     // Only CAS has a condition here, and it returns the current value.
     const { value, revision } = result;
@@ -133,11 +135,12 @@ export class Interpreter {
     return this.#transaction.watch(checks) ?? OK;
   }
 
-  async #keys(pattern: Uint8Array, sink: KeySink | null): Promise<Reply> {
+  async #keys({ pattern, isStale }: Listing, sink: KeySink | null): Promise<Reply> {
     const keys: Uint8Array[] = [];
+    const options = { pattern, count: KEYS_PER_PAGE, stale: isStale };
     let cursor = 0n;
     do {
-      const page = await this.#client.scanPage(cursor, { pattern, count: KEYS_PER_PAGE });
+      const page = await this.#client.scanPage(cursor, options);
       cursor = page.cursor;
       if (sink === null) keys.push(...page.keys);
       else if (!sink(page.keys)) break;

@@ -3,7 +3,11 @@
  *
  * Bytes pass unchanged, but UTF-16 with a byte-order mark is converted to UTF-8. Other wide
  * encodings are refused. No command begins with a mark or a zero byte, so no valid script is misread.
+ *
+ * A CR inside a line is data. So a script whose lines end in CR alone would be one command with a long
+ * value. It is refused and not split, because splitting would run a part of a real value as a command.
  */
+import { commandNamed } from './commands/table.ts';
 import { type ByteString, toByteString } from './quoting.ts';
 
 /** The rest of the script cannot be read. */
@@ -13,6 +17,9 @@ export interface Unreadable {
 
 const HEAD_BYTES = 4;
 const ADVICE = 'save it as UTF-8';
+const CR_ALONE =
+  'lines that end in CR alone were not run; save the script with LF or CRLF line ends, ' +
+  'or write a CR in a value as "\\r"';
 
 /** Without their LF; the last line needs none. */
 export async function* linesOf(
@@ -27,7 +34,16 @@ export async function* linesOf(
     rest = lines.pop()!;
     yield* lines;
   }
-  if (rest !== '') yield rest;
+  if (hasCommandAfterCr(rest) || /\r[^\r]+\r+$/.test(rest)) yield { reason: CR_ALONE };
+  else if (rest !== '') yield rest;
+}
+
+export function hasCommandAfterCr(line: ByteString): boolean {
+  if (!line.includes('\r')) return false;
+  for (const [, word] of line.matchAll(/\r[ \t]*([a-z]+)(?![^ \t\r])/gi)) {
+    if (commandNamed(word!) !== null) return true;
+  }
+  return false;
 }
 
 /** Null: the input has ended. */

@@ -170,3 +170,21 @@ test('an unknown outcome exits with 6 for any error code', () => {
   const answer: Reply = { ...refused('NO_LEADER', ''), code: 'NEWER', outcome: 'unknown' };
   expect(say('text', [answer]).exit).toBe(EXIT.OUTCOME_UNKNOWN);
 });
+
+describe('characters that could control a terminal', () => {
+  test.each([
+    ['json', true],
+    ['json', false],
+    ['jsonl', false],
+  ] as const)('are escaped in %s (one command: %s)', (form, isOneShot) => {
+    const value = '\x7f\x9b\u202e\u2028\u{e0041}';
+    const { out } = say(form, [result('VALUE', value)], { isOneShot, isTerminal: true });
+    expect(out).toContain(String.raw`"\u007f\u009b\u202e\u2028\udb40\udc41"`);
+    expect([JSON.parse(out)].flat()).toMatchObject([{ value }]);
+  });
+
+  test('are escaped in an error', () => {
+    const { out } = say('text', [refused('MALFORMED', 'a\x1b[2J')], { isTerminal: true });
+    expect(out).toBe('MALFORMED a\\u{1b}[2J\n');
+  });
+});

@@ -10,6 +10,7 @@
 import type { Writable } from 'node:stream';
 import { EXIT, type ExitStatus } from '../../base/errors.ts';
 import type { KeySink } from './interpreter.ts';
+import { printableJson } from './quoting.ts';
 import {
   EMPTY_TEXT,
   errorLine,
@@ -62,6 +63,10 @@ export class Printer {
     if (form === 'json' && !isOneShot) stdout.write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
   }
 
+  note(line: string): void {
+    this.#options.stderr.write(`note: ${line}\n`);
+  }
+
   get #isJson(): boolean {
     return this.#options.form === 'json' || this.#options.form === 'jsonl';
   }
@@ -92,9 +97,9 @@ export class Printer {
 
   #printObject(object: object): void {
     const { form, stdout, isOneShot } = this.#options;
-    if (form === 'jsonl') stdout.write(`${JSON.stringify(object)}\n`);
-    else if (isOneShot) stdout.write(`${JSON.stringify(object, null, 2)}\n`);
-    else stdout.write(`${this.#objectCount === 0 ? '[' : ','}\n${JSON.stringify(object)}`);
+    if (form === 'jsonl') stdout.write(`${printableJson(object)}\n`);
+    else if (isOneShot) stdout.write(`${printableJson(object, 2)}\n`);
+    else stdout.write(`${this.#objectCount === 0 ? '[' : ','}\n${printableJson(object)}`);
     this.#objectCount++;
   }
 }

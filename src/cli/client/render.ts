@@ -8,7 +8,7 @@
 import type { Metrics } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
-import { printable } from './quoting.ts';
+import { escapeControls, printable } from './quoting.ts';
 import {
   ABSENT_TEXT,
   type Keys,
@@ -91,7 +91,7 @@ function lineOf(reply: Single): string {
 
 /** `CODE message`, on one line whatever the server wrote. */
 export function errorLine({ code, message }: Refused | Mistake): string {
-  return `${code} ${message}`.replaceAll(/\s+/g, ' ').trimEnd();
+  return escapeControls(`${code} ${message}`.replaceAll(/\s+/g, ' ').trimEnd());
 }
 
 /** The reply's own error, or those of its items. */

@@ -8,15 +8,21 @@
 import type { Readable } from 'node:stream';
 import { malformed, parseLine } from './grammar.ts';
 import { runsAlone } from './interpreter.ts';
-import { linesOf } from './lines.ts';
+import { hasCommandAfterCr, linesOf } from './lines.ts';
 import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
+const CR_IS_DATA = 'CR alone ends no line, so the commands after one were read as data; use LF';
 
 export async function runScript(input: Readable, shell: Shell): Promise<void> {
   const { interpreter, printer, source } = shell;
   const order = new Order();
+  let isWarned = false;
   for await (const line of linesOf(input)) {
+    if (!isWarned && typeof line === 'string' && hasCommandAfterCr(line)) {
+      isWarned = true;
+      printer.note(CR_IS_DATA);
+    }
     const parsed = typeof line === 'string' ? parseLine(line, source) : malformed(line.reason);
     if (parsed.action.kind === 'quit') break;
     const isAlone = runsAlone(parsed);

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { firstDifference, TRANSCRIPT_COMMANDS } from '../../../scripts/integration/transcript.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
@@ -109,6 +109,22 @@ describe('a script', () => {
     const values = ['abc\r', 'abc\r\r', 'a\rbc', '"abc\\r"\r'];
     const { lines } = await run(...values.map((value) => `PUT w ${value}\nGET w\n`));
     expect(lines.filter((line) => line !== 'OK')).toEqual(['abc', 'abc\r', 'a\rbc', 'abc\r']);
+  });
+
+  test.each(['PUT k 1\rGET k\r', 'PUT k 1\r\rget k', 'PUT k 1\rGTE k\r'])(
+    'lines that end in CR alone are refused: %j',
+    async (script) => {
+      expect(await run(script)).toEqual({ lines: [expect.stringContaining('CR alone')], exit: 2 });
+      expect((await run('GET k')).lines).toEqual(['(nil)']);
+    },
+  );
+
+  test('a CR in a value stays data, with a note if a command follows it', async () => {
+    const shell = shellOf(new PassThrough());
+    const note = vi.spyOn(shell.printer, 'note');
+    await runScript(Readable.from([Buffer.from('PUT k 1\rGET k\nPUT w a\rb')]), shell);
+    expect(note.mock.calls).toEqual([[expect.stringContaining('CR alone')]]);
+    expect((await run('GET k\nGET w')).lines).toEqual(['1\rGET k', 'a\rb']);
   });
 
   test('a syntax error is reported in order and does not stop the script', async () => {

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/errors.ts';
 import { type Address, addressText } from '../../client/address.ts';
-import { endpointsOf } from '../../client/endpoints.ts';
+import { allEndpointsOf } from '../../client/endpoints.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { clockByKey, type Reading } from './clocks.ts';
@@ -31,7 +31,7 @@ export class Target {
 
   /** Tries each address once, so that a wrong one fails at once. */
   async open(): Promise<void> {
-    this.#addresses = await Array.fromAsync(endpointsOf(this.#addresses));
+    this.#addresses = await allEndpointsOf(this.#addresses);
     const faults: string[] = [];
     for (const _ of this.#addresses) {
       const fault = await this.#attempt([['PING']]);

@@ -14,10 +14,16 @@ export interface Steps {
   readonly isStale: boolean;
 }
 
+export interface Listing {
+  readonly kind: 'keys';
+  readonly pattern: Uint8Array;
+  readonly isStale: boolean;
+}
+
 export type Action =
   | Steps
   | { readonly kind: 'check'; readonly condition: KeyCondition }
-  | { readonly kind: 'keys'; readonly pattern: Uint8Array }
+  | Listing
   | { readonly kind: 'watch'; readonly keys: readonly Uint8Array[] }
   | { readonly kind: 'help'; readonly topic: string | null }
   | { readonly kind: 'multi' | 'exec' | 'discard' | 'unwatch' | 'ping' | 'metrics' | 'quit' };

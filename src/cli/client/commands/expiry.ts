@@ -54,13 +54,15 @@ function expire(name: string, unit: string, word: string): Command {
 function time(name: string, op: 'ttl' | 'expireTime', what: string): Command {
   return {
     name,
-    words: 'key',
+    words: 'key [STALE]',
     does: `prints ${what}; -1 without expiry, ${NO_KEY} for a missing key`,
-    parse: (args) =>
-      step({ op, key: args.key() }, (row) => {
+    parse: (args) => ({
+      ...step({ op, key: args.key() }, (row) => {
         if (row.status === 'NOT_FOUND') return showing(row, NO_KEY);
         const ms = Number(decodeUtf8(row.value!));
         return showing(row, ms < 0 || name.startsWith('P') ? ms : Math.round(ms / 1000));
       }),
+      isStale: args.stale(),
+    }),
   };
 }

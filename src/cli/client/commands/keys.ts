@@ -75,13 +75,13 @@ export const KEY_COMMANDS: readonly Command[] = [
   },
   {
     name: 'KEYS',
-    words: 'pattern',
+    words: 'pattern [STALE]',
     does: 'prints all keys that match a pattern with * ? [a-z] [^a] \\*',
-    parse: (args) => ({ kind: 'keys', pattern: patternOf(args) }),
+    parse: (args) => ({ kind: 'keys', pattern: patternOf(args), isStale: args.stale() }),
   },
   {
     name: 'SCAN',
-    words: 'cursor [MATCH pattern] [PREFIX prefix] [COUNT count]',
+    words: 'cursor [MATCH pattern] [PREFIX prefix] [COUNT count] [STALE]',
     does: 'prints the next cursor and a page of keys; a scan starts and ends with cursor 0',
     parse: parseScan,
   },
@@ -93,9 +93,9 @@ export const KEY_COMMANDS: readonly Command[] = [
   },
   {
     name: 'DBSIZE',
-    words: '',
+    words: '[STALE]',
     does: 'prints the number of keys',
-    parse: () => step({ op: 'count' }),
+    parse: (args) => ({ ...step({ op: 'count' }), isStale: args.stale() }),
   },
   flush('FLUSHALL', 'removes all keys'),
   flush('FLUSHDB', 'the same as FLUSHALL'),
@@ -138,12 +138,14 @@ function parseScan(args: Arguments): Steps {
     cursor: args.integer('cursor', 0n, CURSOR_MAX),
     count: SCAN_COUNT,
   };
-  for (const option of args.options(['MATCH'], ['PREFIX'], ['COUNT'])) {
-    if (option === 'MATCH') scan.pattern = patternOf(args);
+  let isStale = false;
+  for (const option of args.options(['MATCH'], ['PREFIX'], ['COUNT'], ['STALE'])) {
+    if (option === 'STALE') isStale = true;
+    else if (option === 'MATCH') scan.pattern = patternOf(args);
     else if (option === 'PREFIX') scan.prefix = args.word('prefix');
     else scan.count = Number(args.integer('count', 1n, BigInt(Number.MAX_SAFE_INTEGER)));
   }
-  return step(scan, ({ page }) => ({ kind: 'keys', ...page! }));
+  return { ...step(scan, ({ page }) => ({ kind: 'keys', ...page! })), isStale };
 }
 
 /** Redis' two modes are the same here: a flush takes no time. */

@@ -1,0 +1,57 @@
+/** A name with several addresses. The first accepts connections and never serves. */
+import dns from 'node:dns';
+import { once } from 'node:events';
+import net from 'node:net';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { stageOfAll } from '../runtime/testing/stage.ts';
+import * as client from './client.ts';
+import * as config from './config.ts';
+import { Target } from './import/target.ts';
+import { newProgram, runProgram } from './program.ts';
+
+const NAME = 'cluster.test';
+const IPS = ['127.0.0.2', '127.0.0.1'].map((address) => ({ address, family: 4 }));
+
+const stage = stageOfAll(1);
+const ports = () => stage.members[0]!.listeners.ports;
+
+beforeEach(async () => {
+  const real = dns.lookup as (...args: unknown[]) => void;
+  const lookup = (host: string, ...rest: unknown[]): void => {
+    if (host === NAME) setImmediate(rest.at(-1) as (...args: unknown[]) => void, null, IPS);
+    else real(host, ...rest);
+  };
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as typeof dns.lookup);
+  for (const port of [ports().port, ports().httpPort]) {
+    const server = net.createServer((socket) => socket.destroy()).listen(port, IPS[0]!.address);
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+  }
+  return () => {
+    vi.restoreAllMocks();
+    process.exitCode = undefined;
+  };
+});
+
+async function printedBy(...args: string[]): Promise<string> {
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  await runProgram(newProgram([client, config]), args);
+  return write.mock.calls.map(([text]) => Buffer.from(text)).join('');
+}
+
+test('kv client reaches the node at the second address', async () => {
+  expect(await printedBy('client', `${NAME}:${ports().port}`, 'PING')).toBe('PONG\n');
+});
+
+test('kv config does', async () => {
+  const printed = await printedBy('config', 'get', '--http', `${NAME}:${ports().httpPort}`);
+  expect(printed).toContain('durability\tdurable');
+});
+
+test('kv import does', async () => {
+  const target = new Target([{ host: NAME, port: ports().port }], 60_000);
+  onTestFinished(() => target.close());
+  await target.open();
+  await target.write([{ key: Buffer.from('k'), value: Buffer.from('v'), expiry: null }], true);
+  expect(await printedBy('client', `127.0.0.1:${ports().port}`, 'GET', 'k')).toBe('v\n');
+});

@@ -27,6 +27,7 @@ kv=$root/build/kv
 ids='1 2 3'
 ready_within_s=60
 stop_within_s=8
+other_port='Stop that process, or set another first port, such as APEX_DEV_PORT=7101.'
 
 cd "$root"
 
@@ -128,7 +129,7 @@ start_node() {
     return
   fi
   if is_alive "$1"; then
-    fail "port $(port_of "$1") belongs to a node that this script did not start"
+    fail "port $(port_of "$1") belongs to a node that this script did not start. $other_port"
   fi
   # A separate session keeps this script's Ctrl-C from reaching the nodes.
   detach=nohup
@@ -144,6 +145,8 @@ wait_until_ready() {
   for id in $ids; do
     until is_ready "$id"; do
       if ! running_pid "$id" >/dev/null; then
+        taken=$(tail -n 1 "$(log_file "$id")" | grep -o 'PORT_TAKEN: [^ ]* is in use') &&
+          fail "$taken. $other_port"
         tail -n 3 "$(log_file "$id")" >&2
         fail "node $id has ended; its last lines are above, the rest in $(log_file "$id")"
       fi
@@ -167,6 +170,7 @@ start() {
   status
   echo
   echo "Talk to it:  ./build/kv --client 127.0.0.1:$first_port"
+  echo "Kill a node: kill -9 $(running_pid 1)        Bring it back: $(invocation) start"
   echo "Stop it:     $(invocation) stop"
 }
 

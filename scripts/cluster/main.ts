@@ -5,7 +5,8 @@
  * 2. Readiness comes from /readyz, and the leader from /metrics.
  * 3. Ctrl-C stops all three, and kills a node that does not exit in time. The data stays in
  *    .apex-dev, or in APEX_DEV_FOLDER.
- * 4. A node that exits is reported and not restarted, so the user sees two of three continue.
+ * 4. A node that exits is not restarted, so the user sees two of three continue. The command that
+ *    brings it back is printed.
  * 5. Logs go to files in that folder. The terminal shows warnings and errors, or every line if
  *    APEX_LOG_FORMAT is set.
  */
@@ -16,6 +17,8 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { type ErrorCode, errorRow } from '../../src/base/errors.ts';
+import { keepDebuggerClosed } from '../../src/cli/signals.ts';
 import { isReady, leads, type NodeAddress, nodes, peersOf } from './nodes.ts';
 
 const { APEX_DEV_FOLDER, APEX_LOG_FORMAT } = process.env;
@@ -24,6 +27,11 @@ const LOG_FILES = join(DATA_FOLDER, 'node-*.log');
 const READY_WITHIN_MS = 60_000;
 const STOP_WITHIN_MS = 5_000;
 const POLL_EVERY_MS = 200;
+/** A node's own remedies name its flags, which `npm start` does not take. */
+const REMEDIES: ReadonlyMap<ErrorCode, string> = new Map([
+  ['PORT_TAKEN', 'Stop that process, or set another first port, such as APEX_DEV_PORT=7101.'],
+  ['DATA_DIR_LOCKED', 'Stop the other cluster, or set another APEX_DEV_FOLDER and APEX_DEV_PORT.'],
+]);
 
 /** Nodes that have opened their ports. Before that, an answer there comes from another process. */
 const listening = new Set<NodeAddress>();
@@ -31,10 +39,16 @@ const children: ChildProcess[] = [];
 let announced = false;
 let stopping = false;
 
-function boot(node: NodeAddress): ChildProcess {
+function flagsOf(node: NodeAddress): string[] {
   const own = ['--id', `${node.id}`, '--port', `${node.port}`];
-  const args = [...own, '--peers', peersOf(node), '--wal-dir', DATA_FOLDER];
-  const child = spawn('build/kv', args, {
+  return [...own, '--peers', peersOf(node), '--wal-dir', DATA_FOLDER];
+}
+
+const shellWord = (word: string): string =>
+  /^[\w./:,-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+function boot(node: NodeAddress): ChildProcess {
+  const child = spawn('build/kv', flagsOf(node), {
     stdio: ['ignore', 'pipe', 'inherit'],
     // A separate process group: Ctrl-C reaches only this script, which then stops the nodes.
     detached: true,
@@ -44,6 +58,10 @@ function boot(node: NodeAddress): ChildProcess {
   child.on('close', (code, signal) => {
     if (!stopping) say(`node ${node.id} ended (${signal ?? `exit ${code}`})`);
     if (!announced || !children.some(isRunning)) void stop(1);
+    else if (!stopping) {
+      say('Bring it back from another terminal:');
+      say(`  ./build/kv serve ${flagsOf(node).map(shellWord).join(' ')}`);
+    }
   });
   return child;
 }
@@ -58,9 +76,16 @@ function followLog(node: NodeAddress, output: Readable): void {
   createInterface({ input: output }).on('line', (line) => {
     // The text of `node.starting`: not every log format has the event's id.
     if (line.includes('clients at port')) listening.add(node);
-    if (APEX_LOG_FORMAT !== undefined) say(line);
-    else if (!stopping) showProblem(node, line);
+    if (APEX_LOG_FORMAT !== undefined) say(withOwnRemedy(line));
+    else if (!stopping) showProblem(node, withOwnRemedy(line));
   });
+}
+
+function withOwnRemedy(line: string): string {
+  return [...REMEDIES].reduce(
+    (text, [code, remedy]) => text.replaceAll(errorRow(code).remedy, remedy),
+    line,
+  );
 }
 
 function showProblem(node: NodeAddress, line: string): void {
@@ -93,12 +118,15 @@ async function announce(): Promise<void> {
   announced = true;
   for (const [position, node] of nodes.entries()) {
     const role = leading[position] === true ? '  leader' : '';
-    say(`node ${node.id}  clients 127.0.0.1:${node.port}  http 127.0.0.1:${node.httpPort}${role}`);
+    const addresses = `clients 127.0.0.1:${node.port}  http 127.0.0.1:${node.httpPort}`;
+    say(`node ${node.id}  ${addresses}  pid ${children[position]!.pid}${role}`);
   }
   say('');
   const { port, httpPort } = nodes[0]!;
   say(`Dashboard:   http://127.0.0.1:${httpPort}/ui/`);
   say(`Talk to it:  ./build/kv --client 127.0.0.1:${port}        Stop it: Ctrl-C`);
+  const victim = children[Math.max(0, leading.indexOf(true))]!;
+  say(`Kill a node: kill -9 ${victim.pid}        The command to bring it back appears here`);
   say(`Logs:        ${LOG_FILES}`);
 }
 
@@ -119,6 +147,7 @@ function say(line: string): void {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
   process.on(signal, () => void stop(0));
 }
+keepDebuggerClosed();
 // A crash on a closed pipe or terminal would leave the detached nodes running.
 process.stdout.on('error', () => {});
 mkdirSync(DATA_FOLDER, { recursive: true });

@@ -108,12 +108,27 @@ test('npm start prints only addresses, and no other command mistakes its cluster
   const env = { ...environment(), APEX_DEV_FOLDER: join(scratch, 'second') };
   const second = spawn(process.execPath, [FOREGROUND], { env });
   const refusal = (await second.stdout.toArray()).join('');
-  expect.soft(refusal).toContain('PORT_TAKEN');
+  expect.soft(refusal).toMatch(/PORT_TAKEN.*APEX_DEV_PORT/);
+  expect.soft(refusal).not.toContain('--port');
   expect.soft(refusal).not.toContain('Talk to it');
 
   const cleaned = await runWith({ APEX_DEV_PORT: `${await firstFreePort()}` }, SCRIPT, 'clean');
   expect(cleaned).toMatchObject({ exit: 1, text: expect.stringMatching(/^DATA_DIR_LOCKED/) });
   expect(existsSync(join(folder, 'apex-1'))).toBe(true);
+
+  process.kill(Number(/^node 2 .* pid (\d+)/m.exec(output)![1]), 'SIGKILL');
+  const wayBack = /Bring it back.*\n(.*)\n/;
+  await expect.poll(() => output, { timeout: 90_000 }).toMatch(wayBack);
+  const back = spawn('sh', ['-c', `exec ${wayBack.exec(output)![1]}`], { stdio: 'ignore' });
+  const gone = once(back, 'close');
+  onTestFinished(async () => {
+    back.kill('SIGKILL');
+    await gone;
+  });
+  const health = await run(LAUNCHER, 'healthcheck', '--wait', '90s', `127.0.0.1:${port + 1}`);
+  expect(health).toEqual({ exit: 0, text: '' });
+  const status = await run(LAUNCHER, 'status', `127.0.0.1:${port + 1}`);
+  expect(status.text).toMatch(new RegExp(`^127.0.0.1:${port + 2001}\t(not )?ready\t`));
 });
 
 test('unknown arguments print the usage', async () => {

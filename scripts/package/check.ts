@@ -2,7 +2,7 @@
  * Installs and uses the packages (docs/releasing.md).
  *
  *   check.ts tarball [FILE]   the npm tarball; packs it if FILE is not given
- *   check.ts git              this repository's HEAD, by a git URL
+ *   check.ts git              this repository's HEAD, by a git URL; also by install.md's own line
  *   check.ts run COMMAND…     an executable, perhaps behind chroot
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
@@ -41,6 +41,24 @@ async function checkInstalls(spec: string, isPacked: boolean): Promise<void> {
   }
 }
 
+/** Runs the line of the manual, with each npm that it is for. */
+function checkGlobalInstall(spec: string): void {
+  const [, flags] = /^npm (install .*) git\+https:/m.exec(
+    fs.readFileSync('docs/install.md', 'utf8'),
+  )!;
+  const env = environmentWith(process.execPath);
+  for (const major of [11, 12]) {
+    const prefix = fs.mkdtempSync(join(work.path, 'global-'));
+    const npm = join(download(`npm@${major}`, prefix), 'bin/npm-cli.js');
+    run(process.execPath, [npm, ...flags!.split(' '), '--prefix', prefix, spec], {
+      cwd: prefix,
+      env,
+    });
+    assert.match(run(join(prefix, 'bin/kv'), ['--help'], { env }), /^Usage: kv/);
+    say(`ok    a global install with npm ${major}`);
+  }
+}
+
 function environmentWith(node: string): NodeJS.ProcessEnv {
   const folder = fs.mkdtempSync(join(work.path, 'path-'));
   fs.symlinkSync(node, join(folder, 'node'));
@@ -71,10 +89,9 @@ if (mode === 'tarball') {
   run('node_modules/.bin/publint', ['run', tarball]);
   await checkInstalls(tarball, true);
 } else if (mode === 'git') {
-  await checkInstalls(
-    `git+${pathToFileURL('.')}#${run('git', ['rev-parse', 'HEAD']).trim()}`,
-    false,
-  );
+  const spec = `git+${pathToFileURL('.')}#${run('git', ['rev-parse', 'HEAD']).trim()}`;
+  checkGlobalInstall(spec);
+  await checkInstalls(spec, false);
 } else if ((mode === 'run' || mode === 'serve') && first !== undefined) {
   const absolute = (word: string): string => (fs.existsSync(word) ? resolve(word) : word);
   const command = [absolute(first), ...rest.map(absolute)] as const;

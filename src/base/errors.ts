@@ -79,7 +79,7 @@ const AVAILABILITY = {
   QUORUM_LOST: notApplied(
     EXIT.UNAVAILABLE,
     'A quorum of the stores that hold the data is missing. The cluster serves no requests and discards no data.',
-    'Start one of the nodes named in the message on its original directory. No tool can recreate the missing data.',
+    'Start one of the nodes named in the message on its original directory. Do not empty any directory, and do not restart the nodes that run. No tool can recreate the missing data.',
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
@@ -232,7 +232,7 @@ const MEMBERSHIP = {
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,
     'The peer belongs to another cluster. A store never changes its cluster.',
-    'Correct the addresses in `--peers`, or start the node on an empty directory.',
+    'Correct the addresses in `--peers`, or start the node on its own directory. Start it on an empty one only while the other nodes are ready.',
   ),
   WRONG_VERSION: notApplied(
     EXIT.ERROR,
@@ -257,7 +257,7 @@ const MEMBERSHIP = {
   FORMATION_REFUSED: notApplied(
     EXIT.ERROR,
     'A listed peer already has data, so this empty node does not form a new cluster with it.',
-    'No action is needed: a leader adds this node in place of the lost store. To form a new cluster, use empty nodes.',
+    'Wait: if the other nodes have a quorum, their leader adds this node in place of the lost store. To form a new cluster, use empty nodes.',
   ),
   STORES_MISSING: notApplied(
     EXIT.UNAVAILABLE,
@@ -320,8 +320,13 @@ const NODES = {
   ),
   HTTP_FORBIDDEN: notApplied(
     EXIT.NOT_AUTHORISED,
-    'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks for keys, the console or logs from another machine.',
+    'An HTTP request comes from a page of another origin, lacks the required header, names an unknown Host, or asks for keys, the console or logs from another machine or through a proxy.',
     'Use `kv`, or send the request from the same machine; docs/api.md has the rules.',
+  ),
+  HTTP_TIMEOUT: notApplied(
+    EXIT.UNAVAILABLE,
+    'The body of an HTTP request stopped arriving, or arrived too slowly.',
+    'Check the connection to the node, and send the request again.',
   ),
   SETTING_IGNORED: notApplied(
     EXIT.OK,

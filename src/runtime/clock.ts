@@ -1,4 +1,4 @@
-/** The supervisor's clock. Tests inject their own. */
+/** The clock of the runtime's timers. Tests inject their own. */
 export interface Clock {
   /** Monotonic milliseconds. */
   readonly now: () => number;

@@ -68,7 +68,6 @@ test.each([
   ['{"clusterId":1}'],
   ['{}'],
   ['quota=1'],
-  [`{"quota":1,"${'x'.repeat(5000)}":1}`],
 ])('%.30s is rejected', async (body) => {
   const answer = await ask(leader(), 'POST', { headers: OURS, body });
   expect(answer).toMatchObject({ status: 400, body: { code: 'BAD_SETTING' } });

@@ -33,10 +33,16 @@ import type { AdminRequest } from '../node/contract.ts';
 import { type Group, isLeading } from '../node/group.ts';
 import { checkLevel } from '../node/replication/feature-level.ts';
 import type { NodeState } from '../node/state.ts';
+import { type Answer, json } from './api/answer.ts';
+import type { BodyLimit, Transfer } from './api/transfer.ts';
 import { unformedFailure } from './health.ts';
 
 export const CONFIG_HEADER = 'x-apex-kv';
-const BODY_BYTES_MAX = 4096;
+const BODY_LIMIT: BodyLimit = {
+  bytesMax: 4096,
+  code: 'BAD_SETTING',
+  detail: 'the settings have at most 4 KiB',
+};
 const LOOK_EVERY_MS = 10;
 
 export interface ConfigEndpoint {
@@ -44,28 +50,26 @@ export interface ConfigEndpoint {
   readonly ask: (request: AdminRequest) => void;
 }
 
-export interface ConfigAnswer {
-  readonly status: number;
-  readonly body: object;
-}
-
 export async function answerConfig(
   endpoint: ConfigEndpoint,
   request: IncomingMessage,
-): Promise<ConfigAnswer> {
+  transfer: Transfer,
+): Promise<Answer> {
   if (request.method !== 'POST') return inForce(endpoint.node);
   if (!isAllowed(endpoint.node, request)) {
     return refusal(403, 'HTTP_FORBIDDEN', 'this request might come from a web page');
   }
-  const changes = readChanges(await bodyOf(request));
+  const body = await transfer.readBody(BODY_LIMIT);
+  if ('status' in body) return body;
+  const changes = readChanges(body.toString());
   if ('code' in changes) return refusal(400, changes.code, changes.detail);
   return change(endpoint, changes);
 }
 
-function inForce(node: NodeState): ConfigAnswer {
+function inForce(node: NodeState): Answer {
   const settings = node.groups[0]?.store.settings ?? null;
   if (settings === null) return refusal(503, 'UNAVAILABLE', 'this node has no settings yet');
-  return { status: 200, body: settingsJson(settings) };
+  return json(200, settingsJson(settings));
 }
 
 const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings): object => ({
@@ -78,8 +82,8 @@ const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings)
   featureLevel: rest.featureLevel,
 });
 
-function refusal(status: number, code: ErrorCode, detail: string): ConfigAnswer {
-  return { status, body: { code, detail } };
+function refusal(status: number, code: ErrorCode, detail: string): Answer {
+  return json(status, { code, detail });
 }
 
 function isAllowed({ config }: NodeState, { headers }: IncomingMessage): boolean {
@@ -89,17 +93,7 @@ function isAllowed({ config }: NodeState, { headers }: IncomingMessage): boolean
   return host === 'localhost' || net.isIP(host) !== 0 || names.includes(host);
 }
 
-/** Null: too long. */
-async function bodyOf(request: IncomingMessage): Promise<string | null> {
-  let body = '';
-  for await (const chunk of request.setEncoding('utf8')) {
-    body += chunk;
-    if (body.length > BODY_BYTES_MAX) return null;
-  }
-  return body;
-}
-
-function readChanges(body: string | null): readonly SettingChange[] | Failure {
+function readChanges(body: string): readonly SettingChange[] | Failure {
   const wanted = parsed(body);
   if (wanted === null) return failure('BAD_SETTING', 'the body is not an object of settings');
   const changes: SettingChange[] = [];
@@ -111,9 +105,9 @@ function readChanges(body: string | null): readonly SettingChange[] | Failure {
   return changes.length > 0 ? changes : failure('BAD_SETTING', 'no setting is named');
 }
 
-function parsed(body: string | null): object | null {
+function parsed(body: string): object | null {
   try {
-    const value: unknown = JSON.parse(body ?? '');
+    const value: unknown = JSON.parse(body);
     return typeof value === 'object' ? value : null;
   } catch {
     return null;
@@ -130,7 +124,7 @@ function changeOf(name: string, value: unknown): SettingChange | null {
 async function change(
   endpoint: ConfigEndpoint,
   changes: readonly SettingChange[],
-): Promise<ConfigAnswer> {
+): Promise<Answer> {
   const { node, ask } = endpoint;
   const group = node.groups[0];
   const settings = group?.store.settings ?? null;
@@ -168,10 +162,10 @@ async function change(
 const isLeadingIn = (group: Group, term: Term): boolean =>
   isLeading(group) && group.raft.currentTerm === term;
 
-function notLeader(group: Group | undefined): ConfigAnswer {
+function notLeader(group: Group | undefined): Answer {
   const leader = group === undefined || group.raft.leader === NOBODY ? null : group.raft.leader;
   const detail = leader === null ? 'there is no leader' : `node ${leader} leads`;
-  return { status: 503, body: { code: 'UNAVAILABLE', detail, leader } };
+  return json(503, { code: 'UNAVAILABLE', detail, leader });
 }
 
 /** A durability mode is in force once it also covers all acknowledged writes. */

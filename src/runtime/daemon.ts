@@ -61,7 +61,7 @@ export interface DaemonOptions {
   readonly disk: Choice;
   readonly peers: readonly PeerEndpoint[];
   readonly log: DaemonLog;
-  /** The supervisor's clock. The node has its own time. */
+  /** The clock of the supervisor and of HTTP. The node has its own time. */
   readonly clock: Clock;
   /** Warnings for the operator that do not affect readiness. */
   readonly warnings: readonly string[];
@@ -205,7 +205,7 @@ export class Daemon {
   }
 
   #openHttp(): Metrics {
-    const { version, listeners, log } = this.#options;
+    const { version, listeners, log, clock } = this.#options;
     const node = this.node.state;
     const metrics = new Metrics({
       version,
@@ -228,6 +228,7 @@ export class Daemon {
       node,
       metrics,
       listeners,
+      clock,
       grammar: this.#options.grammar,
       lines: log.recent,
       freeBytes: () => this.#disk.freeBytes(),
@@ -255,12 +256,15 @@ export class Daemon {
   }
 
   #accept(event: NetEvent): void {
-    if (event.kind === 'peer-link') {
-      const { peer, up } = event;
-      const line = { component: 'net', event: 'peer.link', peer, up } as const;
-      this.#options.log.info(line, `the link to node ${peer} is ${up ? 'up' : 'down'}`);
-    }
+    if (event.kind === 'peer-link') this.#reportLink(event.peer, event.up);
     this.#loop.accept(event);
+  }
+
+  /** A node that stops closes its links itself. */
+  #reportLink(peer: NodeId, up: boolean): void {
+    const line = { component: 'net', event: 'peer.link', peer, up } as const;
+    const level = up || this.#isOver ? 'info' : 'warn';
+    this.#options.log[level](line, `the link to node ${peer} is ${up ? 'up' : 'down'}`);
   }
 
   #linksDown(): NodeId[] {

@@ -9,13 +9,14 @@
  *
  * api/ has the dashboard and the rest of /api/v1.
  */
-import type { IncomingMessage, Server } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { NOBODY } from '../base/units.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { Group } from '../node/group.ts';
 import type { NodeState } from '../node/state.ts';
-import { type Answer, json, send, text } from './api/answer.ts';
+import { type Answer, json, text } from './api/answer.ts';
 import { Api, type ApiSources } from './api/api.ts';
+import { Transfer } from './api/transfer.ts';
 import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
 import { type Check, checksOf, isReady } from './health.ts';
 import type { Metrics } from './metrics.ts';
@@ -26,28 +27,40 @@ export interface HttpSources extends ConfigEndpoint, ApiSources {
 }
 
 const CONFIG_PATH = '/api/v1/config';
+/** A socket that moves no byte for this long is closed, such as that of a stalled download. */
+const IDLE_MS_MAX = 60_000;
 
 /** Returns a function that closes the API's own connections. */
 export function serveHttp(server: Server, sources: HttpSources): () => void {
   const api = new Api(sources);
-  server.on('request', (request, response) => {
+  const serve = (response: ServerResponse, awaitsContinue: boolean): void => {
+    const request = response.req;
+    const transfer = new Transfer(response, sources.clock, awaitsContinue);
     const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '/')!;
     const route = api.find(path);
     const query = new URLSearchParams(search);
     const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
       route === null
-        ? respond(sources, request)
-        : api.answer(route, { request, response, query, search, rest });
+        ? respond(sources, request, transfer)
+        : api.answer(route, { request, response, transfer, query, search, rest });
     answering.then(
-      (answer) => answer !== null && send(response, answer),
-      (error: unknown) => send(response, text(500, `error: ${String(error)}\n`)),
+      (answer) => answer !== null && transfer.send(answer),
+      (error: unknown) => transfer.send(text(500, `error: ${String(error)}\n`)),
     );
-  });
+  };
+  server.on('request', (_, response) => serve(response, false));
+  // Without this listener Node invites every body, before a route has seen the request.
+  server.on('checkContinue', (_, response) => serve(response, true));
+  server.timeout = IDLE_MS_MAX;
   return () => api.close();
 }
 
-async function respond(sources: HttpSources, request: IncomingMessage): Promise<Answer> {
+async function respond(
+  sources: HttpSources,
+  request: IncomingMessage,
+  transfer: Transfer,
+): Promise<Answer> {
   const target = URL.parse(request.url ?? '/', 'http://localhost');
   if (target === null) return text(400, 'invalid URL\n');
   const { pathname, searchParams } = target;
@@ -61,10 +74,8 @@ async function respond(sources: HttpSources, request: IncomingMessage): Promise<
       return ready(sources, searchParams.has('verbose'));
     case '/health':
       return health(sources);
-    case CONFIG_PATH: {
-      const { status, body } = await answerConfig(sources, request);
-      return json(status, body);
-    }
+    case CONFIG_PATH:
+      return answerConfig(sources, request, transfer);
     case '/metrics': {
       const { registry } = sources.metrics;
       return { status: 200, type: registry.contentType, body: await registry.metrics() };

@@ -121,12 +121,17 @@ export class Watch {
     this.#appliedIndex = raft.appliedIndex;
     const { role, leader, currentTerm: term, commitIndex: index } = raft;
     if (role === this.#role && leader === this.#leader && term === this.#term) return;
+    const former = this.#leader;
     this.#role = role;
     this.#leader = leader;
     this.#term = term;
     const leads = leader === NOBODY ? 'no node leads' : `node ${leader} leads`;
     const line = { component: 'node', event: 'raft.role', role, leader, term, index } as const;
-    this.#log.info(line, `${leads} term ${term}; this node is ${role}`);
+    const message = `${leads} term ${term}; this node is ${role}`;
+    // A node that stops transfers leadership on purpose.
+    const isLost = former !== NOBODY && former !== leader && this.#node.stopping === null;
+    if (isLost) this.#log.warn(line, `node ${former} no longer leads: ${message}`);
+    else this.#log.info(line, message);
   }
 
   #lookAtSettings(): void {

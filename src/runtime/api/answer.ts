@@ -1,5 +1,4 @@
-/** An HTTP response as a value, and sending it. */
-import type { ServerResponse } from 'node:http';
+/** An HTTP response as a value. */
 import { type ErrorCode, errorRow } from '../../base/errors.ts';
 import type { ErrorBody } from './types.ts';
 
@@ -35,15 +34,4 @@ export function refusal(status: number, code: ErrorCode, detail: string): Answer
 
 export function withHeaders(answer: Answer, headers: Headers): Answer {
   return { ...answer, headers: { ...answer.headers, ...headers } };
-}
-
-/** Node omits the body of a response to HEAD. */
-export function send(response: ServerResponse, { status, type, body, headers }: Answer): void {
-  response.writeHead(status, {
-    'content-type': type,
-    'content-length': Buffer.byteLength(body),
-    ...COMMON_HEADERS,
-    ...headers,
-  });
-  response.end(body);
 }

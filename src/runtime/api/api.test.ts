@@ -44,6 +44,8 @@ afterAll(async () => {
 
 const portOf = (node: number): number => members[node - 1]!.listeners.ports.httpPort;
 const CHANGE = { 'x-apex-kv': '1' };
+/** What a browser sends from the page that a TLS proxy serves. */
+const BEHIND_TLS = { origin: 'https://example.test', 'sec-fetch-site': 'same-origin' };
 
 /** Not `fetch`, which rewrites paths and refuses some headers. */
 function begin(line: string, headers: http.OutgoingHttpHeaders = {}) {
@@ -95,6 +97,7 @@ describe('the cluster', () => {
     for (const { request } of streams) request.end();
     const [first] = await Promise.all(streams.map(({ response }) => response));
     expect((await ask('GET /api/v1/events')).status).toBe(503);
+    expect(first!.headers['x-accel-buffering']).toBe('no');
     let text = '';
     first!.on('data', (chunk) => {
       text += chunk;
@@ -210,7 +213,18 @@ describe('pages of other origins', () => {
       { origin: 'null' },
       { 'sec-fetch-site': 'cross-site' },
       { host: 'example.test', origin: 'http://example.test' },
+      { origin: 'https://example.test' },
+      { origin: 'https://example.test', 'sec-fetch-site': 'cross-site' },
+      { origin: 'https://example.test', 'sec-fetch-site': 'same-site' },
+      { origin: 'http://example.test', 'sec-fetch-site': 'same-origin' },
+      { origin: 'null', 'sec-fetch-site': 'same-origin' },
+      { ...BEHIND_TLS, host: 'example.test' },
+      { ...BEHIND_TLS, forwarded: 'for=192.0.2.1' },
       { 'x-forwarded-for': '192.0.2.1' },
+      { 'x-forwarded-proto': 'https' },
+      { 'x-forwarded-host': 'example.test' },
+      { 'x-real-ip': '192.0.2.1' },
+      { via: '1.1 proxy' },
     ];
     for (const headers of strangers) {
       for (const line of [
@@ -228,6 +242,11 @@ describe('pages of other origins', () => {
     }
     expect((await ask('PUT /api/v1/kv/x')).status).toBe(403);
     expect((await ask('GET /api/v1/kv/x')).status).toBe(404);
+  });
+
+  test("the node's own page behind a TLS proxy is not one of them", async () => {
+    expect((await ask('PUT /api/v1/kv/tls', { ...CHANGE, ...BEHIND_TLS })).status).toBe(200);
+    expect((await ask('PUT /api/v1/kv/tls', BEHIND_TLS)).status).toBe(403);
   });
 
   test("another node's dashboard reads the logs, but no key", async () => {

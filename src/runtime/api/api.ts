@@ -1,6 +1,7 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
+import type { Clock } from '../clock.ts';
 import type { HttpListener } from '../listeners.ts';
 import type { RecentLines } from '../recent-lines.ts';
 import { isMemberOrigin, whyForbidden } from './access.ts';
@@ -13,9 +14,11 @@ import { clusterLogs, logPage } from './logs.ts';
 import { Members } from './members.ts';
 import { Page } from './page.ts';
 import { type StatusSources, statusOf } from './status.ts';
+import type { Transfer } from './transfer.ts';
 import type { ClusterView, ErrorBody, NodeStatus } from './types.ts';
 
 export interface ApiSources extends StatusSources {
+  readonly clock: Clock;
   readonly lines: RecentLines;
   readonly listeners: HttpListener;
   /** Undefined: there is no console. */
@@ -25,6 +28,7 @@ export interface ApiSources extends StatusSources {
 export interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly transfer: Transfer;
   readonly query: URLSearchParams;
   /** The query as it was sent, with its `?`. */
   readonly search: string;

@@ -15,8 +15,10 @@ test.each([
   ['::ffff:192.0.2.1', false],
   ['', false],
 ])('a connection from %j may use private routes: %s', (address, isAllowed) => {
-  const caller = { address, headers: { host: 'localhost:9001' }, isReading: true };
-  expect(whyForbidden(caller, [], true) === null).toBe(isAllowed);
+  for (const page of [{}, { origin: 'https://example.test', 'sec-fetch-site': 'same-origin' }]) {
+    const caller = { address, headers: { host: 'localhost:9001', ...page }, isReading: true };
+    expect(whyForbidden(caller, [], true) === null).toBe(isAllowed);
+  }
 });
 
 test('pages of log lines are bounded, and together hold each kept line once', () => {

@@ -31,7 +31,7 @@ export function clusterView(
     edgesMicros: DURATION_EDGES,
     groups: groups.map(({ role, appliedIndex, lags, ...group }) => group),
     nodes,
-    problems: clusterProblems(nodes, settings, reported),
+    problems: clusterProblems({ nodes, groups, settings }, reported),
   };
 }
 

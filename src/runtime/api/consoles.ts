@@ -9,11 +9,15 @@ import { randomUUID } from 'node:crypto';
 import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import { type Answer, json, refusal } from './answer.ts';
 import type { Exchange } from './api.ts';
-import { readBody } from './body.ts';
+import type { BodyLimit } from './transfer.ts';
 import type { CommandHelp, ConsoleHelp, ConsoleOutput, ConsoleReply } from './types.ts';
 
 export const SESSIONS_MAX = 16;
-const LINE_BYTES_MAX = 1024 * 1024;
+const LINE_LIMIT: BodyLimit = {
+  bytesMax: 1024 * 1024,
+  code: 'MALFORMED',
+  detail: 'a line has at most 1 MiB here',
+};
 
 interface Interpreter {
   run(line: string): Promise<ConsoleOutput>;
@@ -44,9 +48,9 @@ export class Consoles {
     return json(200, { commands, completions, typed } satisfies ConsoleHelp);
   }
 
-  async run({ request, query }: Exchange): Promise<Answer> {
-    const body = await readBody(request, LINE_BYTES_MAX);
-    if (body === null) return refusal(413, 'MALFORMED', 'a line has at most 1 MiB here');
+  async run({ transfer, query }: Exchange): Promise<Answer> {
+    const body = await transfer.readBody(LINE_LIMIT);
+    if ('status' in body) return body;
     if (!isUtf8(body)) return refusal(400, 'MALFORMED', 'the line is not UTF-8; write "\\xHH"');
     const line = body.toString().replace(/\n$/, '');
     if (line.includes('\n')) return refusal(400, 'MALFORMED', 'send one line in each request');

@@ -12,6 +12,12 @@ import type { ClusterView } from './types.ts';
 export const UPDATE_BYTES_MAX = 64_000;
 export const STREAMS_MAX = 64;
 const PAUSE_MS = 1000;
+const STREAM_HEADERS: Headers = {
+  ...COMMON_HEADERS,
+  'content-type': 'text/event-stream',
+  // Otherwise nginx holds events back until its buffer is full.
+  'x-accel-buffering': 'no',
+};
 
 export class Events {
   readonly #view: () => Promise<ClusterView>;
@@ -26,7 +32,7 @@ export class Events {
   /** False: there are too many streams. */
   open(response: ServerResponse, headers: Headers): boolean {
     if (this.#streams.size >= STREAMS_MAX) return false;
-    response.writeHead(200, { 'content-type': 'text/event-stream', ...COMMON_HEADERS, ...headers });
+    response.writeHead(200, { ...STREAM_HEADERS, ...headers });
     response.write(`retry: ${PAUSE_MS}\n\n${this.#latest ?? ''}`);
     response.on('close', () => this.#streams.delete(response));
     this.#streams.add(response);

@@ -18,13 +18,18 @@ import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
-import { readBody } from './body.ts';
 import { decodeKey, encodeKey } from './key-text.ts';
+import type { BodyLimit } from './transfer.ts';
 import type { KeyPage } from './types.ts';
 
 /** Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;
 const VISITS_DEFAULT = 1000;
+const VALUE_LIMIT: BodyLimit = {
+  bytesMax: VALUE_BYTES_MAX,
+  code: 'VALUE_TOO_LARGE',
+  detail: 'a value has at most 8 MiB',
+};
 
 const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
   [EXIT.UNAVAILABLE, 503],
@@ -83,9 +88,9 @@ export class Keys {
     return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
   }
 
-  async #change(key: Uint8Array, { request, query }: Exchange): Promise<Answer> {
-    const value = await readBody(request, VALUE_BYTES_MAX);
-    if (value === null) return refusal(413, 'VALUE_TOO_LARGE', 'a value has at most 8 MiB');
+  async #change(key: Uint8Array, { request, transfer, query }: Exchange): Promise<Answer> {
+    const value = await transfer.readBody(VALUE_LIMIT);
+    if ('status' in value) return value;
     const condition = conditionOf(request.headers);
     const expiry = expiryOf(query.get('ttlMs'));
     if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);

@@ -2,7 +2,6 @@
 import http from 'node:http';
 import type { NodeConfig } from '../../node/config.ts';
 import { httpPortOf } from '../listeners.ts';
-import { readBody } from './body.ts';
 import type { NodeAddress } from './types.ts';
 
 const ANSWER_WITHIN_MS = 1500;
@@ -32,8 +31,14 @@ export class Members {
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
         http.get(`${url}${path}`, options, resolve).on('error', reject);
       });
-      const body = await readBody(response, ANSWER_BYTES_MAX);
-      const value: unknown = JSON.parse(body?.toString() ?? 'null');
+      const chunks: Buffer[] = [];
+      let bytes = 0;
+      for await (const chunk of response as AsyncIterable<Buffer>) {
+        bytes += chunk.length;
+        if (bytes > ANSWER_BYTES_MAX) return null;
+        chunks.push(chunk);
+      }
+      const value: unknown = JSON.parse(Buffer.concat(chunks).toString());
       return typeof value === 'object' ? value : null;
     } catch {
       return null;

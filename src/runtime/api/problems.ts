@@ -1,7 +1,7 @@
 /** Turns health checks and warnings into problems: what is wrong, and what to do about it. */
 import { errorRow, isErrorCode } from '../../base/errors.ts';
 import type { Check } from '../health.ts';
-import type { NodeView, Problem, SettingsStatus } from './types.ts';
+import type { ClusterView, NodeView, Problem, SettingsStatus } from './types.ts';
 
 const PROBLEMS_MAX = 12;
 const DETAIL_LENGTH_MAX = 600;
@@ -72,13 +72,14 @@ function warningWords(detail: string): Words {
 
 /** Adds what only a view of all nodes shows, merges equal problems and puts errors first. */
 export function clusterProblems(
-  nodes: readonly NodeView[],
-  settings: SettingsStatus | null,
+  view: Pick<ClusterView, 'nodes' | 'groups' | 'settings'>,
   reported: readonly Problem[],
 ): Problem[] {
-  const found = nodes.flatMap((node) =>
-    findings(node, settings).map((words) => problem('warning', [node.node], words)),
-  );
+  const down = hasReadyQuorum(view) ? DOWN : DOWN_WITHOUT_QUORUM;
+  const found = view.nodes.flatMap((node) => {
+    const all = node.state === 'down' ? [down] : findings(node, view.settings);
+    return all.map((words) => problem('warning', [node.node], words));
+  });
   const merged = Map.groupBy([...reported, ...found], ({ code, detail }) => `${code} ${detail}`);
   return [...merged.values()]
     .map((same) => ({ ...same[0]!, nodes: same.flatMap((each) => each.nodes) }))
@@ -86,8 +87,17 @@ export function clusterProblems(
     .slice(0, PROBLEMS_MAX);
 }
 
-function findings({ state, lag, figures }: NodeView, settings: SettingsStatus | null): Words[] {
-  if (state === 'down') return [DOWN];
+/** Only then may a node be emptied. A node that gives no status is not known to be ready. */
+function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>): boolean {
+  const isReady = (id: number): boolean =>
+    nodes.some(({ node, figures }) => node === id && figures?.ready);
+  return (
+    groups.length > 0 &&
+    groups.every(({ voters }) => 2 * voters.filter(isReady).length > voters.length)
+  );
+}
+
+function findings({ lag, figures }: NodeView, settings: SettingsStatus | null): Words[] {
   if (figures === null) return [SILENT];
   const quota = settings === null ? Number.POSITIVE_INFINITY : settings.quota * settings.groups;
   return [
@@ -100,6 +110,12 @@ const DOWN: Words = {
   code: 'NODE_DOWN',
   detail: 'the node is down or cut off',
   remedy: 'Start it on its data directory. If the disk is lost, start it empty with the same id.',
+};
+
+const DOWN_WITHOUT_QUORUM: Words = {
+  ...DOWN,
+  remedy:
+    'Start it on its data directory, or repair the network. Do not empty any directory while no majority is ready: an empty node cannot vote.',
 };
 
 const SILENT: Words = {

@@ -1,0 +1,28 @@
+/** A clock that moves only when a test advances it. */
+import type { Clock } from '../clock.ts';
+
+export class ManualClock implements Clock {
+  readonly #timers = new Set<{ readonly at: number; readonly ring: () => void }>();
+  #now = 0;
+
+  readonly now = (): number => this.#now;
+
+  readonly after = (delayMs: number, ring: () => void): (() => void) => {
+    const timer = { at: this.#now + delayMs, ring };
+    this.#timers.add(timer);
+    return () => void this.#timers.delete(timer);
+  };
+
+  /** Rings each timer at its own time, also those that are set meanwhile. */
+  advance(ms: number): void {
+    const end = this.#now + ms;
+    for (;;) {
+      const [next] = [...this.#timers].sort((left, right) => left.at - right.at);
+      if (next === undefined || next.at > end) break;
+      this.#timers.delete(next);
+      this.#now = next.at;
+      next.ring();
+    }
+    this.#now = end;
+  }
+}

@@ -24,6 +24,8 @@ import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
 import type { Grammar } from './api/consoles.ts';
+import { History } from './api/history.ts';
+import { latencyOf } from './api/status.ts';
 import { LINGER_MS } from './client-sockets.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
 import { disableCopyOnWrite } from './copy-on-write.ts';
@@ -97,6 +99,7 @@ export class Daemon {
   readonly #diskErrors: DiskErrors;
   readonly #loop: TurnLoop;
   readonly #watch: Watch;
+  readonly #history: History;
   readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
   readonly #supervisor: Supervisor;
@@ -130,12 +133,14 @@ export class Daemon {
     const { node, driver } = this.#build();
     this.node = node;
     this.#supervisor = this.#supervise();
+    this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
     this.#watch = new Watch({
       node: node.state,
       log,
       asked: options.asked,
       diagnosePeers: () => this.net.diagnosePeers(),
       linksDown: () => this.#linksDown(),
+      elected: (election) => this.#history.elected(election),
     });
     this.#memory = new MemoryCheck(log, memoryLimitBytes());
     this.#loop = new TurnLoop({
@@ -230,6 +235,7 @@ export class Daemon {
       listeners,
       clock,
       grammar: this.#options.grammar,
+      history: this.#history,
       lines: log.recent,
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
@@ -302,6 +308,7 @@ export class Daemon {
     this.#isOver = true;
     this.#loop.end();
     this.#metrics.end();
+    this.#history.close();
     this.#stopReleasing();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';

@@ -44,8 +44,13 @@ test('a repair is reported under both names in /health and in the log', async ()
     { write: (line) => lines.push(JSON.parse(line)) },
     { format: 'json', debug: false, service: '', version: '', node: 1 },
   );
-  new Watch({ node, log, asked: {}, diagnosePeers: () => NO_PROBLEMS, linksDown: () => [] }).look(
-    0,
-  );
+  new Watch({
+    node,
+    log,
+    asked: {},
+    diagnosePeers: () => NO_PROBLEMS,
+    linksDown: () => [],
+    elected: () => {},
+  }).look(0);
   expect(lines[0]).toMatchObject({ event: 'node.phase', ...names });
 });

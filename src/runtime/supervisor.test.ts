@@ -1,43 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { NO_RESTART, RESTARTS } from '../node/lifecycle/supervision.ts';
-import type { Clock } from './clock.ts';
 import type { Helper } from './helper.ts';
 import { DaemonLog } from './log.ts';
 import { Supervisor } from './supervisor.ts';
-
-/** A manual clock. */
-class StillClock implements Clock {
-  #rings: { readonly at: number; readonly ring: () => void }[] = [];
-  #now = 0;
-
-  readonly now = (): number => this.#now;
-
-  readonly after = (delayMs: number, ring: () => void): (() => void) => {
-    const waiting = { at: this.#now + delayMs, ring };
-    this.#rings.push(waiting);
-    return () => {
-      this.#rings = this.#rings.filter((other) => other !== waiting);
-    };
-  };
-
-  /** Advances time and lets pending promises settle. */
-  async pass(spanMs: number): Promise<void> {
-    const end = this.#now + spanMs;
-    for (;;) {
-      const next = this.#rings
-        .filter(({ at }) => at <= end)
-        .sort((left, right) => left.at - right.at)[0];
-      if (next === undefined) break;
-      this.#rings = this.#rings.filter((waiting) => waiting !== next);
-      this.#now = next.at;
-      next.ring();
-      await settle();
-    }
-    this.#now = end;
-  }
-}
-
-const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+import { ManualClock } from './testing/manual-clock.ts';
 
 class FakeListener {
   isOpen = true;
@@ -67,7 +33,7 @@ class FakeListener {
 
 function bench(policy = RESTARTS) {
   const listener = new FakeListener(policy);
-  const clock = new StillClock();
+  const clock = new ManualClock();
   const lines: { event: string; reason: string }[] = [];
   const given: string[] = [];
   const supervisor = new Supervisor({

@@ -25,6 +25,8 @@ export interface WatchOptions {
   readonly asked: Partial<Settings>;
   readonly diagnosePeers: () => PeerDiagnosis;
   readonly linksDown: () => readonly NodeId[];
+  /** Called once for each election of group 0 that this node sees. */
+  readonly elected: (election: { readonly term: number; readonly leader: NodeId }) => void;
 }
 
 export class Watch {
@@ -33,6 +35,7 @@ export class Watch {
   readonly #asked: Partial<Settings>;
   readonly #linksDown: () => readonly NodeId[];
   readonly #diagnosePeers: () => PeerDiagnosis;
+  readonly #elected: WatchOptions['elected'];
   #peerProblems: readonly string[] = [];
   #settings: Settings | null = null;
   #phase: Phase | null = null;
@@ -40,6 +43,8 @@ export class Watch {
   #leader: NodeId = NOBODY;
   #role = '';
   #term = 0;
+  /** The last term in which this node knew a leader. */
+  #ledTerm: number | null = null;
   #commitIndex: number | null = null;
   #appliedIndex = 0;
   #isClockSkewed = false;
@@ -56,12 +61,13 @@ export class Watch {
   /** Flags that the cluster's settings override. */
   ignored: readonly string[] = [];
 
-  constructor({ node, log, asked, linksDown, diagnosePeers }: WatchOptions) {
+  constructor({ node, log, asked, linksDown, diagnosePeers, elected }: WatchOptions) {
     this.#node = node;
     this.#log = log;
     this.#asked = asked;
     this.#linksDown = linksDown;
     this.#diagnosePeers = diagnosePeers;
+    this.#elected = elected;
   }
 
   /** For the health pages. Without a leader, the `leader` check names the problems with peers. */
@@ -132,6 +138,14 @@ export class Watch {
     const isLost = former !== NOBODY && former !== leader && this.#node.stopping === null;
     if (isLost) this.#log.warn(line, `node ${former} no longer leads: ${message}`);
     else this.#log.info(line, message);
+    if (leader !== NOBODY) this.#noteLeader(leader, term);
+  }
+
+  /** The first leader that a follower hears of may have been elected long before it started. */
+  #noteLeader(leader: NodeId, term: number): void {
+    const isNew = this.#ledTerm === null ? leader === this.#node.config.id : term > this.#ledTerm;
+    this.#ledTerm = term;
+    if (isNew) this.#elected({ term, leader });
   }
 
   #lookAtSettings(): void {

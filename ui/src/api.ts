@@ -30,18 +30,27 @@ export async function call(path: string, options: Call = {}): Promise<Response> 
   const headers = { ...options.headers, ...(method === 'GET' ? {} : { 'x-apex-kv': '1' }) };
   const search = new URLSearchParams({ ...query, quiet: '' });
   const address = `${url}/api/v1/${path}${path.includes('?') ? '&' : '?'}${search}`;
+  const silence = method === 'GET' ? NO_ANSWER : OUTCOME_UNKNOWN;
   const response = await fetch(address, { method, headers, body }).catch(() => {
-    throw new ApiError(method === 'GET' ? NO_ANSWER : OUTCOME_UNKNOWN);
+    throw new ApiError(silence);
   });
   const status = Number(response.headers.get('x-apex-status') ?? response.status);
   if (status < 400) return response;
-  const unreadable = { ...NO_ANSWER, detail: `the node answered with status ${status}` };
+  // Not JSON: a proxy has answered. After a 502 or 504 the node may have got the request.
+  const unreadable = status >= 500 ? silence : refusedByProxy(status);
   throw new ApiError(await response.json().catch(() => unreadable));
 }
 
 export async function callJson<Body>(path: string, options: Call = {}): Promise<Body> {
   return (await call(path, options)).json();
 }
+
+const refusedByProxy = (status: number): ErrorBody => ({
+  code: 'UNAVAILABLE',
+  detail: `the request was refused with status ${status}`,
+  remedy:
+    'If there is a proxy in front of the node, check its access rules and its limit on uploads.',
+});
 
 const NO_ANSWER: ErrorBody = {
   code: 'UNAVAILABLE',

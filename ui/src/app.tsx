@@ -66,8 +66,8 @@ export function App() {
     document.title = `${page.title} · APEX-KV`;
     if (shown.current === page) return;
     shown.current = page;
-    // Tells screen readers that the page has changed.
-    heading.current?.focus();
+    // Tells screen readers that the page has changed, unless the page took the focus itself.
+    if (!document.activeElement?.closest('main')) heading.current?.focus();
     scrollTo(0, 0);
   }, [page]);
   return (
@@ -84,7 +84,7 @@ export function App() {
         {state.view === null ? (
           <Empty title="Connecting to the node…" />
         ) : (
-          <page.Body view={state.view} samples={state.samples} query={query} />
+          <page.Body view={state.view} timeline={state.timeline} query={query} />
         )}
       </main>
     </div>

@@ -1,15 +1,19 @@
 /**
- * The cluster as the event stream shows it, and the samples since this page was opened.
+ * The cluster as a node shows it once a second, and its last 15 minutes.
  *
- * If the node that served the page stops answering, the page follows another node. It returns when
- * the first one is up again.
+ * 1. The page polls. A browser opens at most six connections to a host, so with an event stream in
+ *    each tab a seventh could not load. A hidden tab asks nothing.
+ * 2. At the start, after a gap and after an election, the page loads the nodes' history.
+ * 3. If the node that served the page stops answering, the page follows another node. It returns
+ *    when the first one is up again.
  */
-import type { ClusterView } from '../../src/runtime/api/types.ts';
-import { type Sample, sampleBetween } from './samples.ts';
+import { type ClusterHistory, type ClusterView, STEP_MS } from '../../src/runtime/api/types.ts';
+import { sampleBetween } from './samples.ts';
 import { SharedValue } from './shared-value.ts';
+import { EMPTY_TIMELINE, type Timeline, withHistory, withSample } from './timeline.ts';
 
-export const SAMPLES_MAX = 300;
-const SILENCE_MS_MAX = 8000;
+const ANSWER_WITHIN_MS = 8000;
+const PAUSE_MS = 1000;
 const RETRY_MS = 500;
 /** The API is beside /ui/, also behind a proxy that adds a prefix. */
 export const HOME_URL = new URL('..', location.href).href.replace(/\/$/, '');
@@ -17,10 +21,10 @@ export const HOME_URL = new URL('..', location.href).href.replace(/\/$/, '');
 export interface Live {
   readonly view: ClusterView | null;
   readonly receivedAt: number;
-  readonly samples: readonly Sample[];
+  readonly timeline: Timeline;
   /** The node that served the page. */
   readonly home: number | null;
-  /** Where the events come from. */
+  /** Where the view comes from. */
   readonly url: string;
   /** No node answers, so the view is old. */
   readonly isLost: boolean;
@@ -29,41 +33,42 @@ export interface Live {
 export const live = new SharedValue<Live>({
   view: null,
   receivedAt: 0,
-  samples: [],
+  timeline: EMPTY_TIMELINE,
   home: null,
   url: HOME_URL,
   isLost: false,
 });
 
-/** `failures` counts the attempts since the last event. */
-export function follow(url = HOME_URL, failures = 0): void {
-  const source = new EventSource(`${url}/api/v1/events`);
-  let failed = failures;
-  let watchdog = setTimeout(retry, SILENCE_MS_MAX);
-  const stop = (): void => {
-    clearTimeout(watchdog);
-    source.close();
-  };
-  function retry(): void {
-    stop();
-    const urls = candidates();
-    if (++failed >= urls.length) live.set({ ...live.get(), isLost: true });
-    setTimeout(follow, RETRY_MS, urls[(urls.indexOf(url) + 1) % urls.length], failed);
+export async function follow(): Promise<never> {
+  let url = HOME_URL;
+  let failures = 0;
+  for (;;) {
+    const view = await get<ClusterView>(`${url}/api/v1/cluster`);
+    if (view === null) {
+      const urls = candidates();
+      if (++failures >= urls.length) live.set({ ...live.get(), isLost: true });
+      url = urls[(urls.indexOf(url) + 1) % urls.length]!;
+    } else {
+      failures = 0;
+      receive(view, url);
+      const { home } = live.get();
+      if (view.nodes.some(({ node, state }) => node === home && state === 'up')) url = HOME_URL;
+    }
+    await new Promise((resolve) => setTimeout(resolve, view === null ? RETRY_MS : PAUSE_MS));
+    while (document.hidden) {
+      await new Promise((resolve) => addEventListener('visibilitychange', resolve, { once: true }));
+    }
   }
-  source.addEventListener('error', retry);
-  source.addEventListener('cluster', ({ data }) => {
-    failed = 0;
-    clearTimeout(watchdog);
-    watchdog = setTimeout(retry, SILENCE_MS_MAX);
-    const view: ClusterView = JSON.parse(data);
-    receive(view, url);
-    const isHomeUp = view.nodes.some(
-      ({ node, state }) => node === live.get().home && state === 'up',
-    );
-    if (url === HOME_URL || !isHomeUp) return;
-    stop();
-    setTimeout(follow, RETRY_MS);
-  });
+}
+
+/** Null: there was no good answer in time. */
+async function get<Body>(address: string): Promise<Body | null> {
+  try {
+    const response = await fetch(address, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
+    return response.ok ? await response.json() : null;
+  } catch {
+    return null;
+  }
 }
 
 function candidates(): string[] {
@@ -75,8 +80,21 @@ function candidates(): string[] {
 function receive(view: ClusterView, url: string): void {
   const before = live.get();
   const receivedAt = Date.now();
-  const added = before.view === null ? [] : [sampleBetween(before.view, view, receivedAt)];
-  const samples = [...before.samples, ...added].slice(-SAMPLES_MAX);
+  const last = receivedAt - before.receivedAt < STEP_MS ? before.view : null;
+  const sample = last && sampleBetween(last, view, receivedAt);
+  const timeline = sample ? withSample(before.timeline, sample) : before.timeline;
   const home = url === HOME_URL ? view.self : before.home;
-  live.set({ view, receivedAt, samples, home, url, isLost: false });
+  live.set({ view, receivedAt, timeline, home, url, isLost: false });
+  if (last === null || leaderOf(last) !== leaderOf(view)) void loadHistory(url);
+}
+
+const leaderOf = ({ groups: [first] }: ClusterView): string =>
+  first?.leader ? `${first.leader} in term ${first.term}` : 'none';
+
+async function loadHistory(url: string): Promise<void> {
+  // The ages count from now. The answer may come later, if it waits for a node that hangs.
+  const askedAt = Date.now();
+  const history = await get<ClusterHistory>(`${url}/api/v1/cluster/history`);
+  if (history === null) return;
+  live.set({ ...live.get(), timeline: withHistory(live.get().timeline, history, askedAt) });
 }

@@ -11,5 +11,5 @@ import { App } from './app.tsx';
 import { follow } from './live.ts';
 
 document.getElementById('fallback')?.remove();
-follow();
+void follow();
 render(<App />, document.body);

@@ -1,10 +1,9 @@
 import type { ClusterView } from '../../src/runtime/api/types.ts';
-import type { Sample } from './samples.ts';
+import type { Timeline } from './timeline.ts';
 
 /** What every page gets. */
 export interface PageProps {
   readonly view: ClusterView;
-  /** Oldest first. */
-  readonly samples: readonly Sample[];
+  readonly timeline: Timeline;
   readonly query: URLSearchParams;
 }

@@ -21,8 +21,8 @@ function viewOf(
 test('a rate adds the nodes by their own clocks, and skips those that restarted or were away', () => {
   const before = viewOf([1, 1000, 10], [1, 1000, 10], [1, 1000, 500], null);
   const after = viewOf([1, 2000, 110], [1, 3000, 110], [2, 1500, 3], [1, 9000, 9999]);
-  expect(rate(sampleBetween(before, after, 0), READS)).toBe(150);
-  expect(rate(sampleBetween(viewOf(null), viewOf([1, 1, 1]), 0), READS)).toBeNull();
+  expect(rate([sampleBetween(before, after, 0)], READS)).toBe(150);
+  expect(rate([sampleBetween(viewOf(null), viewOf([1, 1, 1]), 0)], READS)).toBeNull();
 });
 
 test('a quantile is interpolated in its bucket, and the last bucket gives its lower edge', () => {

@@ -1,7 +1,13 @@
 /** Rates and percentiles, from the difference between two readings of the nodes' histograms. */
-import type { ClusterView, Histogram, Latency, NodeFigures } from '../../src/runtime/api/types.ts';
+import { latencyBetween } from '../../src/runtime/api/histograms.ts';
+import type {
+  ClusterView,
+  Histogram,
+  LatencyChange,
+  NodeFigures,
+} from '../../src/runtime/api/types.ts';
 
-/** What the nodes did between two views. A node that missed one of them is absent. */
+/** What the nodes did in the period that ends at `time`. A node may be absent, or have several parts. */
 export interface Sample {
   /** Milliseconds since 1970, by the browser's clock. */
   readonly time: number;
@@ -11,10 +17,10 @@ export interface Sample {
 interface NodeSample {
   readonly node: number;
   readonly seconds: number;
-  readonly latency: Latency;
+  readonly latency: LatencyChange;
 }
 
-export type Selector = (latency: Latency) => readonly Histogram[];
+export type Selector = (latency: LatencyChange) => readonly Histogram[];
 
 export const READS: Selector = ({ reads }) => [reads];
 export const WRITES: Selector = ({ writes }) => [writes];
@@ -35,21 +41,10 @@ function changeOf(before: NodeFigures, after: NodeFigures): Omit<NodeSample, 'no
   const { latency: old } = before;
   const { latency: now } = after;
   if (before.startedAt !== after.startedAt || seconds <= 0 || !old || !now) return null;
-  const stages = Object.entries(now.stages).map(([stage, histogram]) => [
-    stage,
-    minus(histogram, old.stages[stage as keyof Latency['stages']]),
-  ]);
-  const reads = minus(now.reads, old.reads);
-  const writes = minus(now.writes, old.writes);
-  return { seconds, latency: { reads, writes, stages: Object.fromEntries(stages) } };
+  return { seconds, latency: latencyBetween(old, now) };
 }
 
-function minus(left: Histogram, right: Histogram): Histogram {
-  const counts = left.counts.map((count, at) => count - (right.counts[at] ?? 0));
-  return { counts, sumMicros: left.sumMicros - right.sumMicros };
-}
-
-export function merged(latencies: readonly Latency[], select: Selector): Histogram {
+export function merged(latencies: readonly LatencyChange[], select: Selector): Histogram {
   const counts: number[] = [];
   let sumMicros = 0;
   for (const histogram of latencies.flatMap(select)) {
@@ -59,7 +54,7 @@ export function merged(latencies: readonly Latency[], select: Selector): Histogr
   return { counts, sumMicros };
 }
 
-export const latenciesOf = (samples: readonly Sample[]): Latency[] =>
+export const latenciesOf = (samples: readonly Sample[]): LatencyChange[] =>
   samples.flatMap(({ nodes }) => nodes.map(({ latency }) => latency));
 
 export const total = ({ counts }: Histogram): number => counts.reduce((sum, one) => sum + one, 0);
@@ -69,8 +64,12 @@ export function mean(histogram: Histogram): number | null {
 }
 
 /** Per second, over all nodes. Null if no node reported. */
-export function rate({ nodes }: Sample, select: Selector): number | null {
-  const rates = nodes.map(({ latency, seconds }) => total(merged([latency], select)) / seconds);
+export function rate(samples: readonly Sample[], select: Selector): number | null {
+  const parts = samples.flatMap(({ nodes }) => nodes);
+  const rates = [...Map.groupBy(parts, ({ node }) => node).values()].map((own) => {
+    const latencies = own.map(({ latency }) => latency);
+    return total(merged(latencies, select)) / own.reduce((sum, { seconds }) => sum + seconds, 0);
+  });
   return rates.length === 0 ? null : rates.reduce((sum, one) => sum + one);
 }
 

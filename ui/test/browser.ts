@@ -12,7 +12,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import axe from 'axe-core';
-import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import {
+  type Browser,
+  type BrowserContextOptions,
+  chromium,
+  type Locator,
+  type Page,
+} from 'playwright-core';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { findChromium } from '../../scripts/engines/chromium-engine.ts';
 import { Cluster } from '../../scripts/integration/cluster.ts';
@@ -74,9 +80,20 @@ export class Site {
   }
 
   /** Runs `work` in a new tab. Every error in its console fails, except those that are expected. */
-  async visit(work: (page: Page) => Promise<void>, expected: RegExp | null = null): Promise<void> {
-    const page = await this.#browser.newPage({ viewport: DESKTOP, reducedMotion: 'reduce' });
-    page.setDefaultTimeout(TIMEOUT_MS);
+  async visit(
+    work: (page: Page) => Promise<void>,
+    expected: RegExp | null = null,
+    options: BrowserContextOptions = {},
+  ): Promise<void> {
+    const context = await this.#browser.newContext({
+      viewport: DESKTOP,
+      reducedMotion: 'reduce',
+      // The proxy's certificate is self-signed.
+      ignoreHTTPSErrors: true,
+      ...options,
+    });
+    context.setDefaultTimeout(TIMEOUT_MS);
+    const page = await context.newPage();
     const errors: string[] = [];
     page.on('console', (message) => message.type() === 'error' && errors.push(message.text()));
     page.on('pageerror', (error) => errors.push(`${error.stack}`));
@@ -91,7 +108,7 @@ export class Site {
       console.error(`${errors.join('\n')}\nThe page showed:\n${text.slice(0, 2000)}`);
       throw error;
     } finally {
-      await page.close();
+      await context.close();
     }
   }
 

@@ -40,7 +40,8 @@ export function clusterTests(site: Site): void {
       const bytes = files.reduce((sum, [, size]) => sum + size, 0);
       console.log(`first view: ${bytes} bytes in ${files.length} files`);
       assert(bytes > 10_000 && bytes <= 300_000);
-      for (const [url] of files) assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/ui\/(?!worker)/);
+      for (const [url] of files)
+        assert.match(url, /^http:\/\/127\.0\.0\.1:\d+\/(api\/|ui\/(?!worker))/);
       await checkView(page, 'overview-idle');
     }));
 
@@ -61,11 +62,8 @@ export function clusterTests(site: Site): void {
   test('under load the busiest page gets at most two updates a second, of at most 64 kB', () =>
     site.visit(async (page) => {
       const sizes: number[] = [];
-      const session = await page.context().newCDPSession(page);
-      await session.send('Network.enable');
-      session.on('Network.eventSourceMessageReceived', ({ data }) => sizes.push(data.length));
       page.on('response', (response) => {
-        if (response.url().includes('/logs'))
+        if (/\/cluster(\/logs|$)/.test(response.url()))
           sizes.push(Number(response.headers()['content-length']));
       });
       const startedAt = performance.now();
@@ -75,7 +73,7 @@ export function clusterTests(site: Site): void {
       console.log(
         `${sizes.length} updates in ${seconds.toFixed(1)} s, at most ${Math.max(...sizes)} bytes`,
       );
-      // The first event and the first lines come at once. A slow machine only lowers the rate.
+      // The first view and the first lines come at once. A slow machine only lowers the rate.
       assert(sizes.length - 2 <= 2 * seconds);
       assert(Math.max(...sizes) <= 64_000);
     }));
@@ -94,6 +92,25 @@ export function clusterTests(site: Site): void {
         assert.match(await textOf(page.getByRole('row', { name: /^replicate/ })), /\d (µs|ms|s)/);
         await checkView(page, 'latency');
       });
+    }));
+
+  test('a new page shows the earlier load and election, and names its periods', () =>
+    site.visit(async (page) => {
+      const leader = await site.cluster.untilLeader();
+      await page.goto(site.url(3));
+      await see(page, new RegExp(`elections: node ${leader} won term \\d+ at`));
+      assert.equal(await page.locator('.plot-empty').count(), 0);
+      await see(page, 'p99 latency, last 10 s');
+      await see(page, 'Latency per 5 s');
+    }));
+
+  test('eight tabs of one browser all load', () =>
+    site.visit(async (first) => {
+      for (let tabs = 0; tabs < 8; tabs++) {
+        const page = tabs === 0 ? first : await first.context().newPage();
+        await page.goto(site.url(1, 'ring'));
+        await see(page, 'as node 1 sees it');
+      }
     }));
 
   test("the ring names a key's group and leader", () =>
@@ -159,11 +176,13 @@ export function failureTests(site: Site): void {
       await cluster.end(leader, 'SIGKILL');
       await seeNewLeader(page, leader);
       await page.getByRole('row', { name: `${leader} Down` }).waitFor();
-      await see(page, 'Start it on its data directory');
+      await see(page, 'If the disk is lost, start it empty');
+      await see(page, new RegExp(`elections: node [^${leader}] won term`));
       await checkView(page, 'overview-degraded');
       await cluster.end(third, 'SIGKILL');
       await see(page, 'QUORUM_LOST');
       await see(page, 'There is no working leader');
+      assert.doesNotMatch(await textOf(page.locator('.problems')), /start it empty/);
       await checkView(page, 'overview-unavailable');
       for (const id of [leader, third]) cluster.start(id);
       await see(page, 'The cluster can lose 1 node');

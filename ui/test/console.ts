@@ -37,6 +37,19 @@ export function consoleTests(site: Site): void {
       await checkView(page, 'console');
     }));
 
+  test('the prompt has the focus, after a link and after a reload', () =>
+    site.visit(async (page) => {
+      await page.goto(site.url(2, 'ring'));
+      await page.getByRole('link', { name: 'Console' }).click();
+      for (const _ of ['link', 'reload']) {
+        await until(async () => (await page.title()).startsWith('Console'));
+        await see(page, 'APPEND');
+        await page.keyboard.type('PING');
+        assert.equal(await input(page).inputValue(), 'PING');
+        await page.reload();
+      }
+    }));
+
   test('terminal escapes and 8 MiB of bytes come as bounded text', () =>
     site.visit(async (page) => {
       await site.client.put('red', '\x1b[31mred');

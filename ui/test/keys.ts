@@ -20,7 +20,10 @@ export function keyTests(site: Site): void {
       await see(page, 'The store is empty');
       await checkView(page, 'keys-empty');
       await link(page, 'New key').click();
-      await page.getByLabel('Name of the new key').fill('city/Zürich + 100%');
+      await page
+        .getByLabel('Name of the new key')
+        .and(page.locator(':focus'))
+        .fill('city/Zürich + 100%');
       await text(page).fill('grüezi\nmitenand');
       await page.getByLabel('Time to live').selectOption('Expires in hours');
       await page.getByLabel('Amount of time').fill('2');

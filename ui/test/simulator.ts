@@ -8,6 +8,13 @@ import { button, checkView, run, type Site, see, textOf, until } from './browser
 /** Every run fails with this known bug. */
 const MUTANT = 'canary';
 
+/** Collects the values of the progress bar in `shown`. */
+const RECORD_PROGRESS = `{
+  window.shown = new Set();
+  new MutationObserver(() => shown.add(document.querySelector('progress')?.value ?? 0))
+    .observe(document.body, { subtree: true, attributeFilter: ['value'] });
+}`;
+
 export function simulatorTests(site: Site): void {
   test('a seed gives the digest of the command line, and one can step and share a moment', () =>
     site.visit(async (page) => {
@@ -16,11 +23,18 @@ export function simulatorTests(site: Site): void {
       await page.getByLabel('Seed').fill('42');
       await page.getByLabel('Nodes').selectOption('Nodes: 3');
       await button(page, 'Disks').click();
+      await page.evaluate(RECORD_PROGRESS);
       await button(page, 'Run').click();
       const flags = '--seed 42 --nodes 3 --faults net,process,clock,client,admin';
       const digest = /digest (\w{16})/.exec(await run('sim/cli/main.ts', ...flags.split(' ')))![1]!;
       await see(page, `npm run sim -- ${flags}`);
       assert(await page.getByText(digest).isVisible(), `the digest is not ${digest}`);
+      const shown: number[] = await page.evaluate('[...shown]');
+      assert(shown.length > 2, `the bar showed only ${shown}`);
+      assert.deepEqual(
+        shown,
+        shown.toSorted((left, right) => left - right),
+      );
       console.log(`digest of ${flags}: ${digest}`);
 
       const time = () => textOf(page.getByRole('timer'));

@@ -14,7 +14,7 @@ import {
 import { freePort, HOST } from '../testing/ports.ts';
 import { STREAMS_MAX } from './events.ts';
 import { REQUESTS_MAX } from './keys.ts';
-import type { ClusterView, KeyPage } from './types.ts';
+import type { ClusterHistory, ClusterView, KeyPage } from './types.ts';
 
 let folder: string;
 let members: Member[];
@@ -110,6 +110,19 @@ describe('the cluster', () => {
       const { statusCode } = await response;
       request.destroy();
       return statusCode === 200;
+    });
+  });
+
+  test("every node's history has its steps, and the leader's has its election", async () => {
+    await until(async () => {
+      const { nodes }: ClusterHistory = JSON.parse((await ask('GET /api/v1/cluster/history')).text);
+      if (nodes.length < 3) return false;
+      for (const { steps } of nodes) expect(steps.at(-1)).toMatchObject({ ageMs: 0 });
+      const won = nodes.filter(({ node, elections }) =>
+        elections.some((one) => one.leader === node),
+      );
+      expect(won).not.toEqual([]);
+      return true;
     });
   });
 

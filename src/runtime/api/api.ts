@@ -9,6 +9,7 @@ import { type Answer, type Headers, json, refusal, text, withHeaders } from './a
 import { clusterView } from './cluster.ts';
 import { Consoles, type Grammar } from './consoles.ts';
 import { Events, STREAMS_MAX } from './events.ts';
+import { clusterHistory, type History } from './history.ts';
 import { Keys } from './keys.ts';
 import { clusterLogs, logPage } from './logs.ts';
 import { Members } from './members.ts';
@@ -19,6 +20,7 @@ import type { ClusterView, ErrorBody, NodeStatus } from './types.ts';
 
 export interface ApiSources extends StatusSources {
   readonly clock: Clock;
+  readonly history: History;
   readonly lines: RecentLines;
   readonly listeners: HttpListener;
   /** Undefined: there is no console. */
@@ -66,7 +68,7 @@ export class Api {
     const members = new Members(sources.node.config, sources.listeners.ports.httpPort);
     this.#members = members;
     this.#client = openClient(sources.listeners);
-    const { grammar } = sources;
+    const { grammar, history } = sources;
     const page = new Page(members.all);
     const logs = { self: sources.node.config.id, lines: sources.lines };
     const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
@@ -81,6 +83,7 @@ export class Api {
       { ...PUBLIC, path: '/api/v1/status', answer: () => json(200, statusOf(sources)) },
       { ...PUBLIC, path: '/api/v1/cluster', answer: async () => json(200, await this.#view()) },
       { ...PUBLIC, path: '/api/v1/events', methods: ['GET'], answer: (each) => this.#stream(each) },
+      ...historyRoutes(history, members),
       { ...LOGS, path: '/api/v1/logs', answer: ({ query }) => json(200, logPage(logs, query)) },
       {
         ...LOGS,
@@ -148,6 +151,15 @@ export class Api {
 function openClient({ host, ports }: HttpListener): ApexClient {
   const options = { redirects: false, timeoutMs: STORE_TIMEOUT_MS };
   return new ApexClient(LOOPBACK_OF[host] ?? host, ports.port, options);
+}
+
+function historyRoutes(history: History, members: Members): Route[] {
+  const ofAll = async (): Promise<Answer> =>
+    json(200, await clusterHistory(history.recent(), members));
+  return [
+    { ...PUBLIC, path: '/api/v1/history', answer: () => json(200, history.recent()) },
+    { ...PUBLIC, path: '/api/v1/cluster/history', answer: ofAll },
+  ];
 }
 
 function keyRoutes(keys: Keys): Route[] {

@@ -9,6 +9,7 @@ import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
 import { checksOf, isReady, type Surroundings } from '../health.ts';
 import { phaseNames } from '../phase-names.ts';
+import { withoutTrailingZeros } from './histograms.ts';
 import { nodeProblems } from './problems.ts';
 import type { GroupStatus, Histogram, Latency, NodeStatus, SettingsStatus } from './types.ts';
 
@@ -78,7 +79,7 @@ function groupStatus({ id, raft, store }: Group): GroupStatus {
 
 const idsOf = (members: readonly Member[]): number[] => members.map(({ id }) => id);
 
-function latencyOf({ connections, timings }: NodeState): Latency {
+export function latencyOf({ connections, timings }: NodeState): Latency {
   const { requests } = connections.latencies;
   // Only reads have a stale variant.
   const reads = new Set(requests.filter(({ isStale }) => isStale).map(({ op }) => op));
@@ -93,7 +94,7 @@ function histogramOf(parts: readonly Distribution[]): Histogram {
     sum(parts.map((part) => part.counts[at]!)),
   );
   return {
-    counts: counts.slice(0, counts.findLastIndex((count) => count > 0) + 1),
+    counts: withoutTrailingZeros(counts),
     sumMicros: sum(parts.map((part) => part.sum)),
   };
 }

@@ -58,8 +58,7 @@ test.each([
   for (const headers of [[EXPECT], []]) {
     const { socket, received } = begin(line, `content-length: ${10 ** 10}`, ...headers);
     expect((await received(/\r\n/)).slice(9, 12)).toBe(`${status}`);
-    clock.advance(STALL_MS);
-    await once(socket, 'end');
+    await Promise.all([once(socket, 'end'), clock.pass(STALL_MS)]);
   }
 });
 
@@ -75,7 +74,7 @@ test('uploads that stall get 408, store nothing and free their places', async ()
   );
   for (const { received } of uploads) await received(/100 Continue/);
   expect(await statusOf('stalled')).toBe(503);
-  clock.advance(STALL_MS);
+  await clock.pass(STALL_MS);
   for (const { socket, received } of uploads) {
     expect(await received(/}\n/)).toMatch(/HTTP\/1.1 408 .*"HTTP_TIMEOUT"/s);
     socket.write('0123456789');
@@ -91,7 +90,7 @@ test.each([
   const { socket, received } = begin('PUT /api/v1/kv/slow', `content-length: ${3 * bytes}`, EXPECT);
   await received(/100 Continue/);
   for (let part = 0; part < 3; part++) {
-    clock.advance(STALL_MS - 1);
+    await clock.pass(STALL_MS - 1);
     socket.write(Buffer.alloc(bytes));
     // The node has read the part by the time it answers a later request.
     await statusOf('other');

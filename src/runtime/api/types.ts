@@ -28,6 +28,41 @@ export interface Latency {
   readonly stages: Readonly<Record<Stage, Histogram>>;
 }
 
+/** What a node did in some period. */
+export interface LatencyChange extends Omit<Latency, 'stages'> {
+  readonly stages: Partial<Latency['stages']>;
+}
+
+/** A node keeps this much history, in steps of `STEP_MS`. */
+export const HISTORY_MS = 15 * 60_000;
+export const STEP_MS = 5000;
+
+export interface HistoryStep {
+  /** How long ago it ended. */
+  readonly ageMs: number;
+  readonly spanMs: number;
+  /** Only the steps of the last minute have stages. */
+  readonly latency: LatencyChange;
+}
+
+/** An election of group 0. */
+export interface Election {
+  readonly ageMs: number;
+  readonly term: number;
+  readonly leader: number;
+}
+
+/** Both lists are oldest first. */
+export interface NodeHistory {
+  readonly node: number;
+  readonly steps: readonly HistoryStep[];
+  readonly elections: readonly Election[];
+}
+
+export interface ClusterHistory {
+  readonly nodes: readonly NodeHistory[];
+}
+
 export interface SettingsStatus {
   readonly quota: number;
   readonly durability: Durability;

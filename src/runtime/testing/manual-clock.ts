@@ -1,4 +1,5 @@
 /** A clock that moves only when a test advances it. */
+import { setImmediate as settle } from 'node:timers/promises';
 import type { Clock } from '../clock.ts';
 
 export class ManualClock implements Clock {
@@ -13,8 +14,8 @@ export class ManualClock implements Clock {
     return () => void this.#timers.delete(timer);
   };
 
-  /** Rings each timer at its own time, also those that are set meanwhile. */
-  advance(ms: number): void {
+  /** Rings each timer at its own time, and lets pending promises settle after each. */
+  async pass(ms: number): Promise<void> {
     const end = this.#now + ms;
     for (;;) {
       const [next] = [...this.#timers].sort((left, right) => left.at - right.at);
@@ -22,6 +23,7 @@ export class ManualClock implements Clock {
       this.#timers.delete(next);
       this.#now = next.at;
       next.ring();
+      await settle();
     }
     this.#now = end;
   }

@@ -1,5 +1,5 @@
 /** Edits one key. A change applies only to the revision that the user saw. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { errorBody } from '../../../src/runtime/api/answer.ts';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
@@ -94,11 +94,14 @@ export function Editor(props: EditorProps) {
   const key = name ?? typedKey(typed);
   const editing = useEditing(props, key);
   const { draft, conflict, error, state, edit } = editing;
+  const nameField = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => nameField.current?.focus(), [name]);
   return (
     <>
       <div class="editor-head">
         {name === null ? (
           <input
+            ref={nameField}
             class="mono grow"
             aria-label="Name of the new key"
             placeholder="Name of the new key"

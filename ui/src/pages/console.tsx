@@ -89,9 +89,11 @@ export function ConsolePage() {
     );
   }, []);
   useLayoutEffect(() => terminal.current?.querySelector('.scroll')?.scrollTo(0, 1e9), [turns]);
+  const focus = (): void => terminal.current?.querySelector('input')?.focus();
+  useLayoutEffect(focus, []);
   const choose = (name: string): void => {
     setLine(`${name} `);
-    terminal.current?.querySelector('input')?.focus();
+    focus();
   };
   if (error !== null) return <Failure error={error} />;
   return (

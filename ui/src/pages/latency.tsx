@@ -2,11 +2,11 @@
 import { useState } from 'preact/hooks';
 import type uPlot from 'uplot';
 import type { Stage } from '../../../src/node/metrics/stages.ts';
-import type { Histogram, Latency } from '../../../src/runtime/api/types.ts';
+import { type Histogram, type LatencyChange, STEP_MS } from '../../../src/runtime/api/types.ts';
 import { compact, micros, percentile } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Head, NodeSelect, Scroll, Segments, Tile } from '../parts/basics.tsx';
-import { type Line, Plot } from '../parts/plot.tsx';
+import { IDLE, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
 import {
   latenciesOf,
   mean,
@@ -22,8 +22,9 @@ import {
   WRITES,
 } from '../samples.ts';
 import { colorOf } from '../theme.ts';
+import { inSteps, lastOf, type Mark } from '../timeline.ts';
 
-const MINUTE_SAMPLES = 60;
+const MINUTE_MS = 60_000;
 /** The heat map shows at least the buckets up to 20 ms. */
 const BUCKETS_MIN = 8;
 const KINDS = [
@@ -32,7 +33,7 @@ const KINDS = [
   [WRITES, 'Writes'],
 ] as const;
 const SPANS = [
-  [true, 'Since the start'],
+  [true, 'Since the nodes started'],
   [false, 'Last minute'],
 ] as const;
 const PERCENTILES = [
@@ -42,7 +43,8 @@ const PERCENTILES = [
   [0.999, 'p99.9'],
 ] as const;
 
-export function LatencyPage({ view, samples: all }: PageProps) {
+export function LatencyPage({ view, timeline }: PageProps) {
+  const { samples: all, elections } = timeline;
   const [{ select }, setKind] = useState({ select: REQUESTS });
   const [only, setOnly] = useState<number | null>(null);
   const [isWhole, setWhole] = useState(true);
@@ -50,7 +52,7 @@ export function LatencyPage({ view, samples: all }: PageProps) {
   const samples = all.map(({ time, nodes }) => ({ time, nodes: nodes.filter(isShown) }));
   const latencies = isWhole
     ? view.nodes.filter(isShown).flatMap(({ figures }) => figures?.latency ?? [])
-    : latenciesOf(samples.slice(-MINUTE_SAMPLES));
+    : latenciesOf(lastOf(samples, MINUTE_MS));
   const requests = merged(latencies, select);
   const edges = view.edgesMicros;
   return (
@@ -69,7 +71,7 @@ export function LatencyPage({ view, samples: all }: PageProps) {
         {PERCENTILES.map(([fraction, title]) => (
           <Tile
             key={title}
-            title={title}
+            title={`${title}, ${isWhole ? 'since the start' : 'last minute'}`}
             value={percentile(quantile(requests, fraction, edges), edges)}
           >
             {compact(Math.floor(total(requests) * (1 - fraction)))} of {compact(total(requests))}{' '}
@@ -77,7 +79,7 @@ export function LatencyPage({ view, samples: all }: PageProps) {
           </Tile>
         ))}
       </div>
-      <HeatMap samples={samples} select={select} edges={edges} />
+      <HeatMap samples={inSteps(samples)} elections={elections} select={select} edges={edges} />
       <Stages latencies={latencies} edges={edges} />
     </>
   );
@@ -85,10 +87,11 @@ export function LatencyPage({ view, samples: all }: PageProps) {
 
 function HeatMap(props: {
   samples: readonly Sample[];
+  elections: readonly Mark[];
   select: Selector;
   edges: readonly number[];
 }) {
-  const { samples, select, edges } = props;
+  const { samples, elections, select, edges } = props;
   const histogramOf = (sample: Sample): Histogram => merged(latenciesOf([sample]), select);
   const columns = samples.map(histogramOf);
   const used = columns.map(({ counts }) => counts.findLastIndex((count) => count > 0) + 1);
@@ -101,22 +104,23 @@ function HeatMap(props: {
     { label: 'median', color: 'text', value: (each) => quantilePosition(histogramOf(each), 0.5) },
   ];
   return (
-    <Card title="Heat map">
+    <Card title={`Heat map per ${STEP}`}>
       <Plot
         label="Heat map of latencies over time, with the median and the 99th percentile"
         samples={samples}
+        elections={elections}
         lines={lines}
         format={(position) => micros(microsAt(position, edges))}
         height={280}
         range={[0, Math.max(BUCKETS_MIN, ...used)]}
         backdrop={(plot) => drawCells(plot, columns)}
       >
-        {!used.some(Boolean) && 'No requests since this page was opened'}
+        {!used.some(Boolean) && IDLE}
       </Plot>
-      <p class="hint">
-        Each column is about a second. The stronger a cell's colour, the more of that second's
-        requests took that long. Nodes measure from reading a request to writing its reply.
-      </p>
+      <TimeHint elections={elections}>
+        The stronger a cell's colour, the more of that column's requests took that long. Nodes
+        measure from reading a request to writing its reply.
+      </TimeHint>
     </Card>
   );
 }
@@ -127,7 +131,10 @@ function drawCells(plot: uPlot, columns: readonly Histogram[]): void {
   ctx.fillStyle = colorOf('leader');
   for (const [at, column] of columns.entries()) {
     const time = data[0][at]!;
-    const left = Math.max(bbox.left, plot.valToPos(data[0][at - 1] ?? time - 1, 'x', true));
+    const left = Math.max(
+      bbox.left,
+      plot.valToPos(data[0][at - 1] ?? time - STEP_MS / 1000, 'x', true),
+    );
     const width = plot.valToPos(time, 'x', true) - left;
     for (const [bucket, count] of column.counts.entries()) {
       if (count === 0) continue;
@@ -150,8 +157,15 @@ const STAGES: readonly (readonly [stage: Stage, about: string, after: readonly S
   ['reply', 'the reply goes to the socket', ['queue', 'replicate', 'apply']],
 ];
 
-function Stages({ latencies, edges }: { latencies: readonly Latency[]; edges: readonly number[] }) {
-  const of = (stage: Stage): Histogram => merged(latencies, ({ stages }) => [stages[stage]]);
+function Stages({
+  latencies,
+  edges,
+}: {
+  latencies: readonly LatencyChange[];
+  edges: readonly number[];
+}) {
+  const of = (stage: Stage): Histogram =>
+    merged(latencies, ({ stages }) => (stages[stage] ? [stages[stage]] : []));
   const spanOf = (stages: readonly Stage[]): number =>
     stages.reduce((sum, stage) => sum + (mean(of(stage)) ?? 0), 0);
   const whole = Math.max(...STAGES.map(([stage, , after]) => spanOf([...after, stage])));

@@ -15,7 +15,7 @@ import {
 import type { PageProps } from '../page-props.ts';
 import { Card, Head, Notice, Prose, Scroll, Tile } from '../parts/basics.tsx';
 import { Graph, type GraphNode, linkOf, pairsOf } from '../parts/graph.tsx';
-import { type Line, Plot } from '../parts/plot.tsx';
+import { IDLE, type Line, Plot, STEP, TimeHint } from '../parts/plot.tsx';
 import { linkTo } from '../route.ts';
 import {
   latenciesOf,
@@ -27,11 +27,13 @@ import {
   type Sample,
   WRITES,
 } from '../samples.ts';
+import { inSteps, lastOf } from '../timeline.ts';
 import { majorityOf, verdictOf } from '../verdict.ts';
 
-const RECENT_SAMPLES = 10;
+const RECENT_MS = 10_000;
+const RECENT = `last ${duration(RECENT_MS)}`.replaceAll(' ', '\u00a0');
 
-export function OverviewPage({ view, samples }: PageProps) {
+export function OverviewPage({ view, timeline }: PageProps) {
   const { tone, word, text } = verdictOf(view);
   return (
     <>
@@ -39,10 +41,10 @@ export function OverviewPage({ view, samples }: PageProps) {
         {text}
       </Notice>
       {view.problems.length > 0 && <Problems view={view} />}
-      <Tiles view={view} samples={samples} />
+      <Tiles view={view} timeline={timeline} />
       <div class="columns">
         <Topology view={view} />
-        <Traffic view={view} samples={samples} />
+        <Traffic view={view} timeline={timeline} />
       </div>
       <Nodes view={view} />
     </>
@@ -74,22 +76,22 @@ function Problems({ view }: { view: ClusterView }) {
   );
 }
 
-function Tiles({ view, samples }: Omit<PageProps, 'query'>) {
+function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   const { nodes, settings, edgesMicros, groups } = view;
   const figures = nodes.flatMap((node) => node.figures ?? []);
   const own = nodes.find(({ node }) => node === groups[0]?.leader)?.figures ?? figures[0];
-  const last = samples.at(-1);
-  const recent = merged(latenciesOf(samples.slice(-RECENT_SAMPLES)), REQUESTS);
+  const last = lastOf(timeline.samples, RECENT_MS);
+  const recent = merged(latenciesOf(last), REQUESTS);
   const median = quantile(recent, 0.5, edgesMicros);
   const clients = figures.reduce((sum, { connections }) => sum + connections, 0);
   const quota = settings === null ? null : settings.quota * settings.groups;
   return (
     <div class="tiles">
-      <Tile title="Requests a second" value={compact(last ? rate(last, REQUESTS) : null)}>
+      <Tile title={`Requests a second, ${RECENT}`} value={compact(rate(last, REQUESTS))}>
         from {plural(clients, 'connection')}
       </Tile>
       <Tile
-        title="Latency, p99"
+        title={`p99 latency, ${RECENT}`}
         value={percentile(quantile(recent, 0.99, edgesMicros), edgesMicros)}
       >
         {median === null ? 'no recent requests' : `median ${percentile(median, edgesMicros)}`}
@@ -146,30 +148,33 @@ function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
 }
 
 const RATE_LINES: readonly Line[] = [
-  { label: 'reads', color: 'follower', value: (sample) => rate(sample, READS) },
-  { label: 'writes', color: 'leader', value: (sample) => rate(sample, WRITES) },
+  { label: 'reads', color: 'follower', value: (sample) => rate([sample], READS) },
+  { label: 'writes', color: 'leader', value: (sample) => rate([sample], WRITES) },
 ];
 
-function Traffic({ view, samples }: Omit<PageProps, 'query'>) {
+function Traffic({ view, timeline }: Omit<PageProps, 'query'>) {
+  const { elections } = timeline;
+  const samples = inSteps(timeline.samples);
   const at = (fraction: number) => (sample: Sample) =>
     quantile(merged(latenciesOf([sample]), REQUESTS), fraction, view.edgesMicros);
   const percentiles: Line[] = [
     { label: 'p99', color: 'candidate', value: at(0.99) },
     { label: 'median', color: 'leader', value: at(0.5) },
   ];
-  const isIdle = !samples.some((sample) => rate(sample, REQUESTS));
-  const shared = { samples, height: 178 };
+  const isIdle = !rate(samples, REQUESTS);
+  const shared = { samples, elections, height: 164 };
   return (
     <div class="stack">
       <Card title="Requests a second">
         <Plot {...shared} label="Reads and writes a second" lines={RATE_LINES} format={compact}>
-          {isIdle && 'No requests since this page was opened'}
+          {isIdle && IDLE}
         </Plot>
       </Card>
-      <Card title="Latency">
+      <Card title={`Latency per ${STEP}`}>
         <Plot {...shared} label="Latency over time" lines={percentiles} format={micros}>
-          {isIdle && 'No requests since this page was opened'}
+          {isIdle && IDLE}
         </Plot>
+        <TimeHint elections={elections} />
       </Card>
     </div>
   );

@@ -2,12 +2,17 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
-import { clock } from '../format.ts';
+import { HISTORY_MS, STEP_MS } from '../../../src/runtime/api/types.ts';
+import { clock, duration } from '../format.ts';
 import type { Sample } from '../samples.ts';
 import { useShared } from '../shared-value.ts';
 import { colorOf, theme } from '../theme.ts';
+import type { Mark } from '../timeline.ts';
 
-const SPAN_SECONDS_MIN = 30;
+const SPAN_SECONDS_MIN = 60;
+const NAMED_ELECTIONS_MAX = 3;
+export const STEP = duration(STEP_MS);
+export const IDLE = `No requests in the last ${duration(HISTORY_MS)}`;
 
 export interface Line {
   readonly label: string;
@@ -19,6 +24,7 @@ export interface Line {
 interface PlotProps {
   readonly label: string;
   readonly samples: readonly Sample[];
+  readonly elections: readonly Mark[];
   readonly lines: readonly Line[];
   readonly format: (value: number | null) => string;
   readonly height: number;
@@ -64,6 +70,21 @@ export function Plot(props: PlotProps) {
   );
 }
 
+/** Says what a chart's points and dashed lines are. */
+export function TimeHint(props: { elections: readonly Mark[]; children?: ComponentChildren }) {
+  const { elections, children } = props;
+  const named = elections
+    .slice(-NAMED_ELECTIONS_MAX)
+    .map(({ time, term, leader }) => `node ${leader} won term ${term} at ${clock(time)}`);
+  const earlier = elections.length - named.length;
+  const list = [...named.reverse(), ...(earlier > 0 ? [`${earlier} earlier`] : [])].join(', ');
+  return (
+    <p class="hint">
+      Each point covers {STEP}. {children} {list !== '' && `Dashed lines are elections: ${list}.`}
+    </p>
+  );
+}
+
 function dataOf({ samples, lines }: PlotProps): uPlot.AlignedData {
   return [samples.map(({ time }) => time / 1000), ...lines.map(({ value }) => samples.map(value))];
 }
@@ -90,19 +111,39 @@ function optionsOf(props: () => PlotProps): uPlot.Options {
     cursor: { y: false, drag: { x: false, y: false } },
     legend: { markers: { width: 0, fill: (_, at) => colorOf(lines[at - 1]?.color ?? 'line') } },
     scales: {
-      x: { range: () => timeRange(props().samples) },
+      x: { range: () => timeRange(props()) },
       y: { range: (_, __, most) => [...(props().range ?? [0, Math.max(most * 1.15, 4)])] },
     },
-    axes: [{ ...axis, size: 28, space: 90, grid: { show: false }, values: times }, yAxis],
+    axes: [{ ...axis, size: 28, space: 70, grid: { show: false }, values: times }, yAxis],
     series: [{}, ...lines.map((line) => seriesOf(line, format, backdrop === undefined))],
-    hooks: { drawAxes: [(chart) => props().backdrop?.(chart)] },
+    hooks: {
+      drawAxes: [(chart) => props().backdrop?.(chart)],
+      draw: [(chart) => drawElections(chart, props().elections)],
+    },
   };
 }
 
-function timeRange(samples: readonly Sample[]): uPlot.Range.MinMax {
+function drawElections(chart: uPlot, elections: readonly Mark[]): void {
+  const { ctx, bbox } = chart;
+  ctx.save();
+  ctx.strokeStyle = colorOf('pink');
+  ctx.lineWidth = 1.5 * devicePixelRatio;
+  ctx.setLineDash([4 * devicePixelRatio, 3 * devicePixelRatio]);
+  ctx.beginPath();
+  for (const { time } of elections) {
+    const x = chart.valToPos(time / 1000, 'x', true);
+    if (x < bbox.left) continue;
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+  }
+  ctx.stroke();
+  ctx.restore();
+}
+
+function timeRange({ samples, elections }: PlotProps): uPlot.Range.MinMax {
   const end = (samples.at(-1)?.time ?? Date.now()) / 1000;
-  const first = (samples[0]?.time ?? Number.POSITIVE_INFINITY) / 1000;
-  return [Math.min(first, end - SPAN_SECONDS_MIN), end];
+  const first = Math.min(...[samples[0], elections[0]].flatMap((each) => each?.time ?? [])) / 1000;
+  return [Math.min(first - STEP_MS / 1000, end - SPAN_SECONDS_MIN), end];
 }
 
 /** The legend shows the value under the pointer, or else the latest. */

@@ -8,7 +8,7 @@ import { Empty, FileButton, Notice, Select } from '../parts/basics.tsx';
 import { linkTo } from '../route.ts';
 import { FAULTS, FIRST_RUN, NODES_MAX, orderOf, parametersOfFile } from './order.ts';
 import { Player } from './player.tsx';
-import type { Order, Recording } from './recording.ts';
+import type { Order, Progress, Recording } from './recording.ts';
 
 /** Set by the build: the known bug in this page's simulator. */
 declare const MUTANT: string | null;
@@ -106,28 +106,23 @@ function Form({ query }: { query: URLSearchParams }) {
 
 function Run({ order, query }: { order: Order; query: URLSearchParams }) {
   const [outcome, setOutcome] = useState<Recording | string | null>(null);
+  const [progress, setProgress] = useState<Progress>({ fraction: 0, simulatedMs: 0, events: 0 });
   useEffect(() => {
     const worker = new Worker(new URL('./worker.ts', import.meta.url), { type: 'module' });
     const end = (result: Recording | string): void => {
       worker.terminate();
       setOutcome(result);
     };
-    worker.addEventListener('message', ({ data }) => end(data));
+    worker.addEventListener('message', ({ data }: MessageEvent<Progress | Recording>) =>
+      'report' in data ? end(data) : setProgress(data),
+    );
     worker.addEventListener('error', ({ message }) =>
       end(message ?? 'Its code could not be loaded from the node.'),
     );
     worker.postMessage(order);
     return () => worker.terminate();
   }, []);
-  if (outcome === null) {
-    return (
-      <div class="card" aria-busy="true">
-        <Empty title={`Simulating seed ${order.seed}…`}>
-          A whole cluster runs in virtual time, and every step is checked. This takes a few seconds.
-        </Empty>
-      </div>
-    );
-  }
+  if (outcome === null) return <Running seed={order.seed} progress={progress} />;
   if (typeof outcome === 'string') {
     return (
       <Notice tone="bad" title="The simulator did not run">
@@ -140,6 +135,23 @@ function Run({ order, query }: { order: Order; query: URLSearchParams }) {
       <Result recording={outcome} />
       <Player recording={outcome} query={query} />
     </>
+  );
+}
+
+/** The share of the bar for the phase with faults. The length of the rest is not known. */
+const FAULTS_SHARE = 0.9;
+
+function Running({ seed, progress }: { seed: string; progress: Progress }) {
+  const { fraction, simulatedMs, events } = progress;
+  const phase = fraction < 1 ? 'Injecting faults' : 'Recovering and checking';
+  return (
+    <div class="card running" aria-busy="true">
+      <Empty title={`Simulating seed ${seed}…`}>
+        A whole cluster runs in virtual time, and every step is checked.
+        <progress aria-label="Progress of the run" value={fraction * FAULTS_SHARE} />
+        {phase}: {inSeconds(simulatedMs)} simulated, {count(events)} events
+      </Empty>
+    </div>
   );
 }
 

@@ -20,9 +20,12 @@ import {
   type Flight,
   type NodeMoment,
   type Order,
+  type Progress,
   type Recording,
   TAIL_ENTRIES,
 } from './recording.ts';
+
+const PROGRESS_EVENTS = 2000;
 
 const UNBORN: NodeMoment = {
   time: 0,
@@ -33,10 +36,13 @@ const UNBORN: NodeMoment = {
   tail: [],
 };
 
-export function record(order: Order): Recording {
+export function record(order: Order, tell: (progress: Progress) => void): Recording {
   const chronicle = new Chronicle();
   const recorders: Recorder[] = [];
-  chronicle.onStart = (cluster) => recorders.push(new Recorder(cluster, order.group));
+  chronicle.onStart = (cluster) => {
+    recorders.push(new Recorder(cluster, order.group));
+    watchProgress(cluster, tell);
+  };
   const report = runOne(order.seed, order.spec, { ...NO_OBSERVERS, chronicle });
   const { nodes, flights, cuts, groupCount } = recorders[0]!;
   for (const flight of flights) flight.arrival &&= Math.min(flight.arrival, report.simulatedMs + 1);
@@ -46,6 +52,24 @@ export function record(order: Order): Recording {
     return Number(group) === order.group ? [{ time: timeMs + 0.999, node, what }] : [];
   });
   return { order, report, groupCount, nodes, flights, cuts, story };
+}
+
+/** Faults end after a time or after a number of events, whichever comes first. */
+function watchProgress({ world, config }: Cluster, tell: (progress: Progress) => void): void {
+  let nextEvents = 0;
+  const look = (): void => {
+    const events = world.scheduler.events();
+    if (events < nextEvents) return;
+    nextEvents = events + PROGRESS_EVENTS;
+    const simulatedMs = world.elapsedMs();
+    const ofEvents = config.safetyEventsMax === null ? 0 : events / config.safetyEventsMax;
+    const fraction = Math.min(1, Math.max(simulatedMs / config.safetyMs, ofEvents));
+    tell({ fraction, simulatedMs, events });
+  };
+  for (const id of world.nodes) {
+    const process = world.process(id);
+    process.afterTurn = both(process.afterTurn, look);
+  }
 }
 
 class Recorder {

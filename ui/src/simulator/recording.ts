@@ -39,6 +39,14 @@ export interface Cuts {
   readonly paths: readonly string[];
 }
 
+/** How far a run is. */
+export interface Progress {
+  /** Of the phase with faults, from 0 to 1. Recovery and the final checks follow it. */
+  readonly fraction: number;
+  readonly simulatedMs: number;
+  readonly events: number;
+}
+
 export interface Recording {
   readonly order: Order;
   readonly report: SeedReport;

@@ -2,4 +2,6 @@
 import { record } from './record.ts';
 import type { Order } from './recording.ts';
 
-addEventListener('message', ({ data }: MessageEvent<Order>) => postMessage(record(data)));
+addEventListener('message', ({ data }: MessageEvent<Order>) => {
+  postMessage(record(data, (progress) => postMessage(progress)));
+});

@@ -19,6 +19,7 @@ import { parseSeed, Streams } from '../../sim/world/streams.ts';
 import { Cluster } from './cluster.ts';
 import { Load } from './load.ts';
 import { Recorder } from './recorder.ts';
+import { RELEASES } from './released.ts';
 import { type Scenario, type Stage, seconds } from './scenario.ts';
 import { alone } from './scenarios/alone.ts';
 import { crash } from './scenarios/crash.ts';
@@ -51,9 +52,10 @@ const SCENARIOS: readonly Scenario[] = [
   originalCommands,
   majority,
   partition,
-  releasedData,
-  upgrade,
+  ...RELEASES.map(releasedData),
+  ...RELEASES.map(upgrade),
 ];
+const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
 const CHECK_WITHIN_MS = 60_000;
 const EXIT_USAGE = 2;
 
@@ -73,11 +75,9 @@ function readOptions(argv: string[]): Options | string {
   if (seed === null) return `--seed is a number, not ${values.seed}`;
   const lockMs = Number(values['lock-seconds']) * 1000;
   if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
-  const names = values.only?.split(',') ?? SCENARIOS.map(({ name }) => name);
-  const unknown = names.find((name) => !SCENARIOS.some((scenario) => scenario.name === name));
-  if (unknown !== undefined) {
-    return `no scenario ${unknown}; there are ${SCENARIOS.map(({ name }) => name).join(', ')}`;
-  }
+  const names = values.only?.split(',') ?? NAMES;
+  const unknown = names.find((name) => !NAMES.includes(name));
+  if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
   const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
   mkdirSync(folder, { recursive: true });
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));

@@ -1,4 +1,4 @@
-/** The first release: its sources from the repository's history, and data that it wrote. */
+/** The releases: their sources from the repository's history, and data that they wrote. */
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -6,40 +6,41 @@ import type { Program } from './node-process.ts';
 import { run } from './run.ts';
 import { demand, Skipped } from './verdict.ts';
 
-export const RELEASE = 'ed10ee5';
+export interface Release {
+  readonly commit: string;
+  /** The highest feature level that it knows. Its clusters form at this level. */
+  readonly featureLevel: number;
+  readonly hasRedisProtocol: boolean;
+}
+
+/** Each has testdata/COMMIT-data.tar.xz: three stopped nodes with a snapshot and a log after it. */
+export const RELEASES: readonly Release[] = [
+  { commit: 'ed10ee5', featureLevel: 2, hasRedisProtocol: false },
+  { commit: '199d320', featureLevel: 3, hasRedisProtocol: true },
+];
+
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-/** Three stopped nodes, each with a snapshot and a log after it. */
-const DATA = fileURLToPath(new URL('testdata/released-data.tar.xz', import.meta.url));
-/** Their keys and values in base64. */
+/** The keys and values in the data of every release, in base64. */
 const KEYS = fileURLToPath(new URL('testdata/released-keys.json.xz', import.meta.url));
 
 /** The release runs with today's packages, and without its native helper. */
-export async function unpackRelease(folder: string): Promise<Program> {
-  const found = await run('git', ['-C', ROOT, 'cat-file', '-e', `${RELEASE}^{commit}`]);
+export async function unpackRelease({ commit }: Release, folder: string): Promise<Program> {
+  const found = await run('git', ['-C', ROOT, 'cat-file', '-e', `${commit}^{commit}`]);
   if (found.status !== 0) {
-    throw new Skipped(`this clone lacks commit ${RELEASE}; git fetch --unshallow brings it`);
+    throw new Skipped(`this clone lacks commit ${commit}; git fetch --unshallow brings it`);
   }
   const sources = join(folder, 'release');
   const archive = `${sources}.tar`;
   mkdirSync(sources);
-  await succeed('git', [
-    '-C',
-    ROOT,
-    'archive',
-    '-o',
-    archive,
-    RELEASE,
-    'src',
-    'sim',
-    'package.json',
-  ]);
+  await succeed('git', ['-C', ROOT, 'archive', '-o', archive, commit]);
   await succeed('tar', ['-xf', archive, '-C', sources]);
   symlinkSync(join(ROOT, 'node_modules'), join(sources, 'node_modules'));
   return [process.execPath, join(sources, 'src', 'main.ts')];
 }
 
-export async function unpackReleasedData(folder: string): Promise<void> {
-  await succeed('tar', ['-xJf', DATA, '--no-same-owner', '--strip-components=1', '-C', folder]);
+export async function unpackReleasedData({ commit }: Release, folder: string): Promise<void> {
+  const data = fileURLToPath(new URL(`testdata/${commit}-data.tar.xz`, import.meta.url));
+  await succeed('tar', ['-xJf', data, '--no-same-owner', '--strip-components=1', '-C', folder]);
 }
 
 export async function releasedKeys(): Promise<[key: Buffer, value: Buffer][]> {

@@ -11,10 +11,11 @@ export interface Stage {
 }
 
 export interface Scenario {
+  /** What `--only` selects. A scenario that runs for each release has one name for all. */
   readonly name: string;
   readonly about: string;
   /** Scenarios with the same name here share a cluster. */
-  readonly cluster: 'direct' | 'proxied' | 'released-data' | 'mixed';
+  readonly cluster: 'direct' | 'proxied' | `released-data-${string}` | `mixed-${string}`;
   /** Fills the cluster's folder before it boots. Returns each node's program, or throws `Skipped`. */
   readonly prepare?: (folder: string) => Promise<readonly Program[]>;
   /** Returns its measurements, or throws `CheckFailed`. The load is already running. */

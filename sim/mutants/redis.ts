@@ -88,7 +88,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'RESP8',
-    tier: 'directed',
+    tier: 2,
     violates: ['LIN'],
     note: 'a follower resends a write although it may have missed its entry',
     edits: [

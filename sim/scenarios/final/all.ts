@@ -25,6 +25,7 @@ import { idleCluster, isolatedFollower, isolatedLeader, stoppingLeader } from '.
 import { lostFrames } from './lost-frames.ts';
 import { lostLog } from './lost-log.ts';
 import { memoryCompaction } from './memory-compaction.ts';
+import { missedEntry } from './missed-entry.ts';
 import { monotonicReads } from './monotonic-reads.ts';
 import { partialRequests } from './partial-requests.ts';
 import { pausedLeader } from './paused-leader.ts';
@@ -86,6 +87,7 @@ const SCENARIOS: readonly (readonly [stream: string, ...steps: Step[]])[] = [
   ['sticking', stalledFollowerDisks],
   ['ageing', largeTerms],
   ['final-transactions', transactionsWithFlush],
+  ['missed-entry', missedEntry],
 ];
 
 /** The share of runs with final scenarios. They take many seconds in which clients are idle. */

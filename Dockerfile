@@ -11,13 +11,14 @@ COPY . .
 RUN scripts/release.sh --host
 
 FROM debian:trixie-slim
+# e2fsprogs has chattr, with which a node turns off copy-on-write on btrfs.
 RUN apt-get update \
-  && apt-get install -y --no-install-recommends libatomic1 \
+  && apt-get install -y --no-install-recommends e2fsprogs libatomic1 \
   && rm -rf /var/lib/apt/lists/* \
   && useradd --uid 10001 --no-create-home --shell /usr/sbin/nologin apex-kv \
   && install -d -o apex-kv -g apex-kv /data
 COPY --from=build /src/dist/kv /usr/local/bin/kv
-ENV APEX_LISTEN=0.0.0.0 APEX_PORT=7001 APEX_WAL_DIR=/data
+ENV APEX_LISTEN=:: APEX_PORT=7001 APEX_WAL_DIR=/data
 USER 10001:10001
 VOLUME /data
 EXPOSE 7001 8001/udp 9001

@@ -72,15 +72,15 @@ function podSpecs(): Spec[] {
 }
 
 /** Starts each container in a network namespace of its own. */
-function starter(image: Image, folder: string, defer: Defer): (specs: Spec[]) => Container[] {
+function starter(image: Image, folder: string, defer: Defer) {
   const network = new Network();
   defer(() => network.remove());
   const [uid, gid] = image.user.split(':');
   const asUser = ['chroot', image.root, 'setpriv', `--reuid=${uid}`, `--regid=${gid}`];
   asUser.push('--clear-groups', '--bounding-set=-all', '--no-new-privs');
   let count = 0;
-  return (specs) => {
-    const addresses = specs.map(() => `10.0.0.${++count}`);
+  return (specs: Spec[], prefix = '10.0.0.'): Container[] => {
+    const addresses = specs.map(() => `${prefix}${++count}`);
     const hosts = join(folder, `hosts-${count}`);
     writeFileSync(hosts, specs.map(({ host }, at) => `${addresses[at]} ${host}\n`).join(''));
     return specs.map(({ environment, args }, at) => {
@@ -112,6 +112,7 @@ async function awaitHealthy(image: Image, containers: readonly Container[]): Pro
 async function checkSingleNode(image: Image, [node]: Container[]): Promise<void> {
   await awaitHealthy(image, [node!]);
   assert.equal(await node!.exec(['kv', 'client', 'kv:7001', 'PUT', 'a', 'b']), 'OK\n');
+  await node!.exec(['sh', '-c', 'command -v chattr && command -v lsattr']);
   assert.equal(await signalInit(node!, 'SIGTERM'), 0);
 }
 
@@ -142,4 +143,7 @@ await runTest(['debootstrap', 'ip', 'unshare', 'npm', 'git'], async (folder, def
     checkCluster(image, startAll(composeSpecs())),
   );
   await step('the pods of the StatefulSet', () => checkCluster(image, startAll(podSpecs())));
+  await step('the same pods with only IPv6', () =>
+    checkCluster(image, startAll(podSpecs(), 'fd00::')),
+  );
 });

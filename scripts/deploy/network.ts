@@ -12,13 +12,14 @@ export class Network {
     ip(`-n ${this.#switch} link add lan up type bridge`);
   }
 
-  /** Returns the name of a new namespace with this address in 10.0.0.0/16. */
+  /** Returns the name of a new namespace with this address, in 10.0.0.0/16 or fd00::/64. */
   add(address: string): string {
     const namespace = `${this.#switch}-${address}`;
+    const prefix = address.includes(':') ? '64 nodad' : '16';
     ip(`netns add ${namespace}`);
     const port = `port${this.#namespaces.push(namespace)}`;
     ip(`-n ${this.#switch} link add ${port} up master lan type veth peer eth0 netns ${namespace}`);
-    ip(`-n ${namespace} address add ${address}/16 dev eth0`);
+    ip(`-n ${namespace} address add ${address}/${prefix} dev eth0`);
     ip(`-n ${namespace} link set lo up`);
     this.setCable(namespace, true);
     return namespace;

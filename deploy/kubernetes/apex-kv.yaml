@@ -53,8 +53,14 @@ spec:
   # A pod's ordinal is its node id, and ids start at 1.
   ordinals:
     start: 1
-  # The first pod is not ready without the others. Updates still replace one pod at a time.
+  # The first pod is not ready without the others.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update deletes a pod even while another is down, and the quorum is lost.
+  # So a change restarts nothing: run upgrade.sh after it.
+  updateStrategy:
+    type: OnDelete
+    # Removes the default that Kubernetes added to a StatefulSet without a strategy.
+    rollingUpdate: null
   selector:
     matchLabels: *labels
   template:

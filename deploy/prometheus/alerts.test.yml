@@ -383,3 +383,65 @@ tests:
                 apex-kv acknowledges writes without syncing them.
               remedy: >-
                 Run kv config set durability durable, unless you can afford to lose writes.
+
+  # The jobs below have the names that a PodMonitor gives them.
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="a/apex-kv",instance="apex-kv-1"}', values: 1 1 stale }
+      - { series: 'up{job="b/apex-kv",instance="apex-kv-1"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: ApexClusterMissing, eval_time: 3m, exp_alerts: [] }
+      - alertname: ApexClusterMissing
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "a/apex-kv" }
+            exp_annotations:
+              summary: Prometheus finds no node of a/apex-kv.
+              remedy: >-
+                Run kubectl describe pods to see why they are Pending. If the nodes run, check that
+                a job with apex-kv in its name scrapes them.
+
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="prometheus",instance="localhost:9090"}', values: 1x30 }
+    alert_rule_test:
+      - alertname: ApexClusterMissing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "critical" }
+            exp_annotations:
+              summary: Prometheus finds no node of any APEX-KV cluster.
+              remedy: >-
+                Run kubectl describe pods to see why they are Pending. If the nodes run, check that
+                a job with apex-kv in its name scrapes them.
+
+  - interval: 1m
+    input_series:
+      - { series: 'up{job="a/apex-kv",instance="apex-kv-1"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="a/apex-kv",instance="apex-kv-1"}', values: 0x30 }
+      - { series: 'apex_peer_link_up{job="a/apex-kv",instance="apex-kv-1",peer="2"}', values: 0x30 }
+      - { series: 'up{job="b/apex-kv",instance="apex-kv-1"}', values: 1x30 }
+      - { series: 'up{job="b/apex-kv",instance="apex-kv-2"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="b/apex-kv",instance="apex-kv-1"}', values: 1x30 }
+      - { series: 'apex_raft_has_leader{job="b/apex-kv",instance="apex-kv-2"}', values: 1x30 }
+      - { series: 'apex_peer_link_up{job="b/apex-kv",instance="apex-kv-1",peer="2"}', values: 1x30 }
+    alert_rule_test:
+      - { alertname: ApexNodeMissing, eval_time: 1m, exp_alerts: [] }
+      - alertname: ApexNodeMissing
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "a/apex-kv" }
+            exp_annotations:
+              summary: Prometheus finds fewer nodes of a/apex-kv than the cluster has.
+              remedy: >-
+                Run kubectl describe pods to see why one is Pending. If all nodes run, add the
+                missing one to the job's targets.
+      - alertname: ApexQuorumLost
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: { severity: "critical", job: "a/apex-kv" }
+            exp_annotations:
+              summary: No majority of a/apex-kv has a leader, so the cluster serves no requests.
+              remedy: >-
+                Run kv status: it names the missing nodes. Start them on their original directories.
+                Do not empty any directory.

@@ -1,12 +1,12 @@
-# Alerts for APEX-KV. They expect one Prometheus job for each cluster, with a name that starts with
+# Alerts for APEX-KV. They expect one Prometheus job for each cluster, with a name that contains
 # apex-kv. docs/production.md has the procedures that the remedies name.
 groups:
   - name: apex-kv
     rules:
       - alert: ApexQuorumLost
         expr: |
-          count by (job) (up{job=~"apex-kv.*"}) / 2
-            >= sum by (job) (apex_raft_has_leader or up{job=~"apex-kv.*"} * 0)
+          count by (job) (up{job=~".*apex-kv.*"}) / 2
+            >= sum by (job) (apex_raft_has_leader or up{job=~".*apex-kv.*"} * 0)
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -15,6 +15,22 @@ groups:
           remedy: >-
             Run kv status: it names the missing nodes. Start them on their original directories. Do
             not empty any directory.
+
+      # A pod that is Pending is no target, so it has no `up` series. A job is remembered for a day.
+      - alert: ApexClusterMissing
+        expr: |
+          (
+            group by (job) (last_over_time(up{job=~".*apex-kv.*"}[1d]))
+              unless group by (job) (up{job=~".*apex-kv.*"})
+          ) or on () absent(up{job=~".*apex-kv.*"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            Prometheus finds no node of {{ or $labels.job "any APEX-KV cluster" }}.
+          remedy: >-
+            Run kubectl describe pods to see why they are Pending. If the nodes run, check that a
+            job with apex-kv in its name scrapes them.
 
       - alert: ApexStateDiverged
         expr: increase(apex_state_hash_mismatch_total[1h]) > 0
@@ -27,7 +43,7 @@ groups:
             status reports no majority, keep all data directories and report a bug.
 
       - alert: ApexNodeDown
-        expr: up{job=~"apex-kv.*"} == 0
+        expr: up{job=~".*apex-kv.*"} == 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -36,6 +52,19 @@ groups:
           remedy: >-
             Read its last log line with journalctl -u apex-kv, fix the cause and start it. If its
             disk is lost, replace the node.
+
+      - alert: ApexNodeMissing
+        expr: |
+          count by (job) (up{job=~".*apex-kv.*"})
+            < 1 + max by (job) (count by (job, instance) (apex_peer_link_up))
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            Prometheus finds fewer nodes of {{ $labels.job }} than the cluster has.
+          remedy: >-
+            Run kubectl describe pods to see why one is Pending. If all nodes run, add the missing
+            one to the job's targets.
 
       - alert: ApexNodeNotReady
         expr: apex_ready == 0
@@ -160,7 +189,7 @@ groups:
             Repair time synchronisation on that machine. The node recovers by itself.
 
       - alert: ApexNodeRestarting
-        expr: changes(process_start_time_seconds{job=~"apex-kv.*"}[15m]) > 3
+        expr: changes(process_start_time_seconds{job=~".*apex-kv.*"}[15m]) > 3
         labels: { severity: warning }
         annotations:
           summary: >-

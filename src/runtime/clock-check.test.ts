@@ -34,6 +34,19 @@ test.each([
   },
 );
 
+test.each([1, 3])('%i nodes whose clocks were set back name the jump', (nodes) => {
+  const cluster = scenario({ nodes });
+  const ids = Array.from({ length: nodes }, (_, n) => n + 1);
+  for (const id of ids) cluster.machine(id).wallOffset = DAY_MS;
+  cluster.elect(1);
+  cluster.run(100);
+  cluster.propose(1, 'a write');
+  cluster.run(100);
+  for (const id of ids) cluster.machine(id).wallOffset = 0;
+  cluster.run(200);
+  for (const id of ids) expect(clockOf(cluster, id)).toMatch(/set back.* 86400 s ahead.*kv import/);
+});
+
 test('a clock that was compared with no other is not called right', () => {
   expect(clockOf(scenario({ nodes: 3 }), 1)).toMatch(/^not compared/);
   const alone = scenario({ nodes: 1 });

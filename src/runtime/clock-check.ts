@@ -4,7 +4,7 @@
  */
 import { NOBODY } from '../base/units.ts';
 import type { RaftState } from '../core/raft/state.ts';
-import { clusterTime } from '../core/raft/time.ts';
+import { clusterTime, previousStamp } from '../core/raft/time.ts';
 import type { NodeState } from '../node/state.ts';
 
 export interface ClockFinding {
@@ -21,7 +21,28 @@ const FAR: ClockFinding = {
     "CLOCK_SKEW: this node's clock is far from the median of the voters' clocks; it does not campaign",
 };
 
+/** Says that log time is ahead of the clocks, which were set back. Null: it is not. */
+export function clockJump({ groups, wall, now }: NodeState): string | null {
+  let aheadMs = 0;
+  for (const { raft } of groups) {
+    const median = raft.leading === null ? 0 : clusterTime(raft, raft.leading, wall, now);
+    // A follower's own clock stands for the median if it has found the two to agree.
+    if (median === 0 && (raft.leader === NOBODY || raft.isClockSkewed)) continue;
+    const ms = previousStamp(raft) - (median === 0 ? wall : median);
+    if (ms > 2 * raft.config.clockSkewMsMax) aheadMs = Math.max(aheadMs, ms);
+  }
+  if (aheadMs === 0) return null;
+  const seconds = Math.round(aheadMs / 1000);
+  return (
+    `CLOCK_SKEW: the clocks were set back, and log time is ${seconds} s ahead of them. Until they ` +
+    'reach it, no key expires, and a key with an earlier absolute expiry is not stored. ' +
+    'Wait, or copy the keys into a new cluster with kv import'
+  );
+}
+
 export function checkClock(node: NodeState): ClockFinding {
+  const jump = clockJump(node);
+  if (jump !== null) return { isSkewed: true, detail: jump };
   const findings = node.groups.map(({ raft }) => checkGroup(node, raft));
   return findings.find(({ isSkewed }) => isSkewed) ?? (findings.includes(NEAR) ? NEAR : UNKNOWN);
 }

@@ -85,6 +85,7 @@ export async function programs(cluster: Cluster): Promise<string> {
   await checkCli(port);
   await checkBenchmark(port);
   const writes = await writeThroughKill(cluster, commands);
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const) await countThrough(cluster, signal);
   for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
   const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
   const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
@@ -118,6 +119,26 @@ async function writeThroughKill(
   }
   for (const writer of writers) await checkWrites(cluster, writer);
   return writers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
+}
+
+/** go-redis retries a whole pipeline after some errors. At a node that stays, none counts twice. */
+async function countThrough(cluster: Cluster, signal: NodeJS.Signals): Promise<void> {
+  const program = join(cluster.folder, 'go-counter');
+  const build = ['build', '-buildvcs=false', '-o', program, './counter'];
+  await output(['go', ...build], { cwd: join(CLIENTS, 'go') });
+  const leader = await cluster.untilLeader();
+  const { port } = cluster.member(cluster.others(leader)[0]!);
+  const counter = new Writer([program], port, `counter-${signal}`, '');
+  try {
+    await counter.untilMoreAcks();
+    await cluster.end(leader, signal);
+    await cluster.untilLeader(cluster.others(leader));
+    cluster.start(leader);
+    await counter.untilMoreAcks();
+    await counter.untilMoreAcks();
+  } finally {
+    await counter.stop();
+  }
 }
 
 async function checkWrites(cluster: Cluster, { prefix, acknowledged }: Writer): Promise<void> {

@@ -3,7 +3,8 @@
  * random bytes.
  *
  * It knows only what a Redis client can know. An error that starts with UNCERTAIN, or a lost
- * connection, leaves the outcome unknown. After any other error the command must not have run.
+ * connection, leaves the outcome unknown. After any other error the command must not have run. After
+ * an error that clients retry by themselves, no later write of its pipeline may run.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { latin1, latin1Bytes } from '../../src/core/protocol/resp/arguments.ts';
@@ -25,7 +26,10 @@ const REDIS_EVENT = eventKind('redis');
 /** Bounds the client's share of a run's cost. */
 const REQUESTS_MAX = 600;
 const IN_FLIGHT_MAX = 24;
-const REFUSALS = /^(CLUSTERDOWN|TRYAGAIN|OOM|MISCONF|ERR FEATURE_LEVEL_TOO_LOW) /;
+const REFUSALS = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|OOM|MISCONF|ERR FEATURE_LEVEL_TOO_LOW) /;
+
+const RETRIED = /^(CLUSTERDOWN|TRYAGAIN) /;
+const WRITES = /^(SET|DEL|INCR|APPEND)/;
 
 export interface RedisClientOptions {
   readonly name: string;
@@ -40,6 +44,10 @@ interface Link {
   readonly reader: RespReader;
   readonly order: number;
   readonly asked: RedisRequest[];
+  /** For the last request of each pipeline: whether the pipeline was sent in one piece. */
+  readonly ends: Map<RedisRequest, boolean>;
+  /** The word of a refusal earlier in the current pipeline, if that was sent whole. */
+  retriedWord: string | null;
   isConnected: boolean;
   /** When the connection last made progress. */
   activeAtMs: number;
@@ -97,6 +105,8 @@ export class RedisClient {
       reader: new RespReader(),
       order: nextOrder(),
       asked: [],
+      ends: new Map(),
+      retriedWord: null,
       isConnected: false,
       activeAtMs: cluster.world.elapsedMs(),
       unsent: '',
@@ -141,6 +151,7 @@ export class RedisClient {
     }
     this.#requestsLeft -= requests.length;
     const cut = stream.permille(300) ? stream.between(1, text.length) : text.length;
+    link.ends.set(requests.at(-1)!, cut === text.length);
     link.unsent = text.slice(0, cut);
     this.#send(link, text.slice(cut));
   }
@@ -155,6 +166,7 @@ export class RedisClient {
     link.activeAtMs = this.#options.cluster.world.elapsedMs();
     for (const reply of link.reader.receive(bytes)) {
       const request = link.asked.shift() ?? wrong('a reply without a request');
+      checkRetries(link, request, reply);
       if (reply.kind === '-') this.#failed(request, reply);
       else request.served(reply);
     }
@@ -173,5 +185,17 @@ export class RedisClient {
       if (isUnknown) history.lost(call);
       else history.void(call);
     }
+  }
+}
+
+function checkRetries(link: Link, request: RedisRequest, reply: RespReply): void {
+  const text = textOf(reply) ?? '';
+  const mayHaveRun = reply.kind === '-' ? text.startsWith('UNCERTAIN ') : text !== 'QUEUED';
+  if (link.retriedWord !== null && mayHaveRun && WRITES.test(request.words[0]!)) {
+    wrong(`${request.words.join(' ')} may have run after ${link.retriedWord} in its pipeline`);
+  }
+  if (link.ends.delete(request)) link.retriedWord = null;
+  else if (reply.kind === '-' && link.ends.values().next().value === true) {
+    link.retriedWord ??= RETRIED.exec(text)?.[1] ?? null;
   }
 }

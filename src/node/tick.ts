@@ -48,6 +48,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: sweepDeadline },
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
+  { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
 ];
 
 const runsIn = (timer: Timer, phase: Phase): boolean =>

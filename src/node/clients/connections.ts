@@ -21,7 +21,8 @@ import {
   ZERO_INDEX,
 } from '../../base/units.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
-import { isBacklogged } from '../../core/protocol/resp/state.ts';
+import { isRetriedByClients } from '../../core/protocol/resp/failures.ts';
+import { isBacklogged, RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
@@ -34,6 +35,7 @@ import type { Latencies } from '../metrics/latencies.ts';
 import type { Requester } from '../requests/requester.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
+import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
 import { SLOT, Slots } from './slots.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
@@ -59,6 +61,9 @@ export interface Connection {
   isDirty: boolean;
   /** The time of the last request bytes or reply. */
   activeAt: Millis;
+  /** When bytes last arrived or reading resumed, and the next slot's number at that time. */
+  heardAt: Millis;
+  firstSlotHeard: number;
   /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
   stuckSince: number;
   /** By group: the newest entry that a request of this connection runs with. */
@@ -86,6 +91,8 @@ function newConnection(requester: Requester, now: Millis): Connection {
     countedAt: 0,
     isDirty: false,
     activeAt: now,
+    heardAt: now,
+    firstSlotHeard: 0,
     stuckSince: 0,
     lastEntries: [],
     lastWrites: [],
@@ -93,6 +100,11 @@ function newConnection(requester: Requester, now: Millis): Connection {
     unsent: 0,
     heldBytes: 0,
   };
+}
+
+function noteHeard(connection: Connection, now: Millis): void {
+  connection.heardAt = now;
+  connection.firstSlotHeard = connection.slots.tail;
 }
 
 function noteReplies(connection: Connection, bytes: number, now: Millis): void {
@@ -128,6 +140,12 @@ export class Connections {
   readonly #writer: ReplyWriter;
   readonly #dirty: Connection[] = [];
   readonly #throttled: Connection[] = [];
+  /** Connections whose next reply waits for silence (retry-words.ts). */
+  readonly #awaitingSilence = new Set<Connection>();
+  /** The earliest time at which one of them may have been silent for long enough. */
+  silenceDeadline = Number.POSITIVE_INFINITY;
+  /** The node refuses every further request. */
+  #isStopping = false;
   /** Sum of `unsent` over all connections. */
   #unsent = 0;
   slowReadersClosed = 0;
@@ -213,6 +231,7 @@ export class Connections {
     const connection = this.find(id);
     if (connection === null || connection.isClosing) return;
     connection.activeAt = now;
+    noteHeard(connection, now);
     this.#partial.step(connection, { kind: 'received', bytes }, now);
     if (isBacklogged(connection.protocol.tail, connection.protocol.resp)) this.#pause(connection);
   }
@@ -319,6 +338,7 @@ export class Connections {
 
   /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
   closeIdle(now: Millis): void {
+    this.#isStopping = true;
     for (const { id, slots, activeAt } of this.#rows.values()) {
       if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id);
     }
@@ -332,10 +352,11 @@ export class Connections {
 
   /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
+    if (now >= this.silenceDeadline) this.#endSilence();
     for (const connection of this.#dirty) {
       connection.isDirty = false;
       if (this.#rows.get(connection.id) !== connection) continue;
-      this.#writeReplies(connection);
+      this.#writeReplies(connection, now);
       noteReplies(connection, this.#writer.takeSentBytes(), now);
       const hasResumed = this.#resume(connection, now);
       this.#applyBackPressure(connection, now);
@@ -379,12 +400,17 @@ export class Connections {
     return unsent;
   }
 
-  #writeReplies(connection: Connection): void {
-    const { slots } = connection;
-    const isAnyOrder = (connection.protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
+  #writeReplies(connection: Connection, now: Millis): void {
+    const { slots, protocol } = connection;
+    const isAnyOrder = (protocol.features & FEATURE.COMPLETION_ORDER) !== 0;
     let isInOrder = true;
+    let lastWrite: number | null = null;
     for (let slot = slots.head; slot < slots.tail; slot++) {
       const state = slots.state[slots.at(slot)]!;
+      if (state === SLOT.FAILED && isInOrder && protocol.resp !== null) {
+        lastWrite ??= lastPossibleWrite(slots);
+        isInOrder = this.#chooseWord(connection, slot, lastWrite, now);
+      }
       if (state === SLOT.PENDING) {
         isInOrder = false;
       } else if (state !== SLOT.GONE) {
@@ -394,6 +420,26 @@ export class Connections {
       if (isInOrder) slots.head = slot + 1;
     }
     this.#writer.flush(connection.id);
+  }
+
+  /** Chooses the first word of a Redis client's refusal. False: the refusal must wait. */
+  #chooseWord(connection: Connection, slot: number, lastWrite: number, now: Millis): boolean {
+    const { slots } = connection;
+    const at = slots.at(slot);
+    if (!isRetriedByClients(slots.failure[at]!.code)) return true;
+    const mayWrite =
+      slot < lastWrite || (!this.#isStopping && hasUnseenInput(connection, slot, now));
+    if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
+    if (mayWrite !== 'wait') return true;
+    this.#awaitingSilence.add(connection);
+    this.silenceDeadline = Math.min(this.silenceDeadline, connection.heardAt + SILENCE_MS);
+    return false;
+  }
+
+  #endSilence(): void {
+    for (const connection of this.#awaitingSilence) this.#markDirty(connection);
+    this.#awaitingSilence.clear();
+    this.silenceDeadline = Number.POSITIVE_INFINITY;
   }
 
   #applyBackPressure(connection: Connection, now: Millis): void {
@@ -408,6 +454,7 @@ export class Connections {
     if (isFull) this.#pause(connection);
     else if (connection.isPaused) {
       connection.isPaused = false;
+      noteHeard(connection, now);
       this.#net.resume(connection.id);
     }
     if (unsent < unsentBytesMax) connection.stuckSince = 0;

@@ -7,7 +7,7 @@ import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
 import { REQUEST } from '../wire.ts';
 import { statusCode } from '../writer.ts';
-import { failureText } from './failures.ts';
+import { failureText, refusalText } from './failures.ts';
 import type { Reply } from './replies.ts';
 import { Rows } from './rows.ts';
 import { RESP_FLAG, type RespState } from './state.ts';
@@ -50,7 +50,8 @@ export class RespAnswers {
   }
 
   failure(code: ErrorCode): void {
-    this.out.error(failureText(code));
+    const isFollowed = (this.#flags & RESP_FLAG.WRITES_FOLLOW) !== 0;
+    this.out.error(isFollowed ? refusalText(code) : failureText(code));
     if ((this.#flags & RESP_FLAG.BLOCKS) === 0) return;
     const state = this.#state!;
     // The watch may lack a revision or a check now. A pipelined EXEC must not run unguarded.

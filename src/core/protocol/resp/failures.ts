@@ -2,7 +2,8 @@
  * Our error codes in Redis' words.
  *
  * Clients act on an error's first word, and some retry after CLUSTERDOWN and TRYAGAIN. So an error
- * after which the command may have been applied always starts with UNCERTAIN.
+ * after which the command may have been applied always starts with UNCERTAIN. Some retry the whole
+ * pipeline, so a refusal starts with REFUSED if later writes may run.
  */
 import { ERROR_CODES, type ErrorCode, errorRow } from '../../../base/errors.ts';
 
@@ -39,3 +40,11 @@ function describe(code: ErrorCode): string {
 const TEXTS = new Map(ERROR_CODES.map((code) => [code, describe(code)]));
 
 export const failureText = (code: ErrorCode): string => TEXTS.get(code)!;
+
+export const isRetriedByClients = (code: ErrorCode): boolean =>
+  WORDS[code] === 'CLUSTERDOWN' || WORDS[code] === 'TRYAGAIN';
+
+/** The text of such an error, with a word that no client retries by itself. */
+export const refusalText = (code: ErrorCode): string =>
+  `REFUSED ${code} ${errorRow(code).meaning} Later commands of the pipeline may have run. ` +
+  'Retry only the refused ones.';

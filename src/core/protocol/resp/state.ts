@@ -14,6 +14,8 @@ export const RESP_FLAG = {
   BLOCKS: 32,
   /** It acts on all keys, which one group can do only if there is no other. */
   SPANS_KEYS: 64,
+  /** It was refused, and later writes of its connection may run. The node sets this. */
+  WRITES_FOLLOW: 128,
 } as const;
 
 /** A connection's queue, watch or listing counts towards the node's limit from this size on. */

@@ -1,0 +1,44 @@
+/**
+ * Decides whether a refusal may start with a word that Redis clients retry by themselves.
+ *
+ * go-redis sends a whole pipeline again if its first reply is CLUSTERDOWN or TRYAGAIN. So such a word
+ * promises that no later write that the client has already sent has run or will run.
+ *
+ * 1. The refusal starts with REFUSED if a later write has run or may run, or if input is unparsed.
+ * 2. The rest of a pipeline may still be in the network. So the refusal waits until the connection
+ *    has been silent for a while. If more arrives first, it starts with REFUSED.
+ * 3. It need not wait if nothing more can run: the connection or the node is closing.
+ */
+import { errorRow } from '../../base/errors.ts';
+import type { Millis } from '../../base/units.ts';
+import { commandRow } from '../../core/protocol/wire.ts';
+import { isRead } from '../../core/types.ts';
+import type { Connection } from './connections.ts';
+import { SLOT, type Slots } from './slots.ts';
+
+/** Longer than TCP's shortest retransmission timeout, which is 200 ms on Linux. */
+export const SILENCE_MS = 250;
+
+/** The newest unanswered write that was not refused. -1: none. */
+export function lastPossibleWrite(slots: Slots): number {
+  for (let slot = slots.tail - 1; slot >= slots.head; slot--) {
+    const at = slots.at(slot);
+    const { operation } = commandRow(slots.command[at]!)!;
+    if (operation === 0 || isRead(operation)) continue;
+    if (slots.state[at] !== SLOT.FAILED) return slot;
+    if (errorRow(slots.failure[at]!.code).outcome !== 'not-applied') return slot;
+  }
+  return -1;
+}
+
+/** Whether writes that follow `slot` may be on their way. 'wait': ask again after the silence. */
+export function hasUnseenInput(
+  { protocol, isPaused, isClosing, isHalfClosed, heardAt, firstSlotHeard }: Connection,
+  slot: number,
+  now: Millis,
+): boolean | 'wait' {
+  if (isClosing) return false;
+  if (protocol.tail.used > 0 || isPaused) return true;
+  if (isHalfClosed || now - heardAt >= SILENCE_MS) return false;
+  return slot < firstSlotHeard || 'wait';
+}

@@ -13,8 +13,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: `${RESP}/answer.ts`,
-        find: 'this.out.error(failureText(code));',
-        replace: "this.out.error(failureText(code === 'UNCERTAIN' ? 'UNAVAILABLE' : code));",
+        find: ': failureText(code));',
+        replace: ": failureText(code === 'UNCERTAIN' ? 'UNAVAILABLE' : code));",
       },
     ],
   },
@@ -107,7 +107,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: OUTCOMES,
-        find: '  if (entryIndex(entry) !== stream.seenIndex + 1) endTracking(stream);\n',
+        find: '  if (index !== stream.seenIndex + 1) endTracking(stream);\n',
         replace: '',
       },
     ],

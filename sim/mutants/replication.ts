@@ -339,9 +339,8 @@ import type { Refusal } from '../../core/raft/out.ts';`,
       },
       {
         file: 'src/node/requests/propose.ts',
-        find: `  const failure =
-    exceededLimit(node, group, bytes.length) ?? proposeEntry(node, group, bytes, rows.count);`,
-        replace: `  const lack = exceededLimit(node, group, bytes.length);
+        find: '  const failure = limit ?? proposeEntry(node, group, bytes, rows.count);',
+        replace: `  const lack = limit;
   let failure = proposeEntry(node, group, bytes, rows.count);
   const sent = group.raftOut.proposal;
   if (failure === null && lack !== null && sent.kind === 'accepted') {

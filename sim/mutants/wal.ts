@@ -269,9 +269,9 @@ const rows: readonly MutantRow[] = [
     note: "all entries of a turn reserve the same free space in the log's queue",
     edits: [
       {
-        file: 'src/node/requests/propose.ts',
-        find: '  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);',
-        replace: '  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes;',
+        file: 'src/node/storage/log-limits.ts',
+        find: '  queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);',
+        replace: '  queueFreeBytes(node.wal!) >= bytes;',
       },
     ],
   },

@@ -64,11 +64,84 @@ test('a write that only the deposed leader holds runs once', () => {
   expect(client.ask('GET n')).toEqual([bulk('1')]);
 });
 
-test('a read is refused if a later write of its connection has run', () => {
+test('a read whose reply was lost gets the value from before the next write', () => {
   const { scenario, leader, client, sendUnheard } = start();
-  sendUnheard('INCR n', 'GET n', 'INCR n', 'GET n');
+  sendUnheard('GET n', 'INCR n', 'GET n', 'INCR n', 'GET n');
   scenario.kill(leader);
-  expect(client.texts(4)).toEqual([':1\r\n', error('CLUSTERDOWN '), ':2\r\n', bulk('2')]);
+  expect(client.texts(5)).toEqual(['$-1\r\n', ':1\r\n', bulk('1'), ':2\r\n', bulk('2')]);
+});
+
+test('a refused read has no word that clients retry if a later write has run', () => {
+  const { scenario, leader, near, client } = start();
+  const value = 'v'.repeat(2_048);
+  client.ask(`SET k ${value}`);
+  scenario.world.net.drop((it) => it.target === near && it.bytes.length > value.length);
+  client.send(['GET k']);
+  scenario.pass(5);
+  client.send(['INCR n']);
+  scenario.pass(10);
+  scenario.kill(leader);
+  expect(client.texts(2)).toEqual([error('REFUSED UNAVAILABLE '), ':1\r\n']);
+});
+
+test('a refusal has a word that clients retry only if no later write can run', () => {
+  const { scenario, near, client } = start({ requestTimeoutMs: 1_000 });
+  scenario.isolate(near);
+  scenario.pass(scenario.timeouts(3));
+  expect(client.ask('GET n', 'INCR n')).toEqual([error('CLUSTERDOWN '), error('CLUSTERDOWN ')]);
+  client.send(['GET n']);
+  scenario.pass(500);
+  expect(client.ask('INCR n')).toEqual([error('REFUSED NO_LEADER ')]);
+  expect(client.texts(1)).toEqual([error('CLUSTERDOWN ')]);
+  client.sendRaw('GET n\r\nINC');
+  expect(client.texts(1)).toEqual([error('REFUSED NO_LEADER ')]);
+});
+
+test('an immediate refusal waits for the rest of its pipeline', () => {
+  const { scenario, near, client } = start({ parkedMax: 1 });
+  scenario.isolate(near);
+  scenario.pass(scenario.timeouts(3));
+  client.send(['GET fills-the-queue']);
+  const other = new ScriptedRedisClient(scenario, near);
+  expect(other.ask('GET n')).toEqual([error('TRYAGAIN ')]);
+  other.send(['GET n']);
+  scenario.heal();
+  scenario.pass(200);
+  other.send(['INCR n']);
+  expect(other.texts(2)).toEqual([error('REFUSED OVERLOADED '), ':1\r\n']);
+});
+
+test.each([
+  ['stops', (it: ReturnType<typeof start>) => it.scenario.shutDown(it.leader)],
+  ['transfers', (it: ReturnType<typeof start>) => it.scenario.transfer(it.leader, it.far)],
+])('a leader that %s causes no error at the nodes that stay', (name, act) => {
+  for (let delayUs = 0; delayUs < 900; delayUs += 400) {
+    const started = start();
+    const { scenario, leader, near, far } = started;
+    const staying = name === 'stops' ? [near, far] : [leader, near, far];
+    const clients = staying.map((id) => new ScriptedRedisClient(scenario, id));
+    const rounds = 50;
+    for (let round = 0; round < rounds; round++) {
+      for (const [n, client] of clients.entries()) client.send([`INCR n${n}`, `GET n${n}`]);
+      if (round === 10) scenario.pass(delayUs / 1_000);
+      if (round === 10) act(started);
+      scenario.pass(0.3);
+    }
+    const counts = Array.from({ length: rounds }, (_, n) => [`:${n + 1}\r\n`, bulk(`${n + 1}`)]);
+    for (const client of clients) expect(client.texts(2 * rounds)).toEqual(counts.flat());
+    expect(scenario.awaitLeader()).not.toBe(leader);
+  }
+});
+
+test('requests that waited for a transfer run at the same leader if it fails', () => {
+  const { scenario, leader, far, client } = start();
+  const own = new ScriptedRedisClient(scenario, leader);
+  scenario.pause(far);
+  scenario.transfer(leader, far);
+  scenario.pass(5);
+  own.send(['INCR m']);
+  expect([...client.ask('INCR n'), ...own.texts(1)]).toEqual([':1\r\n', ':1\r\n']);
+  expect(scenario.leader()).toBe(leader);
 });
 
 test('the writes of two followers in one entry are told apart', () => {

@@ -111,6 +111,12 @@ export class ResultLane {
     return this.valueAt[row] === SHORT;
   }
 
+  /** Whether a row from `first` on has the status. */
+  hasStatus(status: number, first: number): boolean {
+    for (let row = first; row < this.count; row++) if (this.status[row] === status) return true;
+    return false;
+  }
+
   /** Drops the row's value and sets its status. */
   drop(row: number, status: number): void {
     this.status[row] = status;

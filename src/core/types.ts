@@ -139,6 +139,8 @@ export const STATUS = {
   CONDITION_FAILED: 3,
   /** Only in a transaction's rows: an earlier CHECK failed. */
   SKIPPED: 4,
+  /** Only from the store to its node: a read met a key whose time is up, but not yet in log time. */
+  EXPIRY_PENDING: 5,
   NOT_AN_INTEGER: 16,
   OUT_OF_RANGE: 17,
   QUOTA_EXCEEDED: 18,

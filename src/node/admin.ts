@@ -8,6 +8,7 @@ import { type Group, isLeading } from './group.ts';
 import { beginStopping } from './lifecycle/stopping.ts';
 import { checkLevel, levelSetBy } from './replication/feature-level.ts';
 import { stepRaft } from './replication/step-raft.ts';
+import { transferLeadership } from './replication/transfer.ts';
 import { findGroup, type NodeState } from './state.ts';
 
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
@@ -21,8 +22,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
     case 'transfer': {
       const { voters } = currentConfiguration(group.raft);
       const target = voters.find(({ id }) => id === request.target);
-      if (target !== undefined && isLeading(group))
-        stepRaft(node, group, { kind: 'transfer', target });
+      if (target !== undefined && isLeading(group)) transferLeadership(node, group, target);
       break;
     }
     case 'snapshot':

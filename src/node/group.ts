@@ -61,9 +61,17 @@ export interface WaitingEntry {
   reads: ReadRows | null;
 }
 
+/** The leader's stamp, term and last index when reads arrived. */
+export interface Arrival {
+  readonly stamp: number;
+  readonly term: Term;
+  readonly lastIndex: LogIndex;
+}
+
 export interface WaitingRead {
   readonly id: number;
   readonly since: Millis;
+  readonly arrival: Arrival;
   readonly reads: ReadRows;
 }
 
@@ -71,6 +79,7 @@ export interface WaitingRead {
 export interface SafeReads {
   readonly index: LogIndex;
   readonly since: Millis;
+  readonly arrival: Arrival;
   readonly reads: ReadRows;
 }
 
@@ -129,6 +138,9 @@ interface ReadRounds {
   refused: number[];
   /** Confirmed and waiting for their index to be applied, ordered by index. */
   safe: SafeReads[];
+  /** Waiting for log time to pass a deadline, oldest first, and their senders (expiring-reads.ts). */
+  expiring: SafeReads[];
+  readonly delayed: Set<Requester | 'peer'>;
   /** The commit index when reads last timed out behind an entry (blocked-reads.ts). */
   blockedAt: LogIndex | null;
 }
@@ -233,7 +245,16 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
       staleReads: new ReadBatchBuilder(),
     },
     proposals: { waiting: [], isUnordered: false, lastTimedOut: null },
-    readRounds: { nextId: 1, requested: [], confirmed: [], refused: [], safe: [], blockedAt: null },
+    readRounds: {
+      nextId: 1,
+      requested: [],
+      confirmed: [],
+      refused: [],
+      safe: [],
+      expiring: [],
+      delayed: new Set(),
+      blockedAt: null,
+    },
     routing: { parked: [], parkedBytes: 0, stream: null, advertised: null },
     unsynced: { held: new HeldMessages(), turnTicket: 0, tickets: [], marks: [] },
     saving: {
@@ -256,3 +277,6 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
 
 /** Whether requests of this group are executed here. */
 export const isLeading = (group: Group): boolean => group.raft.role === 'leader';
+
+export const isTransferring = ({ raft }: Group): boolean =>
+  raft.leading !== null && raft.leading.transfer !== null;

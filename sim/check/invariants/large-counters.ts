@@ -2,11 +2,17 @@
  * state-hash: a store still works when its counters exceed 32 bits, as they do after years. At the
  * end of a run the check raises the counters, writes a key and loads a snapshot into a new store.
  */
+
 import { asciiBytes } from '../../../src/base/text.ts';
 import type { GroupId, LogIndex, Millis, Term } from '../../../src/base/units.ts';
 import { encodeCommand } from '../../../src/core/command.ts';
 import { ENTRY_KIND, encodeEntry } from '../../../src/core/entry.ts';
-import { newStoreOut, type StoreEvent, type StoreState } from '../../../src/core/store/state.ts';
+import {
+  newStoreOut,
+  type StoreEvent,
+  type StoreState,
+  timesAt,
+} from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
@@ -49,7 +55,7 @@ function write(state: StoreState): void {
   if (writes.status[0] !== STATUS.OK) return;
   const bytes = encodeCommand({ operation: OPERATION.GET, key: KEY });
   const batch = { bytes, used: bytes.length, count: 1, ordinals: new Uint32Array(1) };
-  const { reads } = step(state, { kind: 'read', batch, stampNow: 0 });
+  const { reads } = step(state, { kind: 'read', batch, times: timesAt(0) });
   if (reads.revision[0] === writes.revision[0]) return;
   const message = `a value written at revision ${writes.revision[0]} is read`;
   violate('state-machine-safety', `${message} with revision ${reads.revision[0]}`);

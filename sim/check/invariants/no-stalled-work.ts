@@ -7,7 +7,8 @@
  *    later term is applied.
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
- * 5. Requests that wait for a leader continue in the turn after one is known.
+ * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
+ *    and transfer leadership.
  * 6. Entries that are committed and locally durable are applied.
  */
 import { NOBODY } from '../../../src/base/units.ts';
@@ -50,6 +51,10 @@ export class StalledWorkCheck {
 
   #checkParked({ raft, routing }: Group): void {
     const { parked } = routing;
+    if ((raft.leading?.transfer ?? null) !== null) {
+      this.#led.delete(parked);
+      return;
+    }
     if (raft.leader === NOBODY || (routing.stream?.term ?? raft.currentTerm) < raft.currentTerm)
       return;
     if (this.#led.has(parked)) {

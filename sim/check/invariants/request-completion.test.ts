@@ -16,7 +16,7 @@ describe('open requests', () => {
     const group = {
       batch: { writes: none, reads: none, staleReads: none },
       proposals: { waiting: [] },
-      readRounds: { requested, safe: [] },
+      readRounds: { requested, safe: [], expiring: [] },
       routing: { parked, stream: null },
     };
     const { isOpen } = CLIENT;
@@ -49,7 +49,7 @@ describe('timeouts', () => {
   const TIMEOUT_MS = 1_500;
 
   function setup() {
-    const lists = { parked: [], waiting: [], safe: [], requested: [] };
+    const lists = { parked: [], waiting: [], safe: [], expiring: [], requested: [] };
     const group = { ...lists, stream: { outstanding: [] as { since: number }[] } };
     const runCheck = (now: number): void => {
       const config = { id: 1, requestTimeoutMs: TIMEOUT_MS };

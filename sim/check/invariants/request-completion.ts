@@ -48,14 +48,15 @@ export function checkRequestsTracked({
 function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
   const { writes, reads, staleReads } = batch;
   const { waiting } = proposals;
-  const { requested, safe } = readRounds;
+  const { requested, safe, expiring } = readRounds;
   const { stream } = routing;
   const rows = [writes.rows, reads.rows, staleReads.rows];
   for (const entry of waiting) {
     rows.push(entry.writes);
     if (entry.reads !== null) rows.push(entry.reads.rows);
   }
-  for (const { reads: confirmed } of [...requested, ...safe]) rows.push(confirmed.rows);
+  for (const { reads: confirmed } of [...requested, ...safe, ...expiring])
+    rows.push(confirmed.rows);
   if (stream === null) return rows;
   rows.push(stream.batched.rows);
   for (const { requests } of stream.outstanding) rows.push(requests.rows);
@@ -92,6 +93,7 @@ const oldestOf = ({ routing, proposals, readRounds }: Group): (number | undefine
     routing.parked,
     proposals.waiting,
     readRounds.safe,
+    readRounds.expiring,
     readRounds.requested,
     routing.stream?.outstanding,
   ].map((rows) => rows?.[0]?.since);

@@ -67,6 +67,7 @@ export class ReferenceChecker {
       this.#store = new ReferenceStore(settings, header.group, this.#expiredPerEntryMax);
     }
     const store = this.#store;
+    store?.atTime(header.stamp, () => this.transactions.changed(store));
     store?.beginEntry(header);
     if (store !== null) this.transactions.changed(store);
     const isOfCommands = store !== null && header.kind === ENTRY_KIND.COMMANDS;

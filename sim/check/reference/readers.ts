@@ -3,9 +3,15 @@
  * exactly the unexpired keys, with their values and revisions. A READ of their TTLs and
  * their count equals the reference's. A scan returns each once, at any page size.
  */
+
 import { encodeCommand } from '../../../src/core/command.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import { clearStoreOut, newStoreOut, type StoreState } from '../../../src/core/store/state.ts';
+import {
+  clearStoreOut,
+  newStoreOut,
+  type StoreState,
+  timesAt,
+} from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
 import { TX } from '../../../src/core/transaction.ts';
 import {
@@ -57,7 +63,7 @@ function readOf(state: StoreState, commands: readonly Uint8Array[], stampNow = 0
   const ordinals = new Uint32Array(commands.length);
   clearStoreOut(OUT);
   const batch = { bytes, used, count: commands.length, ordinals };
-  machine.step(state, { kind: 'read', batch, stampNow }, NO_NOW, OUT);
+  machine.step(state, { kind: 'read', batch, times: timesAt(stampNow) }, NO_NOW, OUT);
   return OUT.reads;
 }
 

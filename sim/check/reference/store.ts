@@ -103,6 +103,17 @@ export class ReferenceStore {
     }
   }
 
+  /**
+   * Calls `look` with the next entry's time, before that entry removes anything. A read that waited
+   * for a key's expiry runs in this state. Its scans still visit the expired keys.
+   */
+  atTime(stamp: number, look: () => void): void {
+    const { time } = this;
+    this.time = stamp;
+    look();
+    this.time = time;
+  }
+
   /** The result of a GET at the current log time. */
   get(key: string): Answer {
     const stored = this.keys.get(key);

@@ -36,6 +36,7 @@ import { compactSome, freeSome } from './reclaim.ts';
 import { hasPassed } from './record.ts';
 import type { Session } from './sessions.ts';
 import type { ReadBatch, StoreOut, StoreState } from './state.ts';
+import { setEntryTime } from './transactions/context.ts';
 import { isWellFormed } from './well-formed.ts';
 import { NO_VALUE } from './window.ts';
 
@@ -85,6 +86,7 @@ function advanceTime(state: StoreState, stamp: number): void {
   const { sessions, settings } = state;
   const elapsed = stamp - state.logTime;
   state.logTime = stamp;
+  setEntryTime(state.scratch.transaction, stamp);
   if (settings === null || settings.featureLevel < SESSIONS_LEVEL) {
     sessions.time = stamp;
   } else {

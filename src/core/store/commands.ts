@@ -225,7 +225,6 @@ function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane:
     pushStatus(lane, STATUS.MALFORMED);
     return;
   }
-  state.scratch.transaction.now = state.logTime;
   runTransaction(state, bytes, view, lane);
 }
 

@@ -74,11 +74,12 @@ export class ExpiryHeap {
     this.#addresses[index] = to;
   }
 
-  /** How many deadlines have passed at `time`: visits only those and their children. */
-  countExpired(time: number): number {
+  /** How many deadlines have passed at `time`, up to `most`. Visits only those and their children. */
+  countExpired(time: number, most = this.count): number {
+    if (!(time > this.deadline)) return 0;
     let expired = 0;
     const stack = [0];
-    for (let index = stack.pop(); index !== undefined; index = stack.pop()) {
+    for (let index = stack.pop(); index !== undefined && expired < most; index = stack.pop()) {
       if (index >= this.count || !(time > this.#deadlines[index]!)) continue;
       expired++;
       stack.push(2 * index + 1, 2 * index + 2);

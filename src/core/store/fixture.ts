@@ -2,6 +2,7 @@
  * Test helpers: a store with small regions, builders for entries and reads, and a dump of the
  * replicated state.
  */
+
 import { concatBytes, toHex } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import type {
@@ -35,6 +36,7 @@ import {
   type StoreEvent,
   type StoreOut,
   type StoreState,
+  timesAt,
 } from './state.ts';
 import { store } from './step.ts';
 
@@ -106,7 +108,7 @@ export class Replica {
   }
 
   read(commands: readonly Command[], stampNow = 0): Row[] {
-    this.step({ kind: 'read', batch: readBatch(commands), stampNow });
+    this.step({ kind: 'read', batch: readBatch(commands), times: timesAt(stampNow) });
     return rowsOf(this.out.reads);
   }
 

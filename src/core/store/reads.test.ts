@@ -1,4 +1,5 @@
 /** Reads, and scans above all. */
+
 import { describe, expect, test } from 'vitest';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { TX } from '../transaction.ts';
@@ -6,6 +7,7 @@ import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { bytesOf, keyed, onKey, put, Replica, readBatch } from './fixture.ts';
 import { compareHashes, hashOf } from './fixture-hash.ts';
+import { timesAt } from './state.ts';
 
 const START = 0n;
 
@@ -127,6 +129,6 @@ test('an invalid read is malformed, and so is what follows broken bytes', () => 
   expect(rows.map(({ status }) => status)).toEqual(bad.map(() => STATUS.MALFORMED));
   const batch = readBatch([keyed(OPERATION.GET, 'a'), keyed(OPERATION.GET, 'b')]);
   batch.bytes[0] = 7;
-  const out = replica.step({ kind: 'read', batch, stampNow: 0 });
+  const out = replica.step({ kind: 'read', batch, times: timesAt(0) });
   expect([...out.reads.status.subarray(0, 2)]).toEqual([STATUS.MALFORMED, STATUS.MALFORMED]);
 });

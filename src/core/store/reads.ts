@@ -1,7 +1,8 @@
 /**
  * The read commands. They change nothing, so any replica can run them at any time.
  *
- * 1. A key that has expired in log time is absent, even before its removal.
+ * 1. A key that has expired in log time is absent, even before its removal. A read that meets a key
+ *    whose deadline lies between log time and the read's arrival is EXPIRY_PENDING.
  * 2. GET returns VALUE with the record's revision, or NOT_FOUND.
  * 3. READ is a transaction without writes (transactions/run.ts).
  *
@@ -11,7 +12,7 @@ import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { hasPassed, readRecord } from './record.ts';
-import type { ReadBatch, StoreState } from './state.ts';
+import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { runTransaction } from './transactions/run.ts';
 
 const NONE = new Uint8Array(0);
@@ -30,21 +31,24 @@ export class ReadCursor {
   answerThrough(state: StoreState, ordinal: number, lane: ResultLane): void {
     const { count, ordinals } = this.#batch;
     while (this.#next < count && ordinals[this.#next]! <= ordinal) {
-      this.#answerNext(state, state.logTime, lane);
+      this.#answerNext(state, lane);
     }
   }
 
-  answerAll(state: StoreState, stampNow: number, lane: ResultLane): void {
-    const time = Math.max(state.logTime, stampNow);
+  answerAll(state: StoreState, times: ReadTimes, lane: ResultLane): void {
     const { table } = state;
+    const { transaction } = state.scratch;
+    transaction.logTime = Math.max(state.logTime, times.logTime);
+    transaction.now = Math.max(transaction.logTime, times.stampNow);
+    transaction.sentAt = times.sentAt;
     while (this.#next < this.#batch.count) {
       const found = this.#lookAhead(state);
       for (let row = 0; row < found; row++) {
-        if (table.ahead.getCommandBytes[row] === 0) this.#answerNext(state, time, lane);
+        if (table.ahead.getCommandBytes[row] === 0) this.#answerNext(state, lane);
         else this.#answerPrefetchedGet(state, row, lane);
       }
       // The next read is malformed, so those after it cannot be decoded either.
-      if (found === 0) this.#answerNext(state, time, lane);
+      if (found === 0) this.#answerNext(state, lane);
     }
     table.ahead.reset();
   }
@@ -74,8 +78,7 @@ export class ReadCursor {
     pushRecord(state, table.findRow(this.#batch.bytes, row), lane);
   }
 
-  /** `time` is what TTL counts from. */
-  #answerNext(state: StoreState, time: number, lane: ResultLane): void {
+  #answerNext(state: StoreState, lane: ResultLane): void {
     const { bytes, used } = this.#batch;
     const { read } = state.scratch;
     this.#next++;
@@ -85,17 +88,16 @@ export class ReadCursor {
       return;
     }
     this.#at += read.size;
-    answer(state, bytes, time, lane);
+    answer(state, bytes, lane);
   }
 }
 
 /** Answers the read in `scratch.read`. */
-function answer(state: StoreState, bytes: Uint8Array, time: number, lane: ResultLane): void {
-  const { read, transaction } = state.scratch;
+function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
+  const { read } = state.scratch;
   if (isValidGet(read)) {
     get(state, bytes, lane);
   } else if (read.operation === OPERATION.READ && read.flags === 0 && read.keyBytes === 0) {
-    transaction.now = time;
     runTransaction(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
@@ -106,10 +108,10 @@ const isValidGet = ({ operation, flags, keyBytes, valueBytes }: CommandView): bo
   operation === OPERATION.GET && flags === 0 && keyBytes <= KEY_BYTES_MAX && valueBytes === 0;
 
 /** Whether a record was located and has not expired. Decodes it into `scratch.record`. */
-function readIfLive({ table, slab, scratch, logTime }: StoreState, isLocated: boolean): boolean {
+function readIfLive({ table, slab, scratch }: StoreState, isLocated: boolean): boolean {
   if (!isLocated) return false;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), scratch.record);
-  return !hasPassed(scratch.record.deadline, logTime);
+  return !hasPassed(scratch.record.deadline, scratch.transaction.logTime);
 }
 
 function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
@@ -118,9 +120,11 @@ function get(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
 }
 
 function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): void {
-  const { record } = state.scratch;
+  const { record, transaction } = state.scratch;
   if (readIfLive(state, isLocated)) {
-    lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
+    const isDue = hasPassed(record.deadline, transaction.sentAt);
+    if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
+    else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);
   }

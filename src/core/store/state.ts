@@ -53,11 +53,24 @@ export interface ReadBatch {
   readonly ordinals: Uint32Array<ArrayBuffer>;
 }
 
+/** The times by which reads between entries judge deadlines. 0: the store's log time. */
+export interface ReadTimes {
+  /** The stamp that would be written now. TTL counts from it. */
+  readonly stampNow: number;
+  /** The stamp of the next entry, if that is committed. Keys with an earlier deadline are gone. */
+  readonly logTime: number;
+  /** The stamp when the reads arrived. A live key with an earlier deadline gives EXPIRY_PENDING. */
+  readonly sentAt: number;
+}
+
+/** For reads that wait for no expiry. */
+export const timesAt = (stampNow: number): ReadTimes => ({ stampNow, logTime: 0, sentAt: 0 });
+
 export type StoreEvent =
   /** A committed entry, header and body as in entry.ts, and the reads between its commands. */
   | { readonly kind: 'apply'; readonly entry: Uint8Array; readonly reads: ReadBatch | null }
-  /** Reads between entries. `stampNow` is the stamp that would be written now; TTL counts from it. */
-  | { readonly kind: 'read'; readonly batch: ReadBatch; readonly stampNow: number }
+  /** Reads between entries. */
+  | { readonly kind: 'read'; readonly batch: ReadBatch; readonly times: ReadTimes }
   /** Starts a snapshot of the current state and abandons any running one. */
   | { readonly kind: 'snapshot-begin'; readonly meta: SnapshotMeta }
   /** Requests at most `bytesMax` more bytes of the snapshot. */

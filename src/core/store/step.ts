@@ -43,7 +43,7 @@ function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut)
       applyEntry(state, event.entry, event.reads, out);
       return;
     case 'read':
-      new ReadCursor(event.batch).answerAll(state, event.stampNow, out.reads);
+      new ReadCursor(event.batch).answerAll(state, event.times, out.reads);
       return;
     case 'snapshot-begin':
       beginSnapshot(state, event.meta);

@@ -292,6 +292,15 @@ export class Table {
     return earliest;
   }
 
+  /** The number of records whose deadline has passed at `time`, up to `most`. */
+  countExpired(time: number, most = this.expiringKeys): number {
+    let expired = 0;
+    for (const { expiry } of this.shards) {
+      if (expired < most) expired += expiry.countExpired(time, most - expired);
+    }
+    return expired;
+  }
+
   /** Sum of the shards' digests. */
   digest(): Sum {
     const sum = new Sum();

@@ -61,6 +61,9 @@ export interface Outstanding {
   isTracked: boolean;
   /** Whose requests have not been ended because the leader was lost. */
   waitingClients: 'all' | 'redis' | 'none';
+  /** The requests that precede a write in our applied log, and their size (reads-from-log.ts). */
+  passedRows: number;
+  passedBytes: number;
 }
 
 export interface ForwardStream {
@@ -70,6 +73,8 @@ export interface ForwardStream {
   readonly term: Term;
   /** The last applied entry that was searched for our writes, or preceded the stream. */
   seenIndex: LogIndex;
+  /** Whether reads may be answered from our own state (reads-from-log.ts). */
+  readsFromLog: boolean;
   nextSequence: number;
   /** The last batch that was sent. Later ones wait for space in the window. */
   sentSequence: number;
@@ -112,6 +117,7 @@ function newStream({ raft, store }: Group, leader: Member, nonce: number): Forwa
     leader,
     term: raft.currentTerm,
     seenIndex: store.appliedIndex,
+    readsFromLog: true,
     nextSequence: 1,
     sentSequence: 0,
     queries: 0,
@@ -198,6 +204,8 @@ function closeBatch(node: NodeState, group: Group): void {
     requests,
     isTracked: hasRedisRequest(node, requests.rows),
     waitingClients: 'all',
+    passedRows: 0,
+    passedBytes: 0,
   });
   sendWaiting(node, group, stream);
 }

@@ -12,6 +12,9 @@
  *    error code. If a value does not fit, a read or failed compare-and-swap is refused, and an
  *    applied write is reported without its value.
  * 5. The same happens to a value that would exceed the stream's cache limit.
+ * 6. A change of leader refuses nothing to a follower that can find outcomes in its log
+ *    (outcomes.ts). During a transfer its batches are ignored, as if they were lost. A former leader
+ *    drops a reply with refusals. The follower sends those requests again, to whichever node leads.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -39,7 +42,7 @@ import type { BatchName } from '../../core/forward/origins.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead, type Member, STATUS } from '../../core/types.ts';
-import { type Group, isLeading } from '../group.ts';
+import { type Group, isLeading, isTransferring } from '../group.ts';
 import { addToBatch } from '../requests/propose.ts';
 import type { Requester } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
@@ -69,6 +72,9 @@ export interface ServedBatch {
   spareBytes: number;
   /** Space that its values use beyond that reserve. */
   valueBytes: number;
+  /** The sender asked for origins. */
+  readonly isTracked: boolean;
+  isUnavailable: boolean;
   /** The encoded reply, once every row is done. */
   reply: Uint8Array | null;
 }
@@ -181,6 +187,7 @@ export class ServedStreams {
     }
     const rowsBytes = count * replyRowBytes(ROW_RESERVED_BYTES);
     const spareBytes = this.#replyBytesMax - REPLY_HEAD_BYTES - rowsBytes;
+    const isTracked = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
     const batch = {
       stream,
       nonce: stream.nonce,
@@ -190,12 +197,13 @@ export class ServedStreams {
       isRead: new Uint8Array(count),
       spareBytes,
       valueBytes: 0,
+      isTracked,
+      isUnavailable: false,
       reply: null,
     };
     stream.batches.set(sequence, batch);
     this.#batches.set(this.#nextBatch, batch);
-    const isNamed = (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0;
-    const origin = isNamed ? { node: stream.from.id, nonce: stream.nonce, sequence } : null;
+    const origin = isTracked ? { node: stream.from.id, nonce: stream.nonce, sequence } : null;
     return new PeerRequester(this, this.#nextBatch++, origin);
   }
 
@@ -253,6 +261,8 @@ export class ServedStreams {
   }
 
   refuse(batchId: number, slot: number, code: ErrorCode): void {
+    const batch = this.#batches.get(batchId);
+    if (batch !== undefined && code === 'UNAVAILABLE') batch.isUnavailable = true;
     const value = encodeUtf8(code);
     this.#done(batchId, slot, {
       kind: ROW_KIND.REFUSED,
@@ -386,7 +396,9 @@ function encodeReply({ stream, sequence, rows }: ServedBatch): Uint8Array {
   return bytes;
 }
 
-function sendReply(node: NodeState, { stream, reply }: ServedBatch): void {
+function sendReply(node: NodeState, batch: ServedBatch): void {
+  const { stream, reply } = batch;
+  if (batch.isTracked && batch.isUnavailable && !isLeading(stream.group)) return;
   const head = { channel: CHANNEL.FORWARD, type: FORWARD_TYPE.REPLY, group: stream.group.id };
   node.peers!.send(stream.from, head, [reply!]);
 }
@@ -420,8 +432,9 @@ export function receiveRequest(
   const known = stream.batches.get(request.sequence);
   if (known !== undefined && known.reply !== null) sendReply(node, known);
   if (request.sequence !== stream.lastSequence + 1) return;
-  stream.lastSequence = request.sequence;
   const flags = requestFlags(view.bytes, view.bodyAt);
+  if (isTransferring(group) && (flags & REQUEST_FLAG.RECORD_ORIGINS) !== 0) return;
+  stream.lastSequence = request.sequence;
   execute(node, { stream, request, flags }, view.bytes, {
     at: view.bodyAt + REQUEST_HEAD_BYTES,
     end,

@@ -8,14 +8,17 @@
  *    an entry of a later term, every write that it has not seen will never run. It routes those
  *    again, with the unanswered reads, ahead of all requests that arrived meanwhile.
  * 3. A connection's requests run in order. So a request is refused instead if a later one of its
- *    connection has run, or may have.
+ *    connection has run, or may have. That is rare, because reads get their results together with
+ *    the writes that follow them (reads-from-log.ts).
  * 4. Tracking ends if the follower may have missed a write: a snapshot replaced entries, or an entry
  *    has no origins. The batch then depends on the leader's reply, like an untracked one.
  * 5. Native clients do not wait. They have sessions and can try another node.
  */
 
-import { entryCount, entryIndex, entryTerm } from '../../core/entry.ts';
+import type { LogIndex } from '../../base/units.ts';
+import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
+import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import type { Rows } from '../requests/batch.ts';
@@ -23,9 +26,10 @@ import { parkFirst } from '../requests/park.ts';
 import { endUnknown, type Requester, refuseOne } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 import type { ForwardStream, Outstanding } from './follower.ts';
+import { answerReads, type OwnWrites, readsBefore } from './reads-from-log.ts';
 import { requestsOf } from './retry-reads.ts';
 
-function isRedisClient({ connections }: NodeState, { id }: Requester): boolean {
+export function isRedisClient({ connections }: NodeState, { id }: Requester): boolean {
   return (connections.find(id)?.protocol.resp ?? null) !== null;
 }
 
@@ -37,24 +41,52 @@ export function hasRedisRequest(node: NodeState, { count, requester }: Rows): bo
   return false;
 }
 
-/** Answers our writes in `entry`, which was just applied. Its results start at `firstResult`. */
-export function answerFromLog(
+/** Call it before each entry is applied. */
+export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {
+  if (index !== stream.seenIndex + 1) endTracking(stream);
+  stream.seenIndex = index;
+}
+
+/** Applies another leader's entry. Answers our writes in it, and the reads that precede them. */
+export function applyAndAnswer(
+  node: NodeState,
+  group: Group,
+  stream: ForwardStream,
+  entry: Uint8Array,
+): void {
+  const { storeOut } = node;
+  const writes = ownWrites(node, stream, entry);
+  const reads = readsBefore(node, stream, writes);
+  const firstWrite = storeOut.writes.count;
+  const firstRead = storeOut.reads.count;
+  store.step(
+    group.store,
+    { kind: 'apply', entry, reads: reads?.batch ?? null },
+    node.now,
+    storeOut,
+  );
+  if (reads !== null) answerReads(node, stream, reads.rows, firstRead);
+  for (const { batch, origin } of writes) answerRows(node, batch, origin, firstWrite);
+}
+
+const NO_WRITES: readonly OwnWrites[] = [];
+
+function ownWrites(
   node: NodeState,
   stream: ForwardStream,
   entry: Uint8Array,
-  firstResult: number,
-): void {
-  if (entryIndex(entry) !== stream.seenIndex + 1) endTracking(stream);
-  stream.seenIndex = entryIndex(entry);
-  if (entryTerm(entry) !== stream.term || entryCount(entry) === 0) return;
-  if (!stream.outstanding.some(({ isTracked }) => isTracked)) return;
+): readonly OwnWrites[] {
+  if (entryTerm(entry) !== stream.term || entryCount(entry) === 0) return NO_WRITES;
+  if (!stream.outstanding.some(({ isTracked }) => isTracked)) return NO_WRITES;
   const origins = readOrigins(entry);
   if (origins === null) endTracking(stream);
+  const writes: OwnWrites[] = [];
   for (const origin of origins ?? []) {
     if (origin.batch.node !== node.config.id || origin.batch.nonce !== stream.nonce) continue;
     const batch = stream.outstanding.find(({ sequence }) => sequence === origin.batch.sequence);
-    if (batch !== undefined) answerRows(node, batch, origin, firstResult);
+    if (batch !== undefined) writes.push({ batch, origin });
   }
+  return writes;
 }
 
 function answerRows(node: NodeState, batch: Outstanding, origin: Origin, first: number): void {

@@ -1,15 +1,90 @@
-/** Expires keys in an idle group. Only an entry advances log time, so the leader proposes one. */
+/**
+ * Proposes empty entries that remove expired keys. Only an entry advances log time, and each removes
+ * a bounded number of keys.
+ *
+ * 1. An idle leader proposes as many as the expired keys need, a few at a time.
+ * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
+ *    preceded by enough entries to free what they may add.
+ */
+import { newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
-import { lastIndex } from '../../core/raft/log.ts';
+import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
 import { earliestDeadline } from '../../core/store/state.ts';
+import { TX, TxReader } from '../../core/transaction.ts';
+import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { stampOf } from '../requests/reads.ts';
 import type { NodeState } from '../state.ts';
+import { hasDiskSpace } from '../storage/disk-space.ts';
+import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import { stepRaft } from './step-raft.ts';
 
+const IDLE_ENTRIES_MAX = 32;
+/** Enough for the largest entry of writes, at the default of 256 keys for each. */
+const ROOM_ENTRIES_MAX = 4096;
+/** The smallest command has 16 bytes, and its key counts 64 more. */
+const GROWTH_PER_BYTE_MAX = 5;
+
 export function tickExpiry(node: NodeState, group: Group): void {
-  if (isExpiryDue(node, group)) proposeEmpty(node, group);
+  if (!isExpiryDue(node, group)) return;
+  const { table, config } = group.store;
+  const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
+  const entries = Math.ceil(
+    table.countExpired(stampOf(node, group), most) / config.expiredPerEntryMax,
+  );
+  proposeEmpty(node, group, 1);
+  if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES)) proposeEmpty(node, group, entries - 1);
 }
+
+/** Rule 2. Call it just before `entry` is proposed. */
+export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void {
+  const { store, raft } = group;
+  const { table, settings } = store;
+  const perEntry = store.config.expiredPerEntryMax;
+  if (table.expiringKeys <= perEntry || settings === null) return;
+  const stamp = stampOf(node, group);
+  if (table.countExpired(stamp, perEntry + 1) <= perEntry) return;
+  const growth = growthOf(entry);
+  const inFlight =
+    GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, raft.appliedIndex, lastIndex(raft.log));
+  if (table.logicalBytes + inFlight + growth <= settings.quotaBytes) return;
+  // Entries in flight take the first of the expired keys, and `entry` takes the last.
+  const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
+  const excess = Math.max(0, table.logicalBytes - settings.quotaBytes);
+  const wanted = Math.min(
+    (growth + excess) / KEY_OVERHEAD_BYTES - perEntry,
+    ROOM_ENTRIES_MAX * perEntry,
+  );
+  if (wanted <= 0) return;
+  const entries = Math.ceil((table.countExpired(stamp, taken + wanted) - taken) / perEntry);
+  if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES + entry.length))
+    proposeEmpty(node, group, entries);
+}
+
+/** The most that the entry's commands may add to the quota. */
+function growthOf(entry: Uint8Array): number {
+  const command = newCommandView();
+  const reader = new TxReader();
+  let growth = 0;
+  for (
+    let at = ENTRY_HEADER_BYTES;
+    readCommand(entry, at, entry.length, command);
+    at += command.size
+  ) {
+    growth += command.size + KEY_OVERHEAD_BYTES;
+    if (command.operation !== OPERATION.TRANSACTION) continue;
+    reader.begin(entry, command.valueAt, command.valueAt + command.valueBytes);
+    while (reader.next()) {
+      growth += KEY_OVERHEAD_BYTES;
+      if (reader.operation === TX.SET_RANGE) growth += Math.min(reader.number, VALUE_BYTES_MAX);
+      if (reader.operation === TX.COPY) growth += VALUE_BYTES_MAX;
+    }
+  }
+  return growth;
+}
+
+const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
+  hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
 /** Whether a key is past its deadline and no entry in flight would remove it. */
 function isExpiryDue(node: NodeState, group: Group): boolean {
@@ -27,14 +102,16 @@ function mayExpire({ raft }: Group): boolean {
   return leading !== null && leading.transfer === null && appliedIndex === lastIndex(log);
 }
 
-function proposeEmpty(node: NodeState, group: Group): void {
-  stepRaft(node, group, {
-    kind: 'propose',
-    entryKind: ENTRY_KIND.COMMANDS,
-    count: 0,
-    bytes: new Uint8Array(ENTRY_HEADER_BYTES),
-    wall: node.wall,
-  });
+function proposeEmpty(node: NodeState, group: Group, entries: number): void {
+  for (let entry = 0; entry < entries; entry++) {
+    stepRaft(node, group, {
+      kind: 'propose',
+      entryKind: ENTRY_KIND.COMMANDS,
+      count: 0,
+      bytes: new Uint8Array(ENTRY_HEADER_BYTES),
+      wall: node.wall,
+    });
+  }
 }
 
 /** Log time advances with the clock, so a span of log time converts directly to a delay. */

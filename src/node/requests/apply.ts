@@ -10,13 +10,14 @@ import { logIndex } from '../../base/units.ts';
 import { entryTerm } from '../../core/entry.ts';
 import { entryAt } from '../../core/raft/log.ts';
 import { store } from '../../core/store/step.ts';
-import { answerFromLog } from '../forwarding/outcomes.ts';
+import { applyAndAnswer, noteNextEntry } from '../forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from '../group.ts';
 import { notePart, noteStage, readStopwatch } from '../metrics/stages.ts';
 import { noteApplied } from '../repair/hash-checks.ts';
 import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
+import { retryExpiring } from './expiring-reads.ts';
 import { resolveReadRounds, runSafeReads } from './reads.ts';
 import { answerAll, refuse } from './requester.ts';
 
@@ -44,6 +45,7 @@ function applyAll(node: NodeState, group: Group): void {
     noteApplied(node, group);
     if (group.rebuild !== null || node.failure !== null) break;
   }
+  if (group.readRounds.expiring.length > 0) retryExpiring(node, group, null);
   notePart(node, 'apply', since);
 }
 
@@ -55,15 +57,16 @@ function applyNext(node: NodeState, group: Group): void {
     failNode(node, TOO_NEW);
     return;
   }
+  if (group.readRounds.expiring.length > 0) retryExpiring(node, group, entry);
   group.saving.newBytes += entry.length;
   const waiting = takeWaiting(group, index);
   const ours = waiting.find(({ term }) => term === entryTerm(entry)) ?? null;
-  const firstResult = node.storeOut.writes.count;
+  const { stream } = group.routing;
+  if (stream !== null) noteNextEntry(stream, index);
   if (ours !== null) applyOurs(node, group, entry, ours);
+  else if (stream !== null) applyAndAnswer(node, group, stream, entry);
   else store.step(group.store, { kind: 'apply', entry, reads: null }, node.now, node.storeOut);
   for (const other of waiting) if (other !== ours) refuseWaiting(node, other);
-  const { stream } = group.routing;
-  if (stream !== null) answerFromLog(node, stream, entry, firstResult);
 }
 
 const NO_PROPOSALS: readonly WaitingEntry[] = [];

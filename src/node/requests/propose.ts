@@ -8,21 +8,22 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
+import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
 import { ENTRY_BODY_BYTES_MAX, isRead } from '../../core/types.ts';
-import { queueFreeBytes } from '../../core/wal/state.ts';
 import type { Group } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
+import { makeRoom } from '../replication/expiry.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
-import { hasLogSpace, reservedBytes } from '../storage/log-limits.ts';
+import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
-import { evaluate } from './reads.ts';
-import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
+import { evaluate, stampOf } from './reads.ts';
+import { answerAll, lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
 import { spaceOperation } from './transactions.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
@@ -69,7 +70,7 @@ export function proposeBatches(node: NodeState): void {
 
 function readStale(node: NodeState, group: Group): void {
   const reads = group.batch.staleReads.take();
-  evaluate(node, group, reads);
+  answerAll(node, reads.rows, node.storeOut.reads, evaluate(node, group, reads));
   group.batch.staleReads.recycle(reads);
 }
 
@@ -86,8 +87,9 @@ export function proposeGroup(node: NodeState, group: Group): void {
 
 function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatch): void {
   const reads = group.batch.reads.rows.count > 0 ? group.batch.reads.take() : null;
-  const failure =
-    exceededLimit(node, group, bytes.length) ?? proposeEntry(node, group, bytes, rows.count);
+  const limit = exceededLimit(node, group, bytes.length);
+  if (limit === null) makeRoom(node, group, bytes);
+  const failure = limit ?? proposeEntry(node, group, bytes, rows.count);
   if (failure !== null) {
     const code = refusalCode(failure);
     node.counters.proposalsFailed[failure]++;
@@ -120,8 +122,7 @@ type Limit = 'overloaded' | 'no-room' | 'disk-full';
 /** The limit that an entry of this size would exceed, or null. */
 function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | null {
   if (isBacklogged(node, group)) return 'overloaded';
-  const hasQueueSpace = queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
-  if (!hasQueueSpace || !hasLogSpace(node, bytes)) return 'no-room';
+  if (!hasQueueSpace(node, bytes) || !hasLogSpace(node, bytes)) return 'no-room';
   return hasDiskSpace(node, bytes) ? null : 'disk-full';
 }
 
@@ -183,6 +184,8 @@ function requestReadIndex(node: NodeState, group: Group, reads: ReadRows): void 
   const minIndex = lastEntry(reads.rows, group);
   // The whole batch will see `minIndex`, so its requesters' later reads must see it too.
   if (minIndex > group.raft.commitIndex) noteEntry(reads.rows, group, minIndex);
-  group.readRounds.requested.push({ id, since: node.now, reads });
+  const { currentTerm: term, log } = group.raft;
+  const arrival = { stamp: stampOf(node, group), term, lastIndex: lastIndex(log) };
+  group.readRounds.requested.push({ id, since: node.now, arrival, reads });
   stepRaft(node, group, { kind: 'read', id, minIndex });
 }

@@ -1,17 +1,20 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 import { nextStamp } from '../../core/raft/time.ts';
 import { store } from '../../core/store/step.ts';
+import { STATUS } from '../../core/types.ts';
 import type { Group, WaitingRead } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
+import { answerOrDelay } from './expiring-reads.ts';
 import { answerAll, refuse } from './requester.ts';
 
 /** Processes the read rounds that Raft has confirmed or refused. */
 export function resolveReadRounds(node: NodeState, group: Group): void {
   for (const { id, index } of group.readRounds.confirmed) {
     const round = takeRequested(group, id);
-    if (round !== null)
-      group.readRounds.safe.push({ index, since: round.since, reads: round.reads });
+    if (round === null) continue;
+    const { since, arrival, reads } = round;
+    group.readRounds.safe.push({ index, since, arrival, reads });
   }
   // These reads did not run, so clients may retry them.
   for (const id of group.readRounds.refused) {
@@ -33,18 +36,23 @@ export function runSafeReads(node: NodeState, group: Group): void {
     group.readRounds.safe.length > 0 &&
     group.readRounds.safe[0]!.index <= group.store.appliedIndex
   ) {
-    const { reads } = group.readRounds.safe.shift()!;
-    evaluate(node, group, reads);
-    group.batch.reads.recycle(reads);
+    const round = group.readRounds.safe.shift()!;
+    const lane = node.storeOut.reads;
+    const first = evaluate(node, group, round.reads, round.arrival.stamp);
+    const mayBeDue = group.store.table.expiringKeys > 0;
+    const hasDue = mayBeDue && lane.hasStatus(STATUS.EXPIRY_PENDING, first);
+    if (hasDue || group.readRounds.expiring.length > 0) answerOrDelay(node, group, round, first);
+    else answerAll(node, round.reads.rows, lane, first);
+    group.batch.reads.recycle(round.reads);
   }
 }
 
-export function evaluate(node: NodeState, group: Group, { batch, rows }: ReadRows): void {
-  const lane = node.storeOut.reads;
-  const first = lane.count;
-  const stampNow = stampOf(node, group);
-  store.step(group.store, { kind: 'read', batch, stampNow }, node.now, node.storeOut);
-  answerAll(node, rows, lane, first);
+/** Runs reads on the applied state. Returns the row of the first result. */
+export function evaluate(node: NodeState, group: Group, { batch }: ReadRows, sentAt = 0): number {
+  const first = node.storeOut.reads.count;
+  const times = { stampNow: stampOf(node, group), logTime: 0, sentAt };
+  store.step(group.store, { kind: 'read', batch, times }, node.now, node.storeOut);
+  return first;
 }
 
 /** The stamp that an entry written now would get; a follower knows only what it has applied. */

@@ -41,12 +41,19 @@ export interface Requester {
 
 /** Answers the rows with the results in `lane`, starting at `first`. */
 export function answerAll(node: NodeState, rows: Rows, lane: ResultLane, first: number): void {
-  const { count, requester, slot } = rows;
-  for (let row = 0; row < count; row++) {
-    if (lane.isShort(first + row) && !tryDropValue(node, lane, first + row)) {
-      refuseOne(node, requester[row]!, slot[row]!, 'OVERLOADED');
-    } else requester[row]!.complete(slot[row]!, lane, first + row);
-  }
+  const results = { lane, first };
+  for (let row = 0; row < rows.count; row++) answerRow(node, rows, row, results);
+}
+
+export function answerRow(
+  node: NodeState,
+  { requester, slot }: Rows,
+  row: number,
+  { lane, first }: { readonly lane: ResultLane; readonly first: number },
+): void {
+  if (lane.isShort(first + row) && !tryDropValue(node, lane, first + row)) {
+    refuseOne(node, requester[row]!, slot[row]!, 'OVERLOADED');
+  } else requester[row]!.complete(slot[row]!, lane, first + row);
 }
 
 /**

@@ -12,8 +12,8 @@ import { FLAG } from '../../core/protocol/wire.ts';
 import { isRead, isTransaction } from '../../core/types.ts';
 import type { Connection } from '../clients/connections.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
-import { isAwaitingOutcomes } from '../forwarding/outcomes.ts';
-import { type Group, isLeading } from '../group.ts';
+import { isAwaitingOutcomes, isRedisClient } from '../forwarding/outcomes.ts';
+import { type Group, isLeading, isTransferring } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
@@ -122,11 +122,15 @@ function faultOf(group: Group): Failure | null {
 /** Batches the request if we lead, forwards it if we know the leader, and parks it otherwise. */
 export function execute(node: NodeState, group: Group, request: RoutedRequest): void {
   if (group.routing.parked.length > 0 || isAwaitingOutcomes(group)) park(node, group, request);
+  else if (isTransferring(group) && isRedisWrite(node, request)) park(node, group, request);
   else if (isLeading(group)) addToBatch(node, group, request);
   else if (group.raft.leader !== NOBODY && request.requester.kind === 'client')
     forward(node, group, request);
   else park(node, group, request);
 }
+
+const isRedisWrite = (node: NodeState, { operation, requester }: RoutedRequest): boolean =>
+  !isRead(operation) && isRedisClient(node, requester);
 
 function readStale(
   node: NodeState,
@@ -149,7 +153,7 @@ function readStale(
 /** Once there is a leader, parked requests run before new ones. */
 function unpark(node: NodeState, group: Group): void {
   if (group.routing.parked.length === 0 || isAwaitingOutcomes(group)) return;
-  if (!isLeading(group) && group.raft.leader === NOBODY) return;
+  if (isTransferring(group) || (!isLeading(group) && group.raft.leader === NOBODY)) return;
   for (const parked of takeParked(group)) {
     // A request that was refused meanwhile must not be applied.
     if (parked.requester.isOpen(parked.slot)) execute(node, group, requestOf(parked));

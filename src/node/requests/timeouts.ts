@@ -9,6 +9,7 @@ import { expireForwards } from '../forwarding/follower.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { refuseBlockedReads } from './blocked-reads.ts';
+import { refuseExpiring } from './expiring-reads.ts';
 import { endUnknown, refuse, refuseOne } from './requester.ts';
 
 const SWEEP_MS = 100;
@@ -45,6 +46,7 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   while (group.readRounds.safe.length > 0 && group.readRounds.safe[0]!.since < before) {
     refuse(node, group.readRounds.safe.shift()!.reads.rows, 'UNAVAILABLE');
   }
+  refuseExpiring(node, group, before);
   while (group.routing.parked.length > 0 && group.routing.parked[0]!.since < before) {
     const { requester, slot, command } = group.routing.parked.shift()!;
     group.routing.parkedBytes -= command.length;

@@ -24,6 +24,7 @@ import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import { refuseExpiring } from '../requests/expiring-reads.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
@@ -214,6 +215,7 @@ const isLoadSuperseded = ({ rebuild, store }: Group): boolean =>
  */
 function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
   const { waiting } = group.proposals;
+  refuseExpiring(node, group, Number.POSITIVE_INFINITY);
   const { safe } = group.readRounds;
   group.readRounds.safe = safe.filter(({ index }) => index > meta.index);
   for (const { index, reads } of safe) {

@@ -32,7 +32,7 @@ import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import type { Group } from '../group.ts';
 import { stepWal } from '../replication/persist.ts';
-import { stepRaft } from '../replication/step-raft.ts';
+import { transferLeadership } from '../replication/transfer.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import type { NodeState } from '../state.ts';
 import { isSnapshotOutOfSpace, logLimitBytes, reservedBytes } from './log-limits.ts';
@@ -180,7 +180,7 @@ function transferIfShort(node: NodeState): void {
     if (!hasQuorum(currentConfiguration(group.raft), isEligible)) continue;
     const target = chooseTransferTarget(node, group, isEligible);
     if (target === null) continue;
-    stepRaft(node, group, { kind: 'transfer', target: target.member });
+    transferLeadership(node, group, target.member);
     space.transferredAt = now;
   }
 }

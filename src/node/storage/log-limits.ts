@@ -30,7 +30,7 @@ import { isFormed } from '../../core/raft/configurations.ts';
 import type { LogSize } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
-import { usedBytes } from '../../core/wal/state.ts';
+import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
 import { isForwardingPaused, paceFollowers } from '../forwarding/back-pressure.ts';
 import type { Group } from '../group.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -145,6 +145,9 @@ export function keptMax({ groups, config }: NodeState, { store }: Group): LogSiz
 
 /** Entry bytes that this turn has already reserved in the log. */
 export const reservedBytes = (node: NodeState): number => node.reservedBytes;
+
+export const hasQueueSpace = (node: NodeState, bytes: number): boolean =>
+  queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
 
 /** Decides once a turn whether to throttle writers (rule 2). */
 export function throttleWriters(node: NodeState): void {

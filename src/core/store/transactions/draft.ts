@@ -47,6 +47,8 @@ export class Draft {
   isFlushed = false;
   /** The group's logical bytes after the commit. */
   logicalBytes = 0;
+  /** The earliest deadline of the stored keys that were found or counted. */
+  earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
   workBytes = 0;
   /** The first `changedCount` are the changed keys, in the order of their first change. */
@@ -75,6 +77,7 @@ export class Draft {
     this.isChanged = false;
     this.isFlushed = false;
     this.logicalBytes = table.logicalBytes;
+    this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
     this.#tableKeys = -1;
   }
@@ -141,11 +144,15 @@ export class Draft {
   /** The number of keys that exist. */
   count(): number {
     if (this.#tableKeys < 0) {
-      const { keys, shards } = this.table;
-      this.#tableKeys = keys;
-      for (const { expiry } of shards) this.#tableKeys -= expiry.countExpired(this.logTime);
+      const { table } = this;
+      this.#tableKeys = table.keys - table.countExpired(this.logTime);
+      this.noteDeadline(table.earliestDeadline());
     }
     return this.#tableKeys + this.#addedKeys;
+  }
+
+  noteDeadline(deadline: number): void {
+    if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
   }
 
   #noteChange(key: DraftKey, exists: boolean): void {
@@ -185,6 +192,7 @@ export class Draft {
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
     key.logicalBytes = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
     if (hasPassed(record.deadline, this.logTime)) return;
+    this.noteDeadline(record.deadline);
     key.exists = true;
     key.value = record.bytes;
     key.valueAt = record.valueAt;

@@ -126,6 +126,7 @@ class KeyWalk implements Hashed {
       if (order < 0) {
         const record = this.#record;
         const exists = !hasPassed(record.deadline, this.#draft.logTime);
+        if (exists) this.#draft.noteDeadline(record.deadline);
         this.#moveTo(record.bytes, record, this.#draft.table, exists);
         return;
       }

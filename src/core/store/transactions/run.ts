@@ -18,6 +18,7 @@ import {
 } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { newTable, nextRevision, removeRecord, storeRecord, swapTable } from '../changes.ts';
+import { hasPassed } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
@@ -28,8 +29,8 @@ import { randomKey, scan } from './listing.ts';
 const NONE = new Uint8Array(0);
 
 /**
- * Pushes the result of the TRANSACTION or READ that `view` describes. The caller sets
- * `scratch.transaction.now`.
+ * Pushes the result of the TRANSACTION or READ that `view` describes. The caller sets the times in
+ * `scratch.transaction`.
  */
 export function runTransaction(
   state: StoreState,
@@ -42,8 +43,11 @@ export function runTransaction(
   const end = valueAt + valueBytes;
   if (command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION) === null) {
     command.begin(bytes, valueAt, end);
-    draft.begin(state.table, bytes, state.logTime, state.revision + 1);
+    draft.begin(state.table, bytes, context.logTime, state.revision + 1);
     if (checkConditions(context, lane)) runAndCommit(state, context, lane);
+    if (context.sentAt > context.logTime && hasPassed(draft.earliestDeadline, context.sentAt)) {
+      lane.drop(lane.count - 1, STATUS.EXPIRY_PENDING);
+    }
     draft.end();
     rows.clear();
   } else {

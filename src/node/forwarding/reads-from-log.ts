@@ -1,0 +1,79 @@
+/**
+ * Answers a Redis client's forwarded reads from the follower's own state, if a later write of their
+ * stream is about to be applied and the leader's reply has not come. Afterwards they could no longer
+ * be sent to another leader, because they would see that write.
+ *
+ * 1. A read runs just before the next write of its stream. That write was proposed after the read
+ *    was sent, so the state has everything that was committed by then.
+ * 2. A read is left to the leader if a later request of its connection already has a result, or if
+ *    an earlier entry may have held such a write without naming it.
+ * 3. If a value exceeds the turn's budget, all further reads of the stream are left to the leader.
+ *    They may be retried (retry-reads.ts), and must not overtake each other.
+ */
+import { newCommandView, readCommand } from '../../core/command.ts';
+import type { Origin } from '../../core/forward/origins.ts';
+import { isRead } from '../../core/types.ts';
+import { ReadBatchBuilder, type ReadRows, type Rows } from '../requests/batch.ts';
+import type { Requester } from '../requests/requester.ts';
+import type { NodeState } from '../state.ts';
+import type { ForwardStream, Outstanding } from './follower.ts';
+
+/** Writes of an unanswered batch that are in the entry about to be applied. */
+export interface OwnWrites {
+  readonly batch: Outstanding;
+  readonly origin: Origin;
+}
+
+/** The open reads that precede `writes`, each with the ordinal of the next one. Null: none. */
+export function readsBefore(
+  node: NodeState,
+  stream: ForwardStream,
+  writes: readonly OwnWrites[],
+): ReadRows | null {
+  if (writes.length === 0 || !stream.readsFromLog) return null;
+  const reads = new ReadBatchBuilder();
+  const mayRun = readFilter(node);
+  const command = newCommandView();
+  for (const { batch: last, origin } of writes) {
+    for (const batch of stream.outstanding) {
+      if (batch.sequence > last.sequence) break;
+      const { rows, batch: sent } = batch.requests;
+      for (const end = batch === last ? origin.row : rows.count; batch.passedRows < end; ) {
+        const row = batch.passedRows++;
+        readCommand(sent.bytes, batch.passedBytes, sent.used, command);
+        const isOpenRead = batch.isTracked && isRead(command.operation);
+        if (isOpenRead && mayRun(rows.requester[row]!, rows.slot[row]!)) {
+          reads.append(sent.bytes, batch.passedBytes, command.size, origin.ordinal);
+          reads.rows.push(rows.requester[row]!, rows.slot[row]!);
+        }
+        batch.passedBytes += command.size;
+      }
+    }
+  }
+  return reads.rows.count === 0 ? null : reads.take();
+}
+
+/** Rule 2. */
+function readFilter({ connections }: NodeState): (requester: Requester, slot: number) => boolean {
+  const lastRun = new Map<Requester, number>();
+  return (requester, slot) => {
+    const connection = connections.find(requester.id);
+    if (connection === null || connection.protocol.resp === null) return false;
+    if (!connection.slots.isOpen(slot)) return false;
+    if (!lastRun.has(requester)) lastRun.set(requester, connection.slots.lastThatMayHaveRun());
+    return slot > lastRun.get(requester)!;
+  };
+}
+
+/** Answers the rows with the results from `first` on (rule 3). */
+export function answerReads(
+  { storeOut: { reads } }: NodeState,
+  stream: ForwardStream,
+  { count, requester, slot }: Rows,
+  first: number,
+): void {
+  for (let row = 0; row < count && stream.readsFromLog; row++) {
+    if (reads.isShort(first + row)) stream.readsFromLog = false;
+    else requester[row]!.complete(slot[row]!, reads, first + row);
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Delays linearizable reads of keys whose time is up by the voters' clocks, but not yet by log time.
+ *
+ * Such a read must not return the key. It cannot report it as missing either: an entry in flight may
+ * still renew it, and the next leader's clock may be behind. So it waits until the log decides. An
+ * idle leader proposes an entry for that (replication/expiry.ts).
+ *
+ * 1. Only these reads wait, with the later reads of their connections. All peers count as one.
+ * 2. They are evaluated again before each entry, at its time, and after the last one.
+ * 3. They wait for no entry that was proposed after they arrived, because it may hold a later write
+ *    of their connection. They run just before it.
+ * 4. If another leader wrote that entry and a key is still due, the read is refused.
+ */
+import { newCommandView, readCommand } from '../../core/command.ts';
+import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
+import { store } from '../../core/store/step.ts';
+import { STATUS } from '../../core/types.ts';
+import type { Group, SafeReads } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { ReadBatchBuilder } from './batch.ts';
+import { stampOf } from './reads.ts';
+import { answerRow, type Requester, refuse } from './requester.ts';
+
+const keyOf = (requester: Requester): Requester | 'peer' =>
+  requester.kind === 'peer' ? 'peer' : requester;
+
+/** Answers the evaluated reads that need not wait, and keeps the others. */
+export function answerOrDelay(
+  node: NodeState,
+  group: Group,
+  round: SafeReads,
+  first: number,
+): void {
+  const { expiring, delayed } = group.readRounds;
+  const { batch, rows } = round.reads;
+  const lane = node.storeOut.reads;
+  const waiting = new ReadBatchBuilder();
+  const command = newCommandView();
+  for (let row = 0, at = 0; row < rows.count; row++, at += command.size) {
+    readCommand(batch.bytes, at, batch.used, command);
+    const requester = rows.requester[row]!;
+    if (lane.status[first + row] === STATUS.EXPIRY_PENDING) delayed.add(keyOf(requester));
+    if (delayed.has(keyOf(requester))) {
+      waiting.append(batch.bytes, at, command.size, 0);
+      waiting.rows.push(requester, rows.slot[row]!);
+    } else answerRow(node, rows, row, { lane, first });
+  }
+  if (waiting.rows.count > 0) expiring.push({ ...round, reads: waiting.take() });
+}
+
+/** Evaluates the waiting reads again. `next`: the entry that is about to be applied, or null. */
+export function retryExpiring(node: NodeState, group: Group, next: Uint8Array | null): void {
+  const { readRounds } = group;
+  const rounds = readRounds.expiring;
+  readRounds.expiring = [];
+  readRounds.delayed.clear();
+  for (const round of rounds) {
+    const isLast = next !== null && entryIndex(next) > round.arrival.lastIndex;
+    const first = node.storeOut.reads.count;
+    const stampNow = stampOf(node, group);
+    // If the clocks were set back meanwhile, no entry will reach the stamp of the arrival.
+    const isClockKnown = group.raft.leading !== null;
+    const sentAt = isClockKnown ? Math.min(round.arrival.stamp, stampNow) : round.arrival.stamp;
+    const isOurs = isLast && entryTerm(next) === round.arrival.term;
+    const logTime = next === null ? 0 : entryStamp(next);
+    const times = { stampNow, logTime, sentAt: isOurs ? 0 : sentAt };
+    store.step(
+      group.store,
+      { kind: 'read', batch: round.reads.batch, times },
+      node.now,
+      node.storeOut,
+    );
+    answerOrDelay(node, group, round, first);
+    if (isLast) refuseExpiring(node, group, Number.POSITIVE_INFINITY);
+  }
+}
+
+/** Refuses the waiting reads that arrived before `before`. */
+export function refuseExpiring(node: NodeState, { readRounds }: Group, before: number): void {
+  const { expiring } = readRounds;
+  while (expiring.length > 0 && expiring[0]!.since < before) {
+    refuse(node, expiring.shift()!.reads.rows, 'UNAVAILABLE');
+  }
+  if (expiring.length === 0) readRounds.delayed.clear();
+}

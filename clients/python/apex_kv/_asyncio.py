@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any
 
 from . import _requests
-from ._asyncio_link import AsyncLink
+from ._asyncio_pool import AsyncPool
 from ._call import Call, by_lane, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError
-from ._lane import Lane
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._wire import Answer, Metrics
@@ -21,6 +21,7 @@ class AsyncApexClient:
     """`ApexClient` for asyncio. Concurrent calls are pipelined.
 
     Cancelling a task ends its call. A write that was already sent may still be applied.
+    Each event loop that uses the client gets its own connections.
     """
 
     def __init__(
@@ -36,9 +37,7 @@ class AsyncApexClient:
         """
         self._addresses = parse_addresses(addresses, port)
         self._options = options or Options()
-        self._closed = False
-        self._loop: asyncio.AbstractEventLoop | None = None
-        self._links: list[AsyncLink] = []
+        self._pool = AsyncPool(self._addresses, self._options, closed=False)
 
     async def __aenter__(self) -> AsyncApexClient:
         return self
@@ -48,12 +47,7 @@ class AsyncApexClient:
 
     async def close(self) -> None:
         """Refuses new calls, waits for the unfinished ones, and closes the connections."""
-        self._bind()
-        self._closed = True
-        for link in self._links:
-            link.begin_close()
-        for link in self._links:
-            await link.closed.wait()
+        await self._own_pool().close()
 
     async def get(
         self, key: Data, *, stale: bool = False, timeout: float | None = None
@@ -207,7 +201,7 @@ class AsyncApexClient:
     async def _run(
         self, requests: Sequence[Request[Any]], timeout: float | None
     ) -> list[Answer | ApexError]:
-        loop = self._bind()
+        loop = asyncio.get_running_loop()
         now = loop.time()
         seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
         ended = loop.create_future()
@@ -222,30 +216,27 @@ class AsyncApexClient:
         def abandon(cancelled: bool) -> None:
             for link, batch in batches:
                 link.abandon(batch, cancelled)
+            if not ended.done():  # An interrupt may have cut `on_end` short.
+                ended.set_result(None)
 
         calls = [Call(request, now, on_end) for request in requests]
-        batches = by_lane(calls, self._links)
-        for link, batch in batches:
-            link.submit(batch, now)
+        batches = by_lane(calls, self._own_pool().links(loop))
         timer = loop.call_at(now + seconds, abandon, False)
         try:
+            for link, batch in batches:
+                link.submit(batch, now)
             if left:
                 await ended
-        except asyncio.CancelledError:
-            abandon(True)
+        except BaseException:  # Cancelled, or interrupted by a signal handler.
+            if not loop.is_closed():
+                abandon(True)
             raise
         finally:
             timer.cancel()
         return outcomes_of(calls)
 
-    def _bind(self) -> asyncio.AbstractEventLoop:
-        """Connections belong to one event loop, so the next `asyncio.run` gets new ones."""
-        loop = asyncio.get_running_loop()
-        if loop is not self._loop:
-            self._loop = loop
-            lanes = [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]
-            self._links = [AsyncLink(lane, loop) for lane in lanes]
-            if self._closed:
-                for lane in lanes:
-                    lane.close()
-        return loop
+    def _own_pool(self) -> AsyncPool:
+        """In its parent's session, a child's writes would count as retries and be skipped."""
+        if self._pool.pid != os.getpid():
+            self._pool = AsyncPool(self._addresses, self._options, self._pool.closed)
+        return self._pool

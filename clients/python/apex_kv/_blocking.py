@@ -3,25 +3,23 @@
 from __future__ import annotations
 
 import os
-import threading
 import time
 import weakref
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from . import _requests
-from ._blocking_link import BlockingLink
-from ._call import Call, by_lane, outcomes_of
+from ._blocking_pool import BlockingPool
+from ._call import Call, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError
-from ._lane import Lane
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._wire import Answer, Metrics
 
 
 class ApexClient:
-    """A blocking client. Threads may share it, and a forked process may go on using it.
+    """A blocking client. Threads, signal handlers and forked processes may all use it.
 
     Every call takes `timeout`, its deadline in seconds over all attempts. A read with `stale=True`
     may be answered by any node, and may miss recent writes. Failures raise an `ApexError`.
@@ -40,8 +38,7 @@ class ApexClient:
         """
         self._addresses = parse_addresses(addresses, port)
         self._options = options or Options()
-        self._closed = False
-        self._start()
+        self._pool = BlockingPool(self._addresses, self._options, closed=False)
         _clients.add(self)
 
     def __enter__(self) -> ApexClient:
@@ -52,11 +49,7 @@ class ApexClient:
 
     def close(self) -> None:
         """Refuses new calls, waits for the unfinished ones, and closes the connections."""
-        self._closed = True
-        for link in self._links:
-            link.begin_close()
-        for link in self._links:
-            link.wait_closed()
+        self._own_pool().close()
 
     def get(self, key: Data, *, stale: bool = False, timeout: float | None = None) -> str | None:
         """The value as text, or None if the key is missing."""
@@ -208,33 +201,27 @@ class ApexClient:
         now = time.monotonic()
         seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
         calls = [Call(request, now) for request in requests]
-        batches = by_lane(calls, self._links)
-        try:
-            for link, batch in batches:
-                link.submit(batch)
-            for link, batch in batches:
-                link.wait(batch, now + seconds)
-        except BaseException:  # Such as KeyboardInterrupt.
-            for link, batch in batches:
-                link.cancel(batch)
-            raise
+        self._own_pool().run(calls, now + seconds)
         return outcomes_of(calls)
 
-    def _start(self) -> None:
-        lock = threading.Lock()
-        lanes = [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]
-        self._links = [BlockingLink(lane, lock, self._options.connect_timeout) for lane in lanes]
-        if self._closed:
-            self.close()
+    def _own_pool(self) -> BlockingPool:
+        """A server that forks in C, such as uWSGI, runs no hook of `os.register_at_fork`."""
+        if self._pool.pid != os.getpid():
+            self._restart()
+        return self._pool
+
+    def _restart(self) -> None:
+        """In its parent's session, a child's writes would count as retries and be skipped."""
+        self._pool = BlockingPool(self._addresses, self._options, self._pool.closed)
 
 
 _clients: weakref.WeakSet[ApexClient] = weakref.WeakSet()
 
 
 def _restart_clients() -> None:
-    """In its parent's session, a child's writes would count as retries and be skipped."""
+    """Frees the parent's sockets at once, and covers a child that gets a pid of an ancestor."""
     for client in _clients:
-        client._start()
+        client._restart()
 
 
 if hasattr(os, "register_at_fork"):

@@ -3,9 +3,13 @@
 The callers do the I/O, because handing each reply from one thread to another would cost more than
 the round trip. One waiting caller polls the socket and reads for all; the others sleep. Replies
 come in call order, so nothing that a later caller does needs to wake the polling one.
+
+A signal handler may raise anywhere in this code. So only `with` takes the lock, every wait happens
+outside it, and a change that did not reach its end makes the next one repair the lane.
+`threading.Condition` and `Thread.start` are written in Python and can be left half done.
 """
 
-import contextlib
+import _thread
 import math
 import select
 import socket
@@ -15,28 +19,33 @@ from collections.abc import Callable
 
 from ._call import Call
 from ._lane import Connection, Lane
-from ._options import split_address
-from ._sockets import tune
+from ._sockets import Dialer, tune
 
 _WAIT_SECONDS_MAX = 3600
 
 
 class BlockingLink:
+    """A thread must not enter a link again while it is inside it."""
+
     def __init__(self, lane: Lane, lock: threading.Lock, connect_timeout: float) -> None:
         self._lane = lane
         self._lock = lock
-        self._changed = threading.Condition(lock)
-        self._connect_timeout = connect_timeout
+        self._dialer = Dialer(connect_timeout)
         self._connection: Connection | None = None
         self._socket: socket.socket | None = None
-        self._polling = False
+        self._changing = False
+        self._poller: tuple[int, socket.socket] | None = None
+        """The thread that polls, and its socket."""
+        self._sleepers: dict[int, threading.Lock] = {}
+        """By thread. Releasing the lock wakes it."""
 
     def submit(self, calls: list[Call]) -> None:
         with self._lock:
+            self._begin()
             self._catch_up()
             for call in calls:
                 self._lane.submit(call, call.started)
-            self._advance()
+            self._finish()
 
     def wait(self, calls: list[Call], deadline: float) -> None:
         """Returns when all calls have ended, at the deadline at the latest."""
@@ -47,66 +56,91 @@ class BlockingLink:
                 unfinished.pop()
             return not unfinished
 
-        with self._lock:
-            if not self._wait_until(ended, deadline):
-                self._abandon(calls, cancelled=False)
+        if not self._wait_until(ended, deadline):
+            self.abandon(calls, cancelled=False)
 
-    def cancel(self, calls: list[Call]) -> None:
+    def abandon(self, calls: list[Call], *, cancelled: bool) -> None:
         with self._lock:
-            self._abandon(calls, cancelled=True)
+            self._begin()
+            now = time.monotonic()
+            for call in calls:
+                self._lane.abandon(call, now, cancelled=cancelled)
+            self._finish()
 
     def begin_close(self) -> None:
         with self._lock:
+            self._begin()
             self._catch_up()
             self._lane.close()
-            self._advance()
+            self._finish()
 
     def wait_closed(self) -> None:
-        with self._lock:
-            self._wait_until(lambda: self._lane.closed, math.inf)
+        self._wait_until(lambda: self._lane.closed, math.inf)
 
-    def _abandon(self, calls: list[Call], cancelled: bool) -> None:
-        now = time.monotonic()
-        for call in calls:
-            self._lane.abandon(call, now, cancelled=cancelled)
-        self._advance()
-
-    def _wait_until(self, done: Callable[[], bool], deadline: float) -> bool:
-        while not done():
-            now = time.monotonic()
-            if now >= deadline:
-                self._catch_up()
-                self._advance()
-                return done()
-            if self._polling:
-                self._changed.wait(min(deadline - now, _WAIT_SECONDS_MAX))
-                continue
-            seconds = max(0, min(deadline - now, self._lane.wake_at() - now, _WAIT_SECONDS_MAX))
-            if self._socket is None:
-                self._changed.wait(seconds)
-            else:
-                self._poll(self._socket, seconds)
-            self._advance()
-        return True
-
-    def _poll(self, sock: socket.socket, seconds: float) -> None:
-        writing = self._connection is not None and bool(self._connection.output)
-        self._polling = True
-        self._lock.release()
-        try:
-            _wait_for(sock, writing, seconds)
-        finally:
-            self._lock.acquire()
-            self._polling = False
-            self._changed.notify_all()
+    def _begin(self) -> None:
+        """Starts a change, and ends this thread's wait."""
+        if self._changing:
+            self._lane.repair("a call was interrupted", time.monotonic())
+            self._wake_all()
+        self._changing = True
+        thread = threading.get_ident()
+        self._sleepers.pop(thread, None)
+        if self._poller is not None and self._poller[0] == thread:
+            sock, self._poller = self._poller[1], None
+            self._wake_all()
             if sock is not self._socket:
                 sock.close()
-        self._read()
+
+    def _finish(self) -> None:
+        """Does what the lane asks for, and ends the change."""
+        lane, now = self._lane, time.monotonic()
+        unfinished = lane.unfinished
+        lane.step(now)
+        if lane.connection is not self._connection:
+            self._replace_socket()
+        elif lane.unfinished != unfinished:
+            self._wake_all()
+        if self._socket is not None and self._connection is not None and self._connection.output:
+            _write(self._socket, self._connection, now)
+        self._changing = False
+
+    def _wake_all(self) -> None:
+        for sleeper in self._sleepers.values():
+            if sleeper.locked():
+                sleeper.release()
+
+    def _wait_until(self, done: Callable[[], bool], deadline: float) -> bool:
+        polled = False
+        while True:
+            with self._lock:
+                self._begin()
+                now = time.monotonic()
+                if now >= deadline:
+                    self._catch_up()
+                elif polled:
+                    self._read()
+                self._finish()
+                if done() or now >= deadline:
+                    return done()
+                sock = self._socket if self._poller is None else None
+                until = deadline if self._poller else min(deadline, self._lane.wake_at())
+                writing = self._connection is not None and bool(self._connection.output)
+                if sock is None:
+                    sleeper = self._sleepers[threading.get_ident()] = threading.Lock()
+                    sleeper.acquire()
+                else:
+                    self._poller = threading.get_ident(), sock
+            seconds = max(0, min(until - now, _WAIT_SECONDS_MAX))
+            polled = sock is not None
+            if sock is None:
+                sleeper.acquire(timeout=seconds)
+            else:
+                _wait_for(sock, writing, seconds)
 
     def _catch_up(self) -> None:
         """Reads what arrived while nobody polled: late replies, or the end of the connection."""
-        while not self._polling and self._read():
-            self._changed.notify_all()
+        while self._poller is None and self._read():
+            self._wake_all()
 
     def _read(self) -> bool:
         if self._socket is None or self._lane.connection is not self._connection:
@@ -116,6 +150,7 @@ class BlockingLink:
         except BlockingIOError:
             return False
         except OSError as error:
+            _raise_if_foreign(error)
             self._lane.lost(str(error), time.monotonic())
             return True
         if data:
@@ -124,59 +159,54 @@ class BlockingLink:
             self._lane.lost("the node closed the connection", time.monotonic())
         return True
 
-    def _advance(self) -> None:
-        lane, now = self._lane, time.monotonic()
-        unfinished = lane.unfinished
-        lane.step(now)
-        if lane.connection is not self._connection:
-            self._replace_socket()
-        elif lane.unfinished != unfinished:
-            self._changed.notify_all()
-        if self._socket is not None and self._connection is not None and self._connection.output:
-            self._write(self._socket, self._connection, now)
-
-    def _write(self, sock: socket.socket, connection: Connection, now: float) -> None:
-        try:
-            del connection.output[: sock.send(connection.output)]
-        except OSError:
-            return  # The socket is full, or the next read reports the error.
-        except BaseException:
-            self._lane.lost("interrupted", now)  # Nobody knows how much was sent.
-            raise
-        if connection.output:
-            connection.heard_at = now  # A large upload makes progress.
-
     def _replace_socket(self) -> None:
         if self._socket is not None:
-            with contextlib.suppress(OSError):
+            try:
                 self._socket.shutdown(socket.SHUT_RDWR)  # Wakes the polling thread.
-            if not self._polling:
+            except OSError as error:
+                _raise_if_foreign(error)
+            if self._poller is None or self._poller[1] is not self._socket:
                 self._socket.close()
         self._socket, self._connection = None, self._lane.connection
-        self._changed.notify_all()
+        self._wake_all()
         if self._connection is not None:
             # Resolving a name takes no timeout, so it must not run in a caller's thread.
-            threading.Thread(target=self._dial, args=(self._connection,), daemon=True).start()
+            _thread.start_new_thread(self._dial, (self._connection,))
 
     def _dial(self, connection: Connection) -> None:
         sock, reason = None, ""
         try:
-            sock = socket.create_connection(
-                split_address(connection.address), self._connect_timeout
-            )
+            sock = self._dialer.connect(connection.address)
             tune(sock)
             sock.setblocking(False)
         except (OSError, ValueError) as error:
             reason = str(error)
         with self._lock:
+            self._begin()
             if connection is self._lane.connection:
                 self._socket = sock
                 if reason:
                     self._lane.lost(reason, time.monotonic())
-                self._advance()
-                self._changed.notify_all()
+                self._wake_all()
             elif sock is not None:
                 sock.close()
+            self._finish()
+
+
+def _write(sock: socket.socket, connection: Connection, now: float) -> None:
+    try:
+        del connection.output[: sock.send(connection.output)]
+    except OSError as error:
+        _raise_if_foreign(error)
+        return  # The socket is full, or the next read reports the error.
+    if connection.output:
+        connection.heard_at = now  # A large upload makes progress.
+
+
+def _raise_if_foreign(error: OSError) -> None:
+    """A signal handler's `TimeoutError` is an `OSError` too, but no system call set its number."""
+    if error.errno is None:
+        raise error
 
 
 def _wait_for(sock: socket.socket, writing: bool, seconds: float) -> None:

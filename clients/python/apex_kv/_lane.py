@@ -1,7 +1,7 @@
 """One connection, one session and one queue of calls, as a state machine without I/O.
 
 clients/conformance/README.md specifies the behaviour. The owner of a lane reports what happens
-(`submit`, `abandon`, `receive`, `lost`, `close`) and then calls `step`. After that it
+(`submit`, `abandon`, `receive`, `lost`, `repair`, `close`) and then calls `step`. After that it
 
 1. closes its socket if `connection` has changed, and dials `connection.address` if there is one,
 2. writes `connection.output`, and
@@ -10,6 +10,7 @@ clients/conformance/README.md specifies the behaviour. The owner of a lane repor
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import math
 from collections import deque
@@ -88,7 +89,8 @@ class Lane:
         self._route = Route(addresses, options)
         self._waiting: deque[Call] = deque()
         self._sequenced: deque[Call] = deque()
-        self.unfinished = 0
+        self._calls: dict[Call, None] = {}
+        """The unfinished ones, in call order."""
         self._session = 0
         self._next_sequence = 1
         self._drain: _Drain | None = None
@@ -99,18 +101,22 @@ class Lane:
         self.connection: Connection | None = None
 
     @property
+    def unfinished(self) -> int:
+        return len(self._calls)
+
+    @property
     def idle(self) -> bool:
-        return self.unfinished == 0
+        return not self._calls
 
     @property
     def closed(self) -> bool:
         return self._closing and self.idle and self.connection is None
 
     def submit(self, call: Call, now: float) -> None:
-        self.unfinished += 1
+        self._calls[call] = None
         if self._closing:
             refusal = "CLOSED", "The client is closed. Create a new one."
-        elif self.unfinished > self._options.pending_max:
+        elif len(self._calls) > self._options.pending_max:
             refusal = "OVERLOADED", "Too many calls are unfinished. Wait, or raise pending_max."
         else:
             self._waiting.append(call)
@@ -181,6 +187,27 @@ class Lane:
             self._route.connect_failed(reason, now)
             self._drain = _Drain("UNAVAILABLE", move_on=True)
         self._recover(now)
+
+    def repair(self, reason: str, now: float) -> None:
+        """Drops the connection and rebuilds the queues, after an exception cut a change short.
+
+        It trusts only the session and the calls. A write is marked as in flight before it is
+        sent, and as in doubt before that mark is removed, so none is applied twice.
+        """
+        self._disconnect(reason)
+        self._drain = None
+        self._calls = {call: None for call in self._calls if call.outcome is None}
+        for call in list(self._calls):
+            if call.in_flight and call.request.writes:
+                call.in_doubt = True
+            call.in_flight = False
+            if call.in_doubt and not call.sequence:
+                self._end(call, uncertain(reason), now)
+        self._waiting = deque(self._calls)
+        sequenced = [call for call in self._calls if call.sequence]
+        self._sequenced = deque(sorted(sequenced, key=lambda call: call.sequence))
+        if sequenced:
+            self._next_sequence = max(self._next_sequence, self._sequenced[-1].sequence + 1)
 
     # Sending
 
@@ -416,7 +443,7 @@ class Lane:
         if call.outcome is not None:
             return
         call.outcome = outcome
-        self.unfinished -= 1
+        self._calls.pop(call, None)
         if self._options.on_event is not None:
             event = Event(
                 "call",
@@ -431,5 +458,5 @@ class Lane:
 
     def _emit(self, event: Event) -> None:
         if self._options.on_event is not None:
-            with contextlib.suppress(Exception):
+            with contextlib.suppress(Exception, asyncio.CancelledError):
                 self._options.on_event(event)

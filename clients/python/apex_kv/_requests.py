@@ -40,7 +40,7 @@ class TransactionResult:
     """What a transaction did."""
 
     succeeded: bool
-    """Whether all conditions held. If not, no command ran."""
+    """Whether all conditions held. If not, no command ran. If so, check `results` for errors."""
     revision: int
     """The transaction's, or 0 if it changed nothing. If a condition failed, that of its key."""
     results: list[Result | ApexError]

@@ -2,7 +2,7 @@
 
 import sys
 
-from apex_kv import ApexClient, Command, Condition
+from apex_kv import ApexClient, ApexError, Command, Condition
 
 with ApexClient(sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7001") as client:
     client.put("greeting", "hello")
@@ -18,4 +18,8 @@ with ApexClient(sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1:7001") as clien
             [Command.put("report", "ready"), Command.delete("lock")],
             when={"lock": Condition.revision(revision)},
         )
+        # `succeeded` says only that the conditions held. Each command has its own result.
+        for result in done.results:
+            if isinstance(result, ApexError):
+                raise result
         print("written:", done.succeeded)

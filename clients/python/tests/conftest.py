@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from apex_kv import ApexClient, Command, Options
+
+PATIENT = Options(timeout=120, connect_timeout=60, stall_timeout=60)
 KV = Path(__file__).parents[3] / "build" / "kv"
 
 
@@ -27,3 +30,10 @@ def address(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
             finally:
                 node.kill()
     pytest.fail("no node started")
+
+
+@pytest.fixture
+def client(address: str) -> Iterator[ApexClient]:
+    with ApexClient(address, options=PATIENT) as client:
+        client.pipeline([Command.flush()])
+        yield client

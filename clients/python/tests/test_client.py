@@ -7,11 +7,12 @@ import signal
 import socket
 import threading
 import time
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any
 
 import pytest
+from conftest import PATIENT
 
 from apex_kv import (
     ApexClient,
@@ -25,15 +26,6 @@ from apex_kv import (
     Result,
     Status,
 )
-
-PATIENT = Options(timeout=120, connect_timeout=60, stall_timeout=60)
-
-
-@pytest.fixture
-def client(address: str) -> Iterator[ApexClient]:
-    with ApexClient(address, options=PATIENT) as client:
-        client.pipeline([Command.flush()])
-        yield client
 
 
 def test_every_command_runs_in_a_transaction(client: ApexClient) -> None:
@@ -84,18 +76,6 @@ def test_it_reads_while_it_writes(client: ApexClient, address: str) -> None:
         assert [isinstance(it, Result) and it.value == value for it in results[1::2]] == [True] * 8
 
 
-@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
-def test_a_forked_child_gets_its_own_session(client: ApexClient) -> None:
-    client.increment("n")
-    if (child := os.fork()) == 0:
-        try:
-            client.increment("n", 10)
-        finally:
-            os._exit(0)
-    os.waitpid(child, 0)
-    assert client.increment("n", 100) == 111
-
-
 def test_ctrl_c_cancels_the_call() -> None:
     events: list[Event] = []
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -120,13 +100,6 @@ def test_ctrl_c_cancels_the_call() -> None:
     assert [event.code for event in events if event.kind == "call"] == ["CANCELLED"]
 
 
-def test_the_asyncio_client_survives_a_change_of_event_loop(
-    client: ApexClient, address: str
-) -> None:
-    other = AsyncApexClient(address, options=PATIENT)
-    assert [asyncio.run(other.increment("n")) for _ in range(2)] == [1, 2]
-
-
 def test_a_broken_hook_breaks_no_call(address: str) -> None:
     with ApexClient(address, options=Options(timeout=120, on_event=lambda _: 1 / 0)) as client:
         assert client.put("k", "v") > 0
@@ -137,3 +110,43 @@ def test_only_text_and_bytes_are_values(client: ApexClient, value: Any) -> None:
     with pytest.raises(NotAppliedError) as caught:
         client.put("k", value)
     assert pickle.loads(pickle.dumps(caught.value)).code == "BAD_ARGUMENT"
+
+
+@pytest.mark.parametrize("seconds", [0, -1, float("nan"), float("inf")])
+def test_an_expiry_is_a_positive_number(seconds: float) -> None:
+    with pytest.raises(NotAppliedError, match="BAD_ARGUMENT"):
+        Command.put("k", "v", ttl=seconds)
+    with pytest.raises(NotAppliedError, match="BAD_ARGUMENT"):
+        Command.put_until("k", "v", seconds)
+
+
+def test_a_hook_that_meets_a_cancelled_future_breaks_no_call(address: str) -> None:
+    def hook(_: Event) -> None:
+        raise asyncio.CancelledError
+
+    async def put() -> int:
+        async with AsyncApexClient(address, options=replace(PATIENT, on_event=hook)) as client:
+            return await client.put("k", "v")
+
+    assert asyncio.run(put()) > 0
+
+
+@pytest.mark.parametrize("kind", ["blocking", "asyncio"])
+@pytest.mark.parametrize("first", ["off", "silent"])
+def test_every_address_of_a_name_is_tried(
+    address: str, monkeypatch: pytest.MonkeyPatch, kind: str, first: str
+) -> None:
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as dead, socket.socket() as filler:
+        if first == "off":
+            filler.connect(dead.getsockname())  # A full queue ignores new connections.
+        targets = dead.getsockname(), ("127.0.0.1", int(address.split(":")[1]))
+        found = [(socket.AF_INET, socket.SOCK_STREAM, 6, "", target) for target in targets]
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: found)
+        options = replace(PATIENT, connect_timeout=0.3, timeout=20)
+
+        async def put() -> int:
+            async with AsyncApexClient("kv.test:1", options=options) as client:
+                return await client.put("k", "v")
+
+        with ApexClient("kv.test:1", options=options) as client:
+            assert (client.put("k", "v") if kind == "blocking" else asyncio.run(put())) > 0

@@ -1,0 +1,72 @@
+"""The links of an asyncio client in one process. Each event loop has its own."""
+
+import asyncio
+import contextlib
+import os
+import threading
+from dataclasses import replace
+
+from ._asyncio_link import AsyncLink
+from ._lane import Lane
+from ._options import Event, Options
+
+# Beyond this many, a loop that is neither running nor closed loses its connections.
+_LOOPS_MAX = 64
+_CLOSE_POLL_SECONDS = 0.01
+
+
+class AsyncPool:
+    def __init__(self, addresses: list[str], options: Options, closed: bool) -> None:
+        self.pid = os.getpid()
+        self.closed = closed
+        self._addresses = addresses
+        self._options = options
+        self._lock = threading.RLock()
+        self._links: dict[asyncio.AbstractEventLoop, list[AsyncLink]] = {}
+        if (hook := options.on_event) is not None:
+
+            def one_at_a_time(event: Event) -> None:
+                with self._lock:
+                    hook(event)
+
+            self._options = replace(options, on_event=one_at_a_time)
+
+    def links(self, loop: asyncio.AbstractEventLoop) -> list[AsyncLink]:
+        links = self._links.get(loop)
+        if links is None:
+            with self._lock:
+                lanes = self._take_lanes()
+                for lane in lanes if self.closed else ():
+                    lane.close()
+                timeout = self._options.connect_timeout
+                links = self._links[loop] = [AsyncLink(lane, loop, timeout) for lane in lanes]
+        return links
+
+    async def close(self) -> None:
+        own = self.links(asyncio.get_running_loop())
+        with self._lock:
+            self.closed = True
+            others = [link for links in self._links.values() if links is not own for link in links]
+        for link in own:
+            link.begin_close()
+        for link in others:
+            with contextlib.suppress(RuntimeError):  # Its loop is closed.
+                link.loop.call_soon_threadsafe(link.begin_close)
+        for link in own:
+            await link.closed.wait()
+        for link in others:
+            # Another loop may stop at any moment, and then nothing would wake this one.
+            while link.loop.is_running() and not link.closed.is_set():
+                await asyncio.sleep(_CLOSE_POLL_SECONDS)
+
+    def _take_lanes(self) -> list[Lane]:
+        """Prefers those of a closed loop, so a series of `asyncio.run` needs only one session."""
+        for loop, links in list(self._links.items()):
+            idle = all(link.lane.idle for link in links)
+            if loop.is_closed():
+                del self._links[loop]
+                if idle:
+                    return [link.detach() for link in links]
+            elif len(self._links) >= _LOOPS_MAX and idle and not loop.is_running():
+                del self._links[loop]
+        return [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]

@@ -1,0 +1,78 @@
+"""The links of a blocking client in one process."""
+
+import os
+import threading
+from dataclasses import replace
+
+from ._blocking_link import BlockingLink
+from ._call import Call, by_lane
+from ._lane import Lane
+from ._options import Options
+
+
+class BlockingPool:
+    def __init__(self, addresses: list[str], options: Options, closed: bool) -> None:
+        self.pid = os.getpid()
+        self.closed = closed
+        self._addresses = addresses
+        self._options = options
+        self._inside: set[int] = set()
+        """Threads in a call. A signal handler, a finalizer or the hook may call again in one."""
+        self._must_close: set[int] = set()
+        """Those of them in which that call was `close`."""
+        lock = threading.Lock()
+        lanes = [Lane(addresses, options) for _ in range(options.pool_size)]
+        self._links = [BlockingLink(lane, lock, options.connect_timeout) for lane in lanes]
+        for lane in lanes if closed else ():
+            lane.close()
+
+    def run(self, calls: list[Call], deadline: float) -> None:
+        """Returns when all calls have ended."""
+        thread = threading.get_ident()
+        if thread in self._inside:
+            self._run_apart(calls, deadline)
+            return
+        batches = by_lane(calls, self._links)
+        try:
+            self._inside.add(thread)
+            for link, batch in batches:
+                link.submit(batch)
+            for link, batch in batches:
+                link.wait(batch, deadline)
+        except BaseException:  # Such as KeyboardInterrupt.
+            for link, batch in batches:
+                link.abandon(batch, cancelled=True)
+            raise
+        finally:
+            self._inside.discard(thread)
+            if thread in self._must_close:
+                self.close()
+
+    def close(self) -> None:
+        self.closed = True
+        thread = threading.get_ident()
+        if thread in self._inside:
+            self._must_close.add(thread)  # The suspended call cannot end while this one waits.
+            return
+        try:
+            self._inside.add(thread)
+            self._must_close.discard(thread)
+            for link in self._links:
+                link.begin_close()
+            for link in self._links:
+                link.wait_closed()
+        except BaseException:
+            for link in self._links:
+                link.abandon([], cancelled=True)  # Another thread takes over the polling.
+            raise
+        finally:
+            self._inside.discard(thread)
+
+    def _run_apart(self, calls: list[Call], deadline: float) -> None:
+        """The suspended call may hold the lock or the socket, and may be inside the hook."""
+        options = replace(self._options, pool_size=1, on_event=None)
+        pool = BlockingPool(self._addresses, options, self.closed)
+        try:
+            pool.run(calls, deadline)
+        finally:
+            pool.close()

@@ -18,6 +18,15 @@ test.each([
   expect(linesOf(excerpt!).filter((line) => !program.includes(line))).toEqual([]);
 });
 
+test("the JavaScript client's union of codes has those of the table, and only real ones", () => {
+  const [, union] = /type ErrorCode =([^;]+)/.exec(read('clients/js/apex_kv.d.ts'))!;
+  const codes = union!.match(/\w+/g)!;
+  const missing = ERRORS.map(({ code }) => code).filter((code) => !codes.includes(code));
+  expect(missing).toEqual(['A_FUTURE_CODE']);
+  const own = codes.filter((code) => !isErrorCode(code));
+  expect(own).toEqual(['BAD_ARGUMENT', 'CANCELLED', 'CLOSED', 'NOT_TEXT']);
+});
+
 test("the clients' table of errors has the server's codes and outcomes", () => {
   const differing = ERRORS.filter(
     ({ code, outcome }) => !isErrorCode(code) || errorRow(code).outcome !== outcome,

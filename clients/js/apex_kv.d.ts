@@ -1,6 +1,6 @@
 /// <reference types="node" />
 
-/** A key or a value. Text is sent as UTF-8. */
+/** A key or a value. Text is sent as UTF-8, so it must not have a lone surrogate. */
 export type Bytes = string | Uint8Array;
 
 /** `HOST:PORT`, several with commas, or a list. An IPv6 host stands in brackets. */
@@ -30,7 +30,7 @@ export interface ClientOptions {
   poolSize?: number | undefined;
   /** Unfinished calls per connection. One more fails with OVERLOADED. Default: 100,000. */
   pendingMax?: number | undefined;
-  /** For logs and metrics. It must not call the client. Its exceptions are ignored. */
+  /** For logs and metrics. It must not call the client. Exceptions and rejections are ignored. */
   onEvent?: ((event: ClientEvent) => void) | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface ReadOptions extends CallOptions {
   stale?: boolean | undefined;
 }
 
-/** At most one of these. */
+/** At most one of these. A put takes only numbers above 0. */
 export interface Expiry {
   ttlMs?: number | bigint | undefined;
   /** Unix time, by the cluster's clock. */
@@ -136,7 +136,7 @@ export interface Page {
 }
 
 export interface TransactionResult {
-  /** The conditions held, and the commands ran. A single command may still have failed. */
+  /** The conditions held, and the commands ran. Check `results`: one may still have failed. */
   succeeded: boolean;
   /** The position of the first failed condition, if it is known. */
   failedCondition: number | null;
@@ -217,7 +217,7 @@ export declare class ApexClient {
   incrementFloat(key: Bytes, by: number, options?: CallOptions): Promise<number>;
   /** Returns the new length. */
   append(key: Bytes, tail: Bytes, options?: CallOptions): Promise<number>;
-  /** False if the key is missing, or a flag's condition failed. */
+  /** `ttlMs` is above 0. False if the key is missing, or a flag's condition failed. */
   expire(key: Bytes, ttlMs: number, options?: CallOptions & ExpireFlags): Promise<boolean>;
   /** Removes the expiry. False if the key is missing or has none. */
   persist(key: Bytes, options?: CallOptions): Promise<boolean>;
@@ -242,15 +242,59 @@ export declare class ApexClient {
   metrics(options?: CallOptions): Promise<Metrics>;
   /** Refuses new calls, waits for the unfinished ones, and closes sessions and connections. */
   close(): Promise<void>;
+  /** `await using` closes the client. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
 
 export type Outcome = 'not-applied' | 'unknown' | 'applied';
 
-/** Every call rejects with one of the three subclasses. The message is `code` and `detail`. */
+/** docs/errors.md explains the nodes' codes; the last four are the client's. A newer node may add one. */
+export type ErrorCode =
+  | 'NOT_LEADER'
+  | 'NO_LEADER'
+  | 'QUORUM_LOST'
+  | 'UNAVAILABLE'
+  | 'STATE_DIVERGED'
+  | 'STORES_MISSING'
+  | 'CLOCK_SKEW'
+  | 'UNCERTAIN'
+  | 'DISK_FAILED'
+  | 'OVERLOADED'
+  | 'SEQUENCE_BEYOND_WINDOW'
+  | 'DISK_FULL'
+  | 'SESSION_EXPIRED'
+  | 'NOT_AN_INTEGER'
+  | 'NOT_A_FLOAT'
+  | 'OUT_OF_RANGE'
+  | 'KEY_TOO_LARGE'
+  | 'VALUE_TOO_LARGE'
+  | 'TRANSACTION_TOO_LARGE'
+  | 'CROSSSLOT'
+  | 'MALFORMED'
+  | 'CONDITION_FAILED_VALUE_DROPPED'
+  | 'SEQUENCE_BELOW_FLOOR'
+  | 'APPLIED_RESULT_DROPPED'
+  | 'QUOTA_EXCEEDED'
+  | 'SESSIONS_FULL'
+  | 'FEATURE_LEVEL_TOO_LOW'
+  | 'UNKNOWN_COMMAND'
+  | 'BAD_FRAME'
+  | 'WRONG_VERSION'
+  | 'BAD_ARGUMENT'
+  | 'CANCELLED'
+  | 'CLOSED'
+  | 'NOT_TEXT';
+
+/** The name of a call. */
+export type Operation = Exclude<keyof ApexClient, symbol | 'address' | 'close'>;
+
+/** Every call rejects with one of the three subclasses. The message has the first three fields. */
 export declare class ApexError extends Error {
   /** Stable, such as NO_LEADER. */
-  readonly code: string;
+  readonly code: ErrorCode;
   readonly detail: string;
+  /** The call that failed. Null for an error of the constructor. */
+  readonly operation: Operation | null;
   readonly outcome: Outcome;
   /** The node's advice, or 0. */
   readonly retryAfterMs: number;

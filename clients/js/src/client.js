@@ -1,10 +1,11 @@
 /** The calls of a client: arguments to requests, and results to values. apex_kv.d.ts documents them. */
 const { isUtf8 } = require('node:buffer');
-const { ApexError, badArgument, errorOf, failure } = require('./errors.js');
+const { ApexError, badArgument, errorOf, failure, named } = require('./errors.js');
 const { Pool, split } = require('./pool.js');
 const { bare, COMMAND, swap, withKey, withValue } = require('./requests.js');
 const {
   amountText,
+  checkPositive,
   decodeTransaction,
   EXPIRE_FLAGS,
   encodeTransaction,
@@ -132,6 +133,7 @@ class ApexClient {
 
   /** @type {Client['expire']} */
   async expire(key, ttlMs, options) {
+    checkPositive('ttlMs', ttlMs);
     const [flags, call] = split(options, EXPIRE_FLAGS);
     return (await this.#run({ op: 'expire', key, ttlMs, ...flags }, call)).status === 'OK';
   }
@@ -155,14 +157,18 @@ class ApexClient {
 
   /** @param {Api.ReadOptions & Api.ScanFilter} [options] */
   async *scan(options) {
-    for await (const key of this.scanBytes(options)) yield textOf(key);
+    try {
+      for await (const key of this.scanBytes(options)) yield textOf(key);
+    } catch (error) {
+      throw named(error, 'scan');
+    }
   }
 
   /** @param {Api.ReadOptions & Api.ScanFilter} [options] */
   async *scanBytes(options) {
     let cursor = 0n;
     do {
-      const page = await this.scanPage(cursor, options);
+      const page = await this.scanPage(cursor, options).catch(failing('scanBytes'));
       yield* page.keys;
       cursor = page.cursor;
     } while (cursor !== 0n);
@@ -203,6 +209,10 @@ class ApexClient {
     return this.#pool.close();
   }
 
+  [Symbol.asyncDispose]() {
+    return this.close();
+  }
+
   /** @param {string} operation @param {Request} request @param {Api.ReadOptions} [options] */
   #call(operation, request, options) {
     return /** @type {Promise<Api.Result>} */ (this.#pool.call(operation, request, options));
@@ -234,6 +244,28 @@ class ApexClient {
       throw errorOf(request.isWrite ? lost : failure('MALFORMED', message), { cause });
     }
   }
+}
+
+/** These return no promise that could fail. */
+const UNNAMED = ['constructor', 'address', 'scan', 'scanBytes', 'close'];
+
+// Every call names itself in its errors, whichever layer made them.
+for (const name of Object.getOwnPropertyNames(ApexClient.prototype)) {
+  if (UNNAMED.includes(name)) continue;
+  const call = Reflect.get(ApexClient.prototype, name);
+  const fail = failing(/** @type {Api.Operation} */ (name));
+  /** @this {ApexClient} @param {unknown[]} given */
+  const namedCall = function (...given) {
+    return call.apply(this, given).catch(fail);
+  };
+  Reflect.set(ApexClient.prototype, name, namedCall);
+}
+
+/** @param {Api.Operation} operation @returns {(error: unknown) => never} */
+function failing(operation) {
+  return (error) => {
+    throw named(error, operation);
+  };
 }
 
 /** @param {Api.SingleRequest} request */

@@ -2,7 +2,7 @@
  * One TCP connection to a node. It greets the node, matches replies to requests and notices
  * silence. It never retries or reopens.
  */
-const net = require('node:net');
+const { Dialer } = require('./dialer.js');
 const { parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
 const { ReplyParser } = require('./replies.js');
@@ -16,8 +16,6 @@ const TYPED_REPLIES = 4;
 const HELLO = encodeFrames([
   { ...hello(TYPED_REPLIES, 'apex-kv-js'), flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 },
 ]);
-/** An idle connection that a firewall has dropped would put the next write in doubt. */
-const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 /** Large writes go in pieces, so that a slow link shows progress. */
 const PIECE_BYTES = 256 * 1024;
 /** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */
@@ -53,13 +51,13 @@ class Connection {
   #watchdog = null;
 
   /** @param {string} address @param {Options} options @param {Listener<T>} listener */
-  constructor(address, options, listener) {
+  constructor(address, options, listener, dialer = new Dialer()) {
     this.address = address;
     this.#options = options;
     this.#listener = listener;
     // The deadline timer of the unfinished calls keeps the process alive, not the socket.
-    this.#socket = net
-      .connect({ .../** @type {Address} */ (parseAddress(address)), noDelay: true, ...KEEP_ALIVE })
+    this.#socket = dialer
+      .connect(/** @type {Address} */ (parseAddress(address)), options.connectTimeoutMs)
       .unref()
       .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
       .on('drain', () => this.#drained())

@@ -7,7 +7,10 @@ class ApexError extends Error {
   /** @param {Failure} failure @param {ErrorOptions} [options] */
   constructor({ code, message, outcome, retryAfterMs }, options) {
     super(`${code} ${message}`, options);
-    this.code = code;
+    // A node may send a code that is newer than this client.
+    this.code = /** @type {Api.ErrorCode} */ (code);
+    /** @type {Api.Operation | null} */
+    this.operation = null;
     this.detail = message;
     this.outcome = outcome;
     this.retryAfterMs = retryAfterMs;
@@ -64,6 +67,19 @@ function badArgument(message) {
   return errorOf(failure('BAD_ARGUMENT', message));
 }
 
+/**
+ * Names the call in its error. An error of a socket or a timer has no frame of the caller, so the
+ * stack is taken again here, where V8 can follow the chain of `await`.
+ * @param {unknown} error @param {Api.Operation} operation
+ */
+function named(error, operation) {
+  if (!(error instanceof ApexError)) return error;
+  error.operation = operation;
+  error.message = `${error.code} ${error.detail} (in ${operation})`;
+  Error.captureStackTrace(error, named);
+  return error;
+}
+
 module.exports = {
   ApexError,
   NotAppliedError,
@@ -72,4 +88,5 @@ module.exports = {
   failure,
   errorOf,
   badArgument,
+  named,
 };

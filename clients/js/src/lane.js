@@ -7,6 +7,7 @@
  */
 const { Calls } = require('./calls.js');
 const { Connection } = require('./connection.js');
+const { Dialer } = require('./dialer.js');
 const { errorOf, failure } = require('./errors.js');
 const { parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
@@ -17,6 +18,7 @@ const { Session } = require('./session.js');
 
 /** @import { ClientEvent } from '../apex_kv.js' */
 /** @import { Call } from './calls.js' */
+/** @import { Listener } from './connection.js' */
 /** @import { Failure } from './errors.js' */
 /** @import { Options } from './options.js' */
 /** @import { Reply } from './replies.js' */
@@ -42,6 +44,7 @@ class Lane {
   #emit;
   #route;
   #calls;
+  #dialer = new Dialer();
   /** @type {Queue<Call>} */
   #waiting = new Queue();
   /** @type {Connection<Attempt> | null} */
@@ -167,7 +170,8 @@ class Lane {
     const address = this.#route.target;
     let wasOpen = false;
     this.#isProven = false;
-    this.#connection = new Connection(address, this.#options, {
+    /** @type {Listener<Attempt>} */
+    const listener = {
       opened: () => {
         wasOpen = true;
         this.#route.connected();
@@ -186,7 +190,8 @@ class Lane {
         for (const { call } of unanswered) this.#refused(call, lost);
         this.#advance();
       },
-    });
+    };
+    this.#connection = new Connection(address, this.#options, listener, this.#dialer);
   }
 
   /** @param {string} reason */

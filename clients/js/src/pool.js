@@ -80,13 +80,15 @@ function split(options, names) {
   return [own, { timeoutMs, signal, stale }];
 }
 
-/** @typedef {(event: Api.ClientEvent) => void} Hook */
+/** @typedef {(event: Api.ClientEvent) => unknown} Hook */
 
 /** @param {Hook} hook @returns {Hook} */
 function guarded(hook) {
   return (event) => {
     try {
-      hook(event);
+      const result = hook(event);
+      // Node ends the process at a rejection that nobody handles.
+      if (typeof result === 'object') Promise.resolve(result).catch(() => {});
     } catch {
       // A broken logger must not decide the outcome of a call.
     }

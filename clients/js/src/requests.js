@@ -48,7 +48,11 @@ const EMPTY = Buffer.alloc(0);
 
 /** @param {string} name @param {Bytes} bytes */
 function lengthOf(name, bytes) {
-  if (typeof bytes === 'string') return Buffer.byteLength(bytes);
+  if (typeof bytes === 'string') {
+    // UTF-8 would turn every lone surrogate into U+FFFD, and so two keys into one.
+    if (bytes.isWellFormed()) return Buffer.byteLength(bytes);
+    throw badArgument(`the ${name} has a lone surrogate; pass well-formed text, or bytes`);
+  }
   if (bytes instanceof Uint8Array) return bytes.length;
   const type = bytes === null ? 'null' : typeof bytes;
   throw badArgument(`the ${name} must be a string or a Uint8Array, not ${type}`);

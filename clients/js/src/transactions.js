@@ -79,6 +79,15 @@ function int64(name, value) {
   throw badArgument(`${name} must be a safe integer or a 64-bit bigint, not ${value}`);
 }
 
+/**
+ * Many caches read an expiry of 0 as "never". The store would delete the key and report success.
+ * @param {string} name @param {unknown} time
+ */
+function checkPositive(name, time) {
+  if (time === undefined || int64(name, time) > 0n) return;
+  throw badArgument(`${name} must be above 0, not ${time}; a key without it never expires`);
+}
+
 /** The store checks text, and refuses what is not a number. @param {Api.Amount} by */
 function amountText(by) {
   return typeof by === 'number' || typeof by === 'bigint' ? String(by) : by;
@@ -119,6 +128,8 @@ function argumentsOf(command) {
     case 'randomKey':
       return { number: randomBytes(8).readBigInt64BE() };
     case 'put':
+      checkPositive('ttlMs', command.ttlMs);
+      checkPositive('expiresAtMs', command.expiresAtMs);
       return { value: command.value, ...expiryOf(command) };
     case 'increment':
     case 'incrementFloat':
@@ -244,6 +255,7 @@ module.exports = {
   EXPIRE_FLAGS,
   SCAN_FILTER,
   int64,
+  checkPositive,
   amountText,
   encodeTransaction,
   decodeTransaction,

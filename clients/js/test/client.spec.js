@@ -1,7 +1,9 @@
 /** What the shared scripts cannot test: JavaScript's own types and habits, against a real node. */
 const assert = require('node:assert/strict');
 const { execFile, spawn } = require('node:child_process');
+const dns = require('node:dns');
 const { getEventListeners, once } = require('node:events');
+const net = require('node:net');
 const { resolve } = require('node:path');
 const { after, before, describe, test } = require('node:test');
 const { promisify } = require('node:util');
@@ -56,6 +58,18 @@ describe('with a node', () => {
       client.put('k', 'v', wrong({ ttl: 5 })),
       client.put('k', 'v', wrong(5000)),
       client.put('k', 'v', { ttlMs: Number.NaN }),
+      client.put('k', 'v', { ttlMs: 0 }),
+      client.put('k', 'v', { ttlMs: -1n }),
+      client.put('k', 'v', { ttlMs: 0.5 }),
+      client.put('k', 'v', { expiresAtMs: 0 }),
+      client.putIf('k', 'v', { is: 'absent' }, { ttlMs: 0 }),
+      client.expire('k', 0),
+      client.transaction([], [{ op: 'put', key: 'k', value: 'v', ttlMs: 0 }]),
+      client.put('k\ud800', 'v'),
+      client.put('k', '\udc00'),
+      client.compareAndSwap('k', '\ud800', 'v'),
+      client.getMany(['\ud800']),
+      client.scanPage(0n, { prefix: '😀'.slice(0, 1) }),
       client.put('k', 'v', { ttlMs: 1, keepTtl: true }),
       client.put('k', 'v', wrong({ stale: true })),
       client.putIf('k', 'v', wrong(undefined)),
@@ -153,6 +167,53 @@ describe('with a node', () => {
     const hooked = new ApexClient(address, { onEvent: () => assert.fail('the hook') });
     assert.equal(await hooked.increment('hooked'), 1);
     await hooked.close();
+  });
+
+  test('a hook that rejects changes nothing', async () => {
+    const program = `const onEvent = async () => { throw new Error('the hook'); };
+      const client = new (require('./clients/js/apex_kv').ApexClient)('${address}', { onEvent });
+      client.increment('rejected', 1, { timeoutMs: 120_000 }).then(console.log);`;
+    const { stdout } = await promisify(execFile)(process.execPath, ['-e', program], { cwd: ROOT });
+    assert.equal(stdout, '1\n');
+  });
+
+  test('the end of `await using` closes the client', async () => {
+    const scoped = new ApexClient(address, { timeoutMs: 120_000 });
+    const written = scoped.increment('scoped');
+    await scoped[Symbol.asyncDispose]();
+    assert.equal(await written, 1);
+    await assert.rejects(scoped.get('scoped'), { code: 'CLOSED' });
+  });
+
+  test('an error names the call, and its stack has the caller', async () => {
+    await client.put('text', Buffer.of(0xff));
+    async function countVisit() {
+      await client.increment('text');
+    }
+    await assert.rejects(countVisit(), {
+      operation: 'increment',
+      message: /^NOT_AN_INTEGER .* \(in increment\)$/,
+      stack: /\(in increment\)\n.*countVisit/s,
+    });
+    await assert.rejects(client.get('text'), { code: 'NOT_TEXT', operation: 'get' });
+    await assert.rejects(client.getBytes(wrong(1)), { operation: 'getBytes' });
+    await assert.rejects(client.scan({ count: 0 }).next(), { operation: 'scan' });
+    // @ts-expect-error: the compiler knows the codes
+    await client.get('text').catch((/** @type {NotAppliedError} */ e) => e.code === 'NO_TEXT');
+  });
+
+  test('a silent address of a name does not hide the next', async (context) => {
+    const port = Number(address.split(':')[1]);
+    const silent = net.createServer((socket) => socket.resume()).listen(port, '127.0.0.2');
+    context.after(() => silent.close());
+    await once(silent, 'listening');
+    const found = ['127.0.0.2', '127.0.0.1'].map((one) => ({ address: one, family: 4 }));
+    /** @param {string} _name @param {object} _options @param {Function} done */
+    const lookup = (_name, _options, done) => setImmediate(() => done(null, found));
+    context.mock.method(dns, 'lookup', lookup);
+    const named = new ApexClient('kv.test', port, { connectTimeoutMs: 300 });
+    assert.equal(await named.increment('named'), 1);
+    await named.close();
   });
 
   test('a call keeps the process alive, and an idle client does not', async () => {

@@ -31,7 +31,7 @@ type Metrics struct {
 
 // TransactionResult is what a transaction did.
 type TransactionResult struct {
-	Succeeded bool     // Whether all conditions held. If not, no command ran.
+	Succeeded bool     // Whether all conditions held. If not, no command ran. If so, check each result's Err.
 	Revision  uint64   // 0 if it changed nothing. If a condition failed, that of its key.
 	Results   []Result // One for each command. A command that fails does not stop the others.
 }

@@ -45,6 +45,7 @@ func TestClient(t *testing.T) {
 		"goroutines share a client":           testGoroutines,
 		"it reads while it writes":            testLargeValues,
 		"an ended context sends nothing":      testEndedContext,
+		"an expiry of zero is refused":        testZeroExpiry,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := must(NewWithOptions(addresses, Options{
@@ -133,5 +134,14 @@ func testEndedContext(t *testing.T, ctx context.Context, client *Client) {
 	}
 	if _, err := client.Get("k"); !errors.Is(err, ErrNotFound) {
 		t.Error(err)
+	}
+}
+
+func testZeroExpiry(t *testing.T, ctx context.Context, client *Client) {
+	commands := []Command{PutTTL("k", "v", 0), PutTTL("k", "v", -1), PutUntil("k", "v", time.Time{}), Expire("k", 0)}
+	for i, result := range client.Pipeline(ctx, commands...) {
+		if err := new(Error); !errors.As(result.Err, &err) || err.Code != "BAD_ARGUMENT" {
+			t.Errorf("command %d: %v", i, result.Err)
+		}
 	}
 }

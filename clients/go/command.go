@@ -122,7 +122,11 @@ func PutTTL(key, value string, ttl time.Duration) Command { return Put(key, valu
 
 // PutUntil sets the value. The key expires at this time.
 func PutUntil(key, value string, at time.Time) Command {
-	return Command{operation: opSet, key: key, value: value, expiry: expiryAt, number: at.UnixMilli()}
+	c := Command{operation: opSet, key: key, value: value, expiry: expiryAt, number: at.UnixMilli()}
+	if c.number <= 0 { // The zero time often means "never", and would delete the key.
+		c.invalid = badArgument("the expiry must be after the Unix epoch, not %v; use Put for none", at)
+	}
+	return c
 }
 
 // PutKeepTTL sets the value and keeps the expiry.

@@ -17,6 +17,7 @@ const chunkBytes = 256 << 10
 type link struct {
 	mutex    sync.Mutex
 	lane     *lane
+	dialer   dialer
 	socket   *socket
 	timer    *time.Timer
 	timerAt  time.Time
@@ -35,6 +36,7 @@ type socket struct {
 
 func newLink(l *lane) *link {
 	k := &link{lane: l, closed: make(chan struct{})}
+	k.dialer.timeout, k.dialer.lookup = l.options.ConnectTimeout, net.DefaultResolver.LookupHost
 	k.timer = time.AfterFunc(Forever, func() {
 		k.update(func(time.Time) { k.timerAt = time.Time{} })
 	})
@@ -107,7 +109,7 @@ func (s *socket) update(change func(now time.Time)) {
 
 func (s *socket) run(ctx context.Context) {
 	var err error
-	if s.tcp, err = new(net.Dialer).DialContext(ctx, "tcp", s.conn.address); err == nil {
+	if s.tcp, err = s.link.dialer.dial(ctx, s.conn.address); err == nil {
 		context.AfterFunc(ctx, func() { _ = s.tcp.Close() })
 		go s.write(ctx)
 		err = s.read()

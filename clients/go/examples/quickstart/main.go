@@ -51,6 +51,15 @@ func run(ctx context.Context, addresses string) error {
 	}
 	held := []apexkv.Check{{Key: "lock", Condition: apexkv.Revision(revision)}}
 	done, err := client.Transaction(ctx, held, apexkv.Put("report", "ready"), apexkv.Del("lock"))
+	if err != nil {
+		return err
+	}
+	// Succeeded says only that the checks held. Each command has its own result.
+	for _, result := range done.Results {
+		if result.Err != nil {
+			return result.Err
+		}
+	}
 	fmt.Println("written:", done.Succeeded)
-	return err
+	return nil
 }

@@ -37,7 +37,8 @@ type line struct {
 	Keys                        []data
 	By                          json.Number
 	Stale                       bool
-	TimeoutMs, TTLMs            time.Duration
+	TimeoutMs                   time.Duration
+	TTLMs                       *time.Duration
 	Revision                    uint64
 	Condition                   *line
 	Calls, Conditions, Commands []line
@@ -161,7 +162,11 @@ func perform(ctx context.Context, l line) (any, error) {
 }
 
 func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
-	key, value, ttl := string(l.Key), string(l.Value), l.TTLMs*ms
+	key, value := string(l.Key), string(l.Value)
+	var ttl time.Duration
+	if l.TTLMs != nil {
+		ttl = *l.TTLMs * ms
+	}
 	switch l.Op {
 	case "get":
 		return client.GetContext(ctx, key)
@@ -172,7 +177,7 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 		entry, err := client.GetEntry(ctx, key)
 		return object{"value": hex.EncodeToString(entry.Value), "revision": entry.Revision}, err
 	case "put":
-		if ttl != 0 {
+		if l.TTLMs != nil {
 			return nil, client.PutTTL(ctx, key, value, ttl)
 		}
 		return nil, client.PutContext(ctx, key, value)
@@ -288,8 +293,8 @@ func (l line) command() apexkv.Command {
 		return apexkv.Del(key)
 	case l.Op == "increment":
 		return apexkv.Increment(key, must(l.By.Int64()))
-	case l.TTLMs != 0:
-		return apexkv.PutTTL(key, string(l.Value), l.TTLMs*ms)
+	case l.TTLMs != nil:
+		return apexkv.PutTTL(key, string(l.Value), *l.TTLMs*ms)
 	default:
 		return apexkv.Put(key, string(l.Value))
 	}

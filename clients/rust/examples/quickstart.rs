@@ -21,7 +21,12 @@ fn main() -> apex_kv::Result<()> {
             .when("lock", Condition::Revision(revision))
             .then(Command::put("report", "ready"))
             .then(Command::delete("lock"));
-        println!("written: {}", client.transaction(&write)?.succeeded);
+        let done = client.transaction(&write)?;
+        // `succeeded` says only that the conditions held. Each command has its own result.
+        for row in done.rows {
+            row?;
+        }
+        println!("written: {}", done.succeeded);
     }
     Ok(())
 }

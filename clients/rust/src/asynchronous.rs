@@ -11,18 +11,27 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tokio::time::{Sleep, sleep, timeout_at};
+use tokio::time::{Sleep, sleep, timeout, timeout_at};
 
+use crate::dial::Dialer;
 use crate::lane::Lane;
 use crate::pool::{Link, Pool, lock};
 use crate::request::Request;
 use crate::wire::Answer;
 use crate::{Error, Options, Result, Scan};
 
+/// How often a caller that waits checks that the lane's task still runs.
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+const IDLE_RUNTIME: &str = "the client's task did not run during the call, because the Tokio \
+    runtime that it is on is blocked or idle; keep that runtime running, or use a client for each";
+
 /// [`ApexClient`](crate::ApexClient) for Tokio. Concurrent calls are pipelined.
 ///
 /// Dropping a call's future cancels it, but a write that was already sent may still be applied.
 /// Clones share the connections. Dropping the last one closes them in the background.
+///
+/// The connections run on the runtime that created the client. After that runtime has shut down,
+/// they move to the runtime of the next call.
 #[derive(Clone, Debug)]
 pub struct AsyncApexClient {
     pool: Pool<TaskLink>,
@@ -40,16 +49,31 @@ impl AsyncApexClient {
 
     /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
     pub async fn close(&self) {
-        self.pool.begin_close();
-        for link in self.pool.links.iter() {
-            link.running.closed().await;
+        for link in self.pool.begin_close() {
+            link.wait_closed().await;
         }
     }
 
     async fn run(&self, requests: Vec<Result<Request>>) -> Vec<Result<Answer>> {
+        let started = Instant::now();
         let pending = self.pool.submit(requests);
-        let _ = timeout_at(pending.deadline.into(), poll_fn(|cx| pending.poll(cx.waker()))).await;
-        pending.finish()
+        loop {
+            pending.links().for_each(TaskLink::revive);
+            let until = pending.deadline.min(Instant::now() + CHECK_INTERVAL);
+            if timeout_at(until.into(), poll_fn(|cx| pending.poll(cx.waker()))).await.is_ok() {
+                return pending.finish();
+            } else if until == pending.deadline {
+                break;
+            }
+        }
+        let is_idle = pending.links().all(|link| link.is_stuck_since(started));
+        let mut results = pending.finish();
+        for error in results.iter_mut().filter_map(|result| result.as_mut().err()) {
+            if is_idle && error.code() == "UNAVAILABLE" {
+                *error = Error::not_applied("UNAVAILABLE", IDLE_RUNTIME);
+            }
+        }
+        results
     }
 }
 
@@ -69,10 +93,12 @@ impl Scan<'_, AsyncApexClient> {
 struct State {
     lane: Lane,
     task: Option<Waker>,
+    polled_at: Option<Instant>,
 }
 
 struct TaskLink {
     state: Arc<Mutex<State>>,
+    dialer: Arc<Dialer>,
     /// The task holds the receiver.
     running: watch::Sender<()>,
 }
@@ -81,12 +107,55 @@ impl TaskLink {
     fn start(lane: Lane) -> Result<Self> {
         let runtime =
             Handle::try_current().map_err(|error| Error::bad_argument(error.to_string()))?;
-        let state = Arc::new(Mutex::new(State { lane, task: None }));
+        let dialer = Arc::new(Dialer::new(lane.options.connect_timeout));
+        let state = Arc::new(Mutex::new(State { lane, task: None, polled_at: None }));
         let (running, receiver) = watch::channel(());
-        let link = Self { state: Arc::clone(&state), running };
+        let link = Self { state, dialer, running };
+        link.spawn(&runtime, receiver);
+        Ok(link)
+    }
+
+    /// A runtime that shuts down drops its tasks. The lane, with its session, moves to this one.
+    fn revive(&self) {
+        if !self.running.is_closed() {
+            return;
+        }
+        let mut state = lock(&self.state);
+        if self.running.is_closed()
+            && !state.lane.is_closed()
+            && let Ok(runtime) = Handle::try_current()
+        {
+            state.lane.lost("its Tokio runtime has shut down", Instant::now());
+            let receiver = self.running.subscribe();
+            drop(state);
+            self.spawn(&runtime, receiver);
+        }
+    }
+
+    /// The task was woken, and has not run since then.
+    fn is_stuck_since(&self, time: Instant) -> bool {
+        let state = lock(&self.state);
+        state.task.is_none() && state.polled_at.is_none_or(|at| at < time)
+    }
+
+    /// Does not wait for a task whose runtime nobody drives.
+    async fn wait_closed(&self) {
+        let started = Instant::now();
+        loop {
+            self.revive();
+            let ended = timeout(CHECK_INTERVAL, self.running.closed()).await.is_ok();
+            if ended || self.is_stuck_since(started) {
+                return;
+            }
+        }
+    }
+
+    fn spawn(&self, runtime: &Handle, receiver: watch::Receiver<()>) {
+        let (state, dialer) = (Arc::clone(&self.state), Arc::clone(&self.dialer));
         runtime.spawn(async move {
             let timer = Box::pin(sleep(Duration::ZERO));
             let mut io = Io {
+                dialer,
                 connection_id: None,
                 socket: Socket::Closed,
                 buffer: vec![0; 64 << 10],
@@ -94,13 +163,12 @@ impl TaskLink {
             };
             poll_fn(|cx| {
                 let mut state = lock(&state);
-                state.task = Some(cx.waker().clone());
+                (state.task, state.polled_at) = (Some(cx.waker().clone()), Some(Instant::now()));
                 io.poll(&mut state.lane, cx)
             })
             .await;
             drop((io, receiver));
         });
-        Ok(link)
     }
 }
 
@@ -128,6 +196,7 @@ enum Socket {
 }
 
 struct Io {
+    dialer: Arc<Dialer>,
     connection_id: Option<u64>,
     socket: Socket,
     buffer: Vec<u8>,
@@ -151,7 +220,12 @@ impl Io {
             if self.connection_id != lane.connection_id() {
                 self.connection_id = lane.connection_id();
                 self.socket = match &lane.connection {
-                    Some(it) => Socket::Dialing(Box::pin(TcpStream::connect(it.address.clone()))),
+                    Some(it) => {
+                        let (dialer, address) = (Arc::clone(&self.dialer), it.address.clone());
+                        Socket::Dialing(Box::pin(
+                            async move { dialer.connect_async(address).await },
+                        ))
+                    }
                     None => Socket::Closed,
                 };
             } else if !self.write(lane, cx, now) && progress.is_pending() {

@@ -1,12 +1,13 @@
 //! The blocking client. Each lane has a timer thread, and each connection a reader and a writer.
 
 use std::io::{self, Read, Write};
-use std::net::{Shutdown, TcpStream, ToSocketAddrs};
+use std::net::{Shutdown, TcpStream};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::{Wake, Waker};
 use std::thread::{self, Thread};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
+use crate::dial::Dialer;
 use crate::lane::Lane;
 use crate::options::DURATION_MAX;
 use crate::pool::{Link, Pool, lock};
@@ -36,8 +37,7 @@ impl ApexClient {
 
     /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
     pub fn close(&self) {
-        self.pool.begin_close();
-        self.pool.links.iter().for_each(ThreadLink::wait_closed);
+        self.pool.begin_close().iter().for_each(ThreadLink::wait_closed);
     }
 
     fn run(&self, requests: Vec<Result<Request>>) -> Vec<Result<Answer>> {
@@ -77,8 +77,10 @@ struct ThreadLink(Arc<Shared>);
 
 impl ThreadLink {
     fn start(lane: Lane) -> Result<Self> {
+        let dialer = Dialer::new(lane.options.connect_timeout);
         let state = Mutex::new(State { lane, ..State::default() });
-        let shared = Arc::new(Shared { state, timer: Condvar::new(), writable: Condvar::new() });
+        let shared =
+            Arc::new(Shared { state, dialer, timer: Condvar::new(), writable: Condvar::new() });
         match shared.spawn(Shared::keep_time) {
             Ok(()) => Ok(Self(shared)),
             Err(error) => {
@@ -109,6 +111,7 @@ impl Drop for ThreadLink {
 
 struct Shared {
     state: Mutex<State>,
+    dialer: Dialer,
     /// The timer moved, or the lane is closed.
     timer: Condvar,
     /// There is output, or the connection has changed.
@@ -165,8 +168,7 @@ impl Shared {
         self.writable.notify_all();
         if let Some(connection) = &state.lane.connection {
             let (id, address) = (connection.id, connection.address.clone());
-            let timeout = state.lane.options.connect_timeout;
-            if let Err(error) = self.spawn(move |shared| shared.serve(id, &address, timeout)) {
+            if let Err(error) = self.spawn(move |shared| shared.serve(id, &address)) {
                 state.lane.lost(&error.to_string(), now);
             }
         }
@@ -191,9 +193,9 @@ impl Shared {
         Some(lock(&self.state)).filter(|state| state.lane.connection_id() == Some(id))
     }
 
-    fn serve(self: &Arc<Self>, id: u64, address: &str, timeout: Duration) {
+    fn serve(self: &Arc<Self>, id: u64, address: &str) {
         if let Err(error) =
-            dial(address, timeout).and_then(|stream| self.read(id, Arc::new(stream)))
+            self.dialer.connect(address).and_then(|stream| self.read(id, Arc::new(stream)))
             && let Some(mut state) = self.state_of(id)
         {
             state.lane.lost(&error.to_string(), Instant::now());
@@ -246,12 +248,4 @@ impl Shared {
 /// After a failure nothing more is written. The reader reports it, after the remaining replies.
 fn write(mut stream: &TcpStream, bytes: &[u8]) -> bool {
     stream.write_all(bytes).inspect_err(|_| _ = stream.shutdown(Shutdown::Write)).is_ok()
-}
-
-fn dial(address: &str, timeout: Duration) -> io::Result<TcpStream> {
-    let mut result = Err(io::Error::other("the name has no address"));
-    for resolved in address.to_socket_addrs()? {
-        result = result.or_else(|_| TcpStream::connect_timeout(&resolved, timeout));
-    }
-    result
 }

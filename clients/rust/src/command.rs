@@ -158,7 +158,9 @@ impl Command {
 
     /// Sets the value. The key expires at this time.
     pub fn put_until(key: impl AsRef<[u8]>, value: impl AsRef<[u8]>, time: SystemTime) -> Self {
-        Self::put(key, value).at(time)
+        // The epoch often means "never", and would delete the key.
+        let is_set = time > SystemTime::UNIX_EPOCH;
+        Self::put(key, value).at(time).require(is_set, "the expiry must be after the Unix epoch")
     }
 
     /// Sets the value and keeps the expiry.

@@ -11,6 +11,7 @@ mod api;
 mod asynchronous;
 mod blocking;
 mod command;
+mod dial;
 mod error;
 mod lane;
 mod options;

@@ -1,9 +1,9 @@
 //! Hands calls to lanes and collects their results, for threads and for tasks.
 
-use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Poll, Waker};
 use std::time::{Duration, Instant};
+use std::{fmt, mem, process};
 
 use crate::lane::{Cause, Lane};
 use crate::options::{DURATION_MAX, parse_addresses};
@@ -28,7 +28,9 @@ pub trait Link {
 
 /// The lanes of a client, and the settings of one of its clones.
 pub struct Pool<L> {
-    pub links: Arc<[L]>,
+    links: Arc<[L]>,
+    /// The process that created the lanes.
+    pid: u32,
     timeout: Duration,
     stale: bool,
 }
@@ -42,22 +44,30 @@ impl<L: Link> Pool<L> {
         let (addresses, options) = (parse_addresses(addresses)?, options.checked()?);
         let links =
             (0..options.pool_size).map(|_| start(Lane::new(addresses.clone(), options.clone())));
-        Ok(Self { links: links.collect::<Result<_>>()?, timeout: options.timeout, stale: false })
+        let links = links.collect::<Result<_>>()?;
+        Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false })
     }
 
     pub fn with_timeout(&self, timeout: Duration) -> Self {
-        Self { timeout: timeout.min(DURATION_MAX), ..self.clone() }
+        Self { links: Arc::clone(&self.links), timeout: timeout.min(DURATION_MAX), ..*self }
     }
 
     pub fn stale(&self) -> Self {
-        Self { stale: true, ..self.clone() }
+        Self { links: Arc::clone(&self.links), stale: true, ..*self }
     }
 
-    pub fn begin_close(&self) {
-        self.links.iter().for_each(|link| link.update(|lane, _| lane.close()));
+    /// Returns the links to wait for.
+    pub fn begin_close(&self) -> &[L] {
+        let links: &[L] = if self.is_inherited() { &[] } else { &self.links };
+        links.iter().for_each(|link| link.update(|lane, _| lane.close()));
+        links
     }
 
-    pub fn submit(&self, requests: Vec<Result<Request>>) -> Pending<'_, L> {
+    pub fn submit(&self, mut requests: Vec<Result<Request>>) -> Pending<'_, L> {
+        if self.is_inherited() {
+            let message = "the client was created before a fork; create a new one in this process";
+            requests.fill_with(|| Err(Error::bad_argument(message)));
+        }
         let batch = Arc::new(Mutex::new(Batch::default()));
         let mut shares: Vec<Vec<_>> = self.links.iter().map(|_| Vec::new()).collect();
         let mut state = lock(&batch);
@@ -81,6 +91,22 @@ impl<L: Link> Pool<L> {
             });
         }
         pending
+    }
+}
+
+impl<L> Pool<L> {
+    /// A forked child has its parent's sockets and session, but none of its threads. A write in
+    /// that session would make the parent's next one count as a retry, and be skipped.
+    fn is_inherited(&self) -> bool {
+        self.pid != process::id()
+    }
+}
+
+impl<L> Drop for Pool<L> {
+    fn drop(&mut self) {
+        if Arc::strong_count(&self.links) == 1 && self.is_inherited() {
+            mem::forget(Arc::clone(&self.links)); // Dropping a link would close the session.
+        }
     }
 }
 
@@ -132,6 +158,11 @@ pub struct Pending<'a, L: Link> {
 }
 
 impl<L: Link> Pending<'_, L> {
+    #[cfg(feature = "tokio")]
+    pub fn links(&self) -> impl Iterator<Item = &L> {
+        self.calls.iter().map(|(link, _)| *link)
+    }
+
     pub fn poll(&self, waker: &Waker) -> Poll<()> {
         let mut batch = lock(&self.batch);
         if batch.left == 0 {
@@ -144,7 +175,7 @@ impl<L: Link> Pending<'_, L> {
     /// The results. Calls that are still unfinished have missed their deadline.
     pub fn finish(mut self) -> Vec<Result<Answer>> {
         self.abandon(Cause::Deadline);
-        let results = std::mem::take(&mut lock(&self.batch).results);
+        let results = mem::take(&mut lock(&self.batch).results);
         results.into_iter().map(|result| result.unwrap_or_else(unanswered)).collect()
     }
 

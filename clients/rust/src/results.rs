@@ -107,7 +107,7 @@ pub enum Ttl {
 /// What a transaction did.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TransactionResult {
-    /// Whether all conditions held. If not, no command ran.
+    /// Whether all conditions held. If not, no command ran. If so, check `rows` for errors.
     pub succeeded: bool,
     /// 0 if it changed nothing. If a condition failed, the revision of its key.
     pub revision: u64,

@@ -156,3 +156,66 @@ fn tasks_share_a_client_that_reads_while_it_writes() {
         client.close().await;
     });
 }
+
+#[cfg(feature = "tokio")]
+#[test]
+fn a_client_outlives_its_runtime_and_names_one_that_is_idle() {
+    let node = Node::start();
+    let runtime = || tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let create = || async { apex_kv::AsyncApexClient::new(&node.address, patient()).unwrap() };
+    let client = runtime().block_on(create());
+    for sum in 1..=3 {
+        assert_eq!(runtime().block_on(client.increment("n", 1)), Ok(sum));
+    }
+    runtime().block_on(client.close());
+    assert_eq!(runtime().block_on(client.get("n")).unwrap_err().code(), "CLOSED");
+
+    let idle = runtime();
+    let client = idle.block_on(create());
+    idle.block_on(client.ping()).unwrap();
+    let hasty = client.with_timeout(Duration::from_millis(20));
+    let error = runtime().block_on(hasty.increment("n", 1)).unwrap_err();
+    assert!(error.message().contains("runtime"), "{error}");
+    assert_eq!(idle.block_on(client.increment("n", 1)), Ok(4));
+    runtime().block_on(client.close());
+}
+
+#[test]
+fn an_expiry_of_zero_is_refused() {
+    let node = Node::start();
+    let rows = ApexClient::new(&node.address, patient()).unwrap().pipeline(&[
+        Command::put_ttl("k", "v", Duration::ZERO),
+        Command::put_until("k", "v", UNIX_EPOCH),
+        Command::expire("k", Duration::ZERO),
+    ]);
+    let codes: Vec<_> = rows.iter().map(|row| row.as_ref().map_err(|it| it.code())).collect();
+    assert_eq!(codes, [Err("BAD_ARGUMENT"); 3]);
+}
+
+#[cfg(unix)]
+#[test]
+#[allow(unsafe_code)]
+fn a_forked_child_leaves_its_parents_session_alone() {
+    unsafe extern "C" {
+        fn fork() -> i32;
+        fn waitpid(pid: i32, status: &mut i32, options: i32) -> i32;
+        safe fn alarm(seconds: u32) -> u32;
+        safe fn _exit(status: i32) -> !;
+    }
+    let node = Node::start();
+    let client = ApexClient::new(&node.address, patient()).unwrap();
+    assert_eq!(client.increment("n", 1), Ok(1));
+    // SAFETY: the child only allocates, which the C library allows after a fork, and then exits.
+    let child = unsafe { fork() };
+    if child == 0 {
+        alarm(20);
+        let refused = client.increment("n", 10).is_err_and(|it| it.message().contains("fork"));
+        client.close();
+        drop(client);
+        _exit(i32::from(!refused));
+    }
+    let mut status = -1;
+    // SAFETY: `status` is a valid place to write to.
+    unsafe { waitpid(child, &mut status, 0) };
+    assert_eq!((status, client.increment("n", 100)), (0, Ok(101)));
+}

@@ -40,6 +40,8 @@ export const CALLS: Script[] = [
       const client = await open();
       await client.expect(get('k'.repeat(64 * 1024 + 1)), 'KEY_TOO_LARGE not-applied');
       await client.expect(put(key, Buffer.alloc(8 * MIB + 1)), 'VALUE_TOO_LARGE not-applied');
+      await client.expect({ ...put(key, 'v'), ttlMs: 0 }, 'BAD_ARGUMENT not-applied');
+      await client.expect({ op: 'expire', key, ttlMs: 0 }, 'BAD_ARGUMENT not-applied');
       assert.deepEqual(server.seen, []);
       const largest = 'v'.repeat(8 * MIB);
       const answers = await client.pipeline([put(key, largest), get(key), get('k'.repeat(65_536))]);
@@ -179,6 +181,12 @@ export const CALLS: Script[] = [
       await client.expect(transfer, { succeeded: true, values });
       await client.expect(transfer, { succeeded: false, values: [] });
       await client.expect({ op: 'getMany', keys: [from, to] }, ['7', '3']);
+      // A command that fails stops no other, and `succeeded` is about the conditions.
+      const partly = [put(to, 'text'), increment(to), increment(from)];
+      await client.expect(
+        { op: 'transaction', conditions: [], commands: partly },
+        { succeeded: true, values: [null, null, hex('8')] },
+      );
     },
   },
 ];

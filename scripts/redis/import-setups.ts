@@ -39,7 +39,9 @@ async function expectAll({ to, folder }: Place, outcomes: readonly Outcome[]): P
     const [variables, args] = line.split('import ').map((part) => part.split(' '));
     const command = ['env', ...variables!.filter(Boolean), LAUNCHER, 'import', ...args!] as const;
     const ran = await run([...command, '--to', addressText(to)], { cwd: folder });
-    assert.match(ran.stderr, message, `${line}\n${ran.stderr}`);
+    // A slow run also prints its progress.
+    const said = ran.stderr.replace(/^copied \d+ of about .*\n/gm, '');
+    assert.match(said, message, `${line}\n${ran.stderr}`);
     assert.doesNotMatch(ran.stderr, /secret|SSL routines/);
     assert.equal(ran.status, status, line);
   }

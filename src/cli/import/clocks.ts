@@ -6,8 +6,8 @@
  */
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 
-/** A smaller difference counts as none. */
-const TOLERANCE_MS = 250;
+/** A smaller difference counts as none: log time may lag that much in a busy cluster. */
+const TOLERANCE_MS = 1000;
 
 /** A server's clock minus `performance.now()`. The round trip leaves a range. */
 export interface Reading {

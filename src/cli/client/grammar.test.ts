@@ -84,6 +84,7 @@ describe('a line', () => {
     ['delete a', 'UNKNOWN_COMMAND "delete"; did you mean DEL?'],
     ['GTE k', 'UNKNOWN_COMMAND "GTE"; did you mean GET?'],
     ['metrix', 'UNKNOWN_COMMAND "metrix"; did you mean METRICS?'],
+    ['GET\u00a0k', 'UNKNOWN_COMMAND "GET\u00a0k" has a no-break space'],
     ['SELECT 1', 'UNKNOWN_COMMAND "SELECT"; HELP lists the commands'],
   ])('%s is rejected with the reason', (text, problem) => {
     expect(line(text).slice(0, problem.length)).toBe(problem);

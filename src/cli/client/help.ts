@@ -3,7 +3,7 @@ import { suggestion } from '../suggestion.ts';
 import { quoted } from './arguments.ts';
 import type { Command } from './commands/command.ts';
 import { COMMANDS, commandNamed } from './commands/table.ts';
-import type { ByteString } from './quoting.ts';
+import { type ByteString, toByteString } from './quoting.ts';
 import { type Mistake, mistake, type Reply } from './reply.ts';
 
 export { COMMANDS };
@@ -29,7 +29,13 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 
 export const usageOf = ({ name, words }: Command): string => `${name} ${words}`.trimEnd();
 
+/** Text that is pasted from a web page often has it. */
+const NO_BREAK_SPACE = toByteString('\u00a0');
+
 export function unknownCommand(text: ByteString): Mistake {
+  if (text.includes(NO_BREAK_SPACE)) {
+    return mistake('UNKNOWN_COMMAND', `${quoted(text)} has a no-break space; use a plain space`);
+  }
   const name = text.toUpperCase();
   const near = SYNONYMS.get(name) ?? suggestion(name, NAMES);
   const hint = near === null ? 'HELP lists the commands' : `did you mean ${near}?`;

@@ -45,8 +45,12 @@ class ApexClient {
 
   /** @type {Client['get']} */
   async get(key, options) {
-    const { status, value } = await this.#call('get', withKey(COMMAND.GET, key), options);
-    return status === 'VALUE' ? textOf(value) : null;
+    try {
+      const { status, value } = await this.#call('get', withKey(COMMAND.GET, key), options);
+      return status === 'VALUE' ? textOf(value) : null;
+    } catch (error) {
+      throw named(error, 'get');
+    }
   }
 
   /** @type {Client['getBytes']} */
@@ -71,12 +75,16 @@ class ApexClient {
 
   /** @type {Client['put']} */
   async put(key, value, options) {
-    const [expiry, call] = split(options, PUT_EXPIRY);
-    // A plain PUT also works below feature level 3.
-    if (expiry === undefined || Object.values(expiry).every((given) => given === undefined)) {
-      return (await this.#call('put', withValue(COMMAND.PUT, key, value), call)).revision;
+    try {
+      const [expiry, call] = split(options, PUT_EXPIRY);
+      // A plain PUT also works below feature level 3.
+      if (expiry === undefined || Object.values(expiry).every((given) => given === undefined)) {
+        return (await this.#call('put', withValue(COMMAND.PUT, key, value), call)).revision;
+      }
+      return (await this.#run({ op: 'put', key, value, ...expiry }, call)).revision;
+    } catch (error) {
+      throw named(error, 'put');
     }
-    return (await this.#run({ op: 'put', key, value, ...expiry }, call)).revision;
   }
 
   /** @type {Client['putIf']} */
@@ -246,12 +254,12 @@ class ApexClient {
   }
 }
 
-/** These return no promise that could fail. */
-const UNNAMED = ['constructor', 'address', 'scan', 'scanBytes', 'close'];
+/** These cannot fail, or name themselves. That saves `get` and `put` a promise for each call. */
+const UNWRAPPED = ['constructor', 'address', 'close', 'scan', 'scanBytes', 'get', 'put'];
 
 // Every call names itself in its errors, whichever layer made them.
 for (const name of Object.getOwnPropertyNames(ApexClient.prototype)) {
-  if (UNNAMED.includes(name)) continue;
+  if (UNWRAPPED.includes(name)) continue;
   const call = Reflect.get(ApexClient.prototype, name);
   const fail = failing(/** @type {Api.Operation} */ (name));
   /** @this {ApexClient} @param {unknown[]} given */

@@ -196,6 +196,7 @@ describe('with a node', () => {
       stack: /\(in increment\)\n.*countVisit/s,
     });
     await assert.rejects(client.get('text'), { code: 'NOT_TEXT', operation: 'get' });
+    await assert.rejects(client.put('k', wrong(1)), { operation: 'put' });
     await assert.rejects(client.getBytes(wrong(1)), { operation: 'getBytes' });
     await assert.rejects(client.scan({ count: 0 }).next(), { operation: 'scan' });
     // @ts-expect-error: the compiler knows the codes

@@ -3,8 +3,8 @@ import type { ServerStatus } from '../../core/protocol/resp/writer.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import { liveKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
-import { isCutOff } from '../replication/leader-contact.ts';
 import type { NodeState } from '../state.ts';
+import { isCutOff } from './leader-contact.ts';
 
 /** A quorum, without the leader. */
 function syncedReplicas({ raft }: Group): number {

@@ -1,6 +1,5 @@
 /** Tells a lost quorum from an election, for the balancers that check a node with Redis' INFO. */
 import { NOBODY } from '../../base/units.ts';
-import { isLeading } from '../group.ts';
 import type { NodeState } from '../state.ts';
 
 /**
@@ -14,9 +13,9 @@ export function noteLeaderContact(node: NodeState): void {
   if (node.groups.length === 0) return;
   let oldest = node.now;
   for (const group of node.groups) {
-    const { leader, lastLeaderContact } = group.raft;
+    const { leader, role, lastLeaderContact } = group.raft;
     if (leader === NOBODY) return;
-    if (!isLeading(group) && lastLeaderContact < oldest) oldest = lastLeaderContact;
+    if (role !== 'leader' && lastLeaderContact < oldest) oldest = lastLeaderContact;
   }
   node.leaderContactAt = oldest;
 }

@@ -13,7 +13,7 @@ import { ImportFailure } from './failure.ts';
 import type { Item } from './source.ts';
 
 const RETRY_PAUSE_MS = 200;
-const PASSING = /^(CLUSTERDOWN|TRYAGAIN|UNCERTAIN) /;
+const PASSING = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /;
 const FULL = 'the quota is used up. Raise it with `kv config set quota`.';
 
 type Commands = readonly (readonly Word[])[];

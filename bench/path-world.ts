@@ -5,6 +5,7 @@
  *    time is the node's alone.
  * 2. Modules load from a given checkout, so the benchmark can compare any two.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { NodeId } from '../src/base/units.ts';
@@ -20,6 +21,8 @@ const FREE_BYTES = 1e12;
 const BOOT_TURNS_MAX = 20_000;
 /** Large enough that no snapshot starts during the benchmark. */
 const LOG_BYTES_MAX = 1e12;
+/** Where a tree has its memory port: today, and in released versions. */
+const MEMORY_PORT = ['src/runtime/memory/open.ts', 'src/runtime/open-memory.ts'];
 
 /** What the bench needs of a tree. */
 export interface Tree {
@@ -27,7 +30,7 @@ export interface Tree {
   readonly config: typeof import('../src/node/config.ts');
   readonly settings: typeof import('../src/core/settings.ts');
   /** The tree's own: with another version's port it could silently lose the native key lookup. */
-  readonly memory: typeof import('../src/runtime/open-memory.ts');
+  readonly memory: typeof import('../src/runtime/memory/open.ts');
 }
 
 export async function loadTree(folder: string): Promise<Tree> {
@@ -36,7 +39,7 @@ export async function loadTree(folder: string): Promise<Tree> {
     node: await load('src/node/node.ts'),
     config: await load('src/node/config.ts'),
     settings: await load('src/core/settings.ts'),
-    memory: await load('src/runtime/open-memory.ts'),
+    memory: await load(MEMORY_PORT.find((file) => existsSync(join(folder, file)))!),
   };
 }
 

@@ -69,7 +69,7 @@ more than one turn, and loads only a complete, verified file.`,
     chart: supervisionChart,
     text: `A helper is a part that can fail while the node keeps running: the disk, the listeners, the gossip
 socket or the HTTP endpoint. The daemon runs this chart (\`supervision.ts\`) for each one
-(\`src/runtime/supervisor.ts\`). \`src/node/lifecycle/supervision.ts\` holds the limits and chooses between
+(\`src/runtime/supervision/supervisor.ts\`). \`src/node/lifecycle/supervision.ts\` holds the limits and chooses between
 \`failed\` and \`give-up\`. A disk is never restarted, and the simulator checks that.
 [ADR 0006](adr/0006-supervision.md) says what a restart may do.`,
   },

@@ -16,10 +16,10 @@ import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { SYSTEM_CLOCK } from '../../src/runtime/clock.ts';
 import { Daemon } from '../../src/runtime/daemon.ts';
-import { openDataDirectory } from '../../src/runtime/data-directory.ts';
-import { openListeners } from '../../src/runtime/listeners.ts';
-import { DaemonLog } from '../../src/runtime/log.ts';
+import { openDataDirectory } from '../../src/runtime/disk/data-directory.ts';
+import { DaemonLog } from '../../src/runtime/log/log.ts';
 import { bestImplementation } from '../../src/runtime/native/choice.ts';
+import { openListeners } from '../../src/runtime/net/listeners.ts';
 import { MILESTONES, type NodeFigures, type NodeMessage, type NodeOptions } from './messages.ts';
 
 const HOST = '127.0.0.1';

@@ -6,7 +6,7 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorRow } from '../../src/base/errors.ts';
-import { type DataDirectory, openDataDirectory } from '../../src/runtime/data-directory.ts';
+import { type DataDirectory, openDataDirectory } from '../../src/runtime/disk/data-directory.ts';
 import { nodes } from './nodes.ts';
 
 /** An exiting process loses its command line before it releases its locks, so wait a little. */

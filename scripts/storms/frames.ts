@@ -12,7 +12,7 @@ import { FrameWriter } from '../../src/core/protocol/frame-writer.ts';
 import { CHANNEL, PeerFrameWriter } from '../../src/core/protocol/peer-frame.ts';
 import { REQUEST } from '../../src/core/protocol/wire.ts';
 import { encodeMessage } from '../../src/core/swim/message.ts';
-import { peerGreeting } from '../../src/runtime/greeting.ts';
+import { peerGreeting } from '../../src/runtime/peers/greeting.ts';
 import { HOST } from '../../src/runtime/testing/ports.ts';
 import type { Cluster, Health } from '../integration/cluster.ts';
 import { demand } from '../integration/verdict.ts';

@@ -7,17 +7,17 @@ import { concatBytes } from '../../src/base/bytes.ts';
 import type { Failure } from '../../src/base/errors.ts';
 import { nodeId } from '../../src/base/units.ts';
 import type { NetEvent, NetPort } from '../../src/ports/net.ts';
-import type { DaemonNet, DaemonNetOptions } from '../../src/runtime/daemon-net.ts';
+import { type NativeListeners, openNativeListeners } from '../../src/runtime/native/listeners.ts';
+import { loadAddon } from '../../src/runtime/native/load.ts';
+import { NativeNet } from '../../src/runtime/native/net.ts';
+import type { DaemonNet, DaemonNetOptions } from '../../src/runtime/net/contract.ts';
 import {
   type HttpListener,
   type ListenerPorts,
   type Listeners,
   openListeners,
-} from '../../src/runtime/listeners.ts';
-import { type NativeListeners, openNativeListeners } from '../../src/runtime/native/listeners.ts';
-import { loadAddon } from '../../src/runtime/native/load.ts';
-import { NativeNet } from '../../src/runtime/native/net.ts';
-import { PlainNet } from '../../src/runtime/net.ts';
+} from '../../src/runtime/net/listeners.ts';
+import { PlainNet } from '../../src/runtime/net/plain-net.ts';
 import { calmWorldConfig } from '../world/config.ts';
 import { FaultLedger } from '../world/faults.ts';
 import { SimulatedNet } from '../world/net.ts';

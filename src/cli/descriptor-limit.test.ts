@@ -8,7 +8,7 @@ import type { NodeId } from '../base/units.ts';
 import { newRequestView, writeRequest } from '../core/protocol/client.ts';
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
-import { peerGreeting } from '../runtime/greeting.ts';
+import { peerGreeting } from '../runtime/peers/greeting.ts';
 import { removeDirectory, temporaryDirectory, until } from '../runtime/testing/cluster.ts';
 import { freePort, HOST } from '../runtime/testing/ports.ts';
 

@@ -5,8 +5,13 @@ import type { NodeId } from '../base/units.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import type { Settings } from '../core/types.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../node/config.ts';
-import type { PeerEndpoint } from '../runtime/endpoints.ts';
-import { CLIENTS_MAX, gossipPortOf, httpPortOf, type ListenerPorts } from '../runtime/listeners.ts';
+import type { PeerEndpoint } from '../runtime/net/endpoints.ts';
+import {
+  CLIENTS_MAX,
+  gossipPortOf,
+  httpPortOf,
+  type ListenerPorts,
+} from '../runtime/net/listeners.ts';
 import { addressText, asciiHost } from './peer-list.ts';
 import type { ServeFlags } from './serve-flags.ts';
 

@@ -8,7 +8,7 @@ import type { NodeId } from '../base/units.ts';
 import { IDS_MAX } from '../core/formation/codec.ts';
 import { DEFAULT_SETTINGS, DURABILITIES } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
-import { LOG_FORMATS, type LogFormat } from '../runtime/log-formats.ts';
+import { LOG_FORMATS, type LogFormat } from '../runtime/log/formats.ts';
 import {
   IMPLEMENTATIONS,
   type Implementation,

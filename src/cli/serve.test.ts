@@ -14,7 +14,7 @@ import { newRequestView, type RequestView, writeRequest } from '../core/protocol
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { traceProblems } from '../node/raft-trace/testing/schema.ts';
-import { LOCK_FILE, openDataDirectory } from '../runtime/data-directory.ts';
+import { LOCK_FILE, openDataDirectory } from '../runtime/disk/data-directory.ts';
 import { loadAddon } from '../runtime/native/load.ts';
 import {
   exchange,

@@ -17,9 +17,9 @@ import { IDENTITY_FILE } from '../core/identity/state.ts';
 import { checkQuota } from '../core/settings.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
-import { type DataDirectory, openDataDirectory } from '../runtime/data-directory.ts';
-import type { Listeners } from '../runtime/listeners.ts';
-import { DaemonLog } from '../runtime/log.ts';
+import { type DataDirectory, openDataDirectory } from '../runtime/disk/data-directory.ts';
+import { DaemonLog } from '../runtime/log/log.ts';
+import { RaftTraceFile } from '../runtime/log/raft-trace-file.ts';
 import {
   type Choice,
   chooseImplementation,
@@ -27,8 +27,8 @@ import {
   type NetChoice,
 } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
-import { openListenersFor } from '../runtime/open-listeners.ts';
-import { RaftTraceFile } from '../runtime/raft-trace-file.ts';
+import type { Listeners } from '../runtime/net/listeners.ts';
+import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
 import { askedOf, endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';

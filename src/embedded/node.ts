@@ -16,9 +16,9 @@ import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import { NODE_DEFAULTS } from '../node/config.ts';
 import { SYSTEM_CLOCK } from '../runtime/clock.ts';
 import { Daemon, type DaemonEnd } from '../runtime/daemon.ts';
-import { openDataDirectory } from '../runtime/data-directory.ts';
-import { type Listeners, openListeners } from '../runtime/listeners.ts';
-import { DaemonLog } from '../runtime/log.ts';
+import { openDataDirectory } from '../runtime/disk/data-directory.ts';
+import { DaemonLog } from '../runtime/log/log.ts';
+import { type Listeners, openListeners } from '../runtime/net/listeners.ts';
 
 export interface NodeOptions {
   /** The client port on 127.0.0.1. Default: a free one. */

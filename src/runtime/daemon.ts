@@ -26,33 +26,41 @@ import type { NetEvent } from '../ports/net.ts';
 import type { Grammar } from './api/consoles.ts';
 import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
-import { LINGER_MS } from './client-sockets.ts';
 import { type Clock, SYSTEM_CLOCK } from './clock.ts';
-import { disableCopyOnWrite } from './copy-on-write.ts';
-import type { DaemonDisk } from './daemon-disk.ts';
-import type { DaemonNet } from './daemon-net.ts';
-import { DiskErrors } from './disk-errors.ts';
-import type { PeerEndpoint } from './endpoints.ts';
+import type { DaemonDisk } from './disk/contract.ts';
+import { disableCopyOnWrite } from './disk/copy-on-write.ts';
+import { DiskErrors } from './disk/errors.ts';
+import { openDisk } from './disk/open.ts';
 import { SystemEntropy } from './entropy.ts';
-import { type Surroundings, shortageWarnings } from './health.ts';
-import type { Helper } from './helper.ts';
-import { helpersOf } from './helpers.ts';
-import { serveHttp } from './http.ts';
-import type { Journal } from './journal.ts';
-import type { Listeners } from './listeners.ts';
-import type { DaemonLog } from './log.ts';
-import { MemoryCheck, memoryLimitBytes } from './memory-limit.ts';
-import { releaseFreedMemory } from './memory-release.ts';
-import { Metrics } from './metrics.ts';
+import { type Surroundings, shortageWarnings } from './health/health.ts';
+import { serveHttp } from './http/server.ts';
+import type { DaemonLog } from './log/log.ts';
+import type { RaftTraceFile } from './log/raft-trace-file.ts';
+import { Watch } from './log/state-changes.ts';
+import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
+import { openMemory } from './memory/open.ts';
+import { releaseFreedMemory } from './memory/release.ts';
+import { Metrics } from './metrics/registry.ts';
 import type { Choice } from './native/choice.ts';
 import type { NativeListeners } from './native/listeners.ts';
-import { openDisk } from './open-disk.ts';
-import { openMemory } from './open-memory.ts';
-import { openNet } from './open-net.ts';
-import type { RaftTraceFile } from './raft-trace-file.ts';
-import { type HelperStatus, Supervisor } from './supervisor.ts';
+import { LINGER_MS } from './net/client-sockets.ts';
+import type { DaemonNet } from './net/contract.ts';
+import type { PeerEndpoint } from './net/endpoints.ts';
+import type { Listeners } from './net/listeners.ts';
+import { openNet } from './net/open.ts';
+import type { Helper } from './supervision/contract.ts';
+import { helpersOf } from './supervision/disk-and-sockets.ts';
+import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
 import { TurnLoop } from './turn-loop.ts';
-import { Watch } from './watch.ts';
+
+/** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
+export interface Recorder {
+  record(
+    config: NodeConfig,
+    ports: NodePorts,
+    newNode: (config: NodeConfig, ports: NodePorts) => Node,
+  ): { readonly node: Node; readonly driver: NodeDriver };
+}
 
 export interface DaemonOptions {
   readonly version: string;
@@ -69,8 +77,8 @@ export interface DaemonOptions {
   readonly warnings: readonly string[];
   /** Replicated settings given by flags. Those that differ from the cluster's are reported. */
   readonly asked: Partial<Settings>;
-  /** Records the run; null: no recording. */
-  readonly journal: Journal | null;
+  /** Lets a test record the run; null: no recording. */
+  readonly journal: Recorder | null;
   /** Receives Raft events for an external checker. The caller closes it. Null: no trace. */
   readonly raftTrace: RaftTraceFile | null;
   /** The commands of the dashboard's console. Without them it has none. */

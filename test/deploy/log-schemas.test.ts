@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
-import { DaemonLog } from '../../src/runtime/log.ts';
-import type { LogFormat } from '../../src/runtime/log-formats.ts';
+import type { LogFormat } from '../../src/runtime/log/formats.ts';
+import { DaemonLog } from '../../src/runtime/log/log.ts';
 import { kv, ROOT, startNode } from './node.ts';
 
 /** The lines of a node's whole life, and of a second one that finds the directory locked. */

@@ -18,7 +18,7 @@ import {
   type WalState,
 } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
-import { PlainDisk } from '../../runtime/disk.ts';
+import { PlainDisk } from '../../runtime/disk/plain-disk.ts';
 import { type Check, same } from './check.ts';
 
 const STORE = '00112233445566778899aabbccddeeff' as StoreId;

@@ -11,7 +11,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIPv4 } from 'node:net';
-import { CONFIG_HEADER } from '../config-endpoint.ts';
+import { CONFIG_HEADER } from '../http/config-endpoint.ts';
 import type { NodeAddress } from './types.ts';
 
 const PROXY_HEADER = /^(forwarded|via|x-real-ip|x-forwarded-.*)$/;

@@ -1,6 +1,6 @@
 import http from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { gossipPortOf, httpPortOf, openListeners } from '../listeners.ts';
+import { gossipPortOf, httpPortOf, openListeners } from '../net/listeners.ts';
 import {
   bootOn,
   closeCluster,

@@ -2,8 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Clock } from '../clock.ts';
-import type { HttpListener } from '../listeners.ts';
-import type { RecentLines } from '../recent-lines.ts';
+import type { RecentLines } from '../log/recent-lines.ts';
+import type { HttpListener } from '../net/listeners.ts';
 import { isMemberOrigin, whyForbidden } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
 import { clusterView } from './cluster.ts';

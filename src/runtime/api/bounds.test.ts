@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { STAGES } from '../../node/metrics/stages.ts';
-import { RECENT_LINES_MAX, RecentLines } from '../recent-lines.ts';
+import { RECENT_LINES_MAX, RecentLines } from '../log/recent-lines.ts';
 import { whyForbidden } from './access.ts';
 import { clusterView } from './cluster.ts';
 import { eventOf, UPDATE_BYTES_MAX } from './events.ts';

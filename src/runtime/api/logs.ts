@@ -1,5 +1,5 @@
 /** /api/v1/logs and /api/v1/cluster/logs: recent log lines, in pages of bounded size. */
-import type { RecentLine, RecentLines } from '../recent-lines.ts';
+import type { RecentLine, RecentLines } from '../log/recent-lines.ts';
 import type { Members } from './members.ts';
 import { STARTED_AT } from './status.ts';
 import type { ClusterLogs, ErrorBody, LogPage } from './types.ts';

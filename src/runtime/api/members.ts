@@ -1,7 +1,7 @@
 /** The HTTP addresses of the cluster's nodes, and requests to them. */
 import http from 'node:http';
 import type { NodeConfig } from '../../node/config.ts';
-import { httpPortOf } from '../listeners.ts';
+import { httpPortOf } from '../net/listeners.ts';
 import type { NodeAddress } from './types.ts';
 
 const ANSWER_WITHIN_MS = 1500;

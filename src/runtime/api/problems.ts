@@ -1,6 +1,6 @@
 /** Turns health checks and warnings into problems: what is wrong, and what to do about it. */
 import { errorRow, isErrorCode } from '../../base/errors.ts';
-import type { Check } from '../health.ts';
+import type { Check } from '../health/health.ts';
 import type { ClusterView, NodeView, Problem, SettingsStatus } from './types.ts';
 
 const PROBLEMS_MAX = 12;

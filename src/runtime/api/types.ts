@@ -2,7 +2,7 @@
 import type { Role } from '../../core/raft/state.ts';
 import type { Durability } from '../../core/types.ts';
 import type { Stage } from '../../node/metrics/stages.ts';
-import type { RecentLine } from '../recent-lines.ts';
+import type { RecentLine } from '../log/recent-lines.ts';
 
 export interface ErrorBody {
   readonly code: string;

@@ -4,8 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { InvariantViolation } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { Node } from '../../node/node.ts';
-import { replayJournal } from '../journal-replay.ts';
-import type { HttpListener, Listeners } from '../listeners.ts';
+import type { HttpListener, Listeners } from '../net/listeners.ts';
 import {
   bootOn,
   closeCluster,
@@ -18,6 +17,7 @@ import {
   temporaryDirectory,
   until,
 } from '../testing/cluster.ts';
+import { replayJournal } from '../testing/journal/replay.ts';
 import { type NativeListeners, openNativeListeners } from './listeners.ts';
 import { loadAddon } from './load.ts';
 import { LISTENER, type NetBinding } from './net-binding.ts';

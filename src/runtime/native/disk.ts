@@ -14,9 +14,9 @@
 import { getSystemErrorName } from 'node:util';
 import { assert, unreachable } from '../../base/assert.ts';
 import type { DiskFile, DiskOperation } from '../../core/disk.ts';
-import type { DaemonDisk, DiskOptions } from '../daemon-disk.ts';
-import { LOCK_FILE } from '../data-directory.ts';
-import { diskCodeOf } from '../disk-codes.ts';
+import { diskCodeOf } from '../disk/codes.ts';
+import type { DaemonDisk, DiskOptions } from '../disk/contract.ts';
+import { LOCK_FILE } from '../disk/data-directory.ts';
 import type { Addon, DiskHandle } from './addon.ts';
 
 /** native/disk/operation.h has the same numbers. */

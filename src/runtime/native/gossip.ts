@@ -1,11 +1,11 @@
 /**
  * SWIM's datagrams through the native poller. Loss is normal, so a failed send is only counted. As
- * in ../gossip.ts, a datagram goes to an address, never to a name. A named peer's address is that
+ * in net/gossip.ts, a datagram goes to an address, never to a name. A named peer's address is that
  * of its last TCP link.
  */
 import { isIP } from 'node:net';
-import type { GossipStatus } from '../daemon-net.ts';
-import type { PeerLink } from '../peer-link.ts';
+import type { GossipStatus } from '../net/contract.ts';
+import type { PeerLink } from '../peers/link.ts';
 import { STAT } from './net-binding.ts';
 import { type NativePoller, systemError } from './poller.ts';
 

@@ -5,9 +5,9 @@
  * when the last one fails.
  */
 import { isIP } from 'node:net';
-import type { PeerEndpoint } from '../endpoints.ts';
-import type { NameLookup } from '../name-lookup.ts';
-import type { DialLink, LinkEvents, LinkSocket } from '../peer-link.ts';
+import type { PeerEndpoint } from '../net/endpoints.ts';
+import type { DialLink, LinkEvents, LinkSocket } from '../peers/link.ts';
+import type { NameLookup } from '../peers/name-lookup.ts';
 import { ORDER } from './net-binding.ts';
 import type { NativePoller } from './poller.ts';
 

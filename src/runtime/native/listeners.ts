@@ -1,19 +1,19 @@
 /**
- * Binds a node's ports in the native helper. HTTP stays with Node. As in ../listeners.ts, all are
+ * Binds a node's ports in the native helper. HTTP stays with Node. As in net/listeners.ts, all are
  * bound first. Connections wait in the kernel's backlog until the net starts.
  */
 import dns from 'node:dns';
 import { isIP } from 'node:net';
 import { type Failure, failure } from '../../base/errors.ts';
-import { LINGER_MS } from '../client-sockets.ts';
+import { LINGER_MS } from '../net/client-sockets.ts';
 import {
   failureOf,
   type HttpListener,
   type ListenerPorts,
   listen,
   newHttpServer,
-} from '../listeners.ts';
-import { SILENT_MS } from '../net.ts';
+} from '../net/listeners.ts';
+import { SILENT_MS } from '../net/plain-net.ts';
 import { LISTENER, type NetBinding } from './net-binding.ts';
 import { NativePoller } from './poller.ts';
 

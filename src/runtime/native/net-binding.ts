@@ -11,7 +11,7 @@
 
 import { PEER_FRAME_BYTES_MAX, PEER_VERSION } from '../../core/protocol/peer-frame.ts';
 import { KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/protocol/wire.ts';
-import { KEEP_ALIVE_MS, SOCKETS_MAX } from '../listeners.ts';
+import { KEEP_ALIVE_MS, SOCKETS_MAX } from '../net/listeners.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

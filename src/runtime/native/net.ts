@@ -2,10 +2,10 @@
  * The net port on the native helper: native/net moves the bytes and splits them at frame ends.
  *
  *   accepted ──first frame──► client: bytes to the node and back
- *                        └──► peer: frames to the node              (../peer-streams.ts)
- *   dialled, one per peer ──► frames from the node                  (links.ts, ../peer-link.ts)
+ *                        └──► peer: frames to the node              (peers/streams.ts)
+ *   dialled, one per peer ──► frames from the node                  (links.ts, peers/link.ts)
  *
- * 1. It follows the rules of src/runtime/net.ts. sim/conformance tests both.
+ * 1. It follows the rules of src/runtime/net/plain-net.ts. sim/conformance tests both.
  * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
  *    are copied, one wake-up's worth at a time, because the node keeps them.
  */
@@ -13,13 +13,13 @@ import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
 import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
 import type { ConnectionId, NetEvent } from '../../ports/net.ts';
-import type { DaemonNet, DaemonNetOptions } from '../daemon-net.ts';
-import type { Helper, HelperName } from '../helper.ts';
-import { NameLookup } from '../name-lookup.ts';
-import type { PeerDiagnosis } from '../peer-diagnosis.ts';
-import type { PeerLink } from '../peer-link.ts';
-import { PeerLinks } from '../peer-links.ts';
-import type { PeerStream } from '../peer-streams.ts';
+import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
+import { PeerLinks } from '../peers/connections.ts';
+import type { PeerDiagnosis } from '../peers/diagnosis.ts';
+import type { PeerLink } from '../peers/link.ts';
+import { NameLookup } from '../peers/name-lookup.ts';
+import type { PeerStream } from '../peers/streams.ts';
+import type { Helper, HelperName } from '../supervision/contract.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';

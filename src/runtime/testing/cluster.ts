@@ -16,13 +16,13 @@ import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import { type Clock, SYSTEM_CLOCK } from '../clock.ts';
 import { Daemon } from '../daemon.ts';
-import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
-import { Journal } from '../journal.ts';
-import { type HttpListener, type Listeners, openListeners } from '../listeners.ts';
-import { DaemonLog } from '../log.ts';
+import { type DataDirectory, openDataDirectory } from '../disk/data-directory.ts';
+import { DaemonLog } from '../log/log.ts';
+import type { RaftTraceFile } from '../log/raft-trace-file.ts';
 import { bestImplementation, type Choice } from '../native/choice.ts';
 import type { NativeListeners } from '../native/listeners.ts';
-import type { RaftTraceFile } from '../raft-trace-file.ts';
+import { type HttpListener, type Listeners, openListeners } from '../net/listeners.ts';
+import { Journal } from './journal/journal.ts';
 
 const HOST = '127.0.0.1';
 const TIMEOUT_MS = 60_000;

@@ -5,7 +5,7 @@ import {
   type LogLevel,
   RECENT_LINES_MAX,
   type RecentLine,
-} from '../../../src/runtime/recent-lines.ts';
+} from '../../../src/runtime/log/recent-lines.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { clock, count, plural, visible } from '../format.ts';
 import { live } from '../live.ts';

@@ -1,0 +1,42 @@
+/** The plain disk when space is low. sim/conformance tests the rest. */
+import type fs from 'node:fs';
+import { mkdtemp, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { DiskCode, DiskOperation } from '../../core/disk.ts';
+import { PlainDisk } from './plain-disk.ts';
+
+const left = vi.hoisted(() => ({ bytes: 0 }));
+
+vi.mock('node:fs', async (original) => {
+  const { default: real } = await original<{ default: typeof fs }>();
+  const stats = () => ({ bavail: left.bytes, bsize: 1 });
+  const statfs = (_: string, done: (error: null, found: object) => void) => done(null, stats());
+  return { default: { ...real, statfs, statfsSync: stats } };
+});
+
+let directory: string;
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'apex-kv-disk-'));
+});
+afterEach(() => rm(directory, { recursive: true }));
+
+test('a file that does not fit takes no space; its existing bytes count', async () => {
+  const waiting: ((code: DiskCode) => void)[] = [];
+  const deliver = ({ code }: { code: DiskCode }): void => waiting.shift()!(code);
+  const disk = new PlainDisk({ directory, deliver, report: () => {} });
+  const run = (operation: DiskOperation): Promise<DiskCode> =>
+    new Promise((resolve) => {
+      waiting.push(resolve);
+      disk.submit(waiting.length, operation);
+    });
+  left.bytes = 4095;
+  expect(await run({ kind: 'create', file: 'a', bytes: 4096 })).toBe('ENOSPC');
+  expect((await stat(join(directory, 'a'))).size).toBe(0);
+  left.bytes = 4096;
+  expect(await run({ kind: 'create', file: 'a', bytes: 4096 })).toBe('OK');
+  expect(await run({ kind: 'create', file: 'a', bytes: 8193 })).toBe('ENOSPC');
+  expect(await run({ kind: 'create', file: 'a', bytes: 8192 })).toBe('OK');
+  await disk.close();
+});

@@ -1,0 +1,67 @@
+/**
+ * How this node's wall clock compares with the median of the voters' clocks. A follower learns
+ * that from its leader's appends. A leader gets none, so its own readings are compared here.
+ */
+import { NOBODY } from '../../base/units.ts';
+import type { RaftState } from '../../core/raft/state.ts';
+import { clusterTime, previousStamp } from '../../core/raft/time.ts';
+import type { NodeState } from '../../node/state.ts';
+
+export interface ClockFinding {
+  /** Null: there is nothing to compare with. */
+  readonly isSkewed: boolean | null;
+  readonly detail: string;
+}
+
+const NEAR: ClockFinding = { isSkewed: false, detail: "near the voters' median" };
+const UNKNOWN: ClockFinding = { isSkewed: null, detail: 'not compared: no other clock is known' };
+const FAR: ClockFinding = {
+  isSkewed: true,
+  detail:
+    "CLOCK_SKEW: this node's clock is far from the median of the voters' clocks; it does not campaign",
+};
+
+/** Says that log time is ahead of the clocks, which were set back. Null: it is not. */
+export function clockJump({ groups, wall, now }: NodeState): string | null {
+  let aheadMs = 0;
+  for (const { raft } of groups) {
+    const median = raft.leading === null ? 0 : clusterTime(raft, raft.leading, wall, now);
+    // A follower's own clock stands for the median if it has found the two to agree.
+    if (median === 0 && (raft.leader === NOBODY || raft.isClockSkewed)) continue;
+    const ms = previousStamp(raft) - (median === 0 ? wall : median);
+    if (ms > 2 * raft.config.clockSkewMsMax) aheadMs = Math.max(aheadMs, ms);
+  }
+  if (aheadMs === 0) return null;
+  const seconds = Math.round(aheadMs / 1000);
+  return (
+    `CLOCK_SKEW: the clocks were set back, and log time is ${seconds} s ahead of them. Until they ` +
+    'reach it, no key expires, and a key with an earlier absolute expiry is not stored. ' +
+    'Wait, or copy the keys into a new cluster with kv import'
+  );
+}
+
+export function checkClock(node: NodeState): ClockFinding {
+  const jump = clockJump(node);
+  if (jump !== null) return { isSkewed: true, detail: jump };
+  const findings = node.groups.map(({ raft }) => checkGroup(node, raft));
+  return findings.find(({ isSkewed }) => isSkewed) ?? (findings.includes(NEAR) ? NEAR : UNKNOWN);
+}
+
+function checkGroup({ wall, now }: NodeState, raft: RaftState): ClockFinding {
+  const { leading } = raft;
+  if (leading === null) {
+    if (raft.isClockSkewed) return FAR;
+    return raft.leader === NOBODY ? UNKNOWN : NEAR;
+  }
+  const median = clusterTime(raft, leading, wall, now);
+  if (median === 0 || leading.progress.length === 1) return UNKNOWN;
+  const skewMs = Math.abs(wall - median);
+  if (skewMs <= raft.config.clockSkewMsMax) return NEAR;
+  const skew = `${Math.round(skewMs / 1000)} s ${wall > median ? 'ahead of' : 'behind'}`;
+  return {
+    isSkewed: true,
+    detail:
+      `CLOCK_SKEW: this leader's clock is ${skew} the median of the voters' clocks; ` +
+      'repair time synchronisation',
+  };
+}

@@ -1,0 +1,379 @@
+/**
+ * A node's health, computed on demand from its state, for /readyz, /health and the log.
+ *
+ * A node is ready when it makes progress: it serves, hears from a leader, reaches a quorum, and its
+ * store keeps up with the commit index.
+ */
+import { type Failure, failure } from '../../base/errors.ts';
+import { NOBODY, type NodeId } from '../../base/units.ts';
+import { isFormed } from '../../core/raft/configurations.ts';
+import { hasQuorum, majorityOf } from '../../core/raft/quorum.ts';
+import { currentConfiguration, type RaftState } from '../../core/raft/state.ts';
+import { isLive } from '../../core/swim/state.ts';
+import type { Member } from '../../core/types.ts';
+import type { Group } from '../../node/group.ts';
+import type { NodeState } from '../../node/state.ts';
+import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
+import type { HelperStatus } from '../supervision/supervisor.ts';
+import { checkClock } from './clock-check.ts';
+import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
+
+/** Committed entries that a ready store may still have to apply. */
+const APPLY_LAG_MAX = 10_000;
+/** A non-member's announcement is stale after this many announcement intervals. */
+const STALE_ANNOUNCEMENTS = 10;
+/** A node is not ready after this many election timeouts without its leader or a quorum. */
+const QUIET_TIMEOUTS_MAX = 4;
+
+const NO_NEW_IDS =
+  "A cluster's ids are fixed when it forms: correct --id, or stop this node. " +
+  'For a new cluster, give all nodes the same --peers';
+
+export interface Check {
+  readonly name: string;
+  readonly isGood: boolean;
+  readonly detail: string;
+}
+
+/** What the runtime knows and the node does not. */
+export interface Surroundings {
+  /** By `performance.now()`, as the node's own clock. */
+  readonly now: number;
+  readonly lastSyncedAt: number | null;
+  readonly lastAppliedAt: number | null;
+  readonly linksDown: readonly NodeId[];
+  readonly diagnosis: PeerDiagnosis;
+  readonly helpers: readonly HelperStatus[];
+}
+
+/** `seat` and `room` are aliases of `vote` and `space`. They stay because programs rely on them. */
+export function checksOf(node: NodeState, around: Surroundings): Check[] {
+  const voteCheck = vote(node);
+  const spaceCheck = diskSpace(node);
+  return [
+    serving(node),
+    leader(node, around),
+    formed(node),
+    { ...voteCheck, name: 'seat' },
+    quorum(node, around.now),
+    applied(node, around),
+    stateCheck(node),
+    { ...spaceCheck, name: 'room' },
+    synced(around),
+    peers(node, around),
+    helpers(around),
+    clock(node),
+    cluster(node),
+    voteCheck,
+    spaceCheck,
+  ];
+}
+
+export const isReady = (checks: readonly Check[]): boolean => checks.every(({ isGood }) => isGood);
+
+function serving(node: NodeState): Check {
+  const { phase, failure } = node;
+  const isStopping = node.stopping !== null;
+  const isGood = phase === 'serving' && !isStopping;
+  const detail =
+    failure === null ? (isStopping ? 'stopping' : phaseText(node)) : failureText(failure);
+  return { name: 'serving', isGood, detail };
+}
+
+function phaseText({ phase, repair }: NodeState): string {
+  if (repair === null) return phaseNames(phase).phase;
+  const { missing, config } = repair;
+  const lost = config.isRepairable ? `${missing.length} entries` : 'an unknown number of entries';
+  return `${REPAIR_NAMES.phase}: WAL_DAMAGED: lost ${lost}; repairing from peers`;
+}
+
+const failureText = ({ code, detail }: Failure): string => `${code}: ${detail}`;
+
+function leader(node: NodeState, { linksDown, diagnosis }: Surroundings): Check {
+  const name = 'leader';
+  const leaders = node.groups.map(({ raft }) => raft.leader);
+  if (leaders.length === 0 || leaders.includes(NOBODY)) {
+    return { name, isGood: false, detail: explainNoLeader(node, linksDown, diagnosis) };
+  }
+  return { name, isGood: true, detail: leaders.map((id) => `node ${id}`).join(', ') };
+}
+
+/** The cluster accepts commands once every initial member holds entry 1. */
+function formed({ groups }: NodeState): Check {
+  const name = 'formed';
+  if (groups.length === 0) return { name, isGood: false, detail: 'no group yet' };
+  const unformed = groups.find(({ raft }) => !isFormed(raft));
+  if (unformed === undefined) {
+    return { name, isGood: true, detail: 'every initial member holds the first entry' };
+  }
+  return { name, isGood: false, detail: failureText(unformedFailure(unformed)) };
+}
+
+/**
+ * A replacement store is not ready until it is a full voter. Otherwise an operator might replace
+ * the next node too early and lose the quorum.
+ */
+function vote({ groups, self }: NodeState): Check {
+  const isOurs = ({ store }: Member): boolean => store === self?.store;
+  const hasVote = ({ raft }: Group): boolean => halvesOf(raft).every((half) => half.some(isOurs));
+  const isGood = groups.length > 0 && groups.every(hasVote);
+  const detail = isGood ? 'this store has a vote' : 'this store has no full vote yet';
+  return { name: 'vote', isGood, detail };
+}
+
+/** The sets that each need a majority: the voters and, in joint consensus, the outgoing voters. */
+function halvesOf(raft: RaftState): (readonly Member[])[] {
+  const { voters, outgoing } = currentConfiguration(raft);
+  return outgoing.length === 0 ? [voters] : [voters, outgoing];
+}
+
+/**
+ * The leader appends a second configuration once all initial members are present. It may not be
+ * committed yet.
+ */
+export function unformedFailure({ raft }: Group): Failure {
+  if (raft.configurations.some(({ index }) => index > 1)) {
+    return failure('UNAVAILABLE', 'the commit index is not known yet');
+  }
+  return failure('STORES_MISSING', 'not every initial member holds the first entry yet');
+}
+
+/** Why there is no leader, as far as this node knows. The text starts with an error code. */
+export function explainNoLeader(
+  node: NodeState,
+  linksDown: readonly NodeId[],
+  { problems, unknownTo }: PeerDiagnosis = NO_PROBLEMS,
+): string {
+  const { formation, config } = node;
+  if (node.phase !== 'serving' || formation === null)
+    return `UNAVAILABLE: ${phaseNames(node.phase).phase}`;
+  const cause = problems.length === 0 ? null : problems.join('. Also, ');
+  if (node.cluster !== null) return explainElection(node, linksDown, cause);
+  if (unknownTo.length > 0) {
+    return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${NO_NEW_IDS}`;
+  }
+  const heard = [...formation.heard.values()];
+  const full = heard.filter(({ status }) => !status.isEmpty);
+  if (full.length > 0) {
+    const holders = listOf(full.map(({ member }) => member.id));
+    if (!full.some(({ status }) => status.ids.includes(config.id))) {
+      return `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}, and will not add it. ${NO_NEW_IDS}`;
+    }
+    return (
+      `FORMATION_REFUSED: not empty: ${holders}. This node is empty: it forms no cluster and ` +
+      'waits until a leader, elected by a quorum of the stores with the data, adds it'
+    );
+  }
+  const unheard = config.ids.filter((id) => id !== config.id && !formation.heard.has(id));
+  if (cause !== null) return `FORMATION_INCOMPLETE: ${cause}`;
+  if (unheard.length > 0) return `FORMATION_INCOMPLETE: no answer from ${listOf(unheard)}`;
+  const differing = heard.filter(({ status }) => status.ids.join() !== formation.ids.join());
+  if (differing.length > 0) {
+    return `FORMATION_LISTS_DIFFER: --peers differs on ${listOf(differing.map(({ member }) => member.id))}`;
+  }
+  return 'FORMATION_INCOMPLETE: all have answered; the lowest id forms the cluster';
+}
+
+/** Tells an election in progress from a lost quorum. */
+function explainElection(
+  node: NodeState,
+  linksDown: readonly NodeId[],
+  cause: string | null,
+): string {
+  const group = node.groups.find(({ raft }) => raft.leader === NOBODY);
+  if (group === undefined) return 'NO_LEADER: waiting for a leader that knows this store';
+  if (currentConfiguration(group.raft).voters.length === 0) {
+    return 'NO_LEADER: this store has no entry yet; a leader sends it the first one';
+  }
+  const missing = new Set<string>();
+  const remedies: string[] = [];
+  for (const half of halvesOf(group.raft)) {
+    const absent = half.flatMap((voter) => {
+      const why = explainAbsence(node, voter, linksDown) ?? explainReplacement(group.raft, voter);
+      return why === null ? [] : [`store ${voter.store} of node ${voter.id} (${why})`];
+    });
+    for (const one of absent) missing.add(one);
+    const wanted = majorityOf(half.length) - (half.length - absent.length);
+    if (wanted > 0) remedies.push(remedyOf(absent, wanted));
+  }
+  if (remedies.length > 0) {
+    const first = cause === null ? '' : `${cause}. Also `;
+    return `QUORUM_LOST: ${first}${remedies.join('. Also ')}; no tool can recover data that only they hold`;
+  }
+  const without = missing.size === 0 ? '' : `; missing: ${[...missing].join(', ')}`;
+  return `NO_LEADER: ${cause ?? 'an election is under way'}${without}`;
+}
+
+const remedyOf = (absent: readonly string[], wanted: number): string =>
+  `missing: ${absent.join(', ')}. ` +
+  `Start ${wanted === 1 ? 'one' : wanted} of these on its original directory to restore the quorum`;
+
+/** A replacement store no longer announces itself, so this looks for it in the configuration. */
+function explainReplacement(raft: RaftState, { id, store }: Member): string | null {
+  const { voters, outgoing, learners } = currentConfiguration(raft);
+  const newest = [...outgoing, ...voters, ...learners].findLast((member) => member.id === id);
+  return newest?.store === store ? null : 'the node runs with a replacement store';
+}
+
+/** Null: as far as we know the store is there. */
+function explainAbsence(
+  { formation, config, self, now }: NodeState,
+  { id, store }: Member,
+  linksDown: readonly NodeId[],
+): string | null {
+  if (id === config.id) return store === self?.store ? null : 'this node has another store';
+  if (linksDown.includes(id)) return 'not connected';
+  const heard = formation?.heard.get(id);
+  if (heard === undefined || heard.member.store === store) return null;
+  // Members do not announce themselves, so an old announcement may name a store that is gone.
+  if (now - heard.at > STALE_ANNOUNCEMENTS * config.announceMs) return null;
+  return heard.status.isEmpty
+    ? 'the node runs with an empty one'
+    : 'the node runs with another store';
+}
+
+const listOf = (ids: readonly NodeId[]): string =>
+  `node ${[...ids].sort((left, right) => left - right).join(', node ')}`;
+
+function quorum(node: NodeState, now: number): Check {
+  const name = 'quorum';
+  const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
+  let oldest = 0;
+  for (const group of node.groups) oldest = Math.max(oldest, quietMs(group, now));
+  if (node.groups.length === 0) return { name, isGood: false, detail: 'no group yet' };
+  const detail = Number.isFinite(oldest) ? `heard ${Math.floor(oldest)} ms ago` : 'never heard';
+  return { name, isGood: oldest <= boundMs, detail };
+}
+
+/** The time since a leader heard from a quorum, or a follower from its leader. */
+function quietMs({ raft }: Group, now: number): number {
+  if (raft.leader === NOBODY) return Number.POSITIVE_INFINITY;
+  const { leading } = raft;
+  if (leading === null) return Math.max(0, now - raft.lastLeaderContact);
+  const { voters } = currentConfiguration(raft);
+  const contacts = voters.map(({ id, store }) => {
+    if (id === raft.config.self.id) return now;
+    const known = leading.progress.find(({ member }) => member.id === id && member.store === store);
+    return known?.lastContact ?? 0;
+  });
+  contacts.sort((left, right) => right - left);
+  return Math.max(0, now - (contacts[Math.floor(voters.length / 2)] ?? now));
+}
+
+function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
+  const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
+  let lag = 0;
+  let isLate = false;
+  for (const { raft, freshness } of node.groups) {
+    lag = Math.max(lag, raft.commitIndex - raft.appliedIndex);
+    const { index, since } = freshness.goal;
+    if (raft.leading !== null || index <= raft.appliedIndex) continue;
+    lag = Math.max(lag, index - raft.appliedIndex);
+    isLate ||= since === null || now - since > boundMs;
+  }
+  const last =
+    lastAppliedAt === null ? 'nothing yet' : `last ${Math.floor(now - lastAppliedAt)} ms ago`;
+  const isGood = lag <= APPLY_LAG_MAX && !isLate;
+  return { name: 'apply', isGood, detail: `${lag} entries behind, ${last}` };
+}
+
+/** Low space passes, because reads and deletes still work. With no space the log stalls. */
+function diskSpace(node: NodeState): Check {
+  const { level, freeBytes } = node.space;
+  const detail = level === 'ample' ? level : `DISK_FULL: ${level}: ${freeBytes} bytes are free`;
+  return { name: 'space', isGood: level !== 'exhausted', detail };
+}
+
+/** Warns about a ready node that is low on space: other nodes refuse writes because of it. */
+export function shortageWarnings(node: NodeState): string[] {
+  return node.space.level === 'short' ? [diskSpace(node).detail] : [];
+}
+
+/** Other nodes serve a group whose state is lost or wrong, until a leader's snapshot arrives. */
+export function stateCheck(node: NodeState): Check {
+  const faults = node.groups.flatMap(({ id, rebuild, hashes }) => {
+    if (rebuild !== null) return [`${rebuild.code}: group ${id}: ${rebuild.detail}`];
+    if (hashes.tiedIndex === 0) return [];
+    return [`STATE_DIVERGED: group ${id}: no majority at index ${hashes.tiedIndex}`];
+  });
+  const detail = faults.length === 0 ? 'sound' : faults.join('; ');
+  return { name: 'state', isGood: faults.length === 0, detail };
+}
+
+/** Always passes: an idle log has nothing to sync, and a failed sync stops the node. */
+function synced({ now, lastSyncedAt }: Surroundings): Check {
+  const detail =
+    lastSyncedAt === null
+      ? 'nothing synced yet'
+      : `synced ${Math.floor(now - lastSyncedAt)} ms ago`;
+  return { name: 'fsync', isGood: true, detail };
+}
+
+/** Always passes: a node with a wrong clock serves, but does not campaign. */
+function clock(node: NodeState): Check {
+  return { name: 'clock', isGood: true, detail: checkClock(node).detail };
+}
+
+/** Describes the peers that belong to another cluster; null: there are none. */
+export function foreignText(node: NodeState): string | null {
+  if (node.foreign.size === 0) return null;
+  const ids = [...node.foreign.keys()].sort((left, right) => left - right);
+  const clusters = [...new Set(node.foreign.values())].sort();
+  return (
+    `WRONG_CLUSTER: this store belongs to cluster ${node.cluster}, but ${listOf(ids)} to ` +
+    `${clusters.join(', ')}; one of them was started on another cluster's directory or address`
+  );
+}
+
+/** Always passes: the other node may be the misconfigured one. */
+function cluster(node: NodeState): Check {
+  return {
+    name: 'cluster',
+    isGood: true,
+    detail: foreignText(node) ?? 'no peer of another cluster',
+  };
+}
+
+/**
+ * Passes if this node reaches a quorum. Otherwise it can follow, but cannot vote or acknowledge,
+ * and an operator who stops the next node would take the cluster down. For the same reason,
+ * a node that has just started must first be connected with every live peer, in both directions.
+ */
+function peers(node: NodeState, around: Surroundings): Check {
+  const { groups, config } = node;
+  const { linksDown } = around;
+  const isHeardBy = ({ id }: Member): boolean =>
+    id === config.id || (config.ids.includes(id) && !linksDown.includes(id));
+  const isGood = groups.every(({ raft }) => hasQuorum(currentConfiguration(raft), isHeardBy));
+  const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
+  const fault = isGood
+    ? explainAwaited(node, around)
+    : `${down}; this node cannot reach a majority of the voters`;
+  return { name: 'peers', isGood: fault === null, detail: fault ?? down };
+}
+
+/**
+ * Null: no live peer is awaited. The kernel of a frozen peer still accepts connections, so gossip
+ * must declare it dead. A suspicion is not enough: a peer that cannot reach us causes those too.
+ */
+function explainAwaited({ swim }: NodeState, around: Surroundings): string | null {
+  const waits = around.diagnosis.awaited
+    .filter((id) => isLive(swim?.members.get(id)?.state ?? 'dead'))
+    .map((id) =>
+      around.linksDown.includes(id)
+        ? `this node has not reached node ${id} yet`
+        : `node ${id} has not reached this node yet`,
+    );
+  if (waits.length === 0) return null;
+  return `${waits.join(', ')}; a cached DNS record may be old. If this lasts, check --peers and firewalls`;
+}
+
+/** An unreachable node is not ready. A node without gossip or HTTP is. */
+function helpers({ helpers: all }: Surroundings): Check {
+  const out = all.filter(({ state }) => state !== 'running');
+  const words = out.map(({ name, state, lastFailure }) =>
+    lastFailure === null ? `${name} is ${state}` : `${name} is ${state}: ${lastFailure}`,
+  );
+  const detail = words.length === 0 ? 'all running' : words.join('; ');
+  return { name: 'helpers', isGood: !out.some(({ isVital }) => isVital), detail };
+}

@@ -1,0 +1,16 @@
+/** The names under which routes and logs report a node's phase. */
+import type { Phase } from '../../node/state.ts';
+
+export interface PhaseNames {
+  /** Programs match this value, so it never changes. */
+  readonly phase: string;
+  /** The name that the docs use. It differs from `phase` only during a repair. */
+  readonly phaseName: string;
+}
+
+export const REPAIR_NAMES: PhaseNames = { phase: 'mending', phaseName: 'repairing' };
+
+export function phaseNames(phase: Phase): PhaseNames {
+  const isRepair = phase === REPAIR_NAMES.phase || phase === REPAIR_NAMES.phaseName;
+  return isRepair ? REPAIR_NAMES : { phase, phaseName: phase };
+}

@@ -1,0 +1,56 @@
+/** Routes and logs keep the names that programs rely on, beside the plain ones. */
+import { beforeEach, expect, test } from 'vitest';
+import { DaemonLog } from '../log/log.ts';
+import { Watch } from '../log/state-changes.ts';
+import { NO_PROBLEMS } from '../peers/diagnosis.ts';
+import { stageOfTest } from '../testing/stage.ts';
+
+const stage = stageOfTest();
+
+beforeEach(async () => {
+  await stage.boot(1);
+  await stage.settle();
+});
+
+async function get(path: string): Promise<string> {
+  const { httpPort } = stage.members[0]!.listeners.ports;
+  return (await fetch(`http://127.0.0.1:${httpPort}${path}`)).text();
+}
+
+test.each([
+  { names: ['seat', 'vote'], detail: 'this store has a vote' },
+  { names: ['room', 'space'], detail: 'ample' },
+])('a check is reported under both $names', async ({ names, detail }) => {
+  const verbose = await get('/readyz?verbose');
+  const { checks } = JSON.parse(await get('/health'));
+  for (const name of names) {
+    expect(verbose).toContain(`[+] ${name}: ${detail}\n`);
+    expect(checks).toContainEqual({ name, ok: true, detail });
+  }
+});
+
+test('a repair is reported under both names in /health and in the log', async () => {
+  const { daemon } = stage.members[0]!;
+  // No turn runs after the stop, so the phase can be set by hand. HTTP stays open.
+  daemon.stop();
+  await daemon.ended;
+  const node = daemon.node.state;
+  Object.assign(node, { phase: 'repairing' });
+  const names = { phase: 'mending', phaseName: 'repairing' };
+  expect(JSON.parse(await get('/health'))).toMatchObject(names);
+
+  const lines: unknown[] = [];
+  const log = DaemonLog.to(
+    { write: (line) => lines.push(JSON.parse(line)) },
+    { format: 'json', debug: false, service: '', version: '', node: 1 },
+  );
+  new Watch({
+    node,
+    log,
+    asked: {},
+    diagnosePeers: () => NO_PROBLEMS,
+    linksDown: () => [],
+    elected: () => {},
+  }).look(0);
+  expect(lines[0]).toMatchObject({ event: 'node.phase', ...names });
+});

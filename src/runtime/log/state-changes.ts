@@ -1,0 +1,214 @@
+/**
+ * Inspects a node after each turn and logs changes of its phase, cluster, leader and role. Also
+ * counts what only shows by comparing two turns.
+ */
+import { NOBODY, type NodeId } from '../../base/units.ts';
+import type { Settings } from '../../core/types.ts';
+import type { NodeState, Phase } from '../../node/state.ts';
+import { checkClock } from '../health/clock-check.ts';
+import { explainNoLeader, foreignText, stateCheck } from '../health/health.ts';
+import { phaseNames } from '../health/phase-names.ts';
+import type { PeerDiagnosis } from '../peers/diagnosis.ts';
+import type { DaemonLog } from './log.ts';
+
+/** Without a leader the log says why, this often. */
+const EXPLAIN_EVERY_MS = 5000;
+/** Checks that allocate run this often, not after every turn. */
+const CHECK_EVERY_MS = 1000;
+
+const DISK_STALLED =
+  'the disk is stalled: if this node leads, it transfers leadership to a node with more of the log';
+
+export interface WatchOptions {
+  readonly node: NodeState;
+  readonly log: DaemonLog;
+  readonly asked: Partial<Settings>;
+  readonly diagnosePeers: () => PeerDiagnosis;
+  readonly linksDown: () => readonly NodeId[];
+  /** Called once for each election of group 0 that this node sees. */
+  readonly elected: (election: { readonly term: number; readonly leader: NodeId }) => void;
+}
+
+export class Watch {
+  readonly #node: NodeState;
+  readonly #log: DaemonLog;
+  readonly #asked: Partial<Settings>;
+  readonly #linksDown: () => readonly NodeId[];
+  readonly #diagnosePeers: () => PeerDiagnosis;
+  readonly #elected: WatchOptions['elected'];
+  #peerProblems: readonly string[] = [];
+  #settings: Settings | null = null;
+  #phase: Phase | null = null;
+  #cluster: string | null = null;
+  #leader: NodeId = NOBODY;
+  #role = '';
+  #term = 0;
+  /** The last term in which this node knew a leader. */
+  #ledTerm: number | null = null;
+  #commitIndex: number | null = null;
+  #appliedIndex = 0;
+  #isClockSkewed = false;
+  #isDiskStalled = false;
+  #foreign: string | null = null;
+  #state = '';
+  #checkAt = 0;
+  #explainAt: number | null = null;
+  /** Entries that became committed, as this node saw it. */
+  commits = 0;
+  /** When an entry was last applied, on the node's clock; null: never. */
+  lastAppliedAt: number | null = null;
+
+  /** Flags that the cluster's settings override. */
+  ignored: readonly string[] = [];
+
+  constructor({ node, log, asked, linksDown, diagnosePeers, elected }: WatchOptions) {
+    this.#node = node;
+    this.#log = log;
+    this.#asked = asked;
+    this.#linksDown = linksDown;
+    this.#diagnosePeers = diagnosePeers;
+    this.#elected = elected;
+  }
+
+  /** For the health pages. Without a leader, the `leader` check names the problems with peers. */
+  get warnings(): string[] {
+    const { isSkewed, detail } = checkClock(this.#node);
+    const problems = this.#leader === NOBODY ? [] : this.#peerProblems;
+    return [...this.ignored, ...problems, ...(isSkewed ? [detail] : [])];
+  }
+
+  look(now: number): void {
+    this.#lookAtPhase();
+    this.#lookAtCluster();
+    this.#lookAtRaft(now);
+    this.#lookAtSettings();
+    this.#lookAtDisk();
+    this.#lookAtForeignPeers();
+    this.#lookAtState();
+    this.#explain(now);
+    if (now < this.#checkAt) return;
+    this.#checkAt = now + CHECK_EVERY_MS;
+    this.#lookAtClock();
+    this.#lookAtPeers();
+  }
+
+  #lookAtPeers(): void {
+    const { problems } = this.#diagnosePeers();
+    for (const problem of problems) {
+      if (this.#peerProblems.includes(problem)) continue;
+      this.#log.warn({ component: 'net', event: 'peer.problem' }, problem);
+    }
+    this.#peerProblems = problems;
+  }
+
+  #lookAtPhase(): void {
+    const { phase } = this.#node;
+    if (phase === this.#phase) return;
+    this.#phase = phase;
+    const line = { component: 'node', event: 'node.phase', ...phaseNames(phase) } as const;
+    this.#log.info(line, `the node is ${line.phaseName}`);
+  }
+
+  #lookAtCluster(): void {
+    const { cluster, self } = this.#node;
+    if (cluster === this.#cluster || cluster === null) return;
+    this.#cluster = cluster;
+    this.#log.joinCluster(cluster);
+    const line = { component: 'node', event: 'node.cluster', store: self?.store } as const;
+    this.#log.info(line, `the node belongs to cluster ${cluster}`);
+  }
+
+  #lookAtRaft(now: number): void {
+    const raft = this.#node.groups[0]?.raft;
+    if (raft === undefined) return;
+    this.commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
+    this.#commitIndex = raft.commitIndex;
+    if (raft.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
+    this.#appliedIndex = raft.appliedIndex;
+    const { role, leader, currentTerm: term, commitIndex: index } = raft;
+    if (role === this.#role && leader === this.#leader && term === this.#term) return;
+    const former = this.#leader;
+    this.#role = role;
+    this.#leader = leader;
+    this.#term = term;
+    const leads = leader === NOBODY ? 'no node leads' : `node ${leader} leads`;
+    const line = { component: 'node', event: 'raft.role', role, leader, term, index } as const;
+    const message = `${leads} term ${term}; this node is ${role}`;
+    // A node that stops transfers leadership on purpose.
+    const isLost = former !== NOBODY && former !== leader && this.#node.stopping === null;
+    if (isLost) this.#log.warn(line, `node ${former} no longer leads: ${message}`);
+    else this.#log.info(line, message);
+    if (leader !== NOBODY) this.#noteLeader(leader, term);
+  }
+
+  /** The first leader that a follower hears of may have been elected long before it started. */
+  #noteLeader(leader: NodeId, term: number): void {
+    const isNew = this.#ledTerm === null ? leader === this.#node.config.id : term > this.#ledTerm;
+    this.#ledTerm = term;
+    if (isNew) this.#elected({ term, leader });
+  }
+
+  #lookAtSettings(): void {
+    const settings = this.#node.groups[0]?.store.settings ?? null;
+    if (settings === this.#settings || settings === null) return;
+    this.#settings = settings;
+    this.ignored = differences(this.#asked, settings);
+    for (const difference of this.ignored) {
+      this.#log.warn({ component: 'node', event: 'setting.ignored' }, difference);
+    }
+  }
+
+  #lookAtClock(): void {
+    const { isSkewed, detail } = checkClock(this.#node);
+    if (isSkewed === null || isSkewed === this.#isClockSkewed) return;
+    this.#isClockSkewed = isSkewed;
+    const line = { component: 'node', event: 'node.clock', skewed: isSkewed } as const;
+    if (isSkewed) this.#log.warn(line, detail);
+    else this.#log.info(line, "the clock is near the voters' median again");
+  }
+
+  #lookAtDisk(): void {
+    const { isStalled } = this.#node.diskProgress;
+    if (isStalled === this.#isDiskStalled) return;
+    this.#isDiskStalled = isStalled;
+    const line = { component: 'node', event: 'disk.stalled', stalled: isStalled } as const;
+    if (isStalled) this.#log.warn(line, DISK_STALLED);
+    else this.#log.info(line, 'the disk is no longer stalled');
+  }
+
+  #lookAtForeignPeers(): void {
+    const foreign = foreignText(this.#node);
+    if (foreign === this.#foreign) return;
+    this.#foreign = foreign;
+    const line = { component: 'node', event: 'node.cluster' } as const;
+    if (foreign !== null) this.#log.warn(line, foreign);
+    else this.#log.info(line, 'no peer of another cluster is heard any more');
+  }
+
+  #lookAtState(): void {
+    const { detail, isGood } = stateCheck(this.#node);
+    if (detail === this.#state) return;
+    const wasLogged = this.#state !== '';
+    this.#state = detail;
+    const line = { component: 'node', event: 'node.state' } as const;
+    if (!isGood) this.#log.warn(line, detail);
+    else if (wasLogged) this.#log.info(line, 'the state of every group is valid again');
+  }
+
+  /** The first warning waits longer than a normal election takes. */
+  #explain(now: number): void {
+    const isLed = this.#leader !== NOBODY || this.#node.phase !== 'serving';
+    if (isLed || this.#explainAt === null) this.#explainAt = isLed ? null : now + EXPLAIN_EVERY_MS;
+    if (this.#explainAt === null || now < this.#explainAt) return;
+    this.#explainAt = now + EXPLAIN_EVERY_MS;
+    const why = explainNoLeader(this.#node, this.#linksDown(), this.#diagnosePeers());
+    this.#log.warn({ component: 'node', event: 'node.waiting' }, why);
+  }
+}
+
+function differences(asked: Partial<Settings>, settings: Settings): string[] {
+  const names = Object.keys(asked) as (keyof Settings)[];
+  return names
+    .filter((name) => asked[name] !== settings[name])
+    .map((name) => `SETTING_IGNORED: ${name} is ${settings[name]}, not ${asked[name]} as asked`);
+}

@@ -1,0 +1,50 @@
+/**
+ * What a daemon needs from its network beyond the net port. There are two implementations: plain
+ * Node (plain-net.ts) and the native helper (native/net.ts).
+ */
+import type { NodeId } from '../../base/units.ts';
+import type { NetEvent, NetPort } from '../../ports/net.ts';
+import type { Implementation } from '../native/choice.ts';
+import type { PeerDiagnosis } from '../peers/diagnosis.ts';
+import type { PeerLink } from '../peers/link.ts';
+import type { Helper, HelperName } from '../supervision/contract.ts';
+import type { PeerEndpoint } from './endpoints.ts';
+
+export interface GossipStatus {
+  readonly isUp: boolean;
+  /** The bound port; null: the socket is closed. */
+  readonly port: number | null;
+  readonly datagramsDropped: number;
+}
+
+export interface DaemonNet extends NetPort {
+  readonly implementation: Implementation;
+  /** Its sockets are served by a thread of their own. */
+  readonly isThreaded: boolean;
+  /** Sorted by id. */
+  readonly links: readonly PeerLink[];
+  readonly gossip: GossipStatus;
+  /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
+  readonly socketsRefused: number;
+  /** What the links show to be wrong with ids and addresses. */
+  diagnosePeers(): PeerDiagnosis;
+  /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
+  helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
+  /** Stops accepting connections. */
+  stopListening(): void;
+  /**
+   * Closes everything and delivers no more events. With `flush`, queued bytes are still sent, and
+   * clients have `LINGER_MS` to read them. Resolves when the last client has gone.
+   */
+  shutDown(flush: boolean): Promise<void>;
+  /** Whether any client connection has unsent bytes. */
+  hasUnsentReplies(): boolean;
+}
+
+export interface DaemonNetOptions {
+  readonly self: NodeId;
+  readonly peers: readonly PeerEndpoint[];
+  readonly deliver: (event: NetEvent) => void;
+  /** A peer's connection carried no frames; it was closed. */
+  readonly reportNoise: (node: NodeId) => void;
+}

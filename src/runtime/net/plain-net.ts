@@ -1,0 +1,210 @@
+/**
+ * The net port on plain Node: TCP for clients and peers, UDP for gossip.
+ *
+ *   accepted ──first bytes──► client: bytes to the node and back        (client-sockets.ts)
+ *                        └──► peer: frames to the node                  (peers/streams.ts)
+ *   dialled, one per peer ──► frames from the node                      (peers/link.ts)
+ *
+ * 1. A connection that sends nothing for `SILENT_MS` is announced as a client, so that the node
+ *    counts it. If it turns out to be a slow peer, the node sees that client close.
+ * 2. This file decides nothing. It moves, splits and counts bytes.
+ */
+import type { Server, Socket } from 'node:net';
+import { concatBytes } from '../../base/bytes.ts';
+import type { NodeId } from '../../base/units.ts';
+import type { ConnectionId, NetEvent } from '../../ports/net.ts';
+import { PeerLinks } from '../peers/connections.ts';
+import type { PeerDiagnosis } from '../peers/diagnosis.ts';
+import { plainDial } from '../peers/dial.ts';
+import { readGreeting } from '../peers/greeting.ts';
+import type { PeerLink } from '../peers/link.ts';
+import { NameLookup } from '../peers/name-lookup.ts';
+import type { Helper, HelperName } from '../supervision/contract.ts';
+import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
+import { ClientSockets } from './client-sockets.ts';
+import type { DaemonNet, DaemonNetOptions } from './contract.ts';
+import { plainBytes } from './endpoints.ts';
+import { Gossip } from './gossip.ts';
+import type { Listeners } from './listeners.ts';
+
+export const SILENT_MS = 200;
+
+export interface PlainNetOptions extends DaemonNetOptions {
+  readonly listeners: Listeners;
+}
+
+/** An accepted connection. */
+interface Accepted {
+  readonly socket: Socket;
+  /** The bytes received so far, too few to tell a peer from a client. */
+  unread: Uint8Array;
+  connection: ConnectionId | null;
+  timer: NodeJS.Timeout | null;
+}
+
+export class PlainNet implements DaemonNet {
+  readonly implementation = 'node';
+  readonly isThreaded = false;
+  readonly keepsBytes = true;
+  readonly clients: ClientSockets;
+  readonly #links: PeerLinks;
+  readonly gossip: Gossip;
+  readonly #servers: readonly Server[];
+  readonly #accepted = new Set<Accepted>();
+  readonly #listeners: Listeners;
+  /** Resolves when the last client has gone after shutdown. */
+  readonly #clientsGone = Promise.withResolvers<void>();
+  socketsRefused = 0;
+  #isClosed = false;
+
+  constructor(options: PlainNetOptions) {
+    const { listeners } = options;
+    const deliver = (event: NetEvent): void => {
+      if (!this.#isClosed) options.deliver(event);
+    };
+    this.#listeners = listeners;
+    this.clients = new ClientSockets(deliver);
+    this.gossip = new Gossip(listeners.gossip, deliver);
+    this.#links = new PeerLinks(options, plainDial(new NameLookup().lookup), deliver);
+    this.#servers =
+      listeners.peers === null ? [listeners.clients] : [listeners.clients, listeners.peers];
+    const isShared = listeners.peers === null;
+    listeners.clients.on('connection', (socket) => this.#accept(socket, isShared));
+    listeners.peers?.on('connection', (socket) => this.#accept(socket, true));
+    for (const server of this.#servers) server.on('drop', () => this.socketsRefused++);
+    this.#links.start();
+  }
+
+  get links(): readonly PeerLink[] {
+    return this.#links.all;
+  }
+
+  diagnosePeers(): PeerDiagnosis {
+    return this.#links.diagnose();
+  }
+
+  sendPeer(target: NodeId, frame: Uint8Array): void {
+    this.#links.send(target, frame);
+  }
+
+  sendGossip(target: NodeId, datagram: Uint8Array): void {
+    const link = this.#links.find(target);
+    if (link !== undefined) this.gossip.send(link, datagram);
+  }
+
+  send(connection: ConnectionId, bytes: Uint8Array): void {
+    this.clients.find(connection)?.send(bytes);
+  }
+
+  unsentBytes(connection: ConnectionId): number {
+    return this.clients.find(connection)?.unsentBytes ?? 0;
+  }
+
+  pause(connection: ConnectionId): void {
+    this.clients.find(connection)?.pause();
+  }
+
+  resume(connection: ConnectionId): void {
+    this.clients.find(connection)?.resume();
+  }
+
+  close(connection: ConnectionId, reset: boolean): void {
+    this.clients.find(connection)?.close(reset);
+  }
+
+  helpers(failed: (name: HelperName, error: unknown) => void): Helper[] {
+    return plainNetHelpers(this.#listeners, this.gossip, failed);
+  }
+
+  stopListening(): void {
+    for (const server of this.#servers) server.close();
+  }
+
+  shutDown(flush: boolean): Promise<void> {
+    if (this.#isClosed) return this.#clientsGone.promise;
+    this.#isClosed = true;
+    this.stopListening();
+    this.#links.close(!flush);
+    for (const { socket, connection } of this.#accepted) {
+      // Only client connections are flushed.
+      if (flush && connection !== null) this.close(connection, false);
+      else socket.destroy();
+    }
+    this.gossip.close();
+    this.#resolveIfNoClients();
+    return this.#clientsGone.promise;
+  }
+
+  hasUnsentReplies(): boolean {
+    return this.clients.hasUnsent();
+  }
+
+  #resolveIfNoClients(): void {
+    if (this.#isClosed && this.clients.count === 0) this.#clientsGone.resolve();
+  }
+
+  #accept(socket: Socket, mayBePeer: boolean): void {
+    const accepted: Accepted = { socket, unread: new Uint8Array(0), connection: null, timer: null };
+    this.#accepted.add(accepted);
+    // `close` follows every error.
+    socket.on('error', () => {});
+    socket.once('close', () => this.#closed(accepted));
+    if (!mayBePeer) {
+      this.#becomeClient(accepted);
+      return;
+    }
+    accepted.timer = setTimeout(() => this.#announce(accepted), SILENT_MS);
+    socket.on('data', (chunk: Buffer) => this.#sniff(accepted, plainBytes(chunk)));
+  }
+
+  #sniff(accepted: Accepted, chunk: Uint8Array): void {
+    accepted.unread = accepted.unread.length === 0 ? chunk : concatBytes([accepted.unread, chunk]);
+    const greeting = readGreeting(accepted.unread);
+    if (greeting.kind === 'more') return;
+    stopTimer(accepted);
+    accepted.socket.removeAllListeners('data');
+    if (greeting.kind === 'client') this.#becomeClient(accepted);
+    else this.#becomePeer(accepted, greeting.node, greeting.bytes);
+  }
+
+  #announce(accepted: Accepted): void {
+    stopTimer(accepted);
+    accepted.connection ??= this.clients.open(accepted.socket);
+  }
+
+  #becomeClient(accepted: Accepted): void {
+    this.#announce(accepted);
+    const id = accepted.connection!;
+    if (accepted.unread.length > 0) this.clients.received(id, accepted.unread);
+    accepted.unread = new Uint8Array(0);
+    accepted.socket.on('data', (chunk: Buffer) => this.clients.received(id, plainBytes(chunk)));
+  }
+
+  #becomePeer(accepted: Accepted, node: NodeId, greetingBytes: number): void {
+    const { socket, connection, unread } = accepted;
+    if (connection !== null) this.clients.gone(connection);
+    accepted.connection = null;
+    accepted.unread = new Uint8Array(0);
+    const incoming = {
+      unsentBytes: () => socket.writableLength,
+      write: (bytes: Uint8Array) => void socket.write(bytes),
+      destroy: () => void socket.destroy(),
+    };
+    const stream = this.#links.adopt(incoming, node);
+    socket.once('close', stream.closed);
+    stream.push(unread.subarray(greetingBytes));
+    socket.on('data', (chunk: Buffer) => stream.push(plainBytes(chunk)));
+  }
+
+  #closed(accepted: Accepted): void {
+    stopTimer(accepted);
+    this.#accepted.delete(accepted);
+    if (accepted.connection !== null) this.clients.gone(accepted.connection);
+    this.#resolveIfNoClients();
+  }
+}
+
+function stopTimer(accepted: Accepted): void {
+  if (accepted.timer !== null) clearTimeout(accepted.timer);
+  accepted.timer = null;
+}

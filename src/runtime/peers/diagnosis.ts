@@ -1,0 +1,114 @@
+/** Names mistakes in `--id`, `--port`, `--listen` and `--peers` from what the links have learned. */
+import { isIP } from 'node:net';
+import type { NodeId } from '../../base/units.ts';
+import type { GreetingAnswer, Instance } from './greeting-answer.ts';
+import type { PeerLink } from './link.ts';
+
+export interface HostPort {
+  readonly host: string;
+  readonly port: number;
+}
+
+export interface PeerView {
+  readonly self: Instance;
+  /** Where this node accepts peers. */
+  readonly listening: HostPort;
+  /** This node's entry in its own `--peers`; null: it has none. */
+  readonly listed: HostPort | null;
+  /** No peer has connected since the start, though they have had the time. */
+  readonly isNeverCalled: boolean;
+  readonly awaited: readonly NodeId[];
+  readonly links: readonly Link[];
+}
+
+type Link = Pick<PeerLink, 'endpoint' | 'answer' | 'isUnreachable' | 'remoteAddress'>;
+
+export interface PeerDiagnosis {
+  /** Each gives a cause and what to do. */
+  readonly problems: readonly string[];
+  /** The peers that answer, if none of them lists this node; otherwise empty. */
+  readonly unknownTo: readonly NodeId[];
+  /** The peers that may run, but were never connected in both directions (first-contact.ts). */
+  readonly awaited: readonly NodeId[];
+}
+
+export const NO_PROBLEMS: PeerDiagnosis = { problems: [], unknownTo: [], awaited: [] };
+
+const LISTEN_REMEDY = 'start it with --listen and an address that its peers reach, or 0.0.0.0';
+
+export const hostPortText = ({ host, port }: HostPort): string =>
+  host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+
+export function diagnosePeers(view: PeerView): PeerDiagnosis {
+  const answers = view.links.flatMap(({ answer, endpoint }) =>
+    answer?.from.node === endpoint.id ? [answer] : [],
+  );
+  const found = [
+    ...view.links.map((link) => outgoingProblem(view, link)),
+    ...answers.map((answer) => incomingProblem(view, answer)),
+    answers.length === 0 && view.isNeverCalled ? localProblem(view) : null,
+  ];
+  const isUnknown = answers.every(({ address }) => address === null);
+  return {
+    problems: [...new Set(found.filter((problem) => problem !== null))],
+    unknownTo: isUnknown ? answers.map(({ from }) => from.node) : [],
+    awaited: view.awaited,
+  };
+}
+
+/** What is wrong with the address that this node has for a peer. */
+function outgoingProblem({ self, links }: PeerView, link: Link): string | null {
+  const { id } = link.endpoint;
+  const address = hostPortText(link.endpoint);
+  if (link.isUnreachable) {
+    return (
+      `node ${id} is running but cannot be reached at ${address}; ` +
+      'check its --port and --listen, --peers here, and firewalls'
+    );
+  }
+  if (link.answer === null || link.answer.from.node === id) return null;
+  const { node, nonce } = link.answer.from;
+  const listed = `--peers has node ${id} at ${address}`;
+  if (nonce === self.nonce) {
+    return `${listed}, but that is this node, with id ${node}; correct --id, --port or --peers`;
+  }
+  const known = [self, ...links.map(({ answer }) => answer?.from)];
+  const isTwice = known.some((other) => other?.node === node && other.nonce !== nonce);
+  const problem = `${listed}, but node ${node} answers there; correct its --id, or --peers here`;
+  return isTwice ? `two nodes have id ${node}: ${problem}` : problem;
+}
+
+/** What is wrong with the address that a peer has for this node. */
+function incomingProblem({ self, listening }: PeerView, answer: GreetingAnswer): string | null {
+  const { from, address, reached, isUnreachable } = answer;
+  if (address === null) {
+    return `node ${from.node} has no node ${self.node} in its --peers; correct that list, or --id here`;
+  }
+  const isAnother = reached !== null && reached.nonce !== self.nonce;
+  if (isAnother && reached.node === self.node) {
+    return `two nodes have id ${self.node}: this one and the one at ${address}; correct --id on one`;
+  }
+  if (!isAnother && !isUnreachable) return null;
+  const here = `it listens on ${hostPortText(listening)}`;
+  return `peers cannot reach this node at ${address}: ${here}; ${remedyFor(listening, address)}`;
+}
+
+function remedyFor({ host, port }: HostPort, address: string): string {
+  if (!address.endsWith(`:${port}`)) return 'correct --port (or --peer-port), or their --peers';
+  const isHidden = isLoopback(host) && address !== hostPortText({ host, port });
+  return isHidden ? LISTEN_REMEDY : 'check --listen, their --peers, and firewalls';
+}
+
+/** What this node's own flags suggest when no peer answers: all are cut off, or are older. */
+function localProblem({ listening, listed, links }: PeerView): string | null {
+  if (links.length === 0) return null;
+  const alone = `no peer has connected to this node, which listens on ${hostPortText(listening)}`;
+  if (listed !== null && listed.port !== listening.port) {
+    return `${alone} while --peers has it at ${hostPortText(listed)}; correct --port or --peers`;
+  }
+  const isRemote = (link: Link): boolean => !isLoopback(link.remoteAddress ?? link.endpoint.host);
+  return isLoopback(listening.host) && links.some(isRemote) ? `${alone}; ${LISTEN_REMEDY}` : null;
+}
+
+const isLoopback = (host: string): boolean =>
+  isIP(host) === 4 ? host.startsWith('127.') : host === '::1' || host === 'localhost';

@@ -1,0 +1,37 @@
+import { expect, test } from 'vitest';
+import { concatBytes } from '../../base/bytes.ts';
+import { nodeId } from '../../base/units.ts';
+import { AnswerReader, encodeAnswer, type GreetingAnswer } from './greeting-answer.ts';
+
+const from = { node: nodeId(2), nonce: 0xf1f2f3f4 };
+const bare: GreetingAnswer = { from, address: null, isUnreachable: false, reached: null };
+const full = { from, address: 'a:1', isUnreachable: true, reached: { node: nodeId(3), nonce: 9 } };
+
+test('an answer has the documented layout', () => {
+  const hex = 'a9414e53 0019 0001 0002 f1f2f3f4 0003 00000009 0003 613a31';
+  expect(Buffer.from(encodeAnswer(full)).toString('hex')).toBe(hex.replaceAll(' ', ''));
+});
+
+test('answers are read byte by byte or at once, and later fields are skipped', () => {
+  const longer = concatBytes([encodeAnswer(full), Uint8Array.of(7, 7)]);
+  longer[5] = longer.length;
+  const bytes = concatBytes([longer, encodeAnswer(bare)]);
+  const reader = new AnswerReader();
+  expect([...bytes].flatMap((byte) => reader.push(Uint8Array.of(byte)) ?? [])).toEqual([
+    full,
+    bare,
+  ]);
+  expect(reader.push(bytes)).toEqual(bare);
+});
+
+test.each([
+  ['magic', 0, 0],
+  ['size, too large', 4, 255],
+  ['size, too small', 5, 0],
+  ['address length', 21, 4],
+])('nothing is read after a wrong %s', (_, at, byte) => {
+  const reader = new AnswerReader();
+  expect(reader.push(encodeAnswer(full).with(at, byte))).toBeNull();
+  expect(reader.push(new Uint8Array(70_000))).toBeNull();
+  expect(reader.push(encodeAnswer(full))).toBeNull();
+});

@@ -1,0 +1,209 @@
+/**
+ * The link over which we send frames to one peer. It redials for as long as the node runs.
+ *
+ *   waiting ──dial──► dialling ──connected──► up ──lost, or recycled──► waiting (back-off, jitter)
+ *
+ * 1. Best effort: a frame is dropped and counted if the link is down or its queue is full. Raft
+ *    resends what matters, and a new frame is worth more than an old one.
+ * 2. A partition does not break a TCP connection. It only slows retransmissions, to minutes. So a
+ *    link reconnects when we send and get neither a frame nor an answer from the peer.
+ * 3. A peer that dials us again has restarted, or has not heard us for a while. Our own link may be
+ *    dead, so it reconnects too, unless it is new.
+ * 4. A name is resolved at each dial: a node may have moved.
+ * 5. Rules 2 and 3 are precautions: the link is reported down only if the new connection fails.
+ *
+ * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
+ */
+import { PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
+import type { PeerEndpoint } from '../net/endpoints.ts';
+import { AnswerReader, type GreetingAnswer } from './greeting-answer.ts';
+
+/** Two frames of the largest size. */
+const QUEUE_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
+const DIAL_WITHIN_MS = 3000;
+const SILENCE_MS_MAX = 4000;
+const BACKOFF_MS_MIN = 50;
+const BACKOFF_MS_MAX = 1000;
+/** A node that has just started may be heard after two failed dials: the last one, and one in flight. */
+const UNREACHABLE_AFTER_DIALS = 3;
+/** A node that stays silent through this many failed dials no longer counts as running. */
+const GONE_AFTER_DIALS = 6;
+
+/** One attempt to reach the other node, and the connection if it succeeds. */
+export interface LinkSocket {
+  /** Bytes written that have not left yet. */
+  readonly unsentBytes: number;
+  write(bytes: Uint8Array): void;
+  /** Sends what is queued, then ends. */
+  end(): void;
+  /** Ends at once. */
+  destroy(): void;
+}
+
+/** The events of one attempt. None fires before `dial` has returned. */
+export interface LinkEvents {
+  /** `address` is the remote address, without the port. */
+  readonly connected: (address: string | null) => void;
+  /** `bytes` are valid only during the call. */
+  readonly received: (bytes: Uint8Array) => void;
+  /** Comes once, last, whether it was connected or not. */
+  readonly closed: () => void;
+}
+
+export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents) => LinkSocket;
+
+export interface PeerLinkOptions {
+  readonly endpoint: PeerEndpoint;
+  /** Sent first on every connection. */
+  readonly greeting: Uint8Array;
+  readonly dial: DialLink;
+  readonly changed: (up: boolean) => void;
+}
+
+export class PeerLink {
+  readonly endpoint: PeerEndpoint;
+  readonly #options: PeerLinkOptions;
+  #socket: LinkSocket | null = null;
+  #dialTimer: NodeJS.Timeout | null = null;
+  #redial: NodeJS.Timeout | null = null;
+  #failures = 0;
+  #failuresSinceHeard = 0;
+  /** Failed dials after which the node was heard all the same. */
+  #failuresWhileRunning = 0;
+  #isRecycling = false;
+  #isReportedUp = false;
+  #isClosed = false;
+  /** The time of the first send since the peer was last heard; null: none. */
+  #unansweredSince: number | null = null;
+  /** When the connection was established. */
+  #upSince = 0;
+  isUp = false;
+  /** A dial has failed or a connection was lost since the start. Precautions do not count. */
+  hasFailed = false;
+  framesSent = 0;
+  framesDropped = 0;
+  /** The remote address of the last connection; null before the first. */
+  remoteAddress: string | null = null;
+  /** The newest answer on this connection; null: none. Older versions never answer. */
+  answer: GreetingAnswer | null = null;
+
+  constructor(options: PeerLinkOptions) {
+    this.#options = options;
+    this.endpoint = options.endpoint;
+  }
+
+  /** The link is up, and no other node than the expected one has answered. */
+  get reachesPeer(): boolean {
+    return this.isUp && (this.answer === null || this.answer.from.node === this.endpoint.id);
+  }
+
+  /** The node keeps sending to us while our dials keep failing. */
+  get isUnreachable(): boolean {
+    return this.#failuresWhileRunning >= UNREACHABLE_AFTER_DIALS;
+  }
+
+  dial(): void {
+    if (this.#isClosed) return;
+    const answers = new AnswerReader();
+    const socket = this.#options.dial(this.endpoint, {
+      connected: (address) => this.#connected(socket, address),
+      received: (bytes) => this.#answered(answers.push(bytes)),
+      closed: () => this.#lost(),
+    });
+    this.#socket = socket;
+    this.#dialTimer = setTimeout(() => socket.destroy(), DIAL_WITHIN_MS);
+  }
+
+  send(frame: Uint8Array, now: number): void {
+    const socket = this.#socket;
+    if (socket === null || !this.isUp || socket.unsentBytes + frame.length > QUEUE_BYTES_MAX) {
+      this.framesDropped++;
+      return;
+    }
+    this.framesSent++;
+    this.#unansweredSince ??= now;
+    socket.write(frame);
+  }
+
+  heard(): void {
+    if (this.#failuresSinceHeard > 0) this.#failuresWhileRunning++;
+    this.#failuresSinceHeard = 0;
+    this.#unansweredSince = null;
+  }
+
+  /** The other node has dialled us: rule 3. */
+  called(now: number): void {
+    if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#recycle();
+  }
+
+  /** Called now and then: rule 2. */
+  recycleIfSilent(now: number): void {
+    if (this.#unansweredSince === null || now - this.#unansweredSince < SILENCE_MS_MAX) return;
+    this.#unansweredSince = null;
+    this.#recycle();
+  }
+
+  /** Sends what is queued, then ends; at once with `reset`. */
+  close(reset: boolean): void {
+    this.#isClosed = true;
+    if (this.#redial !== null) clearTimeout(this.#redial);
+    if (reset || !this.isUp) this.#socket?.destroy();
+    else this.#socket?.end();
+  }
+
+  #recycle(): void {
+    this.#isRecycling = true;
+    this.#socket?.destroy();
+  }
+
+  #answered(answer: GreetingAnswer | null): void {
+    if (answer === null) return;
+    this.answer = answer;
+    // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
+    if (this.reachesPeer) this.heard();
+  }
+
+  #connected(socket: LinkSocket, address: string | null): void {
+    this.#clearDialTimer();
+    socket.write(this.#options.greeting);
+    this.remoteAddress = address;
+    this.#failures = 0;
+    this.#failuresSinceHeard = 0;
+    this.#failuresWhileRunning = 0;
+    this.isUp = true;
+    this.#isReportedUp = true;
+    this.#upSince = performance.now();
+    this.#options.changed(true);
+  }
+
+  #clearDialTimer(): void {
+    if (this.#dialTimer !== null) clearTimeout(this.#dialTimer);
+    this.#dialTimer = null;
+  }
+
+  #lost(): void {
+    this.#clearDialTimer();
+    this.#socket = null;
+    this.#unansweredSince = null;
+    if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)
+      this.#failuresWhileRunning = 0;
+    this.isUp = false;
+    this.answer = null;
+    if (this.#isRecycling) {
+      this.#isRecycling = false;
+      this.dial();
+      return;
+    }
+    this.hasFailed = true;
+    if (this.#isReportedUp) this.#options.changed(false);
+    this.#isReportedUp = false;
+    if (this.#isClosed) return;
+    this.#redial = setTimeout(() => this.dial(), backoffMs(this.#failures++));
+  }
+}
+
+/** Doubles up to the bound; between half of it and all of it, so that nodes do not dial in step. */
+function backoffMs(failures: number): number {
+  const span = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_MIN * 2 ** Math.min(failures, 16));
+  return span * (0.5 + Math.random() / 2);
+}

@@ -1,0 +1,163 @@
+/**
+ * Splits the bytes of incoming peer connections into frames.
+ *
+ * 1. Frames are delivered whole. Only the length is checked here. A frame names its sender, store
+ *    and cluster, and its reader checks the CRCs.
+ * 2. An invalid length closes the connection, because the next frame cannot be found.
+ * 3. We send frames only over our own links (connections.ts). So nodes need not agree on which one
+ *    dials, and a half-open connection harms only one direction.
+ * 4. Only the newest `STREAMS_PER_NODE_MAX` connections of a node are kept. A restarted node may
+ *    leave a dead one behind until keep-alive detects it.
+ * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have
+ *    come, so the caller knows that its link works even if its frames need no reply.
+ */
+import type { NodeId } from '../../base/units.ts';
+import {
+  emptyGather,
+  type Gather,
+  gatherUpTo,
+  newGather,
+  takeGathered,
+} from '../../core/protocol/gather.ts';
+import { PEER_HEADER_BYTES, peerFrameBytes } from '../../core/protocol/peer-frame.ts';
+
+const STREAMS_PER_NODE_MAX = 4;
+
+/** Cuts one connection's bytes into frames. */
+export class FrameCutter {
+  readonly #tail: Gather = newGather();
+  readonly #take: (frame: Uint8Array) => void;
+
+  constructor(take: (frame: Uint8Array) => void) {
+    this.#take = take;
+  }
+
+  /** Returns false if the bytes are not frames. The connection is then unusable. */
+  push(bytes: Uint8Array): boolean {
+    let at = 0;
+    while (at < bytes.length) {
+      const next = this.#tail.used > 0 ? this.#takeUp(bytes, at) : this.#takeHere(bytes, at);
+      if (next < 0) return false;
+      at = next;
+    }
+    return true;
+  }
+
+  /** At a frame boundary: delivers the next frame in place, or starts to buffer it. */
+  #takeHere(bytes: Uint8Array, at: number): number {
+    const left = bytes.length - at;
+    if (left < PEER_HEADER_BYTES) return gatherUpTo(this.#tail, left, bytes, at);
+    const total = peerFrameBytes(bytes, at);
+    if (total === 0) return -1;
+    if (left < total) return gatherUpTo(this.#tail, total, bytes, at);
+    this.#take(bytes.subarray(at, at + total));
+    return at + total;
+  }
+
+  /** Within a frame: completes its header, then the rest. */
+  #takeUp(bytes: Uint8Array, at: number): number {
+    const tail = this.#tail;
+    if (tail.used < PEER_HEADER_BYTES) return gatherUpTo(tail, PEER_HEADER_BYTES, bytes, at);
+    const total = peerFrameBytes(tail.bytes, 0);
+    if (total === 0) {
+      emptyGather(tail);
+      return -1;
+    }
+    const next = gatherUpTo(tail, total, bytes, at);
+    if (tail.used === total) this.#take(takeGathered(tail));
+    return next;
+  }
+}
+
+/** A connection over which a node sends us frames. */
+export interface PeerStream {
+  readonly push: (bytes: Uint8Array) => void;
+  /** The connection is gone. */
+  readonly closed: () => void;
+}
+
+export interface IncomingSocket {
+  readonly unsentBytes: () => number;
+  readonly write: (bytes: Uint8Array) => void;
+  readonly destroy: () => void;
+}
+
+interface Incoming {
+  readonly socket: IncomingSocket;
+  /** The last answer; null: bytes have come since. */
+  answered: Uint8Array | null;
+}
+
+export interface PeerStreamsOptions {
+  readonly answerFor: (node: NodeId) => Uint8Array;
+  readonly deliver: (frame: Uint8Array) => void;
+  /** Something came from `node`: it is there, and it reaches us. */
+  readonly heard: (node: NodeId) => void;
+  readonly reportNoise: (node: NodeId) => void;
+  /** `node` has dialled us. */
+  readonly called: (node: NodeId) => void;
+}
+
+export class PeerStreams {
+  readonly #options: PeerStreamsOptions;
+  /** Each node's connections, oldest first. */
+  readonly #incoming = new Map<NodeId, Incoming[]>();
+
+  constructor(options: PeerStreamsOptions) {
+    this.#options = options;
+  }
+
+  /** From now on `socket` carries frames of `node`. */
+  adopt(socket: IncomingSocket, node: NodeId): PeerStream {
+    const { deliver, heard, reportNoise } = this.#options;
+    const incoming: Incoming = { socket, answered: null };
+    this.#keep(incoming, node);
+    heard(node);
+    this.#options.called(node);
+    this.#answer(incoming, node);
+    const cutter = new FrameCutter(deliver);
+    let isNoise = false;
+    const push = (bytes: Uint8Array): void => {
+      heard(node);
+      incoming.answered = null;
+      if (isNoise || cutter.push(bytes)) return;
+      isNoise = true;
+      reportNoise(node);
+      socket.destroy();
+    };
+    return { push, closed: () => this.#forget(incoming, node) };
+  }
+
+  isCalledBy(node: NodeId): boolean {
+    return this.#incoming.has(node);
+  }
+
+  /** Rule 5. */
+  repeatAnswers(): void {
+    for (const [node, all] of this.#incoming) {
+      for (const incoming of all) this.#answer(incoming, node);
+    }
+  }
+
+  #answer(incoming: Incoming, node: NodeId): void {
+    // At most one answer is queued for a caller that does not read.
+    if (incoming.socket.unsentBytes() > 0) return;
+    const answer = this.#options.answerFor(node);
+    if (incoming.answered !== null && Buffer.compare(answer, incoming.answered) === 0) return;
+    incoming.answered = answer;
+    incoming.socket.write(answer);
+  }
+
+  #keep(incoming: Incoming, node: NodeId): void {
+    const all = this.#incoming.get(node) ?? [];
+    this.#incoming.set(node, all);
+    all.push(incoming);
+    if (all.length > STREAMS_PER_NODE_MAX) all[0]!.socket.destroy();
+  }
+
+  #forget(incoming: Incoming, node: NodeId): void {
+    const left = (this.#incoming.get(node) ?? []).filter((other) => other !== incoming);
+    if (left.length > 0) this.#incoming.set(node, left);
+    else this.#incoming.delete(node);
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * Wraps a daemon's disk and sockets as supervised helpers.
+ *
+ * | helper | when it is down for good |
+ * |---|---|
+ * | disk | the node stops, at the first failure that the machines report or when a thread dies |
+ * | clients, peers | the node is unreachable, so it transfers leadership, drains and stops |
+ * | gossip | the node continues: correctness does not depend on gossip |
+ * | http | the node continues: health probes fail, which shows the problem |
+ *
+ * Peer links are not helpers: each redials for as long as the node runs (peers/link.ts).
+ */
+import type { Server } from 'node:net';
+import { NO_RESTART, RESTARTS } from '../../node/lifecycle/supervision.ts';
+import type { DaemonDisk } from '../disk/contract.ts';
+import type { DaemonNet } from '../net/contract.ts';
+import type { Gossip } from '../net/gossip.ts';
+import { type HttpListener, type Listeners, listen, reopenGossip } from '../net/listeners.ts';
+import type { Helper, HelperName } from './contract.ts';
+
+type Failed = (name: HelperName, error: unknown) => void;
+
+export interface HelperParts {
+  readonly listeners: HttpListener;
+  readonly net: DaemonNet;
+  readonly disk: DaemonDisk;
+}
+
+/** `failed` is never called before this returns. */
+export function helpersOf({ listeners, net, disk }: HelperParts, failed: Failed): Helper[] {
+  const { host, ports, http } = listeners;
+  const httpHelper = serverHelper('http', { server: http, host, port: ports.httpPort }, failed);
+  return [diskHelper(disk), ...net.helpers(failed), httpHelper];
+}
+
+/** The helpers of the plain net. */
+export function plainNetHelpers(listeners: Listeners, gossip: Gossip, failed: Failed): Helper[] {
+  const { host, ports, clients, peers } = listeners;
+  const helpers = [serverHelper('clients', { server: clients, host, port: ports.port }, failed)];
+  if (peers !== null) {
+    helpers.push(serverHelper('peers', { server: peers, host, port: ports.peerPort! }, failed));
+  }
+  gossip.failed = (error) => failed('gossip', error);
+  return [...helpers, gossipHelper(listeners, gossip)];
+}
+
+function serverHelper(
+  name: HelperName,
+  { server, host, port }: { server: Server; host: string; port: number },
+  failed: Failed,
+): Helper {
+  server.on('error', (error) => failed(name, error));
+  server.on('close', () => failed(name, 'closed'));
+  return {
+    name,
+    policy: RESTARTS,
+    isVital: name !== 'http',
+    isUp: () => server.listening,
+    reopen: async () => void (await listen(server, host, port)),
+    close: () => server.close(),
+  };
+}
+
+/** The machines handle failed operations. This detects only dead threads. */
+function diskHelper(disk: DaemonDisk): Helper {
+  return {
+    name: 'disk',
+    policy: NO_RESTART,
+    isVital: true,
+    isUp: () => disk.isUp(),
+    reopen: null,
+    close: () => {},
+  };
+}
+
+function gossipHelper(listeners: Listeners, gossip: Gossip): Helper {
+  return {
+    name: 'gossip',
+    policy: RESTARTS,
+    isVital: false,
+    isUp: () => gossip.isUp,
+    reopen: async () => gossip.adopt(await reopenGossip(listeners)),
+    close: () => gossip.close(),
+  };
+}

@@ -1,0 +1,145 @@
+/**
+ * Records all inputs of one node's run, in order, as bytes.
+ *
+ *   start ─▶ { input | turn | answer }*      answer: a value that a port returned
+ *
+ * 1. A node depends only on its config, its inputs, its turns' clocks and its ports' answers:
+ *    random words, free bytes, unsent bytes. So the recording can replay it (replay.ts).
+ * 2. An answer follows the start, input or turn during which the node asked for it.
+ * 3. Outputs are hashed, not recorded. The replay must produce the same digest.
+ * 4. Memory is not an input: the port returns zeros.
+ *
+ * It proves that a daemon is deterministic. It grows without bound, so it does not suit long runs.
+ */
+import { createHash, type Hash } from 'node:crypto';
+import type { NodeId } from '../../../base/units.ts';
+import type { NodeConfig } from '../../../node/config.ts';
+import type { NodeDriver, NodeEvent, NodePorts } from '../../../node/contract.ts';
+import { JournalWriter } from './bytes.ts';
+import { writeEvent } from './events.ts';
+
+export const RECORD = { START: 1, INPUT: 2, TURN: 3, ANSWER: 4 } as const;
+
+export const JOURNAL_VERSION = 1;
+
+/** Hashes a node's outputs, in order. */
+export class OutputDigest {
+  readonly #hash: Hash = createHash('sha256');
+  #count = 0;
+
+  note(name: string, numbers: readonly number[], bytes: readonly Uint8Array[]): void {
+    this.#count++;
+    this.#hash.update(`${name} ${numbers.join(' ')} ${bytes.map(({ length }) => length)}\n`);
+    for (const one of bytes) this.#hash.update(one);
+  }
+
+  /** The number of outputs so far, and their hash. */
+  value(): { readonly outputs: number; readonly sha256: string } {
+    return { outputs: this.#count, sha256: this.#hash.copy().digest('hex') };
+  }
+}
+
+/** Wraps the ports: `ask` supplies or records answers, and `digest` sees the outputs. */
+export function tappedPorts(
+  ports: NodePorts,
+  ask: (answer: () => number) => number,
+  digest: OutputDigest,
+): NodePorts {
+  const { disk, net, memory, entropy } = ports;
+  return {
+    memory,
+    entropy: { word: () => ask(() => entropy.word()) },
+    disk: {
+      freeBytes: () => ask(() => disk.freeBytes()),
+      submit(ticket, operation) {
+        const parts = operation.kind === 'write' ? operation.parts : [];
+        const rest = operation.kind === 'write' ? { ...operation, parts: [] } : operation;
+        digest.note(`disk ${JSON.stringify(rest)}`, [ticket], parts);
+        disk.submit(ticket, operation);
+      },
+    },
+    net: {
+      keepsBytes: net.keepsBytes,
+      unsentBytes: (connection) => ask(() => net.unsentBytes(connection)),
+      sendPeer(target, frame) {
+        digest.note('peer', [target], [frame]);
+        net.sendPeer(target, frame);
+      },
+      sendGossip(target, datagram) {
+        digest.note('gossip', [target], [datagram]);
+        net.sendGossip(target, datagram);
+      },
+      send(connection, bytes) {
+        digest.note('send', [connection], [bytes]);
+        net.send(connection, bytes);
+      },
+      pause(connection) {
+        digest.note('pause', [connection], []);
+        net.pause(connection);
+      },
+      resume(connection) {
+        digest.note('resume', [connection], []);
+        net.resume(connection);
+      },
+      close(connection, reset) {
+        digest.note('close', [connection, Number(reset)], []);
+        net.close(connection, reset);
+      },
+    },
+  };
+}
+
+export class Journal {
+  readonly #writer = new JournalWriter();
+  readonly #sink: (bytes: Uint8Array) => void;
+  readonly digest = new OutputDigest();
+
+  /** `sink` receives the recording in order, one chunk per turn. */
+  constructor(sink: (bytes: Uint8Array) => void) {
+    this.#sink = sink;
+  }
+
+  /** Builds a node on `ports` and records it from its first moment. */
+  record<Driver extends NodeDriver>(
+    config: NodeConfig,
+    ports: NodePorts,
+    newNode: (config: NodeConfig, ports: NodePorts) => Driver,
+  ): { readonly node: Driver; readonly driver: NodeDriver } {
+    const writer = this.#writer;
+    writer.u8(RECORD.START).u32(JOURNAL_VERSION).text(encodeConfig(config));
+    const ask = (answer: () => number): number => {
+      const value = answer();
+      writer.u8(RECORD.ANSWER).number(value);
+      return value;
+    };
+    const node = newNode(config, tappedPorts(ports, ask, this.digest));
+    return { node, driver: this.#recorded(node) };
+  }
+
+  #recorded(node: NodeDriver): NodeDriver {
+    const writer = this.#writer;
+    return {
+      input: (event: NodeEvent) => {
+        writeEvent(writer.u8(RECORD.INPUT), event);
+        node.input(event);
+      },
+      turn: (now, wall, micros = now * 1000) => {
+        writer.u8(RECORD.TURN).number(now).number(wall).number(micros);
+        node.turn(now, wall, micros);
+        this.#sink(writer.take());
+      },
+      deadline: () => node.deadline(),
+    };
+  }
+}
+
+function encodeConfig(config: NodeConfig): string {
+  return JSON.stringify({ ...config, addresses: [...config.addresses] });
+}
+
+export function decodeConfig(text: string): NodeConfig {
+  const config = JSON.parse(text) as Omit<NodeConfig, 'addresses'> & {
+    readonly addresses: readonly [NodeId, string][];
+  };
+  return { ...config, addresses: new Map(config.addresses) };
+}

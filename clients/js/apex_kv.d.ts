@@ -9,6 +9,8 @@ export type Addresses =
   | readonly (string | { readonly host: string; readonly port: number })[];
 
 export interface ClientOptions {
+  /** The database of all calls, 0 to 15. Others than 0 need feature level 4. Default: 0. */
+  db?: number | undefined;
   /** The deadline of a call, over all its attempts. Default: 15,000. */
   timeoutMs?: number | undefined;
   /** For connecting to one node and its greeting. Default: 2,000. */
@@ -42,6 +44,8 @@ export type ClientEvent =
   | { kind: 'call'; operation: string; durationMs: number; attempts: number; code: string | null };
 
 export interface CallOptions {
+  /** Replaces the client's `db`. */
+  db?: number | undefined;
   /** Replaces the client's `timeoutMs`. */
   timeoutMs?: number | undefined;
   /** Ends the call with CANCELLED, or with UNCERTAIN if it is a write that was sent. */
@@ -165,6 +169,39 @@ export type SingleRequest =
   | { op: 'increment'; key: Bytes; by: Amount }
   | { op: 'compareAndSwap'; key: Bytes; expected: Bytes | null; value: Bytes };
 
+/** A word of a Redis command. A number is sent as its decimal text. */
+export type Word = Bytes | number | bigint;
+
+type Nested<Leaf> = Leaf | Nested<Leaf>[] | Set<Nested<Leaf>> | Map<Nested<Leaf>, Nested<Leaf>>;
+
+/** An integer is a bigint only beyond 2^53. A nested error has the code COMMAND_FAILED. */
+export type Reply = Nested<string | number | bigint | boolean | null | ApexError>;
+
+/**
+ * A bulk string is a Buffer, and only a status or a verbatim string is a string.
+ * An integer is a bigint, and only a double is a number.
+ */
+export type RawReply = Nested<Buffer | string | number | bigint | boolean | null | ApexError>;
+
+export type ReplyOf<Raw extends boolean> = Raw extends true ? RawReply : Reply;
+
+export interface WordsOptions<Raw extends boolean = false> extends ReadOptions {
+  /** Returns a RawReply. Otherwise a string that is not UTF-8 fails with NOT_TEXT. */
+  raw?: Raw | undefined;
+}
+
+/** The key has this revision, which is 0 for a missing key. */
+export interface RevisionCondition {
+  key: Bytes;
+  revision: number;
+  /** Default: the call's. */
+  db?: number | undefined;
+}
+
+export interface CallAllOptions<Raw extends boolean = false> extends WordsOptions<Raw> {
+  conditions?: readonly RevisionCondition[] | undefined;
+}
+
 export interface Metrics {
   ops_get: number;
   ops_put: number;
@@ -235,6 +272,22 @@ export declare class ApexClient {
     commands: readonly Command[],
     options?: ReadOptions,
   ): Promise<TransactionResult>;
+  /**
+   * Runs a Redis command exactly once, such as `['SETBIT', 'seen', 7, 1]`. Needs feature level 4.
+   * An error reply rejects with COMMAND_FAILED, and Redis' text as the `detail`.
+   */
+  call<Raw extends boolean = false>(
+    words: readonly Word[],
+    options?: WordsOptions<Raw>,
+  ): Promise<ReplyOf<Raw>>;
+  /**
+   * Runs Redis commands as one transaction. Returns a reply for each, with errors as values, or
+   * null if a condition failed.
+   */
+  callAll<Raw extends boolean = false>(
+    commands: readonly (readonly Word[])[],
+    options?: CallAllOptions<Raw>,
+  ): Promise<ReplyOf<Raw>[] | null>;
   /** Sends one request, with the usual retries, and returns the node's result as it is. */
   send(request: SingleRequest, options?: ReadOptions): Promise<Result>;
   ping(options?: CallOptions): Promise<void>;
@@ -248,7 +301,7 @@ export declare class ApexClient {
 
 export type Outcome = 'not-applied' | 'unknown' | 'applied';
 
-/** docs/errors.md explains the nodes' codes; the last four are the client's. A newer node may add one. */
+/** docs/errors.md explains the nodes' codes; the last five are the client's. A newer node may add one. */
 export type ErrorCode =
   | 'NOT_LEADER'
   | 'NO_LEADER'
@@ -283,6 +336,7 @@ export type ErrorCode =
   | 'BAD_ARGUMENT'
   | 'CANCELLED'
   | 'CLOSED'
+  | 'COMMAND_FAILED'
   | 'NOT_TEXT';
 
 /** The name of a call. */

@@ -23,6 +23,10 @@ class Call {
   /** A write of which an attempt may have been applied. */
   isInDoubt = false;
   isEnded = false;
+  /** How often a node said that the write was applied, but sent no result. */
+  drops = 0;
+  /** The latest of those answers. No other failure says more. @type {Failure | null} */
+  dropped = null;
   /** @type {Failure | null} */
   lastFailure = null;
   /** @type {AbortSignal | null} */
@@ -34,14 +38,14 @@ class Call {
   startedAt = performance.now();
 
   /**
-   * @param {{ operation: string, request: Request, isStale: boolean, timeoutMs: number }} what
+   * @param {{ operation: string, request: Request, flags: number, timeoutMs: number }} what
    * @param {(reply: Reply) => void} resolve
    * @param {(error: Error) => void} reject
    */
-  constructor({ operation, request, isStale, timeoutMs }, resolve, reject) {
+  constructor({ operation, request, flags, timeoutMs }, resolve, reject) {
     this.operation = operation;
     this.request = request;
-    this.isStale = isStale;
+    this.flags = flags;
     this.timeoutMs = timeoutMs;
     this.resolve = resolve;
     this.reject = reject;
@@ -104,7 +108,8 @@ class Calls {
 
   /** @param {Call} call @param {Failure} cause @param {ErrorOptions} [options] */
   fail(call, cause, options) {
-    if (this.#end(call, cause.code)) call.reject(errorOf(cause, options));
+    const known = call.dropped ?? cause;
+    if (this.#end(call, known.code)) call.reject(errorOf(known, options));
   }
 
   /**

@@ -13,6 +13,7 @@ const {
   PUT_EXPIRY,
   SCAN_FILTER,
 } = require('./transactions.js');
+const { decodeReplies, encodeWords } = require('./words.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Request } from './requests.js' */
@@ -194,6 +195,27 @@ class ApexClient {
     return this.#transact('transaction', conditions, commands, options);
   }
 
+  /**
+   * @template {boolean} [Raw=false]
+   * @param {readonly Api.Word[]} words @param {Api.WordsOptions<Raw>} [options]
+   */
+  async call(words, options) {
+    const [own, call] = split(options, ['raw']);
+    const [reply] = (await this.#callWords('call', [words], own, call)) ?? [];
+    if (reply instanceof ApexError) throw reply;
+    return /** @type {Api.ReplyOf<Raw>} */ (reply);
+  }
+
+  /**
+   * @template {boolean} [Raw=false]
+   * @param {readonly (readonly Api.Word[])[]} commands @param {Api.CallAllOptions<Raw>} [options]
+   */
+  async callAll(commands, options) {
+    const [own, call] = split(options, ['raw', 'conditions']);
+    const replies = await this.#callWords('callAll', commands, own, call);
+    return /** @type {Api.ReplyOf<Raw>[] | null} */ (replies);
+  }
+
   /** @type {Client['send']} */
   async send(request, options) {
     const result = await this.#call(request.op, encode(request), options);
@@ -224,6 +246,20 @@ class ApexClient {
   /** @param {string} operation @param {Request} request @param {Api.ReadOptions} [options] */
   #call(operation, request, options) {
     return /** @type {Promise<Api.Result>} */ (this.#pool.call(operation, request, options));
+  }
+
+  /**
+   * @param {string} operation @param {readonly (readonly Api.Word[])[]} commands
+   * @param {Api.CallAllOptions<boolean> | undefined} own @param {Api.ReadOptions} [options]
+   */
+  async #callWords(operation, commands, own, options) {
+    const db = this.#pool.databaseOf(options);
+    const how = { conditions: own?.conditions ?? [], db, isStale: options?.stale === true };
+    const request = encodeWords(commands, how);
+    const { length } = commands;
+    const result = await this.#call(operation, request, options).catch(asFailedCondition);
+    if (result.status === 'CONDITION_FAILED') return null;
+    return decodeReplies(result, length, own?.raw === true);
   }
 
   /** Runs one command as a transaction. @param {Api.Command} command @param {Api.ReadOptions} [options] */

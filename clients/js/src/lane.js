@@ -11,7 +11,7 @@ const { Dialer } = require('./dialer.js');
 const { errorOf, failure } = require('./errors.js');
 const { parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
-const { actionOf } = require('./refusals.js');
+const { actionOf, explained } = require('./refusals.js');
 const { bare, COMMAND, FLAG } = require('./requests.js');
 const { Route } = require('./route.js');
 const { Session } = require('./session.js');
@@ -38,6 +38,9 @@ const { Session } = require('./session.js');
 
 const IN_FLIGHT_MAX = 1024;
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+/** A session may be refused once it holds a window of results that are larger than this. */
+const SMALL_RESULT_BYTES_MAX = 1024;
+const DROP_RETRIES_MAX = 2;
 
 class Lane {
   #options;
@@ -51,6 +54,11 @@ class Lane {
   #connection = null;
   /** The connection has ended a call. */
   #isProven = false;
+  /**
+   * A large result came, and requests are still in flight. The node may be refusing them until it
+   * can free that result. A new request would free it, and then run ahead of them.
+   */
+  #isAcknowledgementDeferred = false;
   /** @type {Session | null} */
   #session = null;
   /** @type {Drain | null} */
@@ -210,7 +218,8 @@ class Lane {
     const { length } = connection.inFlight;
     const bytes = connection.inFlightBytes + call.request.payload.length;
     const isFull = !this.#isProven || length >= IN_FLIGHT_MAX || bytes > IN_FLIGHT_BYTES_MAX;
-    if (length > 0 && isFull) return false;
+    if (length > 0 && (isFull || this.#isAcknowledgementDeferred)) return false;
+    this.#isAcknowledgementDeferred = false;
     if (call.request.isWrite && this.#options.sessions && !call.isSessionless) {
       if (this.#session === null && length === 0) {
         this.#send(connection, bare(COMMAND.OPEN_SESSION), null, 0);
@@ -231,7 +240,7 @@ class Lane {
     const inSession = sequence === 0 ? null : this.#session;
     const flags =
       (inSession === null ? 0 : FLAG.SESSION) |
-      (call?.isStale ? FLAG.STALE : 0) |
+      (call?.flags ?? 0) |
       (this.#route.asksForRedirects ? FLAG.REDIRECT : 0);
     const session = inSession?.id ?? 0;
     const floor = inSession?.floor ?? 0;
@@ -242,17 +251,22 @@ class Lane {
   #replied({ call, command, flags }, reply) {
     if (call !== null) call.isInFlight = false;
     if (reply.kind === 'failure') {
-      this.#refusal = asNotApplied(reply);
-      this.#refused(call, reply);
+      const refusal = explained(reply, command, flags);
+      this.#refusal = asNotApplied(refusal);
+      this.#refused(call, refusal);
     } else if (reply.kind === 'redirect') this.#redirected(call, reply.address);
     else if (call === null) {
       if (command !== COMMAND.OPEN_SESSION || reply.kind !== 'result') return;
       this.#session = new Session(reply.revision);
       this.#emit?.({ kind: 'session', id: reply.revision });
-    } else if (!call.request.isWrite && this.#drain?.held.length) this.#drain.held.push(call);
+    } else if (this.#drain?.held.length && isRead(call, reply)) this.#drain.held.push(call);
     else {
       if (call.request.isWrite) this.#lastWritten = Math.max(this.#lastWritten, call.order);
-      this.#served(reply.kind === 'result' && (flags & ~FLAG.SESSION) === FLAG.REDIRECT);
+      const isResult = reply.kind === 'result';
+      if (isResult && call.sequence !== 0 && reply.value.length > SMALL_RESULT_BYTES_MAX) {
+        this.#isAcknowledgementDeferred = true;
+      }
+      this.#served(isResult && (flags & (FLAG.STALE | FLAG.REDIRECT)) === FLAG.REDIRECT);
       this.#calls.succeed(call, reply);
     }
   }
@@ -275,6 +289,13 @@ class Lane {
   /** @param {Call | null} call @param {Failure} refusal */
   #refused(call, refusal) {
     if (call !== null) call.isInFlight = false;
+    if (refusal.code === 'APPLIED_RESULT_DROPPED' && call !== null && call.sequence !== 0) {
+      call.dropped = refusal;
+      if (call.drops++ < DROP_RETRIES_MAX) {
+        this.#askAgain(call, refusal);
+        return;
+      }
+    }
     const action = actionOf(refusal, call?.isInDoubt ?? false);
     if (action === 'settle' || action === 'refuse') {
       this.#endRefused(call, refusal, action);
@@ -289,6 +310,13 @@ class Lane {
     const drain = this.#hold(call, cause);
     if (action === 'renew') drain.mustRenew = true;
     else if (action !== 'wait') drain.mustMove = true;
+  }
+
+  /** The session may have kept a result that did not fit a reply. @param {Call} call @param {Failure} refusal */
+  #askAgain(call, refusal) {
+    call.isInDoubt = true;
+    this.#lastWritten = Math.max(this.#lastWritten, call.order);
+    this.#hold(call, asNotApplied(refusal));
   }
 
   /** @param {Call | null} call @param {Failure} refusal @param {'settle' | 'refuse'} action */
@@ -379,6 +407,12 @@ class Lane {
     const reasons = Array.from(this.#unreachable, (entry) => entry.join(': '));
     return failure('UNAVAILABLE', `no node can be reached (${reasons.join('; ')})`);
   }
+}
+
+/** A CALL that took no revision changed nothing. @param {Call} call @param {Reply} reply */
+function isRead({ request }, reply) {
+  if (request.command !== COMMAND.CALL) return !request.isWrite;
+  return reply.kind === 'result' && reply.revision === 0;
 }
 
 /** The failure as it holds for a call that is not in doubt. @param {Failure} refusal */

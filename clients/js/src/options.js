@@ -8,9 +8,11 @@ const { badArgument } = require('./errors.js');
 const ADDRESS = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:,/[\]]+)):(\d{1,5})$/;
 /** The longest delay of `setTimeout`. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
+const DATABASE_MAX = 15;
 
 /** @type {Options} */
 const DEFAULTS = {
+  db: 0,
   timeoutMs: 15_000,
   connectTimeoutMs: 2000,
   stallTimeoutMs: 3000,
@@ -27,6 +29,7 @@ const DEFAULTS = {
 
 /** @type {Record<string, [low: number, high: number]>} */
 const COUNTS = {
+  db: [0, DATABASE_MAX],
   attempts: [0, Number.MAX_SAFE_INTEGER],
   poolSize: [1, 64],
   pendingMax: [1, Number.MAX_SAFE_INTEGER],
@@ -100,7 +103,13 @@ function checkInteger(name, value, low = 0, high = Number.MAX_SAFE_INTEGER) {
   throw badArgument(`${name} must be an integer from ${low} to ${high}, not ${value}`);
 }
 
+/** @param {unknown} db */
+function checkDatabase(db) {
+  return checkInteger('db', db, 0, DATABASE_MAX);
+}
+
 module.exports = {
+  checkDatabase,
   parseAddress,
   checkAddresses,
   checkOptions,

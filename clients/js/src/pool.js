@@ -2,17 +2,25 @@
 const { Call, CANCELLED } = require('./calls.js');
 const { badArgument, errorOf, failure } = require('./errors.js');
 const { Lane } = require('./lane.js');
-const { checkAddresses, checkDuration, checkNames, checkOptions } = require('./options.js');
+const {
+  checkAddresses,
+  checkDatabase,
+  checkDuration,
+  checkNames,
+  checkOptions,
+} = require('./options.js');
+const { COMMAND, DATABASE_SHIFT, FLAG } = require('./requests.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Reply } from './replies.js' */
 /** @import { Request } from './requests.js' */
 
-const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale'];
+const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale', 'db'];
 
 class Pool {
   #lanes;
   #timeoutMs;
+  #db;
   /** @type {Promise<void> | null} */
   #closed = null;
 
@@ -22,7 +30,13 @@ class Pool {
     const options = checkOptions(given);
     const emit = given?.onEvent === undefined ? null : guarded(given.onEvent);
     this.#timeoutMs = options.timeoutMs;
+    this.#db = options.db;
     this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(targets, options, emit));
+  }
+
+  /** @param {Api.CallOptions | undefined} options */
+  databaseOf(options) {
+    return options?.db === undefined ? this.#db : checkDatabase(options.db);
   }
 
   /** @param {Api.Bytes | null} key */
@@ -42,7 +56,11 @@ class Pool {
       if (this.#closed !== null) throw errorOf(failure('CLOSED', 'the client is closed'));
       if (options !== undefined) checkCall(request, options);
       const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
-      const what = { operation, request, isStale: options?.stale === true, timeoutMs };
+      // A CALL has its databases in its payload.
+      const hasDatabase = request.key !== null && request.command !== COMMAND.CALL;
+      const db = hasDatabase ? this.databaseOf(options) : 0;
+      const flags = (db << DATABASE_SHIFT) | (options?.stale === true ? FLAG.STALE : 0);
+      const what = { operation, request, flags, timeoutMs };
       this.laneOf(request.key).submit(new Call(what, resolve, reject), options?.signal);
     });
   }
@@ -58,7 +76,7 @@ function checkCall(request, options) {
   checkNames(options, CALL_OPTIONS);
   const { timeoutMs, signal, stale } = options;
   if (timeoutMs !== undefined) checkDuration('timeoutMs', timeoutMs);
-  if (stale && (request.isWrite || request.key === null)) {
+  if (stale && (request.isWrite || request.payload.length === 0)) {
     throw badArgument('only a read of the store can be stale');
   }
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {
@@ -76,8 +94,8 @@ function checkCall(request, options) {
 function split(options, names) {
   if (options === undefined) return [undefined, undefined];
   checkNames(options, [...names, ...CALL_OPTIONS]);
-  const { timeoutMs, signal, stale, ...own } = options;
-  return [own, { timeoutMs, signal, stale }];
+  const { timeoutMs, signal, stale, db, ...own } = options;
+  return [own, { timeoutMs, signal, stale, db }];
 }
 
 /** @typedef {(event: Api.ClientEvent) => unknown} Hook */

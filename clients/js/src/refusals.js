@@ -1,4 +1,6 @@
 /** What a lane does about a node's refusal (clients/conformance/README.md). */
+const { failure } = require('./errors.js');
+const { COMMAND, DATABASE_SHIFT } = require('./requests.js');
 
 /** @import { Failure } from './errors.js' */
 
@@ -32,4 +34,18 @@ function actionOf({ code, outcome }, isInDoubt) {
   return ACTIONS.get(code) ?? (outcome === 'not-applied' ? 'refuse' : 'settle');
 }
 
-module.exports = { actionOf };
+/**
+ * A version without feature level 4 knows neither CALL nor the database bits, and cannot say so.
+ * @param {Failure} refusal @param {number} command @param {number} flags @returns {Failure}
+ */
+function explained(refusal, command, flags) {
+  if (refusal.code === 'UNKNOWN_COMMAND' && command === COMMAND.CALL) {
+    const message = 'a generic call needs feature level 4; upgrade the cluster';
+    return failure('FEATURE_LEVEL_TOO_LOW', message);
+  }
+  if (refusal.code !== 'MALFORMED' || flags >> DATABASE_SHIFT === 0) return refusal;
+  const hint = 'a database other than 0 needs feature level 4; is the cluster upgraded?';
+  return { ...refusal, message: `${refusal.message} (${hint})` };
+}
+
+module.exports = { actionOf, explained };

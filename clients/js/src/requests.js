@@ -9,6 +9,7 @@ const SESSION_BYTES = 24;
 const ABSENT = 0xffff_ffff;
 const KEY_BYTES_MAX = 64 * 1024;
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
+const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
 
 const COMMAND = {
   GET: 0x01,
@@ -24,8 +25,11 @@ const COMMAND = {
   APPEND: 0x25,
   TRANSACTION: 0x26,
   READ: 0x27,
+  CALL: 0x28,
 };
 const FLAG = { SESSION: 1, STALE: 2, REDIRECT: 4 };
+/** The upper four bits of the flags are the database. */
+const DATABASE_SHIFT = 4;
 
 /**
  * @typedef {object} Request
@@ -70,6 +74,13 @@ function valueLength(value) {
   const length = lengthOf('value', value);
   if (length <= VALUE_BYTES_MAX) return length;
   throw errorOf(failure('VALUE_TOO_LARGE', `the value has ${length} bytes; the limit is 8 MiB`));
+}
+
+/** @param {number} length of a transaction's payload */
+function checkPayload(length) {
+  if (length <= PAYLOAD_BYTES_MAX) return length;
+  const message = `the transaction has ${length} bytes; the limit is 16 MiB`;
+  throw errorOf(failure('TRANSACTION_TOO_LARGE', message));
 }
 
 /** Returns the position after the string. @param {Buffer} to @param {number} at @param {Bytes} bytes */
@@ -153,6 +164,8 @@ module.exports = {
   HEADER_BYTES,
   COMMAND,
   FLAG,
+  DATABASE_SHIFT,
+  checkPayload,
   keyLength,
   valueLength,
   putString,

@@ -1,9 +1,9 @@
 /** Encodes transactions and decodes their results (docs/protocol/transactions.md). */
 const { randomBytes } = require('node:crypto');
-const { badArgument, errorOf, failure } = require('./errors.js');
+const { badArgument } = require('./errors.js');
 const { checkInteger, checkNames } = require('./options.js');
 const { Reader } = require('./replies.js');
-const { COMMAND, keyLength, putString, valueLength } = require('./requests.js');
+const { COMMAND, checkPayload, keyLength, putString, valueLength } = require('./requests.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Request } from './requests.js' */
@@ -22,7 +22,6 @@ const { COMMAND, keyLength, putString, valueLength } = require('./requests.js');
  * @property {Api.Bytes} expected
  */
 
-const PAYLOAD_BYTES_MAX = 16 * 1024 * 1024 - 64;
 const STEP_BYTES = 32;
 const FIRST_WRITE = 16;
 const SCAN_COUNT = 1000;
@@ -201,11 +200,7 @@ function encodeTransaction(conditions, commands) {
   for (const { key, value, expected } of steps) {
     length += STEP_BYTES + keyLength(key) + valueLength(value) + valueLength(expected);
   }
-  if (length > PAYLOAD_BYTES_MAX) {
-    const message = `the transaction has ${length} bytes; the limit is 16 MiB`;
-    throw errorOf(failure('TRANSACTION_TOO_LARGE', message));
-  }
-  const payload = Buffer.allocUnsafe(length);
+  const payload = Buffer.allocUnsafe(checkPayload(length));
   let at = payload.writeUInt32BE(commands.length, payload.writeUInt32BE(conditions.length));
   for (const step of steps) {
     payload.set([step.operation, step.condition, step.expiry, step.flags], at);

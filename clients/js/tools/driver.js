@@ -2,6 +2,7 @@
 const { createInterface } = require('node:readline');
 const {
   ApexClient,
+  ApexError,
   NotAppliedError,
   ResultLostError,
   UnknownOutcomeError,
@@ -15,7 +16,7 @@ const {
  *   options: Api.ClientOptions, timeoutMs?: number, stale?: boolean, ttlMs: number, key: Buffer,
  *   keys: Buffer[], value: Buffer, expected: Buffer | null, by: string, prefix?: Buffer,
  *   pattern?: Buffer, condition: Api.Condition, conditions: Api.KeyCondition[],
- *   commands: Api.Command[], calls: Line[] }} Line
+ *   commands: Api.Command[], calls: Line[], words: Buffer[] }} Line
  */
 
 const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern'];
@@ -29,6 +30,18 @@ const running = new Map();
 const hex = (bytes) => bytes?.toString('hex') ?? null;
 /** @param {string} text */
 const unhex = (text) => Buffer.from(text, 'hex');
+
+/** @param {Api.RawReply} reply @returns {unknown} */
+function describe(reply) {
+  if (Buffer.isBuffer(reply)) return { bytes: hex(reply) };
+  if (reply instanceof ApexError) return { error: reply.detail };
+  if (reply instanceof Map) return { map: [...reply].map((pair) => pair.map(describe)) };
+  if (reply instanceof Set) return { set: [...reply].map(describe) };
+  if (Array.isArray(reply)) return reply.map(describe);
+  if (typeof reply === 'bigint') return { integer: String(reply) };
+  if (typeof reply !== 'number' || Number.isFinite(reply)) return reply;
+  return { double: String(reply).toLowerCase().replace('infinity', 'inf') };
+}
 
 /** @type {Record<string, (client: ApexClient, line: Line, options: Api.ReadOptions) => Promise<unknown>>} */
 const CALLS = {
@@ -70,6 +83,8 @@ const CALLS = {
     const { succeeded, results } = await client.transaction(conditions, commands, options);
     return { succeeded, values: results.map(({ value }) => hex(value)) };
   },
+  call: (client, { words }, options) =>
+    client.call(words, { ...options, raw: true }).then(describe),
   pipeline: (client, { calls }, options) =>
     Promise.all(calls.map((call) => settle(start(client, call, options)))),
   close: (client) => client.close(),
@@ -121,7 +136,7 @@ async function settle(call) {
 createInterface({ input: process.stdin }).on('line', async (text) => {
   /** @type {Line} */
   const line = JSON.parse(text, (name, value) => {
-    if (name === 'keys') return value.map(unhex);
+    if (name === 'keys' || name === 'words') return value.map(unhex);
     return HEX_FIELDS.includes(name) && value !== null ? unhex(value) : value;
   });
   const controller = new AbortController();

@@ -3,11 +3,11 @@
 #
 # Usage: scripts/integration-test.sh [--only NAME,…] [--out DIR] [--seed N] [--lock-seconds N] [--keep]
 #
-# Exits with 0 on success, otherwise with 1. See scripts/integration/main.ts for details.
+# Exits with 0 on success, otherwise with 1. See test/system/integration/main.ts for details.
 set -eu
 
 root=$(CDPATH='' cd "$(dirname "$0")/.." && pwd -P)
 cd "$root"
 node scripts/prepare.mjs >/dev/null
 PATH=$root/node_modules/.bin:$PATH
-exec node scripts/integration/main.ts "$@"
+exec node test/system/integration/main.ts "$@"

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { Ledger } from '../scripts/integration/ledger.ts';
-import { Recorder } from '../scripts/integration/recorder.ts';
-import { getOf, putOf, record } from '../scripts/integration/requests.ts';
 import { type ErrorCode, errorRow } from '../src/base/errors.ts';
+import { Ledger } from './system/integration/ledger.ts';
+import { Recorder } from './system/integration/recorder.ts';
+import { getOf, putOf, record } from './system/integration/requests.ts';
 
 const result = { kind: 'result', seq: 1, revision: 1, staleMs: 0 } as const;
 const ok = { ...result, status: 'OK', value: Buffer.alloc(0) } as const;

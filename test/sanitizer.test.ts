@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { complaintsIn } from '../scripts/storms/sanitizer.ts';
+import { complaintsIn } from './system/storms/sanitizer.ts';
 
 const LEAKS = `
 =================================================================

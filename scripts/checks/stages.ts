@@ -56,11 +56,11 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('native faults', ['scripts/native-faults.sh']),
         mutants,
         exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
-        exclusive('npm start', ['node', 'scripts/checks/start-smoke.ts']),
+        exclusive('npm start', ['node', 'test/system/npm-start/main.ts']),
         exclusive('integration', ['scripts/integration-test.sh']),
-        exclusive('storms', ['node', 'scripts/storms/main.ts', '--scale', '0.01']),
+        exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
-        exclusive('clients', ['node', 'clients/conformance/main.ts', ...CLIENT_CHECKS]),
+        exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
         exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball']),
@@ -119,7 +119,7 @@ function native(): Stage {
 /** A small scale is enough: the helper's memory errors do not depend on volume. */
 function sanitizedStorms(): Stage {
   if (!hasCMake()) return tool('storms, sanitized: skipped, no cmake', ['true']);
-  const command: Stage['command'] = ['node', 'scripts/storms/main.ts', '--scale', '0.001'];
+  const command: Stage['command'] = ['node', 'test/system/storms/main.ts', '--scale', '0.001'];
   return exclusive('storms, sanitized', [...command, '--sanitized']);
 }
 

@@ -31,7 +31,7 @@ systemd-analyze verify "$scratch/apex-kv.service" 2>&1 | tee "$scratch/warnings"
 test ! -s "$scratch/warnings"
 systemd-analyze security --offline=true --threshold=20 "$scratch/apex-kv.service" | tail -n 1
 
-shellcheck scripts/deploy/*.sh deploy/kubernetes/*.sh
+shellcheck scripts/deploy/*.sh test/system/deploy/*.sh deploy/kubernetes/*.sh
 ruff check --no-cache scripts/bench-graph.py
 ruff format --no-cache --check --line-length 100 scripts/bench-graph.py
 mypy --strict --cache-dir "$scratch" scripts/bench-graph.py

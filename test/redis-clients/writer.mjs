@@ -1,5 +1,5 @@
 // node writer.mjs LIBRARY PORT PREFIX: uses a JavaScript library, then writes until it is stopped.
-// scripts/redis/programs.ts describes what a writer prints.
+// test/system/redis/programs.ts describes what a writer prints.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 

@@ -1,6 +1,6 @@
 """python3 writer.py PORT PREFIX: uses redis-py, then writes until it is stopped.
 
-scripts/redis/programs.ts describes what a writer prints.
+test/system/redis/programs.ts describes what a writer prints.
 """
 
 import itertools

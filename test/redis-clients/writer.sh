@@ -1,6 +1,6 @@
 #!/bin/sh
 # writer.sh PORT PREFIX: writes with redis-cli until it is stopped.
-# scripts/redis/programs.ts describes what a writer prints.
+# test/system/redis/programs.ts describes what a writer prints.
 number=0
 while :; do
   reply=$(redis-cli -p "$1" SET "$2:$number" "value $number." 2>&1)

@@ -21,7 +21,7 @@ import {
 } from 'playwright-core';
 import { ApexClient } from '../../clients/js/apex_kv.mjs';
 import { findChromium } from '../../scripts/engines/chromium-engine.ts';
-import { Cluster } from '../../scripts/integration/cluster.ts';
+import { Cluster } from '../../test/system/harness/cluster.ts';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 /** Only catches hangs. */

@@ -1,6 +1,6 @@
 /** Runs the scripts with each driver, against the fake and against a real cluster. */
 import assert from 'node:assert/strict';
-import type { Cluster } from '../../../scripts/integration/cluster.ts';
+import type { Cluster } from '../../../test/system/harness/cluster.ts';
 import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';

@@ -3,7 +3,7 @@
  * only when all of them have asked for it.
  */
 import net from 'node:net';
-import type { Cluster } from '../../../scripts/integration/cluster.ts';
+import type { Cluster } from '../../../test/system/harness/cluster.ts';
 import type { Backend, Link } from './backend.ts';
 import { frameCutter, redirect, redirectOf } from './frames.ts';
 

@@ -1,6 +1,7 @@
 /** What a script is, and the words that scripts are written in. */
-import { until as untilWithin } from '../../../scripts/integration/cluster.ts';
+
 import { errorRow, isErrorCode } from '../../../src/base/errors.ts';
+import { until as untilWithin } from '../../../test/system/harness/cluster.ts';
 import type { ClientOptions } from '../../js/apex_kv.js';
 import type { Backend } from './backend.ts';
 import type { Call, Client } from './driver.ts';

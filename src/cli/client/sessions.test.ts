@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { firstDifference, TRANSCRIPT_COMMANDS } from '../../../scripts/integration/transcript.ts';
+import {
+  firstDifference,
+  TRANSCRIPT_COMMANDS,
+} from '../../../test/system/integration/transcript.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
 import { type Client, openClient } from './connect.ts';

@@ -1,5 +1,5 @@
 // writer PORT PREFIX uses go-redis, then writes until it is stopped.
-// scripts/redis/programs.ts describes what a writer prints.
+// test/system/redis/programs.ts describes what a writer prints.
 package main
 
 import (

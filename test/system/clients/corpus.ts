@@ -1,0 +1,53 @@
+/** Runs the scripts, and keeps the manual's table of features true. */
+import assert from 'node:assert/strict';
+import {
+  runOnFake,
+  runOnReal,
+  SCRIPTS,
+  type Verdict,
+} from '../../../clients/conformance/runner/corpus.ts';
+import { LANGUAGES } from '../../../clients/conformance/runner/languages.ts';
+import { readTable, tableOf, writeTable } from '../../../clients/conformance/runner/manual.ts';
+import type { Run } from './run.ts';
+
+const ON = { fake: 'fake', real: 'real', both: 'fake, real' };
+
+export async function corpus(run: Run): Promise<void> {
+  const { script: wanted, languages, writesDocs } = run.options;
+  const scripts = SCRIPTS.filter(({ name }) => name.includes(wanted));
+  assert(scripts.length > 0, `no script has "${wanted}" in its name`);
+  const drivers = await run.drivers();
+  const verdicts: Verdict[] = [];
+  for await (const verdict of runOnFake(scripts, drivers)) verdicts.push(verdict);
+  if (scripts.some(({ on }) => on !== 'fake')) {
+    const cluster = await run.cluster();
+    for await (const verdict of runOnReal(scripts, drivers, cluster)) verdicts.push(verdict);
+  }
+  const failures = verdicts.filter(({ state }) => state === 'failed');
+  for (const { driver, script, on, detail } of failures) {
+    run.fail(`${driver}: ${script} (${on})`, detail);
+  }
+  for (const { name } of drivers) {
+    const passed = verdicts.filter((one) => one.driver === name && one.state === 'passed');
+    run.passed += passed.length;
+    console.log(`ok    ${name}: ${passed.length} runs of scripts`);
+  }
+  if (wanted !== '' || languages.length < LANGUAGES.length || failures.length > 0) return;
+  const table = featureTable(verdicts);
+  if (writesDocs) writeTable('features', table);
+  await run.check('the table of features', async () => {
+    assert(readTable('features') === table, 'docs/clients.md is outdated: run with --write-docs');
+  });
+}
+
+function featureTable(verdicts: readonly Verdict[]): string {
+  const drivers = LANGUAGES.flatMap((language) => Object.keys(language.drivers));
+  const cell = (script: string, driver: string) =>
+    verdicts.find((one) => one.script === script && one.driver === driver)?.state === 'passed'
+      ? 'yes'
+      : 'no';
+  return tableOf([
+    ['script', 'server', ...drivers],
+    ...SCRIPTS.map(({ name, on }) => [name, ON[on], ...drivers.map((one) => cell(name, one))]),
+  ]);
+}

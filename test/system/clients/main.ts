@@ -1,0 +1,71 @@
+/** Checks the client libraries. Its last line is `N passed, N failed`. */
+import { mkdirSync } from 'node:fs';
+import { Argument, InvalidArgumentError, Option, program } from 'commander';
+import { LANGUAGES, type Language } from '../../../clients/conformance/runner/languages.ts';
+import { BUILT, isInstalled } from '../../../clients/conformance/runner/shell.ts';
+import { bench } from './bench.ts';
+import { corpus } from './corpus.ts';
+import { counters } from './counters.ts';
+import { install, snippets, tests } from './packages.ts';
+import { Run } from './run.ts';
+
+const STAGES = { tests, corpus, install, snippets, counters, bench };
+type StageName = keyof typeof STAGES;
+const USUAL: readonly StageName[] = ['tests', 'corpus', 'install', 'snippets'];
+const NAMES = LANGUAGES.map(({ name }) => name);
+
+interface Flags {
+  readonly only: readonly string[];
+  readonly script: string;
+  readonly seconds?: number;
+  readonly writeDocs?: true;
+}
+
+function positive(text: string): number {
+  if (Number(text) > 0) return Number(text);
+  throw new InvalidArgumentError('It must be a number above 0.');
+}
+
+/** A missing toolchain fails in CI, where a skip would hide a broken client. */
+function hasToolchain(run: Run, { name, programs, toolchain }: Language): boolean {
+  const missing = programs.filter((one) => !isInstalled(one));
+  if (missing.length === 0) return true;
+  const advice = `${missing.join(', ')} not found. Install ${toolchain}.`;
+  if ('CI' in process.env) run.fail(`${name}: the toolchain is missing`, advice);
+  else console.log(`skip  ${name}: ${advice}`);
+  return false;
+}
+
+async function main(stages: readonly StageName[], flags: Flags): Promise<void> {
+  const languages: Language[] = [];
+  const { script, seconds = null, writeDocs = false } = flags;
+  const run = new Run({ languages, script, seconds, writesDocs: writeDocs });
+  languages.push(
+    ...LANGUAGES.filter((one) => flags.only.includes(one.name) && hasToolchain(run, one)),
+  );
+  mkdirSync(BUILT, { recursive: true });
+  for (const stage of stages.length === 0 ? USUAL : stages) {
+    await STAGES[stage](run).catch((error: Error) => run.fail(stage, error.message));
+  }
+  await run.close();
+  console.log(`${run.passed} passed, ${run.failed} failed`);
+  process.exit(run.failed === 0 ? 0 : 1);
+}
+
+await program
+  .name('npm run clients --')
+  .addArgument(
+    new Argument('[stages...]', `default: ${USUAL.join(' ')}`).choices(Object.keys(STAGES)),
+  )
+  .addOption(
+    new Option('--only <languages...>', 'the clients to check').choices(NAMES).default(NAMES),
+  )
+  .option('--script <text>', 'corpus: only the scripts with this in their name', '')
+  .option(
+    '--seconds <n>',
+    'counters: the duration (60); bench: that of one measurement (1)',
+    positive,
+  )
+  .option('--write-docs', 'corpus, bench: rewrite their tables in docs/clients.md')
+  .action(main)
+  .parseAsync();

@@ -1,0 +1,93 @@
+/** A test machine: its own network, processes, files and systemd (boot.sh). */
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Network } from './network.ts';
+import {
+  eventually,
+  initOf,
+  run,
+  type Started,
+  SYSTEM_PATH,
+  signalInit,
+  start,
+} from './processes.ts';
+
+const ENVIRONMENT = { PATH: SYSTEM_PATH, HOME: '/root', LANG: 'C.UTF-8' };
+
+export class Machine {
+  readonly name: string;
+  /** The machine's /root, as seen from outside. */
+  readonly home: string;
+  readonly #folder: string;
+  readonly #network: Network;
+  readonly #namespace: string;
+  readonly #cgroup: string;
+  #init: Started | null = null;
+
+  constructor(name: string, address: string, network: Network, parent: string) {
+    this.name = name;
+    this.#folder = join(parent, name);
+    this.home = join(this.#folder, 'root/root');
+    this.#network = network;
+    this.#namespace = network.add(address);
+    this.#cgroup = join(ownCgroup(), this.#namespace);
+  }
+
+  get isOn(): boolean {
+    return this.#init !== null;
+  }
+
+  async powerOn(): Promise<void> {
+    mkdirSync(this.#cgroup);
+    this.#network.setCable(this.#namespace, true);
+    const init = start([
+      ...['sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', this.#cgroup],
+      ...['nsenter', `--net=/run/netns/${this.#namespace}`],
+      ...['unshare', '--mount', '--pid', '--uts', '--ipc', '--cgroup', '--kill-child'],
+      ...['test/system/deploy/boot.sh', this.#folder, this.name],
+    ]);
+    this.#init = init;
+    const isUp = await eventually(async () => {
+      if (init.child.exitCode !== null) return false;
+      // Before boot.sh has changed its root, a command would see this system's files.
+      const program = readFileSync(`/proc/${initOf(init.child)}/comm`, 'utf8');
+      if (program !== 'systemd\n') throw new Error(`${this.name} does not boot`);
+      await this.run('systemctl is-active systemd-journald');
+      return true;
+    });
+    if (!isUp) throw new Error(`${this.name} does not boot:\n${init.output()}`);
+  }
+
+  /** Without warning: peers see no closed connection. */
+  async powerOff(): Promise<void> {
+    const init = this.#init;
+    if (init === null) return;
+    this.#init = null;
+    this.#network.setCable(this.#namespace, false);
+    await signalInit(init, 'SIGKILL');
+    await eventually(async () => removeCgroup(this.#cgroup));
+  }
+
+  /** Runs shell commands as root in /root. Throws at the first that fails. */
+  async run(commands: string): Promise<string> {
+    if (this.#init === null) throw new Error(`${this.name} is off`);
+    const enter = ['nsenter', '--all', `--target=${initOf(this.#init.child)}`];
+    return await run([...enter, 'bash', '-euo', 'pipefail', '-c', `cd\n${commands}`], ENVIRONMENT);
+  }
+}
+
+/** A machine's cgroup is below ours, so our limits hold for it. */
+function ownCgroup(): string {
+  const mount = /^\S+ (\S+) cgroup2 /m.exec(readFileSync('/proc/mounts', 'utf8'));
+  const path = /^0::(.*)$/m.exec(readFileSync('/proc/self/cgroup', 'utf8'));
+  if (mount === null || path === null) throw new Error('systemd needs a mounted cgroup2');
+  return join(mount[1]!, path[1]!);
+}
+
+function removeCgroup(path: string): void {
+  if (!existsSync(path)) return;
+  for (const entry of readdirSync(path, { withFileTypes: true })) {
+    if (entry.isDirectory()) removeCgroup(join(path, entry.name));
+  }
+  rmdirSync(path);
+}

@@ -1,0 +1,237 @@
+/**
+ * Three `kv serve` nodes, their directories and their links.
+ *
+ * In a proxied cluster, peer traffic goes through proxies that can be cut. Clients and gossip
+ * bypass them; no decision depends on gossip.
+ */
+import { mkdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Address } from '../../../src/client/address.ts';
+import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { LinkProxy } from './link-proxy.ts';
+import { CURRENT, type Ended, NodeProcess, type Program } from './node-process.ts';
+import { demand } from './verdict.ts';
+
+const ANSWER_WITHIN_MS = 1000;
+const POLL_EVERY_MS = 25;
+const READY_WITHIN_MS = 30_000;
+
+export interface Member {
+  readonly id: number;
+  readonly store: string;
+}
+
+/** The only group, as /health reports it. */
+export interface GroupHealth {
+  readonly role: string;
+  readonly leader: number | null;
+  readonly term: number;
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly stateHash: string;
+  readonly configuration: {
+    readonly voters: readonly Member[];
+    readonly outgoing: readonly Member[];
+    readonly learners: readonly Member[];
+  };
+}
+
+export interface Health {
+  readonly status: 'ready' | 'unready';
+  readonly node: number;
+  readonly phase: string;
+  readonly cluster: string | null;
+  readonly store: string | null;
+  readonly groups: readonly GroupHealth[];
+  readonly checks: readonly { readonly name: string; readonly detail: string }[];
+}
+
+export interface ClusterNode {
+  readonly id: number;
+  readonly port: number;
+  /** What the next start runs. */
+  program: Program;
+  process: NodeProcess | null;
+}
+
+export class Cluster {
+  readonly name: string;
+  readonly folder: string;
+  readonly members: readonly ClusterNode[];
+  readonly #proxies: ReadonlyMap<string, LinkProxy>;
+
+  private constructor(
+    at: { readonly name: string; readonly folder: string },
+    members: readonly ClusterNode[],
+    proxies: ReadonlyMap<string, LinkProxy>,
+  ) {
+    this.name = at.name;
+    this.folder = at.folder;
+    this.members = members;
+    this.#proxies = proxies;
+  }
+
+  /** Boots three nodes below `folder` and waits until all are ready. */
+  static async boot(
+    at: { readonly name: string; readonly folder: string },
+    isProxied: boolean,
+    programs: readonly Program[] = [],
+  ): Promise<Cluster> {
+    const taken = new Set<number>();
+    const members: ClusterNode[] = [];
+    for (const id of [1, 2, 3]) {
+      const program = programs[id - 1] ?? CURRENT;
+      members.push({ id, port: await freePort(taken), program, process: null });
+    }
+    const proxies = new Map<string, LinkProxy>();
+    for (const from of isProxied ? members : []) {
+      for (const to of members.filter((member) => member !== from)) {
+        proxies.set(`${from.id}>${to.id}`, await LinkProxy.open(to.port));
+      }
+    }
+    mkdirSync(at.folder, { recursive: true });
+    const cluster = new Cluster(at, members, proxies);
+    for (const { id } of members) cluster.start(id);
+    await cluster.untilReady();
+    return cluster;
+  }
+
+  get ids(): number[] {
+    return this.members.map(({ id }) => id);
+  }
+
+  others(id: number): number[] {
+    return this.ids.filter((other) => other !== id);
+  }
+
+  member(id: number): ClusterNode {
+    return this.members[id - 1]!;
+  }
+
+  address(id: number): Address {
+    return { host: HOST, port: this.member(id).port };
+  }
+
+  httpAddress(id: number): string {
+    return `${HOST}:${this.member(id).port + 2000}`;
+  }
+
+  directory(id: number): string {
+    return join(this.folder, `apex-${id}`);
+  }
+
+  logFile(id: number): string {
+    return join(this.folder, `node-${id}.log`);
+  }
+
+  start(id: number): NodeProcess {
+    const member = this.member(id);
+    demand(!member.process?.isRunning, `node ${id} is already running`);
+    const args = ['--id', `${id}`, '--port', `${member.port}`, '--peers', this.#peersOf(id)];
+    const at = { logFile: this.logFile(id), folder: this.folder };
+    member.process = new NodeProcess(
+      id,
+      ['serve', ...args, '--wal-dir', this.folder],
+      at,
+      member.program,
+    );
+    return member.process;
+  }
+
+  async end(id: number, signal: NodeJS.Signals): Promise<Ended> {
+    return await this.member(id).process!.end(signal);
+  }
+
+  signal(id: number, signal: NodeJS.Signals): void {
+    this.member(id).process!.signal(signal);
+  }
+
+  wipe(id: number): void {
+    rmSync(this.directory(id), { recursive: true });
+  }
+
+  /** Cuts all links of `id`, or only its inbound links. */
+  isolate(id: number, way: 'both' | 'inbound'): void {
+    for (const [link, proxy] of this.#proxies) {
+      const isInbound = link.endsWith(`>${id}`);
+      if (isInbound || (way === 'both' && link.startsWith(`${id}>`))) proxy.cut();
+    }
+  }
+
+  heal(): void {
+    for (const proxy of this.#proxies.values()) proxy.heal();
+  }
+
+  async close(): Promise<void> {
+    this.heal();
+    const left = this.members.flatMap(({ process }) => (process?.isRunning ? [process] : []));
+    for (const process of left) process.signal('SIGCONT');
+    await Promise.all(left.map((process) => process.end('SIGKILL')));
+    for (const proxy of this.#proxies.values()) proxy.close();
+  }
+
+  /** Null: it does not answer. */
+  async health(id: number): Promise<Health | null> {
+    try {
+      const url = `http://${this.httpAddress(id)}/health`;
+      const answer = await fetch(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
+      return (await answer.json()) as Health;
+    } catch {
+      return null;
+    }
+  }
+
+  async healthOf(ids: readonly number[]): Promise<(Health | null)[]> {
+    return await Promise.all(ids.map((id) => this.health(id)));
+  }
+
+  /** The node that claims leadership in the highest term. */
+  async leader(ids: readonly number[] = this.ids): Promise<number | null> {
+    let found: { id: number; term: number } | null = null;
+    for (const health of await this.healthOf(ids)) {
+      const group = health?.groups[0];
+      if (health === null || group?.role !== 'leader') continue;
+      if (found === null || group.term > found.term) found = { id: health.node, term: group.term };
+    }
+    return found?.id ?? null;
+  }
+
+  async untilLeader(ids: readonly number[] = this.ids): Promise<number> {
+    let leader: number | null = null;
+    await until('a leader', READY_WITHIN_MS, async () => {
+      leader = await this.leader(ids);
+      return leader !== null;
+    });
+    return leader!;
+  }
+
+  async untilReady(ids: readonly number[] = this.ids): Promise<void> {
+    await until(`nodes ${ids.join(', ')} ready`, READY_WITHIN_MS, async () => {
+      const lost = ids.find((id) => !this.member(id).process?.isRunning);
+      demand(lost === undefined, `node ${lost} has ended; see ${this.logFile(lost ?? 0)}`);
+      return (await this.healthOf(ids)).every((health) => health?.status === 'ready');
+    });
+  }
+
+  #peersOf(id: number): string {
+    const peers = this.others(id).map((other) => {
+      const proxy = this.#proxies.get(`${id}>${other}`);
+      const { port } = this.member(other);
+      return `${HOST}:${port}${proxy === undefined ? '' : `/${proxy.port}`}:${other}`;
+    });
+    return peers.join(',');
+  }
+}
+
+export async function until(
+  what: string,
+  withinMs: number,
+  isReached: () => Promise<boolean>,
+): Promise<void> {
+  const deadline = performance.now() + withinMs;
+  while (!(await isReached())) {
+    demand(performance.now() < deadline, `timed out after ${withinMs / 1000} s: ${what}`);
+    await sleep(POLL_EVERY_MS);
+  }
+}

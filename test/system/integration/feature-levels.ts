@@ -1,0 +1,81 @@
+/** What a cluster serves and refuses at a feature level, and the raise to the highest one. */
+import { FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL } from '../../../src/core/settings.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { type Ran, run } from '../harness/run.ts';
+import { demand } from '../harness/verdict.ts';
+import { runScript } from './transcript.ts';
+
+const WITHIN_MS = 120_000;
+
+interface Command {
+  readonly text: string;
+  /** The lowest level that serves it. */
+  readonly level: number;
+}
+
+/** It would remove the load's keys, so it is sent only where it must be refused. */
+const FLUSH = 'FLUSHALL';
+
+/** Samples of the prompt's commands. A level that brings commands adds some here. */
+const COMMANDS: readonly Command[] = [
+  { text: 'SET a 1 EX 10', level: TRANSACTIONS_LEVEL },
+  { text: 'SET a 2 XX', level: TRANSACTIONS_LEVEL },
+  { text: 'TTL a', level: TRANSACTIONS_LEVEL },
+  { text: 'SCAN 0', level: TRANSACTIONS_LEVEL },
+  { text: 'MSET a 1 b 2', level: TRANSACTIONS_LEVEL },
+  { text: 'SET expires 1 PX 1', level: TRANSACTIONS_LEVEL },
+  { text: FLUSH, level: TRANSACTIONS_LEVEL },
+];
+
+/** The node is at `level`. It serves the commands up to that level, and refuses the others. */
+export async function demandLevel(cluster: Cluster, id: number, level: number): Promise<void> {
+  const found = await levelOf(cluster, id);
+  demand(found === level, `node ${id} is at feature level ${found}, not ${level}`);
+  const node = cluster.address(id);
+  const refused = COMMANDS.filter((it) => it.level > level).map(({ text }) => text);
+  if (refused.length > 0) {
+    const { out } = await runScript(node, refused);
+    const refusals = out.split('\n').filter((line) => line.startsWith('FEATURE_LEVEL_TOO_LOW '));
+    demand(refusals.length === refused.length, `at level ${level}, node ${id} said: ${out}`);
+  }
+  const served = COMMANDS.filter((it) => it.level <= level && it.text !== FLUSH).map(
+    ({ text }) => text,
+  );
+  if (served.length === 0) return;
+  // An election may fail a command.
+  await until(`node ${id} serves the commands of level ${level}`, WITHIN_MS, async () => {
+    const { status, out } = await runScript(node, served);
+    demand(!out.includes('FEATURE_LEVEL_TOO_LOW'), `at level ${level}, node ${id} said: ${out}`);
+    return status === 0;
+  });
+}
+
+/** Call it while a member knows no level above `level`. Returns the error; null: none is higher. */
+export async function demandRaiseRefused(cluster: Cluster, level: number): Promise<string | null> {
+  if (level === FEATURE_LEVEL_MAX) return null;
+  const { status, complaints } = await setLevel(cluster, level + 1);
+  demand(status !== 0, 'the level was raised while a member is old');
+  return complaints.split('\n')[0]!;
+}
+
+/** Raises the cluster from `level` to the highest one, if that is higher. */
+export async function raiseLevel(cluster: Cluster, level: number): Promise<void> {
+  if (level === FEATURE_LEVEL_MAX) return;
+  // A leader that has just started may not have heard from every member yet.
+  await until('the raise is accepted', WITHIN_MS, async () => {
+    return (await setLevel(cluster, FEATURE_LEVEL_MAX)).status === 0;
+  });
+}
+
+async function levelOf(cluster: Cluster, id: number): Promise<number | undefined> {
+  const answer = await fetch(`http://${cluster.httpAddress(id)}/api/v1/config`, {
+    signal: AbortSignal.timeout(WITHIN_MS),
+  });
+  return ((await answer.json()) as { featureLevel?: number }).featureLevel;
+}
+
+function setLevel(cluster: Cluster, level: number): Promise<Ran> {
+  const http = cluster.ids.map((id) => cluster.httpAddress(id)).join(',');
+  return run(LAUNCHER, ['config', 'set', 'feature-level', `${level}`, '--http', http]);
+}

@@ -1,0 +1,204 @@
+/**
+ * scripts/integration-test.sh: real processes, real sockets, real disks.
+ *
+ *   --only NAME,…   run these scenarios, in the order of the list below
+ *   --out DIR       keep history.jsonl, logs and data there. Default: a temporary folder that is
+ *                   removed on success
+ *   --seed N        seeds the clients' workload; timing is not deterministic
+ *   --lock-seconds N  the least duration of each lock scenario. Default: 5
+ *   --keep          keep the temporary folder
+ *
+ * After each scenario the clients pause, all written keys are read on every node, and the state
+ * hashes are compared. At the end the whole history is checked for linearizability.
+ */
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { parseSeed, Streams } from '../../../sim/world/streams.ts';
+import { Cluster } from '../harness/cluster.ts';
+import { CheckFailed, Skipped } from '../harness/verdict.ts';
+import { Load } from './load.ts';
+import { Recorder } from './recorder.ts';
+import { RELEASES } from './released.ts';
+import { type Scenario, type Stage, seconds } from './scenario.ts';
+import { alone } from './scenarios/alone.ts';
+import { crash } from './scenarios/crash.ts';
+import { damage } from './scenarios/damage.ts';
+import { kill } from './scenarios/kill.ts';
+import { lock, lockWithPlainDelete } from './scenarios/lock.ts';
+import { majority } from './scenarios/majority.ts';
+import { originalCommands } from './scenarios/original-commands.ts';
+import { partition } from './scenarios/partition.ts';
+import { pause } from './scenarios/pause.ts';
+import { refusals } from './scenarios/refusals.ts';
+import { stop } from './scenarios/stop.ts';
+import { releasedData, upgrade } from './scenarios/upgrade.ts';
+import { wipe } from './scenarios/wipe.ts';
+import { wrongCluster } from './scenarios/wrong-cluster.ts';
+
+const SCENARIOS: readonly Scenario[] = [
+  stop,
+  kill,
+  pause,
+  crash,
+  lock,
+  lockWithPlainDelete,
+  wipe,
+  wrongCluster,
+  damage,
+  alone,
+  refusals,
+  originalCommands,
+  majority,
+  partition,
+  ...RELEASES.map(releasedData),
+  ...RELEASES.map(upgrade),
+];
+const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
+const CHECK_WITHIN_MS = 60_000;
+const EXIT_USAGE = 2;
+
+interface Options {
+  readonly scenarios: readonly Scenario[];
+  readonly folder: string;
+  readonly isKept: boolean;
+  readonly seed: string;
+  readonly lockMs: number;
+}
+
+/** Returns the options or an error message. */
+function readOptions(argv: string[]): Options | string {
+  const values = parse(argv);
+  if (typeof values === 'string') return values;
+  const seed = parseSeed(values.seed);
+  if (seed === null) return `--seed is a number, not ${values.seed}`;
+  const lockMs = Number(values['lock-seconds']) * 1000;
+  if (!(lockMs > 0)) return `--lock-seconds is a positive number, not ${values['lock-seconds']}`;
+  const names = values.only?.split(',') ?? NAMES;
+  const unknown = names.find((name) => !NAMES.includes(name));
+  if (unknown !== undefined) return `no scenario ${unknown}; there are ${NAMES.join(', ')}`;
+  const folder = resolve(values.out ?? mkdtempSync(join(tmpdir(), 'apex-kv-integration-')));
+  mkdirSync(folder, { recursive: true });
+  const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
+  return { scenarios, folder, isKept: values.keep || values.out !== undefined, seed, lockMs };
+}
+
+function parse(args: string[]) {
+  try {
+    const options = {
+      only: { type: 'string' },
+      out: { type: 'string' },
+      seed: { type: 'string', default: '1' },
+      'lock-seconds': { type: 'string', default: '5' },
+      keep: { type: 'boolean', default: false },
+    } as const;
+    return parseArgs({ args, options }).values;
+  } catch (error) {
+    return error instanceof Error ? error.message : String(error);
+  }
+}
+
+class Run {
+  readonly #options: Options;
+  readonly #recorder: Recorder;
+  readonly #stages = new Map<Scenario['cluster'], Stage>();
+  failed = 0;
+
+  constructor(options: Options) {
+    this.#options = options;
+    this.#recorder = new Recorder(join(options.folder, 'history.jsonl'));
+  }
+
+  async all(): Promise<void> {
+    for (const scenario of this.#options.scenarios) {
+      // After a failure the cluster's state is unknown, so later results would mean nothing.
+      if (this.failed > 0) say(`skip  ${scenario.name}`);
+      else await this.#one(scenario);
+    }
+    await this.close();
+    this.#checkHistory();
+    await this.#recorder.close();
+  }
+
+  async close(): Promise<void> {
+    for (const { cluster, load } of this.#stages.values()) {
+      await cluster.close();
+      await load.close();
+    }
+    this.#stages.clear();
+  }
+
+  async #one(scenario: Scenario): Promise<void> {
+    const beganAt = performance.now();
+    const failures: string[] = [];
+    let figures: readonly string[] = [];
+    try {
+      const stage = await this.#stage(scenario);
+      stage.load.work();
+      figures = await scenario.run(stage);
+      await stage.load.restAndVerify();
+      const { size } = stage.load.ledger.acknowledged;
+      figures = [...figures, `${size} acknowledged writes found at every node; hashes agree`];
+    } catch (error) {
+      if (error instanceof Skipped) return say(`skip  ${scenario.name}: ${error.message}`);
+      if (!(error instanceof CheckFailed)) throw error;
+      failures.push(error.message);
+    }
+    this.failed += failures.length;
+    const mark = failures.length === 0 ? 'ok  ' : 'FAIL';
+    say(`${mark}  ${scenario.about} (${scenario.name}, ${seconds(performance.now() - beganAt)})`);
+    for (const line of [...figures, ...failures]) say(`        ${line}`);
+  }
+
+  async #stage({ cluster: name, prepare }: Scenario): Promise<Stage> {
+    const known = this.#stages.get(name);
+    if (known !== undefined) return known;
+    const folder = join(this.#options.folder, name);
+    // A prepared cluster serves one scenario. These come last, and need no other cluster.
+    if (prepare !== undefined) await this.close();
+    mkdirSync(folder, { recursive: true });
+    const programs = await prepare?.(folder);
+    const cluster = await Cluster.boot({ name, folder }, name === 'proxied', programs);
+    const load = new Load(cluster, this.#recorder, new Streams(this.#options.seed));
+    const stage = { cluster, load, lockMs: this.#options.lockMs };
+    this.#stages.set(name, stage);
+    return stage;
+  }
+
+  #checkHistory(): void {
+    const beganAt = performance.now();
+    const { verdict, key, detail } = this.#recorder.checkHistory(CHECK_WITHIN_MS);
+    const { completed, unknown } = this.#recorder;
+    const isGood = verdict === 'linearizable';
+    if (!isGood) this.failed++;
+    const where = key === null ? '' : ` (key ${key})`;
+    const took = seconds(performance.now() - beganAt);
+    say(
+      `${isGood ? 'ok  ' : 'FAIL'}  the clients' history is ${verdict}${where} (checked, ${took})`,
+    );
+    say(`        ${completed} operations answered, ${unknown} of unknown outcome`);
+    if (detail !== '') say(detail.replaceAll(/^/gm, '        '));
+  }
+}
+
+function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+const options = readOptions(process.argv.slice(2));
+if (typeof options === 'string') {
+  process.stderr.write(`${options}\n`);
+  process.exit(EXIT_USAGE);
+}
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+  process.on(signal, () => process.exit(1));
+}
+const beganAt = performance.now();
+const run = new Run(options);
+await run.all();
+if (run.failed === 0 && !options.isKept) rmSync(options.folder, { recursive: true });
+else say(`history.jsonl, logs and data: ${options.folder}`);
+const outcome = run.failed === 0 ? 'all passed' : `${run.failed} failed`;
+say(`${outcome}, ${seconds(performance.now() - beganAt)}`);
+process.exit(run.failed === 0 ? 0 : 1);

@@ -1,0 +1,25 @@
+/** A scenario that runs against a cluster under load. */
+import type { Cluster } from '../harness/cluster.ts';
+import type { Program } from '../harness/node-process.ts';
+import type { Load } from './load.ts';
+
+export interface Stage {
+  readonly cluster: Cluster;
+  readonly load: Load;
+  /** The least duration of a lock scenario. */
+  readonly lockMs: number;
+}
+
+export interface Scenario {
+  /** What `--only` selects. A scenario that runs for each release has one name for all. */
+  readonly name: string;
+  readonly about: string;
+  /** Scenarios with the same name here share a cluster. */
+  readonly cluster: 'direct' | 'proxied' | `released-data-${string}` | `mixed-${string}`;
+  /** Fills the cluster's folder before it boots. Returns each node's program, or throws `Skipped`. */
+  readonly prepare?: (folder: string) => Promise<readonly Program[]>;
+  /** Returns its measurements, or throws `CheckFailed`. The load is already running. */
+  readonly run: (stage: Stage) => Promise<readonly string[]>;
+}
+
+export const seconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;

@@ -1,0 +1,187 @@
+/**
+ * Sends the same random commands to redis-server and to a cluster, and compares the replies.
+ *
+ * There is one pair of connections for each node. Only one pair is active at a time, so both
+ * servers see the same order.
+ */
+import { once } from 'node:events';
+import net from 'node:net';
+import type { Address } from '../../../src/client/address.ts';
+import type { RespConnection } from '../../../src/client/resp-connection.ts';
+import { latin1 } from '../../../src/core/protocol/resp/arguments.ts';
+import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { connect, withRedis } from '../harness/redis-server.ts';
+import { demand } from '../harness/verdict.ts';
+import { Comparison, rawText } from './compare.ts';
+import { RandomCommands, type Words } from './random-commands.ts';
+
+const SLACK_MS = 2000;
+const LONG_PIPELINE = 10_000;
+const SHOWN_COMMANDS = 12;
+const STRAY_BYTES = ['\r', '\n', '\r\n', '*', '$', '-', '0', '9', '"', "'", '\\', ' ', '\t', 'x'];
+const LINES = [
+  ...['ECHO "a\\x41\\n\\q"', "ECHO 'it\\'s \\n'", 'ECHO a"b c"', 'ECHO "\\xzz"', ' \tPING  x ', ''],
+  ...[
+    '*0',
+    '*-5',
+    '*99999999999',
+    '*1\r\n$999999999999',
+    '*1\r\n$-1',
+    '*1\r\n:1',
+    '*01',
+    '*1\r\n$04',
+  ],
+];
+
+interface Pair {
+  readonly redis: RespConnection;
+  readonly ours: RespConnection;
+  readonly comparison: Comparison;
+}
+
+const shown = (value: unknown): string => JSON.stringify(value).slice(0, 200);
+
+export function differential(cluster: Cluster, seed: number, commands: number): Promise<string> {
+  return withRedis(['--databases', '1'], async (redis) => {
+    const nodes = cluster.ids.map((id) => cluster.address(id));
+    const run = new Run(new RandomCommands(seed), redis, nodes);
+    try {
+      await run.until(commands);
+    } finally {
+      run.close();
+    }
+    const { sent, errors, malformed, failedWatches } = run;
+    const parts = `${errors} errors, ${failedWatches} failed watches`;
+    return `seed ${seed}: ${sent} commands (${parts}) and ${malformed} damaged streams agree`;
+  });
+}
+
+class Run {
+  sent = 0;
+  errors = 0;
+  failedWatches = 0;
+  malformed = 0;
+  readonly #draw: RandomCommands;
+  readonly #redis: Address;
+  readonly #nodes: readonly Address[];
+  readonly #pairs: readonly Pair[];
+  /** Grows if the machine is so slow that the servers run a pipeline at different times. */
+  #slackMs = SLACK_MS;
+
+  constructor(draw: RandomCommands, redis: Address, nodes: readonly Address[]) {
+    this.#draw = draw;
+    this.#redis = redis;
+    this.#nodes = nodes;
+    this.#pairs = nodes.map((node) => ({
+      redis: connect(redis),
+      ours: connect(node),
+      comparison: new Comparison(),
+    }));
+  }
+
+  async until(commands: number): Promise<void> {
+    const draw = this.#draw;
+    await this.#send(this.#pairs[0]!, [['FLUSHALL']]);
+    const long = Array.from({ length: Math.min(commands, LONG_PIPELINE) }, () => draw.data());
+    await this.#send(draw.pick(this.#pairs), long.flat());
+    while (this.sent < commands) {
+      const kind = draw.below(10);
+      if (kind < 4) await this.#pipeline();
+      else if (kind < 6) await this.#watchOther();
+      else if (kind < 9) await this.#damagedStream();
+      else await this.#scanAll();
+    }
+  }
+
+  close(): void {
+    for (const { redis, ours } of this.#pairs) for (const side of [redis, ours]) side.close();
+  }
+
+  async #pipeline(): Promise<void> {
+    const draw = this.#draw;
+    const commands = draw.some(300, () => draw.any()).flat();
+    await this.#send(draw.pick(this.#pairs), [...commands, ['DISCARD'], ['UNWATCH']]);
+  }
+
+  /** One command of another connection cannot both create and delete a key. */
+  async #watchOther(): Promise<void> {
+    const draw = this.#draw;
+    const watcher = draw.pick(this.#pairs);
+    const other = draw.pick(this.#pairs.filter((pair) => pair !== watcher));
+    const change = draw.data();
+    await this.#send(watcher, [['WATCH', ...draw.some(12, draw.key)]]);
+    if (change.length === 1) await this.#send(other, change);
+    await this.#send(watcher, draw.transaction());
+  }
+
+  async #send({ redis, ours, comparison }: Pair, commands: Words[]): Promise<void> {
+    const since = performance.now();
+    const [wanted, got] = await Promise.all([redis.pipeline(commands), ours.pipeline(commands)]);
+    this.#slackMs = Math.max(this.#slackMs, 2 * (performance.now() - since));
+    for (const [at, words] of commands.entries()) {
+      const theirs = wanted[at]!;
+      if (theirs.kind === '-') this.errors++;
+      if (/^exec$/i.test(words[0]!) && /^(_|\*-1)/.test(rawText(theirs))) this.failedWatches++;
+      if (comparison.isSame(words, theirs, got[at]!, this.#slackMs)) continue;
+      const recent = commands.slice(Math.max(0, at - SHOWN_COMMANDS), at + 1).map(shown);
+      const replies = `Redis: ${shown(rawText(theirs))}\nours:  ${shown(rawText(got[at]!))}`;
+      demand(false, `command ${this.sent + at} differs:\n${recent.join('\n')}\n${replies}`);
+    }
+    this.sent += commands.length;
+  }
+
+  async #scanAll(): Promise<void> {
+    const { redis, ours } = this.#draw.pick(this.#pairs);
+    const count = `${1 + this.#draw.below(12)}`;
+    const [wanted, got] = await Promise.all([scanAll(redis, count), scanAll(ours, count)]);
+    demand(wanted === got, `a whole scan differs:\nRedis: ${wanted}\nours:  ${got}`);
+  }
+
+  /** Inline commands and arrays with a few bytes changed, sent in pieces. */
+  async #damagedStream(): Promise<void> {
+    const draw = this.#draw;
+    const array = (): string => latin1(encodeCommands([['ECHO', draw.pick(STRAY_BYTES)]]));
+    let text = draw
+      .some(4, () => (draw.below(3) === 0 ? `${draw.pick(LINES)}\r\n` : array()))
+      .join('');
+    for (let changes = draw.below(3); changes > 0; changes--) {
+      const at = draw.below(text.length);
+      text = text.slice(0, at) + draw.pick(STRAY_BYTES) + text.slice(at + draw.below(2));
+    }
+    const cut = draw.below(text.length);
+    const node = draw.pick(this.#nodes);
+    const [wanted, got] = await Promise.all([
+      exchange(this.#redis, text, 0),
+      exchange(node, text, cut),
+    ]);
+    demand(
+      wanted === got,
+      `${shown(text)} differs:\nRedis: ${shown(wanted)}\nours:  ${shown(got)}`,
+    );
+    this.malformed++;
+  }
+}
+
+async function scanAll(connection: RespConnection, count: string): Promise<string> {
+  const keys = new Set<string>();
+  let cursor = '0';
+  do {
+    const { items } = await connection.call('SCAN', cursor, 'COUNT', count);
+    cursor = textOf(items[0]!)!;
+    for (const key of items[1]!.items) keys.add(textOf(key)!);
+  } while (cursor !== '0');
+  return JSON.stringify([...keys].sort());
+}
+
+/** Sends `text` in two pieces, closes that direction, and returns all that the server sends. */
+async function exchange(address: Address, text: string, cut: number): Promise<string> {
+  const socket = net.connect({ ...address, noDelay: true }).setEncoding('latin1');
+  let received = '';
+  socket.on('data', (piece: string) => {
+    received += piece;
+  });
+  socket.write(text.slice(0, cut), 'latin1', () => socket.end(text.slice(cut), 'latin1'));
+  await once(socket, 'close');
+  return received;
+}

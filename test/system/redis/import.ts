@@ -1,0 +1,94 @@
+/** Runs `kv import` against a real redis-server that has a password and keys of many kinds. */
+import assert from 'node:assert/strict';
+import { EXIT } from '../../../src/base/errors.ts';
+import { type Address, addressText } from '../../../src/client/address.ts';
+import { textOf, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
+import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { connect, withRedis } from '../harness/redis-server.ts';
+import { type Ran, run } from './run.ts';
+
+const PASSWORD = 'p@ss/word';
+const SMALL_KEYS = 5000;
+
+const STRINGS: Word[][] = [
+  ...Array.from({ length: SMALL_KEYS }, (_, n) => [`key:${n}`, `value ${n}`]),
+  ['', ''],
+  ['\xff\0\r\n', '\0\xfe\r\n'],
+  ['session', 'soon gone', 'EX', '3600'],
+  ['exact', 'x', 'PXAT', '4000000000123'],
+  ...['large:1', 'large:2', 'large:3'].map((key) => [key, new Uint8Array(VALUE_BYTES_MAX).fill(7)]),
+];
+const OTHERS: Word[][] = [
+  ['RPUSH', 'queue', 'job'],
+  ['HSET', 'a\thash', 'field', 'value'],
+  ['SET', 'huge', new Uint8Array(VALUE_BYTES_MAX + 1)],
+];
+const SKIPPED = [
+  '"a\\thash"\thash\tnot a string',
+  'huge\tstring\tvalue over 8 MiB',
+  'queue\tlist\tnot a string',
+];
+
+export const importFromRedis = (cluster: Cluster): Promise<string> =>
+  withRedis(['--requirepass', PASSWORD], async (address) => {
+    const redis = connect(address);
+    const ours = connect(cluster.address(1));
+    try {
+      await ours.call('FLUSHALL');
+      await redis.pipeline([
+        ['AUTH', PASSWORD],
+        ['SELECT', '2'],
+        ['SET', 'other', '2'],
+        ['SELECT', '0'],
+      ]);
+      await redis.pipeline([...STRINGS.map((words) => ['SET', ...words]), ...OTHERS]);
+      await checkRuns(cluster, address);
+      const reads = STRINGS.flatMap(([key]) => [
+        ['GET', key!],
+        ['PEXPIRETIME', key!],
+      ]);
+      const [wanted, got] = await Promise.all([redis.pipeline(reads), ours.pipeline(reads)]);
+      const differing = wanted.findIndex(
+        ({ bytes }, at) => Buffer.compare(bytes, got[at]!.bytes) !== 0,
+      );
+      assert.equal(differing, -1, `${reads[differing]} differs`);
+      assert.equal(textOf(await ours.call('DBSIZE')), `${STRINGS.length + 1}`);
+      await ours.call('FLUSHALL');
+    } finally {
+      redis.close();
+      ours.close();
+    }
+    return `${STRINGS.length} strings arrive with their expiry, ${SKIPPED.length} keys are named`;
+  });
+
+async function checkRuns(cluster: Cluster, address: Address): Promise<void> {
+  const closed = `${HOST}:${await freePort(new Set())}`;
+  const to = [closed, ...cluster.ids.map((id) => addressText(cluster.address(id)))].join(',');
+  const kvImport = (...args: string[]): Promise<Ran> =>
+    run([LAUNCHER, 'import', '--to', to, ...args]);
+  const url = `redis://:${encodeURIComponent(PASSWORD)}@${addressText(address)}`;
+  for (const _ of ['first', 'repeated']) {
+    const { status, stdout, stderr } = await kvImport(url);
+    assert.deepEqual(stdout.trimEnd().split('\n').sort(), SKIPPED, stderr);
+    assert.match(stderr, /database 2 has 1 keys/);
+    assert.match(stderr, new RegExp(`copied ${STRINGS.length} keys, skipped 3\n$`));
+    assert.equal(status, EXIT.ERROR);
+  }
+  const outcomes: [args: string[], status: number, message: RegExp][] = [
+    [[`${url}/2`], EXIT.OK, /copied 1 key, skipped 0/],
+    [[url, '--match', 'key:1?'], EXIT.OK, /copied 10 keys, skipped 0/],
+    [[`redis://${addressText(address)}`], EXIT.NOT_AUTHORISED, /NOAUTH.*REDISCLI_AUTH/],
+    [[`redis://${closed}`], EXIT.UNAVAILABLE, /cannot read from Redis at .*ECONNREFUSED/],
+    [[url, '--to', closed], EXIT.UNAVAILABLE, /no node can be reached/],
+    [[url.replace('redis', 'http')], EXIT.USAGE, /the source must be redis:/],
+  ];
+  for (const [args, status, message] of outcomes) {
+    const ran = await kvImport(...args);
+    assert.match(ran.stderr, message);
+    assert.doesNotMatch(ran.stderr, /p(@|%40)ss/);
+    assert.equal(ran.status, status);
+  }
+}

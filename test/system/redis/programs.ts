@@ -1,0 +1,152 @@
+/**
+ * Runs real Redis programs and libraries (test/redis-clients), also through a kill of the leader.
+ *
+ * A writer first checks its library's features, and ends if one fails. Then it sets the keys
+ * PREFIX:0, PREFIX:1 and so on to something that contains `value N.`, and prints `ack N` or
+ * `error MESSAGE` for each. Every writer runs twice: at the leader and at a follower.
+ */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { fileURLToPath } from 'node:url';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
+import { type CommandLine, output } from './run.ts';
+import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
+
+const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
+const LIBRARIES = ['ioredis', 'iovalkey', 'node-redis', 'keyv', 'connect-redis'];
+const ACKS_MIN = 20;
+
+class Writer {
+  readonly prefix: string;
+  readonly acknowledged: string[] = [];
+  readonly #child: ChildProcess;
+  readonly #closed: Promise<unknown>;
+  #said = '';
+
+  constructor([program, ...args]: CommandLine, port: number, prefix: string, python: string) {
+    this.prefix = prefix;
+    const env = { ...process.env, PYTHONPATH: python };
+    this.#child = spawn(program, [...args, `${port}`, prefix], { cwd: CLIENTS, env });
+    this.#closed = once(this.#child, 'close');
+    this.#child.stderr!.on('data', (text) => {
+      this.#said += text;
+    });
+    createInterface(this.#child.stdout!).on('line', (line) => {
+      if (line.startsWith('ack ')) this.acknowledged.push(line.slice(4));
+      else this.#said += `${line}\n`;
+    });
+  }
+
+  async untilMoreAcks(): Promise<void> {
+    const wanted = this.acknowledged.length + ACKS_MIN;
+    const isReached = async (): Promise<boolean> => {
+      assert.equal(this.#child.exitCode, null, 'it has ended');
+      return this.acknowledged.length >= wanted;
+    };
+    await until('more writes', PATIENCE_MS, isReached).catch(({ message }) =>
+      assert.fail(`${this.prefix}: ${message}\n${this.#said.slice(-2000)}`),
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.#child.kill('SIGKILL');
+    await this.#closed;
+  }
+}
+
+/** Installs the libraries, and returns each writer's command line by name. */
+async function install(folder: string): Promise<Map<string, CommandLine>> {
+  const goWriter = join(folder, 'go-writer');
+  const pip = ['-m', 'pip', 'install', '--quiet', '--target', join(folder, 'python')];
+  await Promise.all([
+    output(['npm', 'ci', '--ignore-scripts'], { cwd: CLIENTS }),
+    output(['python3', ...pip, '-r', 'requirements.txt'], { cwd: CLIENTS }),
+    output(['go', 'build', '-buildvcs=false', '-o', goWriter], { cwd: join(CLIENTS, 'go') }),
+  ]);
+  return new Map<string, CommandLine>([
+    ...LIBRARIES.map((name): [string, CommandLine] => [
+      name,
+      [process.execPath, 'writer.mjs', name],
+    ]),
+    ['redis-py', ['python3', 'writer.py']],
+    ['go-redis', [goWriter]],
+    ['redis-cli', ['sh', 'writer.sh']],
+  ]);
+}
+
+export async function programs(cluster: Cluster): Promise<string> {
+  const commands = await install(cluster.folder);
+  const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);
+  await checkCli(port);
+  await checkBenchmark(port);
+  const writes = await writeThroughKill(cluster, commands);
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const) await countThrough(cluster, signal);
+  for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
+  const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
+  const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
+  const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
+  const names = [...commands.keys(), 'redis-benchmark'].join(', ');
+  return `${names}: all ${writes} acknowledged writes survive a kill; ${passed} tests of Keyv pass`;
+}
+
+async function writeThroughKill(
+  cluster: Cluster,
+  commands: ReadonlyMap<string, CommandLine>,
+): Promise<number> {
+  const first = await cluster.untilLeader();
+  const python = join(cluster.folder, 'python');
+  const writers: Writer[] = [];
+  try {
+    // One after the other, so that their checks do not overload a small machine.
+    for (const [name, command] of commands) {
+      for (const id of [first, cluster.others(first)[0]!]) {
+        writers.push(new Writer(command, cluster.member(id).port, `${name}@${id}`, python));
+      }
+      await Promise.all(writers.slice(-2).map((writer) => writer.untilMoreAcks()));
+    }
+    const leader = await cluster.untilLeader();
+    await cluster.end(leader, 'SIGKILL');
+    await cluster.untilLeader(cluster.others(leader));
+    cluster.start(leader);
+    await Promise.all(writers.map((writer) => writer.untilMoreAcks()));
+  } finally {
+    await Promise.all(writers.map((writer) => writer.stop()));
+  }
+  for (const writer of writers) await checkWrites(cluster, writer);
+  return writers.reduce((sum, { acknowledged }) => sum + acknowledged.length, 0);
+}
+
+/** go-redis retries a whole pipeline after some errors. At a node that stays, none counts twice. */
+async function countThrough(cluster: Cluster, signal: NodeJS.Signals): Promise<void> {
+  const program = join(cluster.folder, 'go-counter');
+  const build = ['build', '-buildvcs=false', '-o', program, './counter'];
+  await output(['go', ...build], { cwd: join(CLIENTS, 'go') });
+  const leader = await cluster.untilLeader();
+  const { port } = cluster.member(cluster.others(leader)[0]!);
+  const counter = new Writer([program], port, `counter-${signal}`, '');
+  try {
+    await counter.untilMoreAcks();
+    await cluster.end(leader, signal);
+    await cluster.untilLeader(cluster.others(leader));
+    cluster.start(leader);
+    await counter.untilMoreAcks();
+    await counter.untilMoreAcks();
+  } finally {
+    await counter.stop();
+  }
+}
+
+async function checkWrites(cluster: Cluster, { prefix, acknowledged }: Writer): Promise<void> {
+  for (const id of cluster.ids) {
+    const connection = connect(cluster.address(id));
+    const { items } = await connection.call('MGET', ...acknowledged.map((n) => `${prefix}:${n}`));
+    connection.close();
+    const lost = acknowledged.filter((n, at) => !textOf(items[at]!)?.includes(`value ${n}.`));
+    assert.deepEqual(lost, [], `node ${id} has lost writes of ${prefix}`);
+  }
+}

@@ -1,0 +1,2 @@
+/** Follows docs/production.md. The file below has the usage. */
+import '../../test/system/deploy/production.ts';

@@ -1,6 +1,5 @@
 /** Runs the scripts with each driver, against the fake and against a real cluster. */
 import assert from 'node:assert/strict';
-import type { Cluster } from '../../../test/system/harness/cluster.ts';
 import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
@@ -8,7 +7,7 @@ import { RETRIES } from '../scripts/retries.ts';
 import type { Backend } from './backend.ts';
 import type { Driver } from './driver.ts';
 import { FakeBackend } from './fake-backend.ts';
-import { RealBackend } from './real-backend.ts';
+import { type Cluster, RealBackend } from './real-backend.ts';
 import { PATIENCE_MS, type Script } from './script.ts';
 import { ScriptedServer } from './server.ts';
 

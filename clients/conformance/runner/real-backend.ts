@@ -3,9 +3,24 @@
  * only when all of them have asked for it.
  */
 import net from 'node:net';
-import type { Cluster } from '../../../test/system/harness/cluster.ts';
 import type { Backend, Link } from './backend.ts';
 import { frameCutter, redirect, redirectOf } from './frames.ts';
+
+/** Three node processes, with the ids 1 to 3. test/system/clients provides them. */
+export interface Cluster {
+  readonly ids: readonly number[];
+  readonly members: readonly {
+    readonly id: number;
+    readonly port: number;
+    readonly process: { readonly isRunning: boolean } | null;
+  }[];
+  others(id: number): readonly number[];
+  address(id: number): { readonly host: string; readonly port: number };
+  start(id: number): unknown;
+  end(id: number, signal: NodeJS.Signals): Promise<unknown>;
+  untilLeader(): Promise<number>;
+  untilReady(): Promise<void>;
+}
 
 export class RealBackend implements Backend {
   readonly #cluster: Cluster;

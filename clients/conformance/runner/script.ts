@@ -1,11 +1,11 @@
 /** What a script is, and the words that scripts are written in. */
 
 import { errorRow, isErrorCode } from '../../../src/base/errors.ts';
-import { until as untilWithin } from '../../../test/system/harness/cluster.ts';
 import type { ClientOptions } from '../../js/apex_kv.js';
 import type { Backend } from './backend.ts';
 import type { Call, Client } from './driver.ts';
 import * as frames from './frames.ts';
+import { untilWithin } from './polling.ts';
 import type { Fate, Rule, ScriptedServer } from './server.ts';
 
 /** Only catches hangs. A script that tests a timeout sets its own. */

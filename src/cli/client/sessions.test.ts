@@ -4,10 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import {
-  firstDifference,
-  TRANSCRIPT_COMMANDS,
-} from '../../../test/system/integration/transcript.ts';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
 import { type Client, openClient } from './connect.ts';
@@ -19,6 +15,7 @@ import { type Form, Printer } from './printer.ts';
 import { runRepl } from './repl.ts';
 import { runScript } from './script.ts';
 import type { Shell } from './shell.ts';
+import { firstDifference, TRANSCRIPT_COMMANDS } from './testing/transcript.ts';
 
 const toClose: (() => unknown)[] = [];
 afterEach(async () => {

@@ -4,7 +4,7 @@ import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { type Ran, run } from '../harness/run.ts';
 import { demand } from '../harness/verdict.ts';
-import { runScript } from './transcript.ts';
+import { runScript } from './prompt.ts';
 
 const WITHIN_MS = 120_000;
 

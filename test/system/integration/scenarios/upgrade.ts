@@ -1,5 +1,9 @@
 /** From a release to this version and its highest feature level, as an operator does it. */
 import { ApexClient } from '../../../../clients/js/apex_kv.mjs';
+import {
+  firstDifference,
+  TRANSCRIPT_COMMANDS,
+} from '../../../../src/cli/client/testing/transcript.ts';
 import { textOf } from '../../../../src/core/protocol/resp/client.ts';
 import { FEATURE_LEVEL_MAX } from '../../../../src/core/settings.ts';
 import { type Cluster, until } from '../../harness/cluster.ts';
@@ -7,9 +11,9 @@ import { CURRENT } from '../../harness/node-process.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { demandLevel, demandRaiseRefused, raiseLevel } from '../feature-levels.ts';
+import { runScript } from '../prompt.ts';
 import { type Release, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
 import type { Scenario, Stage } from '../scenario.ts';
-import { firstDifference, runScript, TRANSCRIPT_COMMANDS } from '../transcript.ts';
 import { untilAgreed } from '../verify.ts';
 
 const WITHIN_MS = 120_000;

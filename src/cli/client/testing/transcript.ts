@@ -1,10 +1,7 @@
 /** The prompt's transcript of all commands: a script, and a check of what it prints. */
 import { readFileSync } from 'node:fs';
-import { type Address, addressText } from '../../../src/client/address.ts';
-import { LAUNCHER } from '../harness/node-process.ts';
-import { type Ran, run } from '../harness/run.ts';
 
-const FILE = new URL('../../../src/cli/client/testdata/commands.txt', import.meta.url);
+const FILE = new URL('../testdata/commands.txt', import.meta.url);
 
 const EXCHANGES = readFileSync(FILE, 'utf8')
   .split('\n')
@@ -12,10 +9,6 @@ const EXCHANGES = readFileSync(FILE, 'utf8')
   .map((line) => line.split(/ +=> /) as [command: string, answer: string]);
 
 export const TRANSCRIPT_COMMANDS = EXCHANGES.map(([command]) => command);
-
-export function runScript(node: Address, commands: readonly string[]): Promise<Ran> {
-  return run(LAUNCHER, ['client', addressText(node)], { input: commands.join('\n') });
-}
 
 /** The first line of the script's output that is wrong, or null. */
 export function firstDifference(output: string): string | null {

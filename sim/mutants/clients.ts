@@ -254,6 +254,20 @@ const SWEEP_MS =`,
     ],
   },
   {
+    id: 'G220',
+    tier: 'directed',
+    violates: [],
+    also: ['memory-bound'],
+    note: 'a refused entry keeps its part of the buffer that it shares with accepted ones',
+    edits: [
+      {
+        file: 'src/node/requests/propose.ts',
+        find: '    group.batch.writes.discard(bytes);\n',
+        replace: '',
+      },
+    ],
+  },
+  {
     id: 'Q215',
     tier: 'directed',
     violates: ['LIN'],

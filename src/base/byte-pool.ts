@@ -2,8 +2,8 @@
  * Allocates short arrays from a shared buffer. A separate buffer costs about a microsecond, and
  * the garbage collector must mark and sweep it.
  *
- * Memory is never reused, and a buffer lives as long as any array in it. So use separate pools for
- * long-lived and short-lived data.
+ * A buffer lives as long as any array in it, and only its newest array can be freed. So use separate
+ * pools for long-lived and short-lived data.
  */
 import { align8 } from './bytes.ts';
 
@@ -29,6 +29,14 @@ export class BytePool {
     const bytes = new Uint8Array(this.#buffer, this.#used, length);
     this.#used += align8(length);
     return bytes;
+  }
+
+  /** Reuses the space of `bytes` if it is the newest array. The caller must not use it again. */
+  free(bytes: Uint8Array): void {
+    const { buffer, byteOffset, length } = bytes;
+    if (buffer !== this.#buffer || byteOffset + align8(length) !== this.#used) return;
+    bytes.fill(0);
+    this.#used = byteOffset;
   }
 
   copy(bytes: Uint8Array): Uint8Array {

@@ -136,6 +136,11 @@ export class WriteBatchBuilder {
     return { bytes, rows };
   }
 
+  /** Frees the bytes of the last batch, which was refused. Its neighbours would keep them alive. */
+  discard(bytes: Uint8Array): void {
+    this.#entries.free(bytes);
+  }
+
   /** Reuses `rows`. The caller must not use them again. */
   recycle(rows: Rows): void {
     rows.clear();

@@ -93,6 +93,7 @@ function proposeWrites(node: NodeState, group: Group, { bytes, rows }: WriteBatc
   if (failure !== null) {
     const code = refusalCode(failure);
     node.counters.proposalsFailed[failure]++;
+    group.batch.writes.discard(bytes);
     refuse(node, rows, code);
     if (reads !== null) requestReadIndex(node, group, reads);
     return;

@@ -6,7 +6,8 @@
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
-const CORE_SHARED = '^src/core/[^/]+\\.ts$';
+/** The protocol and the store both use the table of commands (ADR 0025). */
+const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
@@ -131,7 +132,7 @@ export default {
       'machines-are-tested-alone',
       'A machine is tested alone; machines meet in src/node and in the simulator.',
       { path: '^src/core/([^/]+)/.*\\.test\\.ts$' },
-      { path: '^src/core/[^/]+/', pathNot: '^src/core/$1/' },
+      { path: '^src/core/[^/]+/', pathNot: ['^src/core/$1/', CORE_SHARED] },
     ),
     mustNotImport(
       'runtime-behind-the-root',

@@ -199,6 +199,7 @@ import { bytesBetween } from './log.ts';
       transfer: null,
       uncommittedBytes: bytesBetween(log, state.commitIndex, lastIndex(log)),
       nextQuorumCheck: config.electionTimeoutMs as Millis,
+      stampFloor: 0,
     };
     state.heartbeatDeadline = 0 as Millis;
     alignProgress(state.leading, currentConfiguration(state), log, 0 as Millis);

@@ -7,7 +7,7 @@
  * an error that clients retry by themselves, no later write of its pipeline may run.
  */
 import type { NodeId } from '../../src/base/units.ts';
-import { latin1, latin1Bytes } from '../../src/core/protocol/resp/arguments.ts';
+import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
 import {
   encodeCommands,
   RespReader,

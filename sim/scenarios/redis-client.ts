@@ -1,6 +1,6 @@
 /** A scripted client of Redis' protocol: one connection to one node. */
 import type { NodeId } from '../../src/base/units.ts';
-import { latin1, latin1Bytes } from '../../src/core/protocol/resp/arguments.ts';
+import { latin1, latin1Bytes } from '../../src/core/commands/arguments.ts';
 import {
   encodeCommands,
   RespReader,

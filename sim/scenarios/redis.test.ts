@@ -1,7 +1,7 @@
 /** Redis' protocol where it goes beyond Redis 7: conditions, failures of the cluster, and limits. */
 import { expect, test } from 'vitest';
 import { textOf } from '../../src/core/protocol/resp/client.ts';
-import { LISTING_PAGE_KEYS } from '../../src/core/protocol/resp/commands/listing.ts';
+import { LISTING_PAGE_KEYS } from '../../src/core/protocol/resp/commands/keys-in-pages.ts';
 import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';

@@ -148,8 +148,8 @@ const REQUESTS = {
   ),
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
-    'Expiry, conditions, listing and transactions need feature level 3, and the cluster runs at a lower one.',
-    'Upgrade every node, then run `kv config set feature-level 3`.',
+    'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4.',
+    'Upgrade every node, then run `kv config set feature-level 4`.',
   ),
   CROSSSLOT: notApplied(
     EXIT.ERROR,

@@ -4,7 +4,7 @@
  *   0  u32 size of the whole command, padding included; a multiple of 8
  *   4  u8  operation
  *   5  u8  flags
- *   6  u16 zero
+ *   6  u8  database, u8 zero
  *   8  only with SESSION:  u64 session, u64 sequence, u64 lowest unacknowledged sequence
  *   .  only with DEADLINE: u64 wall-clock milliseconds, compared with log time
  *   .  u32 key bytes, u32 value bytes, key, value, zero padding to 8
@@ -29,6 +29,9 @@ export const COMMAND_FLAG = {
   RETURN_OLD: 32,
 } as const;
 
+/** The offset of the database in a command. */
+export const DATABASE_AT = 6;
+
 const NO_BYTES = new Uint8Array(0);
 
 /** Bytes before the key in a command without session and deadline. */
@@ -42,6 +45,7 @@ export interface CommandView {
   size: number;
   operation: number;
   flags: number;
+  database: number;
   session: number;
   sequence: number;
   lowestUnacknowledged: number;
@@ -57,6 +61,7 @@ export function newCommandView(): CommandView {
     size: 0,
     operation: 0,
     flags: 0,
+    database: 0,
     session: 0,
     sequence: 0,
     lowestUnacknowledged: 0,
@@ -85,7 +90,7 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
   putU32(bytes, at, view.size);
   bytes[at + 4] = view.operation;
   bytes[at + 5] = view.flags;
-  bytes[at + 6] = 0;
+  bytes[at + 6] = view.database;
   bytes[at + 7] = 0;
   let cursor = at + 8;
   if ((view.flags & COMMAND_FLAG.SESSION) !== 0) {
@@ -106,8 +111,8 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
 }
 
 /**
- * Like `writeCommandHead`, for a command without session, deadline or flags. Returns the offset of
- * the key. The value follows the key.
+ * Like `writeCommandHead`, for a command of database 0 without session, deadline or flags. Returns
+ * the offset of the key. The value follows the key.
  */
 export function writePlainCommandHead(
   bytes: Uint8Array,
@@ -139,6 +144,7 @@ export function readCommand(
   view.size = size;
   view.operation = bytes[at + 4]!;
   view.flags = bytes[at + 5]!;
+  view.database = bytes[at + DATABASE_AT]!;
   const session = (view.flags & COMMAND_FLAG.SESSION) !== 0;
   const deadline = (view.flags & COMMAND_FLAG.DEADLINE) !== 0;
   const fixed = 16 + (session ? 24 : 0) + (deadline ? 8 : 0);
@@ -172,6 +178,7 @@ export function readCommand(
 export function encodeCommand(command: {
   readonly operation: number;
   readonly flags?: number;
+  readonly database?: number;
   readonly session?: number;
   readonly sequence?: number;
   readonly lowestUnacknowledged?: number;
@@ -187,6 +194,7 @@ export function encodeCommand(command: {
     (command.flags ?? 0) |
     (command.session === undefined ? 0 : COMMAND_FLAG.SESSION) |
     (command.deadline === undefined ? 0 : COMMAND_FLAG.DEADLINE);
+  view.database = command.database ?? 0;
   view.session = command.session ?? 0;
   view.sequence = command.sequence ?? 0;
   view.lowestUnacknowledged = command.lowestUnacknowledged ?? 0;

@@ -11,12 +11,11 @@
  *
  * 3. A lane limits its value bytes, because a few small requests can ask for a lot. A row whose
  *    value does not fit is *short*: it keeps its status, revision and length, and the reply reports
- *    that. The results that apply stores do not depend on the limit: the newest row stays readable
- *    if it is no longer than a stored result may be.
+ *    that. The results that apply stores do not depend on the limit: in a lane of writes, the
+ *    newest row stays readable.
  * 4. A buffer that grew for a large turn is freed by the next turn that needs far less.
  */
 import { assert } from '../base/assert.ts';
-import { SESSION_RESULT_BYTES_MAX } from './types.ts';
 
 const VALUES_FIRST = 4096;
 /**
@@ -55,15 +54,18 @@ export class ResultLane {
   #used = 0;
   #isShown = false;
   /** The value of the last row, if that row is short. */
-  readonly #newest = new Uint8Array(SESSION_RESULT_BYTES_MAX);
+  #newest: Uint8Array | null = null;
+  readonly #keepsNewest: boolean;
 
-  constructor(headroom = NO_HEADROOM, bytesMax = UNBOUNDED) {
+  constructor(headroom = NO_HEADROOM, bytesMax = UNBOUNDED, keepsNewest = false) {
+    this.#keepsNewest = keepsNewest;
     this.headroom = headroom;
     this.bytesMax = bytesMax;
   }
 
   clear(): void {
     this.count = 0;
+    this.#newest = null;
     if (this.#isTooLarge(this.#used - this.#base)) this.#shrink();
     else if (this.#isShown) this.#base = this.#used;
     this.#used = this.#base;
@@ -96,7 +98,7 @@ export class ResultLane {
     if (this.#used + headroom + bytes > this.values.length && !this.#reserve(headroom, bytes)) {
       this.valueAt[row] = SHORT;
       this.valueBytes[row] = bytes;
-      if (bytes <= this.#newest.length) this.#newest.set(source.subarray(at, at + bytes));
+      if (this.#keepsNewest) this.#newest = source.slice(at, at + bytes);
       return;
     }
     const valueAt = this.#used + headroom;
@@ -129,8 +131,8 @@ export class ResultLane {
     const at = this.valueAt[row]!;
     const bytes = this.valueBytes[row]!;
     if (at !== SHORT || bytes === 0) return this.values.subarray(at, at + bytes);
-    assert(row === this.count - 1 && bytes <= this.#newest.length, 'internal', 'a short row');
-    return this.#newest.subarray(0, bytes);
+    assert(row === this.count - 1 && this.#newest !== null, 'internal', 'a short row');
+    return this.#newest;
   }
 
   #growRows(): void {

@@ -86,8 +86,11 @@ export const SESSIONS_LEVEL = 2;
 /** From this level on, the store runs transactions (transaction.ts). */
 export const TRANSACTIONS_LEVEL = 3;
 
+/** From this level on: commands as words, databases, and more (docs/protocol/commands.md). */
+export const COMMANDS_LEVEL = 4;
+
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
-export const FEATURE_LEVEL_MAX = 3;
+export const FEATURE_LEVEL_MAX = 4;
 
 /**
  * Initial values unless a flag overrides them. Formation generates the cluster id and table seed.

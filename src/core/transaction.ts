@@ -73,6 +73,9 @@ export const SCAN_KEYS_MAX = 65_536;
 /** A page ends once the keys that it visited are this long. */
 export const SCAN_BYTES_MAX = 1024 * 1024;
 
+/** From feature level 4 on, a FLUSH with this key acts on every database: a zero byte and `all`. */
+export const ALL_DATABASES = Uint8Array.of(0, 0x61, 0x6c, 0x6c);
+
 export const isWriting = (operation: number): boolean => operation >= TX.SET;
 
 /** The fields that an operation uses, apart from those of its condition and expiry. */
@@ -139,6 +142,13 @@ export class TxReader {
     this.conditions = Math.min(getU32BE(bytes, at), TX_BYTES_MAX);
     this.commands = Math.min(getU32BE(bytes, at + 4), TX_BYTES_MAX);
     this.#at = at + TX_HEAD_BYTES;
+    this.#end = end;
+  }
+
+  /** Starts before the command at `at`, in a payload that has no head. */
+  beginAt(bytes: Uint8Array, at: number, end: number): void {
+    this.bytes = bytes;
+    this.#at = at;
     this.#end = end;
   }
 

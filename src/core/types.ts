@@ -115,12 +115,17 @@ export const OPERATION = {
   PERSIST: 7,
   FLUSH_ALL: 8,
   TRANSACTION: 9,
+  /** Redis' commands as their words (commands/list.ts). */
+  COMMANDS: 10,
   OPEN_SESSION: 16,
   CLOSE_SESSION: 17,
   SETTINGS: 18,
+  /** Sets the offset of log time to the clocks. */
+  CLOCK: 19,
   GET: 64,
   /** A transaction without writes. */
   READ: 68,
+  READ_COMMANDS: 69,
 } as const;
 export type Operation = (typeof OPERATION)[keyof typeof OPERATION];
 
@@ -128,6 +133,9 @@ export const isRead = (operation: number): boolean => operation >= 64;
 
 export const isTransaction = (operation: number): boolean =>
   operation === OPERATION.TRANSACTION || operation === OPERATION.READ;
+
+export const isCommandList = (operation: number): boolean =>
+  operation === OPERATION.COMMANDS || operation === OPERATION.READ_COMMANDS;
 
 /** The outcome byte of a command or read: the same on every replica, part of the state hash. */
 export const STATUS = {
@@ -160,9 +168,12 @@ export const STATUS = {
   /** Only in a transaction's rows. */
   NOT_A_FLOAT: 27,
   TRANSACTION_TOO_LARGE: 28,
+  /** The command did not run, because its session must first acknowledge earlier results. */
+  RESULTS_FULL: 29,
 } as const;
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 
+export const DATABASES = 16;
 export const KEY_BYTES_MAX = 64 * 1024;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** Limit on an entry's body. It fits the largest command, or a turn's batch. */
@@ -170,4 +181,5 @@ export const ENTRY_BODY_BYTES_MAX = 16 * 1024 * 1024;
 /** Bytes charged to the quota per key, in addition to the key and value. */
 export const KEY_OVERHEAD_BYTES = 64;
 export const SESSION_WINDOW = 1024;
+/** Below feature level 4, a session keeps no larger value. */
 export const SESSION_RESULT_BYTES_MAX = 4 * 1024;

@@ -1,7 +1,6 @@
 /** Carries out an operator's requests. */
 import { unreachable } from '../base/assert.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../core/entry.ts';
-import { writeOrigins } from '../core/forward/origins.ts';
+import { ENTRY_KIND } from '../core/entry.ts';
 import { currentConfiguration } from '../core/raft/state.ts';
 import type { AdminRequest } from './contract.ts';
 import { type Group, isLeading } from './group.ts';
@@ -9,6 +8,7 @@ import { beginStopping } from './lifecycle/stopping.ts';
 import { checkLevel, levelSetBy } from './replication/feature-level.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { transferLeadership } from './replication/transfer.ts';
+import { entryOf } from './requests/batch.ts';
 import { findGroup, type NodeState } from './state.ts';
 
 export function runAdminRequest(node: NodeState, request: AdminRequest): void {
@@ -43,9 +43,7 @@ export function runAdminRequest(node: NodeState, request: AdminRequest): void {
 
 /** Proposes an entry that has no requester. */
 function propose(node: NodeState, group: Group, command: Uint8Array): void {
-  const bytes = new Uint8Array(ENTRY_HEADER_BYTES + command.length);
-  bytes.set(command, ENTRY_HEADER_BYTES);
-  writeOrigins(bytes, []);
+  const bytes = entryOf(command);
   if (checkLevel(node, group, levelSetBy(bytes)) !== null) return;
   const entryKind = ENTRY_KIND.COMMANDS;
   stepRaft(node, group, { kind: 'propose', entryKind, count: 1, bytes, wall: node.wall });

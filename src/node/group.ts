@@ -22,6 +22,7 @@ import type { Member, SnapshotMeta } from '../core/types.ts';
 import type { ForwardStream } from './forwarding/follower.ts';
 import type { PendingDiscard } from './repair/discard-requests.ts';
 import { HeldMessages } from './replication/held-messages.ts';
+import type { LogClock } from './replication/log-clock.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows, WriteBatchBuilder } from './requests/batch.ts';
 import type { Freshness } from './requests/freshness.ts';
 import type { Requester } from './requests/requester.ts';
@@ -39,6 +40,7 @@ export interface Group {
   /** Null while the state is intact. */
   rebuild: Rebuild | null;
   readonly freshness: Freshness;
+  readonly logClock: LogClock;
   readonly batch: TurnBatch;
   readonly proposals: Proposals;
   readonly readRounds: ReadRounds;
@@ -239,6 +241,7 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
     applyThrough: raft.appliedIndex,
     rebuild: null,
     freshness: { currentAt: null, awaited: null, goal: { index: ZERO_INDEX, since: null } },
+    logClock: { term: 0, offset: 0, reading: null, checkAt: millis(0) },
     batch: {
       writes: new WriteBatchBuilder(),
       reads: new ReadBatchBuilder(),

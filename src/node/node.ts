@@ -22,6 +22,7 @@ import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
 import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
+import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import type { Counters, NodeState } from './state.ts';
@@ -80,6 +81,7 @@ export class Node implements NodeDriver {
           server: config.server,
           metrics: () => wireMetrics(state),
           status: () => serverStatus(state),
+          level: () => knownLevel(state),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),

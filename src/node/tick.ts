@@ -15,6 +15,7 @@ import { hashesDeadline, tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
 import { rebuildDeadline, tickRebuilds } from './repair/rebuild.ts';
 import { expiryDeadline, tickExpiry } from './replication/expiry.ts';
+import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { noteOwnCommit } from './requests/freshness.ts';
@@ -99,6 +100,7 @@ function tickGroups(node: NodeState): void {
       stepRaft(node, group, { kind: 'tick', wall: node.wall });
       if (isLeading(group)) noteOwnCommit(node, group);
     }
+    followClocks(node, group);
     tickExpiry(node, group);
   }
 }

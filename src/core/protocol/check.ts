@@ -30,7 +30,8 @@ function checkResp(
   assert(isBounded, 'memory-bound', 'a connection keeps more than one command');
   assert((queue?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a queue beyond its limit');
   assert((watch?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a watch beyond its limit');
-  assert(queue?.replies.length === queue?.rowCounts.length, 'internal', 'a reply without a count');
+  const isListed = queue === null || queue.replies.length >= queue.list.commands;
+  assert(isListed, 'internal', 'a queued command without a reply');
   assert(listing === null || flow !== 'open', 'internal', 'a command may overtake KEYS');
   assert(mode === 'resp' || (queue ?? watch ?? listing) === null, 'internal', 'kept after closing');
 }

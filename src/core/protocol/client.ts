@@ -22,11 +22,12 @@ export interface RequestView {
   key: Uint8Array;
   /** For COMPARE_AND_SWAP; null: the key must not exist. */
   expected: Uint8Array | null;
-  /** For INCREMENT: the delta in decimal ASCII. For TRANSACTION and READ: the payload. */
+  /** For INCREMENT: the delta in decimal ASCII. For TRANSACTION, READ and CALL: the payload. */
   value: Uint8Array;
 }
 
 const NO_BYTES = new Uint8Array(0);
+const WHOLE_PAYLOAD = FIELD.TRANSACTION | FIELD.COMMANDS;
 
 export function newRequestView(): RequestView {
   return {
@@ -56,7 +57,7 @@ export function writeRequest(writer: FrameWriter, request: RequestView): void {
   if ((fields & FIELD.KEY) !== 0) at = writer.string(at, key, 0, key.length);
   if ((fields & FIELD.EXPECTED) !== 0) at = writeExpected(writer, at, request.expected);
   if ((fields & FIELD.VALUE) !== 0) writer.string(at, value, 0, value.length);
-  if ((fields & FIELD.TRANSACTION) !== 0) writer.bytes.set(value, at);
+  if ((fields & WHOLE_PAYLOAD) !== 0) writer.bytes.set(value, at);
 }
 
 function payloadBytes(request: RequestView, fields: number): number {
@@ -66,7 +67,7 @@ function payloadBytes(request: RequestView, fields: number): number {
     ((fields & FIELD.KEY) !== 0 ? 4 + request.key.length : 0) +
     ((fields & FIELD.EXPECTED) !== 0 ? 4 + expectedBytes : 0) +
     ((fields & FIELD.VALUE) !== 0 ? 4 + request.value.length : 0) +
-    ((fields & FIELD.TRANSACTION) !== 0 ? request.value.length : 0)
+    ((fields & WHOLE_PAYLOAD) !== 0 ? request.value.length : 0)
   );
 }
 

@@ -5,7 +5,7 @@
  */
 import { putU16BE, putU32BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
-import { Arena } from './arena.ts';
+import { Arena } from '../arena.ts';
 import { FRAME_HEADER_BYTES, FRAME_MAGIC } from './wire.ts';
 
 export class FrameWriter {

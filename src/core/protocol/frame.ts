@@ -14,6 +14,7 @@ import { ENTRY_BODY_BYTES_MAX, isRead, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '..
 import {
   type CommandRow,
   commandRow,
+  DATABASE_SHIFT,
   FIELD,
   FLAG,
   FRAME_HEADER_BYTES,
@@ -25,6 +26,9 @@ import {
 
 export type Verdict = ErrorCode | 'MORE' | null;
 
+/** A request with one of these fields may name a database. */
+const IN_DATABASE = FIELD.KEY | FIELD.TRANSACTION;
+
 /** The `expectedBytes` of a swap that expects the key to be absent. */
 export const EXPECT_ABSENT = -1;
 
@@ -34,7 +38,9 @@ export interface Frame {
   at: number;
   to: number;
   command: number;
+  /** Without the database. */
   flags: number;
+  database: number;
   seq: number;
   payloadBytes: number;
   /** The offset of the session prefix; valid only with FLAG.SESSION. */
@@ -58,6 +64,7 @@ export function newFrame(): Frame {
     to: 0,
     command: 0,
     flags: 0,
+    database: 0,
     seq: 0,
     payloadBytes: 0,
     sessionAt: 0,
@@ -76,7 +83,8 @@ export function newFrame(): Frame {
 export function readFrameHeader(frame: Frame): boolean {
   const { source, at } = frame;
   frame.command = source[at + 4]!;
-  frame.flags = source[at + 5]!;
+  frame.flags = source[at + 5]! & ((1 << DATABASE_SHIFT) - 1);
+  frame.database = source[at + 5]! >>> DATABASE_SHIFT;
   // Clamp to a V8 small integer. One larger value would slow down every field derived from it.
   frame.payloadBytes = Math.min(getU32BE(source, at + 8), PAYLOAD_BYTES_MAX + 1);
   frame.seq = getU32BE(source, at + 12);
@@ -89,6 +97,7 @@ export function readPayload(frame: Frame): Verdict {
   if (row === null) return 'UNKNOWN_COMMAND';
   if ((frame.flags & ~row.flagsAllowed) !== 0) return 'MALFORMED';
   if ((frame.flags & row.flagsNeeded) !== row.flagsNeeded) return 'MALFORMED';
+  if (frame.database !== 0 && (row.fields & IN_DATABASE) === 0) return 'MALFORMED';
   frame.cursor = frame.at + FRAME_HEADER_BYTES;
   const verdict = readFields(frame, row);
   if (verdict !== null) return verdict;
@@ -108,6 +117,7 @@ function readFields(frame: Frame, row: CommandRow): Verdict {
   if (verdict === null && (fields & FIELD.VALUE) !== 0) verdict = readValue(frame, row);
   if (verdict === null && (fields & FIELD.RAW) !== 0) verdict = readRaw(frame);
   if (verdict === null && (fields & FIELD.TRANSACTION) !== 0) verdict = readTransaction(frame, row);
+  if (verdict === null && (fields & FIELD.COMMANDS) !== 0) verdict = readRest(frame);
   return verdict;
 }
 
@@ -177,13 +187,19 @@ function readRaw(frame: Frame): Verdict {
 
 /** A transaction is validated only when it is complete, so that a large one is read once. */
 function readTransaction(frame: Frame, row: CommandRow): Verdict {
+  const { transaction, source } = frame;
+  const mayWrite = !isRead(row.operation);
+  return readRest(frame) ?? transaction.validate(source, frame.valueAt, frame.cursor, mayWrite);
+}
+
+function readRest(frame: Frame): Verdict {
   const end = payloadEnd(frame);
   if (end - frame.cursor > TX_BYTES_MAX) return 'TRANSACTION_TOO_LARGE';
   if (end > frame.to) return 'MORE';
   frame.valueAt = frame.cursor;
   frame.valueBytes = end - frame.cursor;
   frame.cursor = end;
-  return frame.transaction.validate(frame.source, frame.valueAt, end, !isRead(row.operation));
+  return null;
 }
 
 function payloadEnd(frame: Frame): number {

@@ -27,9 +27,9 @@ import { align8, getU16, getU32, putU16, putU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { ID_BYTES, IdTexts } from '../../base/id-texts.ts';
+import { Arena } from '../arena.ts';
 import { FEATURE_LEVEL_MAX } from '../settings.ts';
 import { ENTRY_BODY_BYTES_MAX } from '../types.ts';
-import { Arena } from './arena.ts';
 
 /** On the wire: a9 50 45 52. Shares the client frames' first byte, nothing after it. */
 export const PEER_MAGIC = 0x5245_50a9;

@@ -16,12 +16,14 @@ import { clearList } from '../../base/lists.ts';
 import {
   COMMAND_FLAG,
   commandSize,
+  DATABASE_AT,
   newCommandView,
   writeCommandHead,
   writePlainCommandHead,
 } from '../command.ts';
+import type { Reply } from '../commands/replies.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
-import type { Reply } from './resp/replies.ts';
+import { NO_SERVER, type Server } from './resp/server.ts';
 import { Call } from './resp/state.ts';
 import { commandRow, FIELD, FLAG } from './wire.ts';
 
@@ -40,7 +42,7 @@ export class RequestLane {
   flags = new Uint8Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];
-  /** Only for a RESP request: how to write its reply. */
+  /** Only for a RESP request, or a CALL that the node answers: how to write its reply. */
   readonly reply: (Reply | null)[] = [];
   /** The offset and length of the row's command or payload in `commands`. */
   at = new Uint32Array(ROWS_FIRST);
@@ -74,6 +76,11 @@ export class RequestLane {
   /** Adds an error row. Uses only the frame's header. */
   pushError(connection: number, frame: Frame, error: ErrorCode): void {
     this.error[this.#newRow(connection, frame)] = error;
+  }
+
+  /** Adds a row for a CALL that the node answers. Uses only the frame's header. */
+  pushLocal(connection: number, frame: Frame, reply: Reply): void {
+    this.reply[this.#newRow(connection, frame)] = reply;
   }
 
   /** Sets the reply of the last row. */
@@ -118,6 +125,7 @@ export class RequestLane {
     const at = this.#reserve(size);
     const { commands } = this;
     const to = writePlainCommandHead(commands, at, this.operation[index]!, keyBytes, valueBytes);
+    commands[at + DATABASE_AT] = frame.database;
     copyBytes(commands, to, source, keyAt, keyBytes);
     if (valueBytes > 0) copyBytes(commands, to + keyBytes, source, valueAt, valueBytes);
     this.bytes[index] = size;
@@ -131,6 +139,7 @@ export class RequestLane {
     const session = (frame.flags & FLAG.SESSION) !== 0;
     view.operation = this.operation[index]!;
     view.flags = session ? COMMAND_FLAG.SESSION : 0;
+    view.database = frame.database;
     if (session) {
       view.session = getU64BE(frame.source, frame.sessionAt);
       view.sequence = getU64BE(frame.source, frame.sessionAt + 8);
@@ -212,7 +221,11 @@ export class ProtocolOut {
   readonly closes: Close[] = [];
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
-  readonly call = new Call();
+  readonly call: Call;
+
+  constructor(server: Server = NO_SERVER) {
+    this.call = new Call(server);
+  }
 
   clear(): void {
     this.requests.clear();

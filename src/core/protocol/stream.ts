@@ -8,13 +8,14 @@
  * 3. A refused payload is skipped, not buffered.
  */
 import { assert } from '../../base/assert.ts';
+import { pushCall } from './call.ts';
 import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import type { ProtocolOut } from './requests.ts';
 import { closeProtocol, type ProtocolState } from './state.ts';
-import { FRAME_HEADER_BYTES, REQUEST, ROLE } from './wire.ts';
+import { FRAME_HEADER_BYTES, isCall, REQUEST, ROLE } from './wire.ts';
 
 export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
   let at = 0;
@@ -127,6 +128,7 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
   frame.flags |= state.flags;
   if (verdict !== null) out.requests.pushError(state.connection, frame, verdict);
   else if (frame.command === REQUEST.HELLO) handleHello(state, out);
+  else if (isCall(frame.command)) pushCall(state.connection, out);
   else out.requests.push(state.connection, frame);
   state.greeted = true;
   return FRAME_HEADER_BYTES + frame.payloadBytes;

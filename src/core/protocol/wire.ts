@@ -28,6 +28,9 @@ export const REQUEST = {
   APPEND: 0x25,
   TRANSACTION: 0x26,
   READ: 0x27,
+  CALL: 0x28,
+  /** A CALL that only reads. The node tells them apart, so a client need not send it. */
+  READ_CALL: 0x29,
 } as const;
 
 export const REPLY = {
@@ -53,6 +56,8 @@ export const FLAG = {
   /** Answer RESULT or FAILURE instead of the plain replies. */
   TYPED: 8,
 } as const;
+/** The upper four bits of a request's flags are its database. */
+export const DATABASE_SHIFT = 4;
 export const SESSION_PREFIX_BYTES = 24;
 
 /** Features that a client can request in HELLO. WELCOME returns the granted bits. */
@@ -86,6 +91,8 @@ export const FIELD = {
   RAW: 8,
   /** The rest of the payload is a transaction (core/transaction.ts). */
   TRANSACTION: 16,
+  /** The rest of the payload is a list of commands (core/commands/list.ts). */
+  COMMANDS: 32,
 } as const;
 
 export interface CommandRow {
@@ -132,6 +139,11 @@ export const COMMAND_ROWS: readonly CommandRow[] = [
   row('APPEND', OPERATION.APPEND, PAIR, WRITE),
   row('TRANSACTION', OPERATION.TRANSACTION, FIELD.TRANSACTION, WRITE),
   row('READ', OPERATION.READ, FIELD.TRANSACTION, READ),
+  row('CALL', OPERATION.COMMANDS, FIELD.COMMANDS, {
+    allowed: FLAG.SESSION | FLAG.STALE,
+    needed: 0,
+  }),
+  row('READ_CALL', OPERATION.READ_COMMANDS, FIELD.COMMANDS, READ),
 ];
 
 /** COMMAND_ROWS by command byte; null: unknown. Filled while the module loads. */
@@ -141,6 +153,9 @@ const ROW_OF: readonly (CommandRow | null)[] = Array.from(
 );
 
 export const commandRow = (command: number): CommandRow | null => ROW_OF[command]!;
+
+export const isCall = (command: number): boolean =>
+  command === REQUEST.CALL || command === REQUEST.READ_CALL;
 
 /** A reply is typed if the request asks for it or the command is not an original one. */
 export const isTyped = (command: number, flags: number): boolean =>

@@ -12,16 +12,10 @@
  *    FAILURE: u8 outcome · u24 zero · u32 retry after ms · str(code) · str(sentence)
  * 3. Results allocate nothing. Failures, redirects and WELCOME are rare and may allocate.
  */
-import { assert } from '../../base/assert.ts';
 import { putU16BE, putU32BE, putU64BE } from '../../base/bytes.ts';
-import {
-  ERROR_CODES,
-  type ErrorCode,
-  errorRow,
-  isErrorCode,
-  type Outcome,
-} from '../../base/errors.ts';
+import { ERROR_CODES, type ErrorCode, errorRow, type Outcome } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
+import { statusCode } from '../commands/failures.ts';
 import type { Headroom, ResultLane } from '../results.ts';
 import { KEY_BYTES_MAX, SESSION_WINDOW, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import type { FrameWriter } from './frame-writer.ts';
@@ -123,18 +117,6 @@ function writeTyped(writer: FrameWriter, reply: ReplyView): void {
   putU32BE(bytes, at + 4, reply.staleMs);
   putU64BE(bytes, at + 8, reply.revision);
   writer.string(at + 16, reply.source, reply.valueAt, valueBytes);
-}
-
-/** The error code of each failure status. Statuses and codes share their names. */
-const STATUS_CODES: readonly (ErrorCode | null)[] = Array.from({ length: 256 }, (_, status) => {
-  const name = Object.entries(STATUS).find(([, value]) => value === status)?.[0] ?? '';
-  return status >= STATUS.CONDITION_FAILED && isErrorCode(name) ? name : null;
-});
-
-export function statusCode(status: number): ErrorCode {
-  const code = STATUS_CODES[status] ?? null;
-  assert(code !== null, 'internal', 'a status without an error code');
-  return code;
 }
 
 /** Which request is being answered: a row of the outbox, or a ReplyView. */

@@ -46,6 +46,7 @@ export function becomeLeader(state: RaftState, out: RaftOut, now: Millis): void 
     transfer: null,
     uncommittedBytes: bytesBetween(state.log, state.commitIndex, lastIndex(state.log)),
     nextQuorumCheck: (now + state.config.electionTimeoutMs) as Millis,
+    stampFloor: 0,
   };
   state.heartbeatDeadline = (now + state.config.heartbeatMs) as Millis;
   alignProgress(state.leading, currentConfiguration(state), state.log, now);

@@ -114,6 +114,8 @@ export interface LeaderState {
   transfer: Transfer | null;
   uncommittedBytes: number;
   nextQuorumCheck: Millis;
+  /** No stamp is lower. The node keeps it running after the clocks were set back. */
+  stampFloor: number;
 }
 
 export interface CandidateState {

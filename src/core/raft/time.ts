@@ -46,7 +46,16 @@ export function nextStamp(
   wall: number,
   now: Millis,
 ): number {
-  return Math.max(previousStamp(state), clusterTime(state, leading, wall, now));
+  return Math.max(previousStamp(state), clusterTime(state, leading, wall, now), leading.stampFloor);
+}
+
+/** Whether the clocks of a quorum are known and show less than `time`. */
+export function isQuorumBefore(state: RaftState, time: number, wall: number, now: Millis): boolean {
+  return hasQuorum(currentConfiguration(state), (member) => {
+    if (sameMember(member, state.config.self)) return wall < time;
+    const offset = findProgress(state.leading!, member)?.clockOffset ?? null;
+    return offset !== null && now + offset < time;
+  });
 }
 
 /**

@@ -6,9 +6,9 @@
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
- * 2. An entry first removes at most N expired keys, ordered by (deadline, hash, key). It also ends
- *    at most N idle or surplus sessions, least recently used first. An expired item counts as
- *    absent even before its removal.
+ * 2. An entry first removes at most N expired keys, ordered by (deadline, database, hash, key). From
+ *    feature level 4 on, that takes a revision. It also ends at most N idle or surplus sessions,
+ *    least recently used first. An expired item counts as absent even before its removal.
  * 3. Each command yields one result row. If a command cannot be decoded, it and the rest of the
  *    entry are MALFORMED.
  * 4. The applied index advances last. A replica that stored the index before the entry's effects
@@ -26,10 +26,13 @@ import {
 import { decodeConfiguration } from '../members.ts';
 import type { ResultLane } from '../results.ts';
 import { decodeFormation, SESSIONS_LEVEL } from '../settings.ts';
-import { OPERATION, SESSION_RESULT_BYTES_MAX, SESSION_WINDOW, STATUS } from '../types.ts';
+import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
 import { advanceChain } from './chain.ts';
-import { endSession, newTable, removeRecord, useSession } from './changes.ts';
+import { CHANGE } from './change-lane.ts';
+import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
+import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
+import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
 import { ReadCursor } from './reads.ts';
 import { compactSome, freeSome } from './reclaim.ts';
@@ -55,10 +58,12 @@ export function applyEntry(
 ): void {
   const header = validateEntry(state, entry);
   const firstRow = out.writes.count;
+  state.changes = out.changes;
   state.appliedTerm = header.term;
   advanceTime(state, header.stamp);
   removeExpiredKeys(state);
   expireSessions(state);
+  dropSilentValues(state);
   switch (header.kind) {
     case ENTRY_KIND.COMMANDS:
       applyCommands(state, entry, header, { reads, out });
@@ -74,6 +79,7 @@ export function applyEntry(
     new ReadCursor(reads).answerThrough(state, 0, out.reads);
   }
   advanceChain(state, header, out.writes, firstRow);
+  state.changes = null;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);
 }
@@ -122,7 +128,8 @@ function applyFormation(state: StoreState, entry: Uint8Array): void {
   assert(state.settings === null, 'state-machine-safety', 'a cluster formed twice');
   state.settings = formation.settings;
   state.configuration = formation.configuration;
-  state.table = newTable(state, formation.settings.tableSeed);
+  state.table = newTable(state, 0);
+  state.tables = [state.table];
 }
 
 function applyConfiguration(state: StoreState, entry: Uint8Array): void {
@@ -210,6 +217,8 @@ function applyInSession(
     pushStatus(lane, STATUS.SEQUENCE_BEYOND_WINDOW);
   } else if (session.results.has(sequence)) {
     pushCachedResult(session, sequence, lane);
+  } else if (mustAcknowledge(state, session, sequence)) {
+    pushStatus(lane, STATUS.RESULTS_FULL);
   } else {
     execute(state, bytes, view, lane);
     cacheResult(state, session, sequence, lane);
@@ -241,12 +250,10 @@ function cacheResult(
 ): void {
   const row = lane.count - 1;
   const size = lane.valueBytes[row]!;
-  const isCached =
-    size <= SESSION_RESULT_BYTES_MAX &&
-    state.sessions.resultBytes + size <= state.settings!.sessionResultBytesMax;
-  const value = size === 0 ? NO_VALUE : isCached ? lane.value(row).slice() : null;
+  const value = size === 0 ? NO_VALUE : mayKeep(state, size) ? lane.value(row).slice() : null;
   const result = { status: lane.status[row]!, revision: lane.revision[row]!, value };
   state.sessions.cacheResult(session, sequence, result);
+  dropExcessValues(state, session);
 }
 
 /** Returns the session, or null if it is unknown or expired. */
@@ -262,12 +269,16 @@ function isIdle({ sessions, settings }: StoreState, session: Session): boolean {
 }
 
 function removeExpiredKeys(state: StoreState): void {
-  const { table, config } = state;
-  for (let removed = 0; removed < config.expiredPerEntryMax; removed++) {
-    if (!hasPassed(table.earliestDeadline(), state.logTime)) return;
+  const selected = state.table;
+  for (let removed = 0; removed < state.config.expiredPerEntryMax; removed++) {
+    const table = firstToExpire(state);
+    if (!hasPassed(table.earliestDeadline(), state.logTime)) break;
+    if (removed === 0 && isAtCommandsLevel(state)) nextRevision(state);
+    state.table = table;
     table.locateRecord(table.firstToExpire());
-    removeRecord(state);
+    removeRecord(state, CHANGE.EXPIRE);
   }
+  state.table = selected;
 }
 
 function expireSessions(state: StoreState): void {

@@ -5,17 +5,19 @@
  *     0  u64 previous chain          16  u64 revision
  *     8  u32 header CRC of the entry 24  u64 live keys
  *    12  u32 command count           32  u64 logical bytes
- *                                    40  one outcome byte per command
+ *    from feature level 4 on:        40  u64 digest of all records
+ *    then one outcome byte per command
  *
- * The chain covers the effects and outcomes of commands. The digest covers the content. Expiry
- * between commands shows in live keys and logical bytes.
+ * Below level 4 the chain covers only the outcomes of commands and the size of their effects.
  */
 import { putU32, putU64 } from '../../base/bytes.ts';
 import type { EntryHeader } from '../entry.ts';
 import type { ResultLane } from '../results.ts';
-import type { StoreState } from './state.ts';
+import { isAtCommandsLevel } from './databases.ts';
+import { liveKeys, logicalBytes, recordsDigest, type StoreState } from './state.ts';
 
 const HEAD_BYTES = 40;
+const DIGEST_BYTES = 8;
 
 /** Advances the chain; the entry's rows are those of `lane` from `firstRow` on. */
 export function advanceChain(
@@ -25,7 +27,8 @@ export function advanceChain(
   firstRow: number,
 ): void {
   const { scratch } = state;
-  const size = HEAD_BYTES + lane.count - firstRow;
+  const outcomesAt = HEAD_BYTES + (isAtCommandsLevel(state) ? DIGEST_BYTES : 0);
+  const size = outcomesAt + lane.count - firstRow;
   if (scratch.chainBytes.length < size) scratch.chainBytes = new Uint8Array(size * 2);
   const bytes = scratch.chainBytes;
   putU32(bytes, 0, state.chainLow);
@@ -33,10 +36,15 @@ export function advanceChain(
   putU32(bytes, 8, header.headerCrc);
   putU32(bytes, 12, header.count);
   putU64(bytes, 16, state.revision);
-  putU64(bytes, 24, state.table.keys);
-  putU64(bytes, 32, state.table.logicalBytes);
+  putU64(bytes, 24, liveKeys(state));
+  putU64(bytes, 32, logicalBytes(state));
+  if (outcomesAt > HEAD_BYTES) {
+    const { low, high } = recordsDigest(state, scratch.chainDigest);
+    putU32(bytes, HEAD_BYTES, low);
+    putU32(bytes, HEAD_BYTES + 4, high);
+  }
   for (let row = firstRow; row < lane.count; row++) {
-    bytes[HEAD_BYTES + row - firstRow] = lane.status[row]!;
+    bytes[outcomesAt + row - firstRow] = lane.status[row]!;
   }
   scratch.chainHash.hash(bytes, 0, size);
   state.chainHigh = scratch.chainHash.high;

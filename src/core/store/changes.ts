@@ -9,18 +9,29 @@
 import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { readRecord, recordKeyAt, recordUnits, unitsOfRecord, writeRecordHead } from './record.ts';
+import { CHANGE, type ChangedKey } from './change-lane.ts';
+import { newTable } from './databases.ts';
+import {
+  readRecord,
+  recordKeyAt,
+  recordKeyBytes,
+  recordUnits,
+  unitsOfRecord,
+  writeRecordHead,
+} from './record.ts';
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
-import { Table, tableHash } from './table.ts';
+import type { Table } from './table.ts';
 
 const NO_OFFSET = -1;
+const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
   const units = recordUnits(write.keyBytes, write.headBytes + write.tailBytes, write.deadline);
+  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
     const { address } = table;
@@ -71,25 +82,45 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   copyBytes(bytes, record.valueAt + write.headBytes, write.tail, write.tailAt, write.tailBytes);
 }
 
-/** Removes the record located last. */
-export function removeRecord(state: StoreState): void {
+/** Removes the record located last. The caller has advanced the revision. */
+export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
+  const { table, slab, changes } = state;
+  if (kind === CHANGE.EXPIRE) state.expiredKeys++;
+  if (changes !== null) {
+    const key = slab.bytesAt(table.address);
+    const at = slab.offsetAt(table.address);
+    const changed = { key, keyAt: recordKeyAt(key, at), keyBytes: recordKeyBytes(key, at) };
+    changes.push(kind, state.revision, table.database, changed);
+  }
   savePreimage(state);
-  state.table.remove();
+  table.remove();
 }
 
-/** Replaces the current table. The old one is freed later. */
-export function swapTable(state: StoreState, table: Table): void {
-  retireTable(state, state.table);
-  state.table = table;
+/** Reports an expired key whose record is about to be overwritten. */
+export function noteExpired(state: StoreState, key: ChangedKey): void {
+  state.expiredKeys++;
+  state.changes?.push(CHANGE.EXPIRE, state.revision, state.table.database, key);
+}
+
+/** Replaces the selected table by an empty one. The old one is freed later. */
+export function flushTable(state: StoreState): void {
+  const { table, tables } = state;
+  state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
+  retireTable(state, table);
+  state.table = newTable(state, table.database);
+  tables[tables.indexOf(table)] = state.table;
+}
+
+/** Replaces all tables, and selects database 0. */
+export function replaceTables(state: StoreState, tables: Table[]): void {
+  for (const table of state.tables) retireTable(state, table);
+  state.tables = tables;
+  state.table = tables[0]!;
 }
 
 /** Queues a table to be freed incrementally. */
 export function retireTable(state: StoreState, table: Table): void {
   state.retired.push({ table, shard: 0, slot: table.shards[0]!.length });
-}
-
-export function newTable(state: StoreState, seed: string): Table {
-  return new Table(state.slab, tableHash(seed));
 }
 
 export function nextRevision(state: StoreState): number {
@@ -105,6 +136,13 @@ export function useSession(state: StoreState, session: Session, floor: number): 
   state.sessions.use(session, floor);
 }
 
+export function dropSessionValues(state: StoreState, session: Session): void {
+  if (session.resultBytes === 0) return;
+  state.snapshot?.saveSession(session);
+  dropFullSnapshot(state);
+  state.sessions.dropValues(session);
+}
+
 export function endSession(state: StoreState, session: Session): void {
   state.snapshot?.saveSession(session);
   dropFullSnapshot(state);
@@ -113,7 +151,7 @@ export function endSession(state: StoreState, session: Session): void {
 
 function savePreimage(state: StoreState): void {
   const { snapshot, table, slab } = state;
-  if (snapshot === null || snapshot.source !== table) return;
+  if (snapshot === null || !snapshot.sources.includes(table)) return;
   const { record } = state.scratch;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   snapshot.saveRecord(record, table);

@@ -12,28 +12,29 @@ import { Sum } from './digest.ts';
 import { NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
 import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX } from './slab.ts';
-import type { StoreState } from './state.ts';
+import { liveKeys, type StoreState } from './state.ts';
 import type { Table } from './table.ts';
 
 export function checkStore(state: StoreState): void {
   checkCounters(state);
-  checkShard(state, state.appliedIndex % SHARDS);
+  for (const table of state.tables) checkShard(state, table, state.appliedIndex % SHARDS);
 }
 
 export function checkWholeStore(state: StoreState): void {
   checkCounters(state);
-  let logicalBytes = 0;
-  for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, shard);
-  assert(logicalBytes === state.table.logicalBytes, 'internal', 'logical bytes miscounted');
+  for (const table of state.tables) {
+    let logicalBytes = 0;
+    for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);
+    assert(logicalBytes === table.logicalBytes, 'internal', 'logical bytes miscounted');
+  }
   state.sessions.check();
   state.slab.check();
   checkMemory(state);
 }
 
 /** Checks for leaks: all allocated memory belongs to a record of some table. */
-function checkMemory({ table, retired, loading, slab }: StoreState): void {
-  const tables = new Set([table, ...retired.map((old) => old.table)]);
-  if (loading !== null && loading.table !== null) tables.add(loading.table);
+function checkMemory({ tables: live, retired, loading, slab }: StoreState): void {
+  const tables = new Set([...live, ...retired.map((old) => old.table), ...(loading?.tables ?? [])]);
   let units = 0;
   for (const owner of tables) units += unitsHeldBy(owner);
   assert(units === slab.usedUnits, 'memory-bound', 'memory in use that no record refers to');
@@ -59,7 +60,20 @@ function allocatedUnits(units: number): number {
 }
 
 function checkCounters(state: StoreState): void {
-  const { table, sessions, settings } = state;
+  const { tables, sessions, settings } = state;
+  assert(state.table === tables[0], 'internal', 'another database than 0 is still selected');
+  for (const table of tables) checkTableCounters(table);
+  if (settings === null) {
+    assert(
+      liveKeys(state) === 0 && sessions.count === 0,
+      'internal',
+      'content before the formation',
+    );
+  }
+  assert(sessions.resultBytes >= 0, 'sessions', 'result bytes below zero');
+}
+
+function checkTableCounters(table: Table): void {
   let keys = 0;
   let expiringKeys = 0;
   for (const { count, expiry } of table.shards) {
@@ -69,15 +83,10 @@ function checkCounters(state: StoreState): void {
   assert(keys === table.keys, 'internal', 'keys miscounted');
   assert(expiringKeys === table.expiringKeys, 'internal', 'deadlines miscounted');
   assert(table.logicalBytes >= keys * KEY_OVERHEAD_BYTES, 'internal', 'logical bytes too few');
-  if (settings === null) {
-    assert(keys === 0 && sessions.count === 0, 'internal', 'content before the formation');
-  }
-  assert(sessions.resultBytes >= 0, 'sessions', 'result bytes below zero');
 }
 
 /** Checks one shard and returns its logical bytes. */
-function checkShard(state: StoreState, index: number): number {
-  const { table } = state;
+function checkShard(state: StoreState, table: Table, index: number): number {
   const shard = table.shards[index]!;
   const digest = new Sum();
   let logicalBytes = 0;

@@ -16,26 +16,22 @@
  * COMPARE_AND_SWAP clear the deadline unless DEADLINE or KEEP_DEADLINE is set.
  */
 import { assert } from '../../base/assert.ts';
-import { getU32 } from '../../base/bytes.ts';
+import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
 import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
-import { KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
-import {
-  endSession,
-  newTable,
-  nextRevision,
-  removeRecord,
-  storeRecord,
-  swapTable,
-} from './changes.ts';
+import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
+import { CHANGE } from './change-lane.ts';
+import { endSession, flushTable, nextRevision, removeRecord, storeRecord } from './changes.ts';
+import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
 import { newSessionId } from './session-ids.ts';
 import type { Session } from './sessions.ts';
-import type { StoreState } from './state.ts';
+import { logicalBytes, type StoreState } from './state.ts';
 import { runTransaction } from './transactions/run.ts';
-import { isWellFormed } from './well-formed.ts';
+import { runWords } from './transactions/words.ts';
+import { isWellFormed, usesDatabase } from './well-formed.ts';
 
 const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const NONE = new Uint8Array(0);
@@ -47,10 +43,23 @@ export function execute(
   view: CommandView,
   lane: ResultLane,
 ): void {
-  if (!isWellFormed(view)) {
-    pushStatus(lane, STATUS.MALFORMED);
-    return;
+  if (!isWellFormed(view)) pushStatus(lane, STATUS.MALFORMED);
+  else if (view.database === 0 || !usesDatabase(view.operation) || !isAtCommandsLevel(state)) {
+    executeSelected(state, bytes, view, lane);
+  } else if (view.database >= DATABASES) pushStatus(lane, STATUS.MALFORMED);
+  else {
+    select(state, view.database);
+    executeSelected(state, bytes, view, lane);
+    select(state, 0);
   }
+}
+
+function executeSelected(
+  state: StoreState,
+  bytes: Uint8Array,
+  view: CommandView,
+  lane: ResultLane,
+): void {
   switch (view.operation) {
     case OPERATION.PUT:
       put(state, bytes, view, lane);
@@ -78,6 +87,13 @@ export function execute(
       return;
     case OPERATION.TRANSACTION:
       transact(state, bytes, view, lane);
+      return;
+    case OPERATION.COMMANDS:
+      if (isAtCommandsLevel(state)) runWords(state, bytes, view, lane);
+      else pushStatus(lane, STATUS.MALFORMED);
+      return;
+    case OPERATION.CLOCK:
+      pushStatus(lane, setClockOffset(state, bytes, view));
       return;
     case OPERATION.OPEN_SESSION:
       openSession(state, lane);
@@ -216,7 +232,7 @@ function flushAll(state: StoreState, lane: ResultLane): void {
     return;
   }
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
-  swapTable(state, newTable(state, state.settings!.tableSeed));
+  flushTable(state);
 }
 
 /** Below its level the operation is unknown, as it is to the versions that run at that level. */
@@ -226,6 +242,12 @@ function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane:
     return;
   }
   runTransaction(state, bytes, view, lane);
+}
+
+function setClockOffset(state: StoreState, bytes: Uint8Array, { valueAt }: CommandView): number {
+  if (!isAtCommandsLevel(state) || !isSafeU64(bytes, valueAt)) return STATUS.MALFORMED;
+  state.clockOffset = getU64(bytes, valueAt);
+  return STATUS.OK;
 }
 
 /** At the session limit, evicts the least recently used session. */
@@ -265,7 +287,8 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   if (!table.locate(bytes, view.keyAt, keyEnd)) return false;
   readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
   if (!hasPassed(record.deadline, state.logTime)) return true;
-  removeRecord(state);
+  if (isAtCommandsLevel(state)) nextRevision(state);
+  removeRecord(state, CHANGE.EXPIRE);
   table.locate(bytes, view.keyAt, keyEnd);
   return false;
 }
@@ -344,7 +367,7 @@ function checkLimits(state: StoreState): number {
     table.address === 0
       ? write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES
       : valueBytes - record.valueBytes;
-  const isOverQuota = table.logicalBytes + addedBytes > state.settings!.quotaBytes;
+  const isOverQuota = logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }
 

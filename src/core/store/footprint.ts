@@ -8,7 +8,7 @@
  * 3. Sessions and snapshot buffers do not count, because they are not a cost per key.
  */
 import { UNIT_BYTES } from './blocks.ts';
-import type { StoreState } from './state.ts';
+import { liveKeys, type StoreState } from './state.ts';
 import type { Table } from './table.ts';
 
 export interface StoreFootprint {
@@ -29,13 +29,15 @@ export interface StoreFootprint {
   readonly reservedBytes: number;
 }
 
-export function storeFootprint({ table, slab, retired }: StoreState): StoreFootprint {
+export function storeFootprint(state: StoreState): StoreFootprint {
+  const { tables, slab, retired } = state;
   const { touchedBytes, reservedBytes } = slab.blocks;
-  let tableBytes = bytesOfTable(table);
+  let tableBytes = 0;
+  for (const table of tables) tableBytes += bytesOfTable(table);
   for (const old of retired) tableBytes += bytesOfTable(old.table);
   return {
-    keys: table.keys,
-    contentBytes: table.contentBytes,
+    keys: liveKeys(state),
+    contentBytes: tables.reduce((sum, { contentBytes }) => sum + contentBytes, 0),
     regionBytes: touchedBytes,
     heldBytes: slab.heldBytes,
     recordBytes: slab.usedUnits * UNIT_BYTES,

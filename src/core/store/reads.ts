@@ -4,16 +4,19 @@
  * 1. A key that has expired in log time is absent, even before its removal. A read that meets a key
  *    whose deadline lies between log time and the read's arrival is EXPIRY_PENDING.
  * 2. GET returns VALUE with the record's revision, or NOT_FOUND.
- * 3. READ is a transaction without writes (transactions/run.ts).
+ * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
+ *    words (transactions/words.ts).
  *
  * An invalid read is MALFORMED.
  */
 import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
-import { KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
+import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
+import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, readRecord } from './record.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { runTransaction } from './transactions/run.ts';
+import { runWords } from './transactions/words.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -62,7 +65,7 @@ export class ReadCursor {
     let at = this.#at;
     for (let next = this.#next; next < count && !ahead.isFull; next++) {
       if (!readCommand(bytes, at, used, read)) break;
-      ahead.getCommandBytes[ahead.count] = isValidGet(read) ? read.size : 0;
+      ahead.getCommandBytes[ahead.count] = isValidGet(read) && read.database === 0 ? read.size : 0;
       ahead.add(read.keyAt, read.keyAt + read.keyBytes);
       at += read.size;
     }
@@ -95,10 +98,16 @@ export class ReadCursor {
 /** Answers the read in `scratch.read`. */
 function answer(state: StoreState, bytes: Uint8Array, lane: ResultLane): void {
   const { read } = state.scratch;
-  if (isValidGet(read)) {
-    get(state, bytes, lane);
-  } else if (read.operation === OPERATION.READ && read.flags === 0 && read.keyBytes === 0) {
-    runTransaction(state, bytes, read, lane);
+  const hasPayload = read.flags === 0 && read.keyBytes === 0;
+  const database = read.database !== 0 && isAtCommandsLevel(state) ? read.database : 0;
+  const isInDatabase = isValidGet(read) || (read.operation === OPERATION.READ && hasPayload);
+  if (isInDatabase && database < DATABASES) {
+    select(state, database);
+    if (read.operation === OPERATION.GET) get(state, bytes, lane);
+    else runTransaction(state, bytes, read, lane);
+    select(state, 0);
+  } else if (read.operation === OPERATION.READ_COMMANDS && hasPayload && isAtCommandsLevel(state)) {
+    runWords(state, bytes, read, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }

@@ -15,6 +15,7 @@ import { TableIterator } from './iterator.ts';
 import { readRecord } from './record.ts';
 import { SHARDS } from './shard.ts';
 import type { RetiredTable, StoreState } from './state.ts';
+import type { Table } from './table.ts';
 
 /** Value bytes that cost the scrub as much as a record. */
 const SCRUB_BYTES_PER_UNIT = 512;
@@ -57,16 +58,18 @@ export function compactSome(state: StoreState, movesMax: number): void {
 }
 
 function relocate(state: StoreState, from: number, to: number): void {
+  const hasMoved = (table: Table): boolean => table.moved(from, to);
   const isFound =
-    state.table.moved(from, to) ||
-    state.retired.some(({ table }) => table.moved(from, to)) ||
-    (state.loading?.table?.moved(from, to) ?? false);
+    state.tables.some(hasMoved) ||
+    state.retired.some(({ table }) => hasMoved(table)) ||
+    (state.loading?.tables.some(hasMoved) ?? false);
   assert(isFound, 'internal', 'moved a record that no table holds');
 }
 
 function nextRetired(state: StoreState): RetiredTable | null {
-  const pinned = state.snapshot?.source ?? null;
-  for (const retired of state.retired) if (retired.table !== pinned) return retired;
+  for (const retired of state.retired) {
+    if (state.snapshot?.sources.includes(retired.table) !== true) return retired;
+  }
   return null;
 }
 
@@ -90,21 +93,23 @@ function freeSlice(state: StoreState, retired: RetiredTable, budget: number): nu
 }
 
 function shrinkOne(state: StoreState): void {
-  const shard = state.table.shards[state.shrinkShard]!;
-  if (shard.shouldShrink()) shard.shrink();
+  for (const { shards } of state.tables) {
+    const shard = shards[state.shrinkShard]!;
+    if (shard.shouldShrink()) shard.shrink();
+  }
   state.shrinkShard = (state.shrinkShard + 1) % SHARDS;
 }
 
 function scrubSome(state: StoreState, budget: number): void {
-  const { table, slab } = state;
+  const { tables, slab } = state;
   if (state.scrubPause > 0) {
     state.scrubPause--;
     return;
   }
-  if (table.keys === 0) {
-    state.scrubHigh = 0;
-    return;
-  }
+  const table = tables.find(({ database, keys }) => database >= state.scrubDatabase && keys > 0);
+  if (table?.database !== state.scrubDatabase) state.scrubHigh = 0;
+  state.scrubDatabase = table?.database ?? 0;
+  if (table === undefined) return;
   const { record } = state.scratch;
   const iterator = new TableIterator(table);
   let left = budget;
@@ -119,7 +124,9 @@ function scrubSome(state: StoreState, budget: number): void {
   state.scrubPause = Math.floor(Math.max(0, -left) / budget);
   if (iterator.address === 0) {
     state.scrubHigh = 0;
-    state.scrubPause += SCRUB_PAUSE_SLICES;
+    const isLast = !tables.some(({ database, keys }) => database > table.database && keys > 0);
+    state.scrubDatabase = isLast ? 0 : table.database + 1;
+    if (isLast) state.scrubPause += SCRUB_PAUSE_SLICES;
   } else {
     table.hashRecord(iterator.address);
     state.scrubHigh = table.hashHigh;

@@ -29,6 +29,8 @@ export interface Session {
   /** Session time of its last use. */
   lastUsedTime: number;
   readonly results: ResultWindow;
+  /** Bytes of its result values. */
+  resultBytes: number;
   /** The number of the snapshot that has saved this session or must skip it. Not replicated. */
   savedInSnapshot: number;
   /** Its neighbours in the order of last use. */
@@ -98,6 +100,7 @@ export class Sessions {
       lastUse,
       lastUsedTime,
       results: new ResultWindow(),
+      resultBytes: 0,
       savedInSnapshot: 0,
       older: null,
       newer: null,
@@ -141,8 +144,26 @@ export class Sessions {
   /** Caches the result of `sequence`. */
   cacheResult(session: Session, sequence: number, result: CachedResult): void {
     session.results.set(session.floor, sequence, result);
-    this.resultBytes += result.value === null ? 0 : result.value.length;
+    this.#countBytes(session, result.value === null ? 0 : result.value.length);
     this.digest.add(this.#elementOfResult(session, sequence));
+  }
+
+  /** Drops the session's non-empty values. It keeps their statuses and revisions. */
+  dropValues(session: Session): void {
+    const { results, floor } = session;
+    for (const sequence of results.sequences(floor)) {
+      const bytes = results.valueOf(sequence)?.length ?? 0;
+      if (bytes === 0) continue;
+      this.digest.subtract(this.#elementOfResult(session, sequence));
+      results.dropValue(sequence);
+      this.#countBytes(session, -bytes);
+      this.digest.add(this.#elementOfResult(session, sequence));
+    }
+  }
+
+  #countBytes(session: Session, bytes: number): void {
+    session.resultBytes += bytes;
+    this.resultBytes += bytes;
   }
 
   #append(session: Session): void {
@@ -165,7 +186,7 @@ export class Sessions {
     for (let at = session.floor; at < end && session.results.count > 0; at++) {
       if (!session.results.has(at)) continue;
       this.digest.subtract(this.#elementOfResult(session, at));
-      this.resultBytes -= session.results.valueOf(at)?.length ?? 0;
+      this.#countBytes(session, 0 - (session.results.valueOf(at)?.length ?? 0));
       session.results.drop(at);
     }
   }

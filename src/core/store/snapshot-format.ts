@@ -2,7 +2,8 @@
  * The snapshot encoding. docs/formats/snapshot.md has diagrams.
  *
  * A snapshot is a sequence of blocks: HEAD, then any number of RECORDS and SESSIONS in any order,
- * then END. A block is a 32-byte header and a body whose length is a multiple of 8:
+ * then END. From feature level 4 on, a RESULT block follows a session for each large result.
+ * A block is a 32-byte header and a body whose length is a multiple of 8:
  *
  *    0  u32 magic "APXS"        16  u32 body bytes
  *    4  u8  format version (1)  20  u32 CRC32C of the body
@@ -18,24 +19,27 @@ import { crc32c } from '../../base/crc32c.ts';
 import type { GroupId, LogIndex, Term } from '../../base/units.ts';
 import { decodeConfiguration, encodeConfiguration } from '../members.ts';
 import {
+  COMMANDS_LEVEL,
   decodeSettings,
   encodeSettings,
   FEATURE_LEVEL_MAX,
   SESSIONS_LEVEL,
   SETTINGS_BYTES,
 } from '../settings.ts';
-import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
+import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
 
 export const SNAPSHOT_VERSION = 1;
 export const BLOCK_HEADER_BYTES = 32;
 /** A block is sealed at 1 MiB, but its last record can add up to 8 MiB. */
 export const BLOCK_BODY_BYTES_MAX = 16 * 1024 * 1024;
-export const BLOCK_KIND = { HEAD: 1, RECORDS: 2, SESSIONS: 3, END: 4 } as const;
+export const BLOCK_KIND = { HEAD: 1, RECORDS: 2, SESSIONS: 3, END: 4, RESULT: 5 } as const;
 
 const MAGIC = 0x5358_5041;
 const HEAD_BYTES = 80;
 const LOG_TIME_AT = 16;
 const SESSION_TIME_AT = HEAD_BYTES + SETTINGS_BYTES;
+const CLOCK_OFFSET_AT = SESSION_TIME_AT + 8;
+const DATABASE_KEYS_AT = Array.from({ length: DATABASES }, (_, at) => CLOCK_OFFSET_AT + 8 + 8 * at);
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =
@@ -68,6 +72,9 @@ export interface SnapshotHead {
   readonly chainLow: number;
   readonly chainHigh: number;
   readonly keys: number;
+  /** The keys of each database. */
+  readonly databaseKeys: readonly number[];
+  readonly clockOffset: number;
   readonly logicalBytes: number;
   readonly useCount: number;
   readonly sessionTime: number;
@@ -111,9 +118,11 @@ export function readBlockHeader(bytes: Uint8Array, at: number): BlockHeader | Sn
   };
 }
 
-/** The offset of the configuration. Below SESSIONS_LEVEL there is no session time field. */
-const configurationAt = ({ featureLevel }: Settings): number =>
-  SESSION_TIME_AT + (featureLevel < SESSIONS_LEVEL ? 0 : 8);
+/** The offset of the configuration. Each of the two levels has added fields before it. */
+function configurationAt({ featureLevel }: Settings): number {
+  if (featureLevel >= COMMANDS_LEVEL) return DATABASE_KEYS_AT.at(-1)! + 8;
+  return featureLevel >= SESSIONS_LEVEL ? CLOCK_OFFSET_AT : SESSION_TIME_AT;
+}
 
 /** The body of the HEAD block. */
 export function encodeHead(head: SnapshotHead): Uint8Array {
@@ -135,6 +144,12 @@ export function encodeHead(head: SnapshotHead): Uint8Array {
   putU32(bytes, 76, head.digestHigh);
   bytes.set(encodeSettings(head.settings), HEAD_BYTES);
   if (configurationOffset > SESSION_TIME_AT) putU64(bytes, SESSION_TIME_AT, head.sessionTime);
+  if (configurationOffset > CLOCK_OFFSET_AT) {
+    putU64(bytes, CLOCK_OFFSET_AT, head.clockOffset);
+    for (const [database, at] of DATABASE_KEYS_AT.entries()) {
+      putU64(bytes, at, head.databaseKeys[database]!);
+    }
+  }
   bytes.set(configuration, configurationOffset);
   return bytes;
 }
@@ -162,13 +177,18 @@ export function decodeHead(
   if (configuration === null) return null;
   const timeAt = at + (configurationOffset > SESSION_TIME_AT ? SESSION_TIME_AT : LOG_TIME_AT);
   if (!isSafeU64(bytes, timeAt)) return null;
+  const hasDatabases = configurationOffset > CLOCK_OFFSET_AT;
+  if (hasDatabases && !areSafe(bytes, at, [CLOCK_OFFSET_AT, ...DATABASE_KEYS_AT])) return null;
+  const keys = getU64(bytes, at + 40);
   return {
     meta: metaOf(bytes, at, group, configuration),
     logTime: getU64(bytes, at + LOG_TIME_AT),
     revision: getU64(bytes, at + 24),
     chainLow: getU32(bytes, at + 32),
     chainHigh: getU32(bytes, at + 36),
-    keys: getU64(bytes, at + 40),
+    keys,
+    databaseKeys: hasDatabases ? DATABASE_KEYS_AT.map((to) => getU64(bytes, at + to)) : [keys],
+    clockOffset: hasDatabases ? getU64(bytes, at + CLOCK_OFFSET_AT) : 0,
     logicalBytes: getU64(bytes, at + 48),
     useCount: getU64(bytes, at + 56),
     sessionTime: getU64(bytes, timeAt),

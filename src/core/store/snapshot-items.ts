@@ -3,7 +3,7 @@
  *
  *   record                                   session
  *    0  u32 key bytes, bit 31: has deadline   0  u64 id
- *    4  u32 value bytes                       8  u64 floor
+ *    4  u24 value bytes, u8 database          8  u64 floor
  *    8  u64 revision                         16  u64 last use
  *   16  only then: u64 deadline              24  u64 log time of the last use
  *    .  key, value, zero padding to 8        32  u32 results, u32 zero
@@ -13,6 +13,9 @@
  *                                                16  u32 value bytes; 2^32 - 1: not kept
  *                                                20  u8 status, u8 zero, u16 zero
  *                                                24  value, zero padding to 8
+ *
+ * A result of more than 4 KiB is not among these. It has a block of its own, with the session's u64
+ * id before it.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
@@ -32,13 +35,16 @@ const NOT_CACHED = 0xffff_ffff;
 const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
 
-export function putRecord(sink: BlockSink, record: RecordView): void {
+const DATABASE_AT = 7;
+
+export function putRecord(sink: BlockSink, record: RecordView, database: number): void {
   const hasDeadline = record.deadline !== NO_DEADLINE;
   const fixed = hasDeadline ? 24 : 16;
   const at = sink.reserve(fixed + record.keyBytes + record.valueBytes);
   const { bytes } = sink;
   putU32(bytes, at, record.keyBytes + (hasDeadline ? HAS_DEADLINE : 0));
   putU32(bytes, at + 4, record.valueBytes);
+  bytes[at + DATABASE_AT] = database;
   putU64(bytes, at + 8, record.revision);
   if (hasDeadline) putU64(bytes, at + 16, record.deadline);
   const size = record.keyBytes + record.valueBytes;
@@ -53,7 +59,7 @@ export function readItem(bytes: Uint8Array, at: number, end: number, record: Rec
   const fixed = hasDeadline ? 24 : 16;
   record.bytes = bytes;
   record.keyBytes = first & (HAS_DEADLINE - 1);
-  record.valueBytes = getU32(bytes, at + 4);
+  record.valueBytes = getU32(bytes, at + 4) & 0xff_ffff;
   if (record.keyBytes > KEY_BYTES_MAX || record.valueBytes > VALUE_BYTES_MAX) return -1;
   const next = at + align8(fixed + record.keyBytes + record.valueBytes);
   if (next > end || (hasDeadline && !isSafeU64(bytes, at + 16))) return -1;
@@ -64,16 +70,31 @@ export function readItem(bytes: Uint8Array, at: number, end: number, record: Rec
   return next;
 }
 
-export function putSession(sink: BlockSink, session: Session): void {
+/** The database of the record at `at`. */
+export const itemDatabase = (bytes: Uint8Array, at: number): number => bytes[at + DATABASE_AT]!;
+
+/** Writes the session and its small results. Returns the sequences of the large ones. */
+export function putSession(sink: BlockSink, session: Session): number[] {
   const { results } = session;
+  const isLarge = (sequence: number): boolean =>
+    (results.valueOf(sequence)?.length ?? 0) > SESSION_RESULT_BYTES_MAX;
+  const sequences = results.sequences(session.floor);
+  const large = sequences.filter(isLarge);
   const at = sink.reserve(SESSION_BYTES);
   putU64(sink.bytes, at, session.id);
   putU64(sink.bytes, at + 8, session.floor);
   putU64(sink.bytes, at + 16, session.lastUse);
   putU64(sink.bytes, at + 24, session.lastUsedTime);
-  putU32(sink.bytes, at + 32, results.count);
+  putU32(sink.bytes, at + 32, results.count - large.length);
   putU32(sink.bytes, at + 36, 0);
-  for (const sequence of results.sequences(session.floor)) putResult(sink, session, sequence);
+  for (const sequence of sequences) if (!isLarge(sequence)) putResult(sink, session, sequence);
+  return large;
+}
+
+export function putLargeResult(sink: BlockSink, session: Session, sequence: number): void {
+  const at = sink.reserve(8);
+  putU64(sink.bytes, at, session.id);
+  putResult(sink, session, sequence);
 }
 
 function putResult(sink: BlockSink, { results }: Session, sequence: number): void {
@@ -110,12 +131,17 @@ export const resultsAt = (sessionAt: number): number => sessionAt + SESSION_BYTE
 export type DecodedResult = CachedResult & { readonly sequence: number; readonly next: number };
 
 /** The result at `at`; `next` is where it ends; null: malformed. Copies the value. */
-export function readResult(bytes: Uint8Array, at: number, end: number): DecodedResult | null {
+export function readResult(
+  bytes: Uint8Array,
+  at: number,
+  end: number,
+  bytesMax = SESSION_RESULT_BYTES_MAX,
+): DecodedResult | null {
   if (end - at < RESULT_BYTES || !areSafe(bytes, at, [0, 8])) return null;
   const size = getU32(bytes, at + 16);
   const kept = size === NOT_CACHED ? 0 : size;
   const next = at + align8(RESULT_BYTES + kept);
-  if (kept > SESSION_RESULT_BYTES_MAX || next > end || getU32(bytes, at + 20) > 255) return null;
+  if (kept > bytesMax || next > end || getU32(bytes, at + 20) > 255) return null;
   const valueAt = at + RESULT_BYTES;
   const value = kept === 0 ? NO_VALUE : bytes.slice(valueAt, valueAt + kept);
   return {

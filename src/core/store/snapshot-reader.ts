@@ -1,5 +1,5 @@
 /**
- * Reads a snapshot, in chunks of any size, into a new table and new sessions.
+ * Reads a snapshot, in chunks of any size, into new tables and new sessions.
  *
  * 1. The reader never touches the current state. The caller swaps at the end, if all checks pass:
  *    CRCs, block numbers, counts, logical bytes and the recomputed digest.
@@ -11,6 +11,7 @@ import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { GroupId } from '../../base/units.ts';
+import { COMMANDS_LEVEL } from '../settings.ts';
 import { SESSION_WINDOW } from '../types.ts';
 import { BlockChecks } from './block-checks.ts';
 import { newRecordView, recordUnits, writeRecordHead } from './record.ts';
@@ -26,7 +27,8 @@ import {
   type SnapshotFault,
   type SnapshotHead,
 } from './snapshot-format.ts';
-import { readItem, readResult, readSession, resultsAt } from './snapshot-items.ts';
+import { itemDatabase, readItem, readResult, readSession, resultsAt } from './snapshot-items.ts';
+import { contentDigest, liveKeys, logicalBytes } from './state.ts';
 import { Table, tableHash } from './table.ts';
 
 const END_BYTES = 16;
@@ -41,7 +43,8 @@ export interface ReaderOptions {
 export class SnapshotReader {
   /** Null until the head has been read. */
   head: SnapshotHead | null = null;
-  table: Table | null = null;
+  /** That of database 0, and of each other that has keys. Empty until the head has been read. */
+  readonly tables: Table[] = [];
   readonly sessions = new Sessions();
   readonly rebuild: boolean;
   fault: SnapshotFault | null = null;
@@ -155,6 +158,9 @@ export class SnapshotReader {
       case BLOCK_KIND.SESSIONS:
         this.#readSessions(bytes, bodyAt, end);
         return;
+      case BLOCK_KIND.RESULT:
+        this.#readLargeResult(bytes, bodyAt, end);
+        return;
       default:
         this.#readEnd(bytes, bodyAt, end);
     }
@@ -163,7 +169,9 @@ export class SnapshotReader {
   /** The first block must be HEAD, and no other may be. */
   #isExpected(kind: number): boolean {
     const isFirst = this.#blocks === 1;
-    return kind === BLOCK_KIND.HEAD ? isFirst : !isFirst && kind <= BLOCK_KIND.END && kind > 0;
+    if (kind === BLOCK_KIND.HEAD || isFirst) return kind === BLOCK_KIND.HEAD && isFirst;
+    if (kind === BLOCK_KIND.RESULT) return this.head!.settings.featureLevel >= COMMANDS_LEVEL;
+    return kind > 0 && kind <= BLOCK_KIND.END;
   }
 
   #readHead(bytes: Uint8Array, at: number, end: number): void {
@@ -178,45 +186,50 @@ export class SnapshotReader {
       this.fault = 'INCOMPATIBLE';
     } else {
       this.head = head;
-      this.table = new Table(this.#options.slab, tableHash(head.settings.tableSeed));
-      this.table.reserve(head.keys);
+      for (const [database, keys] of head.databaseKeys.entries()) {
+        if (database > 0 && keys === 0) continue;
+        const table = new Table(this.#options.slab, tableHash(head.settings.tableSeed), database);
+        table.reserve(keys);
+        this.tables.push(table);
+      }
       this.sessions.useCount = head.useCount;
       this.sessions.time = head.sessionTime;
     }
   }
 
   #readRecords(bytes: Uint8Array, from: number, end: number): void {
-    const { ahead } = this.table!;
     for (let at = from; at < end && this.fault === null; ) {
-      this.#lookAhead(bytes, at, end);
-      for (let left = ahead.count; left > 0 && this.fault === null; left--) {
+      const first = itemDatabase(bytes, at);
+      const table = this.tables.find(({ database }) => database === first);
+      const count = table === undefined ? 0 : this.#lookAhead(table, bytes, at, end);
+      for (let left = count; left > 0 && this.fault === null; left--) {
         at = readItem(bytes, at, end, this.#source);
-        if (!this.#addRecord()) this.fault = 'DAMAGED';
+        if (!this.#addRecord(table!)) this.fault = 'DAMAGED';
       }
-      if (ahead.count === 0) this.fault = 'DAMAGED';
+      if (count === 0) this.fault = 'DAMAGED';
+      table?.ahead.reset();
     }
-    ahead.reset();
   }
 
-  /** Prefetches one batch of keys from `from`, up to the first malformed record. */
-  #lookAhead(bytes: Uint8Array, from: number, end: number): void {
+  /** Prefetches the next keys, up to a malformed record or another database. Returns how many. */
+  #lookAhead(table: Table, bytes: Uint8Array, from: number, end: number): number {
     const source = this.#source;
-    const table = this.table!;
     table.ahead.begin(bytes);
     for (let at = from; at < end && !table.ahead.isFull; ) {
+      if (itemDatabase(bytes, at) !== table.database) break;
       at = readItem(bytes, at, end, source);
       if (at < 0) break;
       const { keyAt, valueAt } = source;
       table.ahead.add(keyAt, valueAt, valueAt, valueAt + source.valueBytes);
     }
     table.lookAhead(bytes, true);
+    return table.ahead.count;
   }
 
   /** Returns false for a duplicate key. */
-  #addRecord(): boolean {
+  #addRecord(table: Table): boolean {
     const source = this.#source;
     const target = this.#target;
-    const table = this.table!;
     const { slab } = this.#options;
     if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
     const { keyBytes, valueBytes, revision, deadline } = source;
@@ -257,24 +270,32 @@ export class SnapshotReader {
     }
   }
 
+  #readLargeResult(bytes: Uint8Array, at: number, end: number): void {
+    const result = readResult(bytes, at + 8, end, end - at);
+    const isWhole = result?.next === end && isSafeU64(bytes, at);
+    const session = isWhole ? this.sessions.find(getU64(bytes, at)) : null;
+    if (session === null || !canCache(session, result!.sequence)) this.fault = 'DAMAGED';
+    else this.sessions.cacheResult(session, result!.sequence, result!);
+  }
+
   #readEnd(bytes: Uint8Array, at: number, end: number): void {
     const isValid = end - at === END_BYTES && isSafeU64(bytes, at);
     const records = isValid ? getU64(bytes, at) : -1;
     const sessions = isValid ? getU32(bytes, at + 8) : -1;
-    if (records !== this.table!.keys || sessions !== this.sessions.count) this.fault = 'DAMAGED';
+    if (records !== liveKeys(this) || sessions !== this.sessions.count) this.fault = 'DAMAGED';
     this.#hasEnded = true;
   }
 
   #matchesHead(): boolean {
-    const { head, table, sessions } = this;
-    assert(head !== null && table !== null, 'internal', 'an end without a head');
-    const digest = table.digest();
+    const { head, sessions } = this;
+    assert(head !== null, 'internal', 'an end without a head');
+    const digest = contentDigest(this);
     return (
-      table.keys === head.keys &&
-      table.logicalBytes === head.logicalBytes &&
+      liveKeys(this) === head.keys &&
+      logicalBytes(this) === head.logicalBytes &&
       sessions.count === head.sessions &&
-      (digest.low + sessions.digest.low) >>> 0 === head.digestLow &&
-      (digest.high + sessions.digest.high) >>> 0 === head.digestHigh
+      digest.low === head.digestLow &&
+      digest.high === head.digestHigh
     );
   }
 }

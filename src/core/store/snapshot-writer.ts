@@ -2,12 +2,12 @@
  * Writes the state at one index S as a snapshot, in slices, while apply continues.
  *
  * 1. The HEAD block copies settings, membership, counters, log time and digest at the start.
- * 2. The main scan then writes the sessions by id and the records in hash order.
+ * 2. The main scan then writes the sessions by id, and each database's records in hash order.
  * 3. The first change to a record or session ahead of the scan saves its old version (a pre-image)
  *    among the blocks. The digest is additive, so the order does not matter.
  * 4. The scan skips a record with a revision above that of S. Its pre-image, if any, is already
  *    saved. A session opened after S counts as saved.
- * 5. FLUSH_ALL swaps the table. The old one stays `source` until the end and no longer changes.
+ * 5. A flush swaps a table. The old one stays in `sources` until the end and no longer changes.
  * 6. Pending bytes are bounded. Beyond the bound, the caller abandons the snapshot. Apply never
  *    waits for it.
  * 7. At the end, the digest of the written data must equal the digest of the state at S.
@@ -29,7 +29,7 @@ import {
   encodeHead,
   type SnapshotHead,
 } from './snapshot-format.ts';
-import { putRecord, putSession } from './snapshot-items.ts';
+import { putLargeResult, putRecord, putSession } from './snapshot-items.ts';
 import type { Table } from './table.ts';
 
 const BLOCK_TARGET_BYTES_MAX = 1024 * 1024;
@@ -42,21 +42,20 @@ export interface SnapshotSource {
   /** Number of this snapshot on this node, from 1. */
   readonly serial: number;
   readonly head: SnapshotHead;
-  readonly table: Table;
+  readonly tables: readonly Table[];
   readonly sessions: Sessions;
   readonly pendingBytesMax: number;
 }
 
 export class SnapshotWriter {
-  /** The table that was current at S. Later entries may have changed it. */
-  readonly source: Table;
+  /** The tables that were current at S. Later entries may have changed them. */
+  readonly sources: readonly Table[];
   readonly head: SnapshotHead;
   readonly #serial: number;
   readonly #sessions: Sessions;
   readonly #sessionIds: Float64Array;
   readonly #pendingBytesMax: number;
   readonly #record: RecordView = newRecordView();
-  readonly #iterator: TableIterator;
   readonly #recordSink = new BlockSink(BLOCK_KIND.RECORDS);
   readonly #sessionSink = new BlockSink(BLOCK_KIND.SESSIONS);
   /** Sealed blocks. The caller has taken the first one up to `readyAt`. */
@@ -65,10 +64,10 @@ export class SnapshotWriter {
   #readyBytes = 0;
   #blocks = 0;
   #sessionsReached = 0;
-  /** The main scan has written every record below this hash. */
+  /** The main scan has written the earlier sources, and in this one every record below the hash. */
+  #sourceAt = 0;
   #nextHigh = 0;
   #nextLow = 0;
-  #recordsDone = false;
   #hasWrittenEnd = false;
   /** Stores the prefetched bytes so that the compiler cannot remove the reads. */
   touched = 0;
@@ -76,14 +75,13 @@ export class SnapshotWriter {
   #recordsWritten = 0;
   #sessionsWritten = 0;
 
-  constructor({ serial, head, table, sessions, pendingBytesMax }: SnapshotSource) {
-    this.source = table;
+  constructor({ serial, head, tables, sessions, pendingBytesMax }: SnapshotSource) {
+    this.sources = tables;
     this.head = head;
     this.#serial = serial;
     this.#sessions = sessions;
     this.#sessionIds = sessions.sortedIds();
     this.#pendingBytesMax = pendingBytesMax;
-    this.#iterator = new TableIterator(table);
     const body = encodeHead(head);
     const sink = new BlockSink(BLOCK_KIND.HEAD);
     const at = sink.reserve(body.length);
@@ -108,8 +106,8 @@ export class SnapshotWriter {
   /** Saves a pre-image if needed. Call it before the located record, `record`, changes. */
   saveRecord(record: RecordView, table: Table): void {
     if (record.revision > this.head.revision) return;
-    if (this.#hasPassedHash(table.hashHigh, table.hashLow)) return;
-    putRecord(this.#recordSink, record);
+    if (this.#hasPassed(table)) return;
+    putRecord(this.#recordSink, record, table.database);
     this.#written.add(table.elementOf(table.address));
     this.#recordsWritten++;
     if (this.#recordSink.bodyBytes >= BLOCK_TARGET_BYTES_MAX) this.#seal(this.#recordSink);
@@ -162,14 +160,18 @@ export class SnapshotWriter {
       this.#seal(this.#sessionSink);
       return;
     }
-    if (this.#recordSink.bodyBytes === 0 && !this.#recordsDone) this.#writeRecords(target);
+    if (this.#ready.length > 0) return;
+    while (this.#recordSink.bodyBytes === 0 && this.#sourceAt < this.sources.length) {
+      this.#writeRecords(this.sources[this.#sourceAt]!, target);
+    }
     if (this.#recordSink.bodyBytes > 0) this.#seal(this.#recordSink);
     else this.#writeEnd();
   }
 
   #writeSessions(target: number): void {
     const ids = this.#sessionIds;
-    while (this.#sessionsReached < ids.length && this.#sessionSink.bodyBytes < target) {
+    const hasRoom = (): boolean => this.#sessionSink.bodyBytes < target && this.#ready.length === 0;
+    while (this.#sessionsReached < ids.length && hasRoom()) {
       const session = this.#sessions.find(ids[this.#sessionsReached]!);
       this.#sessionsReached++;
       if (session !== null && session.savedInSnapshot !== this.#serial) this.#writeSession(session);
@@ -177,36 +179,41 @@ export class SnapshotWriter {
   }
 
   #writeSession(session: Session): void {
-    putSession(this.#sessionSink, session);
+    const large = putSession(this.#sessionSink, session);
+    if (large.length > 0) this.#seal(this.#sessionSink);
+    for (const sequence of large) {
+      const sink = new BlockSink(BLOCK_KIND.RESULT);
+      putLargeResult(sink, session, sequence);
+      this.#seal(sink);
+    }
     this.#sessions.addDigest(session, this.#written);
     this.#sessionsWritten++;
   }
 
-  #writeRecords(target: number): void {
-    const { source } = this;
-    const iterator = this.#iterator;
+  #writeRecords(source: Table, target: number): void {
+    const iterator = new TableIterator(source);
     iterator.seek(this.#nextHigh, this.#nextLow);
     let previous = 0;
     for (let n = 0; iterator.address !== 0; iterator.next(), n++) {
       if (n % PREFETCH_RECORDS === 0) this.touched ^= iterator.prefetch(PREFETCH_RECORDS);
       if (this.#recordSink.bodyBytes >= target && iterator.isAtNewHash(previous)) break;
       previous = iterator.address;
-      this.#writeRecord(iterator.address);
+      this.#writeRecord(source, iterator.address);
     }
-    this.#recordsDone = iterator.address === 0;
-    if (this.#recordsDone) return;
-    source.hashRecord(iterator.address);
-    this.#nextHigh = source.hashHigh;
-    this.#nextLow = source.hashLow;
+    const isDone = iterator.address === 0;
+    if (isDone) this.#sourceAt++;
+    else source.hashRecord(iterator.address);
+    this.#nextHigh = isDone ? 0 : source.hashHigh;
+    this.#nextLow = isDone ? 0 : source.hashLow;
   }
 
-  #writeRecord(address: number): void {
-    const { slab } = this.source;
+  #writeRecord(source: Table, address: number): void {
+    const { slab } = source;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
     if (this.#record.revision > this.head.revision) return;
-    putRecord(this.#recordSink, this.#record);
-    this.source.hashRecord(address);
-    this.#written.add(this.source.elementOf(address));
+    putRecord(this.#recordSink, this.#record, source.database);
+    source.hashRecord(address);
+    this.#written.add(source.elementOf(address));
     this.#recordsWritten++;
   }
 
@@ -235,10 +242,12 @@ export class SnapshotWriter {
     this.#readyBytes += block.length;
   }
 
-  /** Whether the main scan is past this hash. */
-  #hasPassedHash(high: number, low: number): boolean {
-    if (this.#recordsDone || high !== this.#nextHigh)
-      return this.#recordsDone || high < this.#nextHigh;
-    return low < this.#nextLow;
+  /** Whether the main scan is past the record that the table located last. */
+  #hasPassed(table: Table): boolean {
+    const order =
+      this.sources.indexOf(table) - this.#sourceAt ||
+      table.hashHigh - this.#nextHigh ||
+      table.hashLow - this.#nextLow;
+    return order < 0;
   }
 }

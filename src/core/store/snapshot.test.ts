@@ -318,10 +318,10 @@ test('a load reserves capacity for all keys before it inserts the first', () => 
   read.step({ kind: 'load-begin', rebuild: false });
   read.step({ kind: 'load', bytes: bytes.slice(0, 1_000) });
   const capacities = (): number[] =>
-    read.state.loading!.table!.shards.map(({ capacity }) => capacity);
-  expect(read.state.loading!.table!.keys).toBeLessThan(100);
+    read.state.loading!.tables[0]!.shards.map(({ capacity }) => capacity);
+  expect(read.state.loading!.tables[0]!.keys).toBeLessThan(100);
   expect(Math.min(...capacities())).toBeGreaterThan(keys.length / SHARDS);
   read.step({ kind: 'load', bytes: bytes.slice(1_000) });
-  expect(read.state.loading!.table!.keys).toBe(keys.length);
+  expect(read.state.loading!.tables[0]!.keys).toBe(keys.length);
   expect(read.step({ kind: 'load-end' }).failed).toBeNull();
 });

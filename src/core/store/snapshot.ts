@@ -7,21 +7,21 @@
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { encodeConfiguration } from '../members.ts';
-import type { SnapshotMeta } from '../types.ts';
-import { retireTable, swapTable } from './changes.ts';
+import { DATABASES, type SnapshotMeta } from '../types.ts';
+import { replaceTables, retireTable } from './changes.ts';
 import type { SnapshotHead } from './snapshot-format.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
 import { SnapshotWriter } from './snapshot-writer.ts';
-import { contentDigest, type StoreOut, type StoreState } from './state.ts';
+import { contentDigest, liveKeys, logicalBytes, type StoreOut, type StoreState } from './state.ts';
 
 export function beginSnapshot(state: StoreState, meta: SnapshotMeta): void {
-  const { config, table, sessions } = state;
+  const { config, tables, sessions } = state;
   state.snapshotCount++;
   state.snapshotAbandoned = false;
   state.snapshot = new SnapshotWriter({
     serial: state.snapshotCount,
     head: headOf(state, meta),
-    table,
+    tables: [...tables],
     sessions,
     pendingBytesMax: config.preimageBytesMax,
   });
@@ -70,14 +70,13 @@ export function endLoad(state: StoreState, out: StoreOut): void {
 }
 
 export function abortLoad(state: StoreState): void {
-  const table = state.loading?.table ?? null;
-  if (table !== null) retireTable(state, table);
+  for (const table of state.loading?.tables ?? []) retireTable(state, table);
   state.loading = null;
 }
 
 function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut): void {
-  const { head, table } = reader;
-  assert(head !== null && table !== null, 'internal', 'a whole snapshot without a head');
+  const { head, tables } = reader;
+  assert(head !== null, 'internal', 'a whole snapshot without a head');
   assert(
     reader.rebuild || head.meta.index > state.appliedIndex,
     'monotonic',
@@ -96,7 +95,8 @@ function replaceState(state: StoreState, reader: SnapshotReader, out: StoreOut):
   state.chainHigh = head.chainHigh;
   state.chainLow = head.chainLow;
   state.sessions = reader.sessions;
-  swapTable(state, table);
+  state.clockOffset = head.clockOffset;
+  replaceTables(state, tables);
   out.loaded = head.meta;
 }
 
@@ -120,8 +120,13 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     revision: state.revision,
     chainLow: state.chainLow,
     chainHigh: state.chainHigh,
-    keys: state.table.keys,
-    logicalBytes: state.table.logicalBytes,
+    keys: liveKeys(state),
+    databaseKeys: Array.from(
+      { length: DATABASES },
+      (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
+    ),
+    clockOffset: state.clockOffset,
+    logicalBytes: logicalBytes(state),
     useCount: state.sessions.useCount,
     sessionTime: state.sessions.time,
     sessions: state.sessions.count,

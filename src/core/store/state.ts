@@ -11,6 +11,8 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
+import type { ChangeLane } from './change-lane.ts';
+import { Sum } from './digest.ts';
 import { newRecordView, type RecordView } from './record.ts';
 import { Sessions } from './sessions.ts';
 import { Slab } from './slab.ts';
@@ -101,6 +103,10 @@ export interface StoreState {
   /** The state hash after the last entry (chain.ts). */
   chainHigh: number;
   chainLow: number;
+  /** Log time minus the clocks' time. It is 0 unless they were set back. */
+  clockOffset: number;
+  /** The databases in use, ascending from 0, and the selected one (databases.ts). */
+  tables: Table[];
   table: Table;
   sessions: Sessions;
 
@@ -108,12 +114,17 @@ export interface StoreState {
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
+  /** Where apply reports its changes. Null between entries, or if nobody listens. */
+  changes: ChangeLane | null;
+  /** Keys that this replica has removed because they expired. */
+  expiredKeys: number;
   /** Snapshots begun so far. */
   snapshotCount: number;
   /** The snapshot was abandoned since the last slice. */
   snapshotAbandoned: boolean;
   loading: SnapshotReader | null;
-  /** The upper half of the hash at which the scrub resumes. */
+  /** The database and the upper half of the hash at which the scrub resumes. */
+  scrubDatabase: number;
   scrubHigh: number;
   /** Slices that the scrub still skips. */
   scrubPause: number;
@@ -136,6 +147,7 @@ export interface Scratch {
   readonly record: RecordView;
   readonly write: RecordWrite;
   readonly chainHash: Wyhash;
+  readonly chainDigest: Sum;
   chainBytes: Uint8Array;
   readonly transaction: TxContext;
 }
@@ -160,6 +172,8 @@ export interface StoreOut {
   readonly writes: ResultLane;
   /** A row per read, in order. */
   readonly reads: ResultLane;
+  /** Set it to learn what entries change. */
+  changes: ChangeLane | null;
   /** The snapshot's next bytes. They must not be modified. */
   snapshot: Uint8Array | null;
   /** `snapshot` is the last slice. */
@@ -175,7 +189,8 @@ export interface StoreOut {
 /** The first argument leaves space before each read result. `bytesMax` bounds a lane's values. */
 export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   return {
-    writes: new ResultLane(undefined, bytesMax),
+    writes: new ResultLane(undefined, bytesMax, true),
+    changes: null,
     reads: new ResultLane(headroom, bytesMax),
     snapshot: null,
     snapshotDone: false,
@@ -188,6 +203,7 @@ export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
 export function clearStoreOut(out: StoreOut): void {
   out.writes.clear();
   out.reads.clear();
+  out.changes?.clear();
   out.snapshot = null;
   out.snapshotDone = false;
   out.snapshotAbandoned = false;
@@ -200,6 +216,7 @@ const NO_SEED = '0000000000000000';
 
 export function initStore(config: StoreConfig): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
+  const table = new Table(slab, tableHash(NO_SEED));
   return {
     config,
     settings: null,
@@ -210,14 +227,19 @@ export function initStore(config: StoreConfig): StoreState {
     revision: 0,
     chainHigh: 0,
     chainLow: 0,
-    table: new Table(slab, tableHash(NO_SEED)),
+    clockOffset: 0,
+    tables: [table],
+    table,
     sessions: new Sessions(),
     slab,
     retired: [],
     snapshot: null,
+    changes: null,
+    expiredKeys: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
+    scrubDatabase: 0,
     scrubHigh: 0,
     scrubPause: 0,
     shrinkShard: 0,
@@ -245,23 +267,49 @@ function newScratch(): Scratch {
       revision: 0,
     },
     chainHash: new Wyhash(0, 0),
+    chainDigest: new Sum(),
     chainBytes: new Uint8Array(256),
     transaction: newTxContext(),
   };
 }
 
+type Tables = Pick<StoreState, 'tables'>;
+
 /** The number of keys, including expired ones that are not yet removed. */
-export const liveKeys = (state: StoreState): number => state.table.keys;
+export function liveKeys({ tables }: Tables): number {
+  let keys = 0;
+  for (let at = 0; at < tables.length; at++) keys += tables[at]!.keys;
+  return keys;
+}
 
 /** Σ(key + value + 64): what the quota bounds. */
-export const logicalBytes = (state: StoreState): number => state.table.logicalBytes;
+export function logicalBytes({ tables }: Tables): number {
+  let bytes = 0;
+  for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
+  return bytes;
+}
 
 /** The earliest deadline of a key: once the stamp is past it, an entry would remove something. */
-export const earliestDeadline = (state: StoreState): number => state.table.earliestDeadline();
+export function earliestDeadline({ tables }: Tables): number {
+  let earliest = Number.POSITIVE_INFINITY;
+  for (const table of tables) earliest = Math.min(earliest, table.earliestDeadline());
+  return earliest;
+}
+
+/** Sets `sum` to the digest of all records. */
+export function recordsDigest({ tables }: Tables, sum = new Sum()): Sum {
+  sum.low = 0;
+  sum.high = 0;
+  for (const table of tables) table.addDigest(sum);
+  return sum;
+}
 
 /** The digest of all records and sessions. It does not depend on insertion order. */
-export function contentDigest(state: StoreState): { readonly high: number; readonly low: number } {
-  const records = state.table.digest();
+export function contentDigest(state: Pick<StoreState, 'tables' | 'sessions'>): {
+  readonly high: number;
+  readonly low: number;
+} {
+  const records = recordsDigest(state);
   return {
     high: (records.high + state.sessions.digest.high) >>> 0,
     low: (records.low + state.sessions.digest.low) >>> 0,

@@ -23,6 +23,7 @@ import { SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
+/** The kind of a digest element is this, plus 256 times the database. */
 const RECORD_ELEMENT = 1;
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
@@ -43,6 +44,7 @@ export function tableHash(seed: string): KeyHash {
 
 export class Table {
   readonly slab: Slab;
+  readonly database: number;
   readonly shards: readonly Shard[];
   keys = 0;
   logicalBytes = 0;
@@ -60,7 +62,8 @@ export class Table {
   /** Keys that will be located soon: see `lookAhead`. */
   readonly ahead = new LookAhead();
 
-  constructor(slab: Slab, hash: KeyHash) {
+  constructor(slab: Slab, hash: KeyHash, database = 0) {
+    this.database = database;
     this.slab = slab;
     this.#hash = hash;
     const order = (left: number, right: number): number => this.#compareRecords(left, right);
@@ -267,7 +270,7 @@ export class Table {
     const record = this.#record;
     readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record);
     const element = this.#element;
-    element.begin(RECORD_ELEMENT);
+    element.begin(RECORD_ELEMENT | (this.database << 8));
     element.word(this.hashHigh);
     element.word(this.hashLow);
     element.number(record.revision);
@@ -304,11 +307,19 @@ export class Table {
   /** Sum of the shards' digests. */
   digest(): Sum {
     const sum = new Sum();
-    for (const shard of this.shards) {
-      sum.low = (sum.low + shard.digest.low) >>> 0;
-      sum.high = (sum.high + shard.digest.high) >>> 0;
-    }
+    this.addDigest(sum);
     return sum;
+  }
+
+  addDigest(sum: Sum): void {
+    let { low, high } = sum;
+    // 65 terms below 2^32 add up exactly.
+    for (const { digest } of this.shards) {
+      low += digest.low;
+      high += digest.high;
+    }
+    sum.low = low >>> 0;
+    sum.high = high >>> 0;
   }
 
   /**

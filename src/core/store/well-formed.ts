@@ -23,11 +23,16 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.PERSIST] = SESSION;
   table[OPERATION.FLUSH_ALL] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION;
+  table[OPERATION.COMMANDS] = SESSION;
+  table[OPERATION.CLOCK] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;
   table[OPERATION.SETTINGS] = SESSION;
   return table;
 }
+
+/** Whether a write acts on the database in its head. */
+export const usesDatabase = (operation: number): boolean => operation <= OPERATION.TRANSACTION;
 
 /** Whether the command's flags and operands are valid for its operation. */
 export function isWellFormed({ operation, flags, keyBytes, valueBytes }: CommandView): boolean {
@@ -45,7 +50,10 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.OPEN_SESSION:
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
+    case OPERATION.CLOCK:
+      return keyBytes === 0 && valueBytes === 8;
     case OPERATION.TRANSACTION:
+    case OPERATION.COMMANDS:
     case OPERATION.SETTINGS:
       return keyBytes === 0;
     default:

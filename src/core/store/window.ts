@@ -62,6 +62,10 @@ export class ResultWindow {
     this.count++;
   }
 
+  dropValue(sequence: number): void {
+    this.#values[sequence % this.size] = null;
+  }
+
   drop(sequence: number): void {
     const slot = sequence % this.size;
     assert(this.#sequences[slot] === sequence, 'sessions', 'dropped a result that is not cached');

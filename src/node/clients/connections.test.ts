@@ -35,6 +35,7 @@ function bench(...ids: number[]) {
     metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
     addressOf: () => null,
     status: () => expect.unreachable(),
+    level: () => 0,
   };
   const connections = new Connections({ nodeId: 1, net, limits, local });
   for (const id of ids) connections.open(id, millis(0));

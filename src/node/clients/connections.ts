@@ -20,8 +20,8 @@ import {
   type NodeId,
   ZERO_INDEX,
 } from '../../base/units.ts';
+import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
-import { isRetriedByClients } from '../../core/protocol/resp/failures.ts';
 import { isBacklogged, RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
@@ -130,7 +130,7 @@ export function unsentLimit(connection: Connection, limits: ConnectionLimits): n
 }
 
 export class Connections {
-  readonly out = new ProtocolOut();
+  readonly out: ProtocolOut;
   readonly #rows = new Map<ConnectionId, Connection>();
   readonly #partial: PartialRequests;
   /** Caches the last lookup, because requests of one connection come in runs. */
@@ -159,6 +159,7 @@ export class Connections {
     readonly limits: ConnectionLimits;
     readonly local: LocalAnswers;
   }) {
+    this.out = new ProtocolOut(options.local);
     this.#net = options.net;
     this.#limits = options.limits;
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
@@ -262,7 +263,7 @@ export class Connections {
       requests.flags[row]!,
       this.micros,
     );
-    if (connection.protocol.resp !== null) slots.reply[slots.at(slot)] = requests.takeReply(row);
+    if (requests.reply[row] !== null) slots.reply[slots.at(slot)] = requests.takeReply(row);
     if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
     return slot;
   }

@@ -45,6 +45,7 @@ class Fixture {
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
       addressOf: () => null,
       status: () => expect.unreachable(),
+      level: () => 0,
     };
     this.connections = new Connections({ nodeId: 1, net, limits, local });
     this.connections.open(1, millis(0));

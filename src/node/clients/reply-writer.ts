@@ -7,11 +7,12 @@
  * 3. RESP replies have an arena of their own. A connection uses only one protocol.
  */
 import { NOBODY, type NodeId } from '../../base/units.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { RespAnswers } from '../../core/protocol/resp/answer.ts';
+import type { Server } from '../../core/protocol/resp/server.ts';
 import type { RespState } from '../../core/protocol/resp/state.ts';
-import type { ServerStatus } from '../../core/protocol/resp/writer.ts';
-import { FLAG, REQUEST } from '../../core/protocol/wire.ts';
+import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import {
   framePlainResult,
   newReplyView,
@@ -25,16 +26,16 @@ import {
   writeWelcome,
 } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
+import { STATUS } from '../../core/types.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import { Latencies } from '../metrics/latencies.ts';
 import type { Connection } from './connections.ts';
 import { SLOT, type Slots } from './slots.ts';
 
 /** What local replies need to know. */
-export interface LocalAnswers {
+export interface LocalAnswers extends Server {
   readonly server: string;
   metrics(): WireMetrics;
-  status(): ServerStatus;
   /** A node's client address. Null for NOBODY and for an unknown node. */
   addressOf(node: NodeId): string | null;
 }
@@ -46,7 +47,7 @@ export class ReplyWriter {
   readonly #net: NetPort;
   readonly #local: LocalAnswers;
   readonly #writer: FrameWriter;
-  readonly #resp: RespAnswers;
+  readonly #resp = new RespAnswers();
   readonly #reply = newReplyView();
   /** The lane with a pending run of adjacent frames, or null. */
   #lane: ResultLane | null = null;
@@ -58,7 +59,6 @@ export class ReplyWriter {
     this.#net = net;
     this.#local = local;
     this.#writer = new FrameWriter(nodeId);
-    this.#resp = new RespAnswers(() => local.status());
   }
 
   /** Writes the reply in `slot` and releases the slot. */
@@ -161,8 +161,19 @@ export class ReplyWriter {
     reply.source = lane.values;
     reply.valueAt = lane.valueAt[row]!;
     reply.valueBytes = lane.valueBytes[row]!;
+    if (isCall(reply.command) && reply.status === STATUS.VALUE) {
+      reply.valueAt += RESULT_HEAD_BYTES;
+      reply.valueBytes -= RESULT_HEAD_BYTES;
+    }
     this.#note(slots, at);
     writeResult(this.#writer, reply);
+  }
+
+  #writeLocalCall(slots: Slots, at: number, request: Request): void {
+    const source = this.#resp.localCall(slots.reply[at]!);
+    slots.reply[at] = null;
+    const result = { status: STATUS.VALUE, source, valueBytes: source.length };
+    writeResult(this.#writer, { ...newReplyView(), ...request, ...result });
   }
 
   #note(slots: Slots, at: number): void {
@@ -187,7 +198,8 @@ export class ReplyWriter {
         this.#writeRedirect(request, slots.row[at] as NodeId);
         break;
       case SLOT.LOCAL:
-        this.#writeLocal(connection, request);
+        if (isCall(request.command)) this.#writeLocalCall(slots, at, request);
+        else this.#writeLocal(connection, request);
         break;
     }
   }

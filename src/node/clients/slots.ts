@@ -9,7 +9,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
-import type { Reply } from '../../core/protocol/resp/replies.ts';
+import type { Reply } from '../../core/commands/replies.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 

@@ -137,7 +137,7 @@ export function forward(node: NodeState, group: Group, request: RoutedRequest): 
     refuseOne(node, request.requester, request.slot, 'UNAVAILABLE');
     return;
   }
-  if (isUnknownTo(node, leader, request.operation)) {
+  if (isUnknownTo(node, leader, request)) {
     refuseOne(node, request.requester, request.slot, 'FEATURE_LEVEL_TOO_LOW');
     return;
   }

@@ -7,7 +7,8 @@
  */
 import type { Distribution } from '../../base/distribution.ts';
 import { bucketOf, upperEdge } from '../../base/log-buckets.ts';
-import { COMMAND_ROWS, FLAG, REQUEST } from '../../core/protocol/wire.ts';
+import { COMMAND_ROWS, commandRow } from '../../core/protocol/wire.ts';
+import { isRead } from '../../core/types.ts';
 import { newDurations } from './stages.ts';
 
 const COMMANDS = 256;
@@ -55,11 +56,11 @@ export class Latencies {
   #count = 0;
 
   constructor() {
-    for (const { name, command, operation, flagsAllowed } of COMMAND_ROWS) {
+    for (const { name, command, operation } of COMMAND_ROWS) {
       if (operation === 0) continue;
       const op = name.toLowerCase();
       this.#requests[2 * command] = { op, isStale: false, durations: newDurations() };
-      if ((flagsAllowed & FLAG.STALE) === 0) continue;
+      if (!isRead(operation)) continue;
       this.#requests[2 * command + 1] = { op, isStale: true, durations: newDurations() };
     }
   }
@@ -95,7 +96,7 @@ export class Latencies {
     if (count === 0) return;
     this.#count = 0;
     const command = this.#row >> 1;
-    const isGet = command === REQUEST.GET || command === REQUEST.READ;
+    const isGet = isRead(commandRow(command)!.operation);
     (isGet ? this.#gets : this.#puts).note(this.#micros, count);
     this.#requests[this.#row]?.durations.note(Math.max(0, this.#micros), count);
   }

@@ -1,7 +1,8 @@
 /** What Redis' INFO and its relatives report about this node. */
-import type { ServerStatus } from '../../core/protocol/resp/writer.ts';
+import type { DatabaseStatus, ServerStatus } from '../../core/protocol/resp/server.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { liveKeys, logicalBytes } from '../../core/store/state.ts';
+import { logicalBytes } from '../../core/store/state.ts';
+import { DATABASES } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { isCutOff } from './leader-contact.ts';
@@ -9,6 +10,15 @@ import { isCutOff } from './leader-contact.ts';
 /** A quorum, without the leader. */
 function syncedReplicas({ raft }: Group): number {
   return Math.floor(currentConfiguration(raft).voters.length / 2);
+}
+
+function databasesOf(groups: readonly Group[]): DatabaseStatus[] {
+  const databases = Array.from({ length: DATABASES }, () => ({ keys: 0, expiringKeys: 0 }));
+  for (const { database, keys, expiringKeys } of groups.flatMap(({ store }) => store.tables)) {
+    databases[database]!.keys += keys;
+    databases[database]!.expiringKeys += expiringKeys;
+  }
+  return databases;
 }
 
 export function serverStatus(node: NodeState): ServerStatus {
@@ -29,10 +39,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     connectionsMax: config.limits.connectionsMax,
     connectionsRefused: connections.refused,
     commands: counters.gets + counters.puts,
-    keys: sum(({ store }) => liveKeys(store)),
-    expiringKeys: sum(({ store }) =>
-      store.table.shards.reduce((n, { expiry }) => n + expiry.count, 0),
-    ),
+    databases: databasesOf(groups),
     storeBytes: sum(({ store }) => logicalBytes(store)),
     quotaBytes: sum(({ store }) => store.settings?.quotaBytes ?? 0),
   };

@@ -6,10 +6,13 @@
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
  */
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
+import { ListReader } from '../../core/commands/list.ts';
+import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
-import { earliestDeadline } from '../../core/store/state.ts';
+import { countExpired, expiringKeys } from '../../core/store/databases.ts';
+import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import { TX, TxReader } from '../../core/transaction.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -27,10 +30,10 @@ const GROWTH_PER_BYTE_MAX = 5;
 
 export function tickExpiry(node: NodeState, group: Group): void {
   if (!isExpiryDue(node, group)) return;
-  const { table, config } = group.store;
+  const { config } = group.store;
   const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
   const entries = Math.ceil(
-    table.countExpired(stampOf(node, group), most) / config.expiredPerEntryMax,
+    countExpired(group.store, stampOf(node, group), most) / config.expiredPerEntryMax,
   );
   proposeEmpty(node, group, 1);
   if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES)) proposeEmpty(node, group, entries - 1);
@@ -39,24 +42,24 @@ export function tickExpiry(node: NodeState, group: Group): void {
 /** Rule 2. Call it just before `entry` is proposed. */
 export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void {
   const { store, raft } = group;
-  const { table, settings } = store;
+  const { settings } = store;
   const perEntry = store.config.expiredPerEntryMax;
-  if (table.expiringKeys <= perEntry || settings === null) return;
+  if (expiringKeys(store) <= perEntry || settings === null) return;
   const stamp = stampOf(node, group);
-  if (table.countExpired(stamp, perEntry + 1) <= perEntry) return;
+  if (countExpired(store, stamp, perEntry + 1) <= perEntry) return;
   const growth = growthOf(entry);
   const inFlight =
     GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, raft.appliedIndex, lastIndex(raft.log));
-  if (table.logicalBytes + inFlight + growth <= settings.quotaBytes) return;
+  if (logicalBytes(store) + inFlight + growth <= settings.quotaBytes) return;
   // Entries in flight take the first of the expired keys, and `entry` takes the last.
   const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
-  const excess = Math.max(0, table.logicalBytes - settings.quotaBytes);
+  const excess = Math.max(0, logicalBytes(store) - settings.quotaBytes);
   const wanted = Math.min(
     (growth + excess) / KEY_OVERHEAD_BYTES - perEntry,
     ROOM_ENTRIES_MAX * perEntry,
   );
   if (wanted <= 0) return;
-  const entries = Math.ceil((table.countExpired(stamp, taken + wanted) - taken) / perEntry);
+  const entries = Math.ceil((countExpired(store, stamp, taken + wanted) - taken) / perEntry);
   if (hasSpaceFor(node, entries * ENTRY_HEADER_BYTES + entry.length))
     proposeEmpty(node, group, entries);
 }
@@ -72,6 +75,7 @@ function growthOf(entry: Uint8Array): number {
     at += command.size
   ) {
     growth += command.size + KEY_OVERHEAD_BYTES;
+    if (command.operation === OPERATION.COMMANDS) growth += growthOfWords(entry, command);
     if (command.operation !== OPERATION.TRANSACTION) continue;
     reader.begin(entry, command.valueAt, command.valueAt + command.valueBytes);
     while (reader.next()) {
@@ -79,6 +83,19 @@ function growthOf(entry: Uint8Array): number {
       if (reader.operation === TX.SET_RANGE) growth += Math.min(reader.number, VALUE_BYTES_MAX);
       if (reader.operation === TX.COPY) growth += VALUE_BYTES_MAX;
     }
+  }
+  return growth;
+}
+
+function growthOfWords(entry: Uint8Array, { valueAt, valueBytes }: CommandView): number {
+  const list = new ListReader();
+  if (list.validate(entry, valueAt, valueAt + valueBytes) !== null) return 0;
+  list.begin(entry, valueAt, valueAt + valueBytes);
+  list.skipConditions();
+  let growth = 0;
+  for (let left = list.commands; left > 0; left--) {
+    if (hasFlag(list.next(), COMMAND.EXPANDS)) growth += VALUE_BYTES_MAX;
+    growth += KEY_OVERHEAD_BYTES * (list.args.count >>> 1);
   }
   return growth;
 }

@@ -8,18 +8,21 @@
  * 3. An operation of a higher level than the cluster's is refused before it is proposed.
  */
 import { type ErrorCode, type Failure, failure } from '../../base/errors.ts';
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { NOBODY } from '../../base/units.ts';
+import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { allMembers, sameMember } from '../../core/members.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import {
+  COMMANDS_LEVEL,
   decodeChanges,
   decodeFormation,
   FEATURE_LEVEL_MAX,
   TRANSACTIONS_LEVEL,
 } from '../../core/settings.ts';
-import { isTransaction, type Member, OPERATION } from '../../core/types.ts';
+import { isCommandList, isTransaction, type Member, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
+import type { RoutedRequest } from '../requests/batch.ts';
 import type { NodeState } from '../state.ts';
 
 const OPERATION_AT = ENTRY_HEADER_BYTES + 4;
@@ -65,18 +68,32 @@ export function checkLevel(node: NodeState, group: Group, level: number): Failur
   return null;
 }
 
-/** Why this node may not run or propose the operation at the level that it has applied, or null. */
-export function levelRefusal({ store, raft }: Group, operation: number): ErrorCode | null {
-  if (!isTransaction(operation)) return null;
-  if ((store.settings?.featureLevel ?? 0) >= TRANSACTIONS_LEVEL) return null;
+function levelNeededBy({ operation, source, at }: RoutedRequest): number {
+  if (source[at + DATABASE_AT] !== 0 || isCommandList(operation)) return COMMANDS_LEVEL;
+  return isTransaction(operation) ? TRANSACTIONS_LEVEL : 0;
+}
+
+/** The lowest level of the groups. 0: an entry that this node has yet to apply may have raised it. */
+export function knownLevel({ groups }: NodeState): number {
+  let lowest = groups.length === 0 ? 0 : FEATURE_LEVEL_MAX;
+  for (const { store, raft } of groups) {
+    const level = store.settings?.featureLevel ?? 0;
+    const isCurrent = raft.leader !== NOBODY && store.appliedTerm === raft.currentTerm;
+    if (level < lowest) lowest = isCurrent ? level : 0;
+  }
+  return lowest;
+}
+
+/** Why this node may not run or propose the request at the level that it has applied, or null. */
+export function levelRefusal({ store, raft }: Group, request: RoutedRequest): ErrorCode | null {
+  if ((store.settings?.featureLevel ?? 0) >= levelNeededBy(request)) return null;
   // The entry that raised the level may be among those that a new leader has yet to apply.
   const isBehind = raft.leading !== null && store.appliedIndex < raft.leading.noopIndex;
   return isBehind ? 'UNAVAILABLE' : 'FEATURE_LEVEL_TOO_LOW';
 }
 
 /** A leader of an older version would propose the operation without a check. */
-export function isUnknownTo(node: NodeState, leader: Member, operation: number): boolean {
-  return (
-    isTransaction(operation) && (node.levels.of(leader) ?? TRANSACTIONS_LEVEL) < TRANSACTIONS_LEVEL
-  );
+export function isUnknownTo(node: NodeState, leader: Member, request: RoutedRequest): boolean {
+  const needed = levelNeededBy(request);
+  return needed > 0 && (node.levels.of(leader) ?? needed) < needed;
 }

@@ -105,6 +105,14 @@ export interface WriteBatch {
   readonly rows: Rows;
 }
 
+/** The unsealed entry of one command that has no requester. */
+export function entryOf(command: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(ENTRY_HEADER_BYTES + command.length);
+  bytes.set(command, ENTRY_HEADER_BYTES);
+  writeOrigins(bytes, []);
+  return bytes;
+}
+
 export class WriteBatchBuilder {
   rows = new Rows();
   readonly origins: Origin[] = [];

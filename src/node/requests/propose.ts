@@ -52,8 +52,8 @@ export function addToBatch(node: NodeState, group: Group, request: RoutedRequest
 function refusalOf(node: NodeState, group: Group, request: RoutedRequest): ErrorCode | null {
   if (isTied(group)) return 'STATE_DIVERGED';
   const { operation } = request;
-  if (spaceRefusal(node, group, operation) === null) return levelRefusal(group, operation);
-  return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, operation);
+  if (spaceRefusal(node, group, operation) === null) return levelRefusal(group, request);
+  return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, request);
 }
 
 function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {

@@ -1,5 +1,6 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 import { nextStamp } from '../../core/raft/time.ts';
+import { expiringKeys } from '../../core/store/databases.ts';
 import { store } from '../../core/store/step.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, WaitingRead } from '../group.ts';
@@ -39,7 +40,7 @@ export function runSafeReads(node: NodeState, group: Group): void {
     const round = group.readRounds.safe.shift()!;
     const lane = node.storeOut.reads;
     const first = evaluate(node, group, round.reads, round.arrival.stamp);
-    const mayBeDue = group.store.table.expiringKeys > 0;
+    const mayBeDue = expiringKeys(group.store) > 0;
     const hasDue = mayBeDue && lane.hasStatus(STATUS.EXPIRY_PENDING, first);
     if (hasDue || group.readRounds.expiring.length > 0) answerOrDelay(node, group, round, first);
     else answerAll(node, round.reads.rows, lane, first);

@@ -9,7 +9,7 @@ import type { Failure } from '../../base/errors.ts';
 import { NOBODY } from '../../base/units.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { isRead, isTransaction } from '../../core/types.ts';
+import { isCommandList, isRead, isTransaction } from '../../core/types.ts';
 import type { Connection } from '../clients/connections.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes, isRedisClient } from '../forwarding/outcomes.ts';
@@ -24,7 +24,7 @@ import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
-import { ownerOfTransaction } from './transactions.ts';
+import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
@@ -105,6 +105,10 @@ function groupOf(node: NodeState, row: number, request: RoutedRequest): Group | 
     const owner = ownerOfTransaction(node.ring, request);
     return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
   }
+  if (isCommandList(request.operation) && node.ring.isSplit) {
+    const owner = ownerOfCommands(node.ring, request);
+    return owner === null ? 'CROSSSLOT' : findGroup(node, owner);
+  }
   const { commands, keyAt, keyBytes } = node.connections.out.requests;
   const from = keyAt[row]!;
   return findGroup(node, node.ring.ownerOf(commands, from, from + keyBytes[row]!));
@@ -139,7 +143,7 @@ function readStale(
   request: RoutedRequest,
 ): void {
   const { slots } = connection;
-  const code = levelRefusal(group, request.operation);
+  const code = levelRefusal(group, request);
   const fault = faultOf(group) ?? (code === null ? null : { code, detail: null });
   if (fault !== null) {
     node.connections.refuse(connection.id, request.slot, fault);

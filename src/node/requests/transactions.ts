@@ -1,7 +1,9 @@
-/** What a node must know about a transaction before the store runs it. */
+/** What a node must know about a transaction or a list of commands before the store runs it. */
 
 import type { GroupId } from '../../base/units.ts';
 import { newCommandView, readCommand } from '../../core/command.ts';
+import { ListReader } from '../../core/commands/list.ts';
+import { COMMAND, hasFlag, someKey } from '../../core/commands/row.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { hasTarget, isWriting, TX, TxReader, usesKey } from '../../core/transaction.ts';
 import { OPERATION } from '../../core/types.ts';
@@ -15,6 +17,37 @@ function readerOf({ source, at, bytes }: RoutedRequest): TxReader {
   readCommand(source, at, at + bytes, view);
   reader.begin(source, view.valueAt, view.valueAt + view.valueBytes);
   return reader;
+}
+
+/** The payload is valid, unless a peer has forwarded a bad one. */
+function listOf({ source, at, bytes }: RoutedRequest): ListReader | null {
+  const view = newCommandView();
+  const list = new ListReader();
+  readCommand(source, at, at + bytes, view);
+  const end = view.valueAt + view.valueBytes;
+  if (list.validate(source, view.valueAt, end) !== null) return null;
+  list.begin(source, view.valueAt, end);
+  return list;
+}
+
+/** The group of the commands' keys. Null: they belong to several, or a command spans all keys. */
+export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | null {
+  const list = listOf(request)!;
+  if ((list.flags & COMMAND.SPANS_KEYS) !== 0) return null;
+  const owners = new Set<GroupId>();
+  const isOther = (at: number, count: number): boolean =>
+    owners.add(ring.ownerOf(request.source, at, at + count)).size > 1;
+  for (let left = list.conditions; left > 0; left--) {
+    list.nextCondition();
+    if (isOther(list.keyAt, list.keyBytes)) return null;
+  }
+  for (let left = list.commands; left > 0; left--) {
+    const command = list.next();
+    if (someKey(command, list.args, ({ at, bytes }, word) => isOther(at[word]!, bytes[word]!))) {
+      return null;
+    }
+  }
+  return [...owners][0]!;
 }
 
 /** The group of the transaction's keys. Null: they belong to several. */
@@ -36,11 +69,24 @@ export function ownerOfTransaction(ring: Ring, request: RoutedRequest): GroupId 
   return owner ?? first;
 }
 
+function onlyFrees(list: ListReader | null): boolean {
+  if (list === null) return false;
+  list.skipConditions();
+  for (let left = list.commands; left > 0; left--) {
+    const command = list.next();
+    if (hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.FREES)) return false;
+  }
+  return true;
+}
+
 /**
  * The operation by which limits on space judge the request. A transaction that only removes keys
  * counts as a DELETE, so that a lock can be released on a full disk.
  */
 export function spaceOperation(request: RoutedRequest): number {
+  if (request.operation === OPERATION.COMMANDS) {
+    return onlyFrees(listOf(request)) ? OPERATION.DELETE : request.operation;
+  }
   if (request.operation !== OPERATION.TRANSACTION) return request.operation;
   for (const command = readerOf(request); command.next(); ) {
     if (isWriting(command.operation) && !REMOVING.has(command.operation)) return request.operation;

@@ -8,6 +8,7 @@
  * 3. It runs at full speed if no client would notice, or if something waits for it: a member, a
  *    short disk, or writers.
  */
+import { logicalBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
@@ -46,7 +47,7 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   if (!isUrgent && now - pace.busyAt < IDLE_MS) {
     // The whole content, not its rest: the ratio rises as the log fills, and the snapshot is
     // written after two thirds of the space. The last third is for verifying and confirming it.
-    const ratio = store.table.logicalBytes / leftBytes;
+    const ratio = logicalBytes(store) / leftBytes;
     const owedBytes = Math.max(Math.ceil(ratio * grownBytes), ENTRY_RATIO * entryBytes);
     const smallBytes = Math.ceil(config.snapshotSliceBytes / SMALL_SLICES);
     if (now - pace.slicedAt < SLICE_EVERY_MS && owedBytes < smallBytes) return 0;

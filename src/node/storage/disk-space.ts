@@ -20,6 +20,7 @@
  *    and that is no shortage.
  * 7. The log keeps dead segments for reuse only while the disk is far from short.
  */
+
 import { type Millis, millis } from '../../base/units.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
@@ -28,6 +29,7 @@ import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
 import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
+import { logicalBytes } from '../../core/store/state.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import type { Group } from '../group.ts';
@@ -235,7 +237,7 @@ export function isRefusedForSpace(node: NodeState, group: Group, operation: numb
  * identically.
  */
 export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
-  if (store.table.logicalBytes < QUOTA_BYTES_MAX || isRead(operation)) return false;
+  if (logicalBytes(store) < QUOTA_BYTES_MAX || isRead(operation)) return false;
   return store.settings!.quotaBytes > QUOTA_BYTES_MAX && !FREEING.has(operation);
 }
 

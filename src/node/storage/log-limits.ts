@@ -26,9 +26,11 @@
  *    snapshots. It keeps up to the larger of the data size and the log's disk limit, and up to half
  *    the entries of a full log. Beyond that, sending the next snapshot is cheaper.
  */
+
 import { isFormed } from '../../core/raft/configurations.ts';
 import type { LogSize } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
+import { logicalBytes } from '../../core/store/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
 import { isForwardingPaused, paceFollowers } from '../forwarding/back-pressure.ts';
@@ -44,7 +46,7 @@ const FULL_ENTRIES = 4;
 /** The log's size limit on disk. */
 export function logLimitBytes(node: NodeState): number {
   let contentBytes = 0;
-  for (const { store } of node.groups) contentBytes += store.table.logicalBytes;
+  for (const { store } of node.groups) contentBytes += logicalBytes(store);
   return Math.max(node.config.logDiskBytesMax, contentBytes);
 }
 
@@ -64,7 +66,7 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   if (store.appliedIndex <= raft.snapshotIndex) return false;
   const newEntries = store.appliedIndex - raft.snapshotIndex;
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
-  const dueBytes = replayBytesMax(node.config.snapshotLogBytes, store.table.logicalBytes);
+  const dueBytes = replayBytesMax(node.config.snapshotLogBytes, logicalBytes(store));
   if (newBytes >= dueBytes) return true;
   if ((loggedBytes(node) - logBytesAtStart) * 4 < logLimitBytes(node)) return false;
   return usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
@@ -139,7 +141,7 @@ export function keptMax({ groups, config }: NodeState, { store }: Group): LogSiz
   const share = 1 / groups.length;
   return {
     entries: Math.floor((FULL_ENTRIES / 2) * config.snapshotLogEntries * share),
-    bytes: Math.max(config.logDiskBytesMax * share, store.table.logicalBytes),
+    bytes: Math.max(config.logDiskBytesMax * share, logicalBytes(store)),
   };
 }
 

@@ -5,13 +5,14 @@ import type { NodeState } from '../../node/state.ts';
 import { checkClock } from './clock-check.ts';
 
 const DAY_MS = 86_400_000;
+const LEVEL_3 = { settings: { featureLevel: 3 }, clockOffset: 0 };
 const { scenario, end } = newScenarios();
 afterEach(end);
 
 function clockOf(cluster: Cluster, id: number): string {
   const { now } = cluster.machine(id);
   const wall = cluster.wall(cluster.machine(id));
-  const node = { now, wall, groups: [{ raft: cluster.state(id) }] };
+  const node = { now, wall, groups: [{ raft: cluster.state(id), store: LEVEL_3 }] };
   return checkClock(node as unknown as NodeState).detail;
 }
 
@@ -44,7 +45,8 @@ test.each([1, 3])('%i nodes whose clocks were set back name the jump', (nodes) =
   cluster.run(100);
   for (const id of ids) cluster.machine(id).wallOffset = 0;
   cluster.run(200);
-  for (const id of ids) expect(clockOf(cluster, id)).toMatch(/set back.* 86400 s ahead.*kv import/);
+  for (const id of ids)
+    expect(clockOf(cluster, id)).toMatch(/set back.* 86400 s ahead.*feature-level 4/);
 });
 
 test('a clock that was compared with no other is not called right', () => {

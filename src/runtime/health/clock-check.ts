@@ -5,6 +5,7 @@
 import { NOBODY } from '../../base/units.ts';
 import type { RaftState } from '../../core/raft/state.ts';
 import { clusterTime, previousStamp } from '../../core/raft/time.ts';
+import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import type { NodeState } from '../../node/state.ts';
 
 export interface ClockFinding {
@@ -24,7 +25,9 @@ const FAR: ClockFinding = {
 /** Says that log time is ahead of the clocks, which were set back. Null: it is not. */
 export function clockJump({ groups, wall, now }: NodeState): string | null {
   let aheadMs = 0;
-  for (const { raft } of groups) {
+  for (const { raft, store } of groups) {
+    // From this level on the leader corrects it at once.
+    if (isAtCommandsLevel(store)) continue;
     const median = raft.leading === null ? 0 : clusterTime(raft, raft.leading, wall, now);
     // A follower's own clock stands for the median if it has found the two to agree.
     if (median === 0 && (raft.leader === NOBODY || raft.isClockSkewed)) continue;
@@ -36,7 +39,7 @@ export function clockJump({ groups, wall, now }: NodeState): string | null {
   return (
     `CLOCK_SKEW: the clocks were set back, and log time is ${seconds} s ahead of them. Until they ` +
     'reach it, no key expires, and a key with an earlier absolute expiry is not stored. ' +
-    'Wait, or copy the keys into a new cluster with kv import'
+    'Upgrade every node, then run kv config set feature-level 4'
   );
 }
 
@@ -44,7 +47,12 @@ export function checkClock(node: NodeState): ClockFinding {
   const jump = clockJump(node);
   if (jump !== null) return { isSkewed: true, detail: jump };
   const findings = node.groups.map(({ raft }) => checkGroup(node, raft));
-  return findings.find(({ isSkewed }) => isSkewed) ?? (findings.includes(NEAR) ? NEAR : UNKNOWN);
+  const finding =
+    findings.find(({ isSkewed }) => isSkewed) ?? (findings.includes(NEAR) ? NEAR : UNKNOWN);
+  const offsetMs = Math.max(0, ...node.groups.map(({ store }) => store.clockOffset));
+  if (offsetMs === 0) return finding;
+  const corrected = `the clocks were set back by ${Math.round(offsetMs / 1000)} s, and keys expire as usual`;
+  return { isSkewed: finding.isSkewed, detail: `${finding.detail}; ${corrected}` };
 }
 
 function checkGroup({ wall, now }: NodeState, raft: RaftState): ClockFinding {

@@ -1,5 +1,5 @@
 /** Compares Redis' reply with ours. They must be the same bytes, except as listed here. */
-import { latin1 } from '../../../src/core/protocol/resp/arguments.ts';
+import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { ABSOLUTE_MS_MIN, type Words } from './random-commands.ts';
 

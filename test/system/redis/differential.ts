@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
-import { latin1 } from '../../../src/core/protocol/resp/arguments.ts';
+import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, withRedis } from '../harness/redis-server.ts';

@@ -3,25 +3,20 @@
  * to a blocking request may change the connection's state, and lets it resume.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
+import { failureText, refusalText, statusCode } from '../../commands/failures.ts';
+import type { Reply } from '../../commands/replies.ts';
+import { Rows } from '../../commands/rows.ts';
+import { RespWriter } from '../../commands/writer.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
-import { REQUEST } from '../wire.ts';
-import { statusCode } from '../writer.ts';
-import { failureText, refusalText } from './failures.ts';
-import type { Reply } from './replies.ts';
-import { Rows } from './rows.ts';
+import { isCall, REQUEST } from '../wire.ts';
 import { RESP_FLAG, type RespState } from './state.ts';
-import { RespWriter, type ServerStatus } from './writer.ts';
 
 export class RespAnswers {
-  readonly out: RespWriter;
+  readonly out = new RespWriter();
   readonly #rows = new Rows();
   #state: RespState | null = null;
   #flags = 0;
-
-  constructor(status: () => ServerStatus) {
-    this.out = new RespWriter(status);
-  }
 
   /** Selects the request by its connection and its row's flags. One of the next three follows. */
   to(state: RespState, flags: number): this {
@@ -38,7 +33,8 @@ export class RespAnswers {
       this.failure(statusCode(status));
       return;
     }
-    this.#rows.begin(lane, row, command === REQUEST.TRANSACTION || command === REQUEST.READ);
+    if (isCall(command)) this.#rows.beginReplies(lane, row);
+    else this.#rows.begin(lane, row, command === REQUEST.TRANSACTION || command === REQUEST.READ);
     reply(this.out, this.#rows);
     this.#unblock();
   }
@@ -47,6 +43,14 @@ export class RespAnswers {
     this.#rows.beginEmpty();
     reply(this.out, this.#rows);
     this.#unblock();
+  }
+
+  /** The reply to a native client's CALL that the node answers. It is valid until the next one. */
+  localCall(reply: Reply): Uint8Array {
+    this.out.isResp3 = true;
+    this.#rows.beginEmpty();
+    reply(this.out, this.#rows);
+    return this.out.arena.take();
   }
 
   failure(code: ErrorCode): void {

@@ -1,7 +1,7 @@
 /** The client side of RESP, for `kv import`, tests and the simulator. It allocates freely. */
 import { concatBytes } from '../../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
 import { appendGather, dropGathered, newGather } from '../gather.ts';
-import { latin1, latin1Bytes } from './arguments.ts';
 
 /** A string has one character for each byte. */
 export type Word = string | Uint8Array;

@@ -3,27 +3,37 @@
  *
  * 1. Every command gets exactly one row, so replies keep their order. A row without an operation
  *    is answered by the node.
- * 2. A command becomes the request that a native client would send. A single GET, SET, DEL, INCR or
- *    APPEND needs no transaction, so it also works below feature level 3.
- * 3. Plain GET and SET skip the table and the payload.
+ * 2. From feature level 4 on, a command on keys is sent as its words. Below, it is translated into
+ *    a transaction's steps here. Steps work at every level, so a node that lags may send them too.
+ * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation at every level.
+ * 4. Plain GET and SET skip the table.
  */
+import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
+import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { hasLongKey } from '../../commands/table.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
-import { type Arguments, QUOTED_BYTES_MAX } from './arguments.ts';
-import type { Command } from './command.ts';
+import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
-import { guardMissingKeys } from './commands/watch.ts';
-import { error, OK, type Reply, refusal, VALUE, wrongArity } from './replies.ts';
-import { RESP_FLAG, type RespState } from './state.ts';
-import { findAmong, findEntry } from './table.ts';
+import { guardSteps, guardWords } from './commands/watch.ts';
+import type { AnyCommand } from './local.ts';
+import { type Call, RESP_FLAG, type RespState } from './state.ts';
+import { findCommand } from './table.ts';
 
 /** A local command with longer words blocks, because its reply may keep a copy of them. */
 const LOCAL_BYTES_MAX = 1024;
+/** The name, a key and a value. */
+const NATIVE_WORDS_MAX = 3;
 
 const GET = 0x67_65_74;
 const SET = 0x73_65_74;
+
+const EXEC_WITH_WORDS = error(
+  "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
+);
 
 /** Returns false if the connection must be closed. */
 export function dispatch(state: RespState, out: ProtocolOut): boolean {
@@ -32,20 +42,46 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   if (state.queue === null && state.watch === null && tryGetOrSet(state, out)) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
-  call.clear();
-  const command = findCommand(state, args);
+  call.begin(state);
+  submit(state, out, replyTo(call, state, findCommand(args)));
+  return !call.closes;
+}
+
+function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Reply {
+  const { args } = call;
   if (typeof command === 'function') {
     abortQueue(state);
-    submit(state, out, command);
-  } else if (state.queue !== null && command.access !== 'control') {
-    submit(state, out, enqueue(call, state, command));
-  } else {
-    const reply = command.translate(call, state);
-    const mayGuard = state.watch?.hasMissing === true && command.access !== 'control';
-    call.blocks ||= command.access === 'local' && args.spanBytes > LOCAL_BYTES_MAX;
-    submit(state, out, mayGuard ? guardMissingKeys(call, state.watch!, reply) : reply);
+    if (!args.is(0, 'EXEC')) return command;
+    endTransaction(state);
+    return EXEC_WITH_WORDS;
   }
-  return !call.closes;
+  if (state.queue !== null && !hasFlag(command, COMMAND.CONTROL)) {
+    return enqueue(call, state, command);
+  }
+  if (!hasFlag(command, COMMAND.LOCAL)) return onKeys(call, state, command);
+  const reply = command.translate!(call, state);
+  call.blocks ||= !hasFlag(command, COMMAND.CONTROL) && args.spanBytes > LOCAL_BYTES_MAX;
+  return reply;
+}
+
+/** Rules 2 and 3. */
+function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
+  if (command.name === 'keys') return startListing(call, state);
+  const { args, payload } = call;
+  const watch = state.watch?.hasMissing === true ? state.watch : null;
+  const isNative = hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
+  const prefersWords = call.server.level() >= COMMANDS_LEVEL;
+  if (command.level < COMMANDS_LEVEL && (!prefersWords || (isNative && watch === null))) {
+    const reply = command.translate!(call, state);
+    if (call.targetDatabase === call.database && (!prefersWords || payload.count <= 1)) {
+      return watch === null ? reply : guardSteps(call, watch, reply);
+    }
+    payload.clear();
+  }
+  if (hasLongKey(command, args)) return refusal('KEY_TOO_LARGE');
+  const reply = watch === null ? REPLIES : guardWords(call, watch, command);
+  call.list.add(args, command.flags, state.database, state.isResp3);
+  return reply;
 }
 
 function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
@@ -58,6 +94,7 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   if (!isGet && (name !== SET || count !== 3)) return false;
   frame.command = isGet ? REQUEST.GET : REQUEST.PUT;
   frame.flags = 0;
+  frame.database = state.database;
   frame.source = source;
   frame.keyAt = at[1]!;
   frame.keyBytes = bytes[1]!;
@@ -67,38 +104,11 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   return true;
 }
 
-/** The command, or the error that rejects it. */
-function findCommand(state: RespState, args: Arguments): Command | Reply {
-  let entry = findEntry(args, 0);
-  if (entry === null) return unknownCommand(args);
-  if (entry.subcommands.length > 0 && args.count > 1) {
-    const { word, subcommands } = entry;
-    entry = findAmong(subcommands, args, 1);
-    if (entry === null)
-      return error(`ERR unknown subcommand '${args.quoted(1)}'. Try ${word} HELP.`);
-  }
-  const { arity, name } = entry.command;
-  if (arity < 0 ? args.count >= -arity : args.count === arity) return entry.command;
-  if (name !== 'exec') return wrongArity(name);
-  endTransaction(state);
-  return error(
-    "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
-  );
-}
-
-function unknownCommand(args: Arguments): Reply {
-  let words = '';
-  for (let word = 1; word < args.count && words.length < QUOTED_BYTES_MAX; word++) {
-    words += `'${args.quoted(word, QUOTED_BYTES_MAX - words.length)}' `;
-  }
-  return error(`ERR unknown command '${args.quoted(0)}', with args beginning with: ${words}`);
-}
-
-/** Adds the row for the call's payload. */
+/** Adds the row for the call's words or steps. */
 export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const { call, frame } = out;
-  const { payload } = call;
-  if (payload.hasLongKey || payload.used > TX_BYTES_MAX) {
+  const { payload, list } = call;
+  if (payload.hasLongKey || Math.max(payload.used, list.used) > TX_BYTES_MAX) {
     const code = payload.hasLongKey ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE';
     if (call.blocks && state.watch !== null) state.watch.isBroken = true;
     answer(state, out, refusal(code));
@@ -107,14 +117,21 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   frame.flags =
     (call.blocks ? RESP_FLAG.BLOCKS : 0) | (payload.spansKeys ? RESP_FLAG.SPANS_KEYS : 0);
   if (call.blocks) state.flow = 'blocked';
+  frame.database = call.database;
   frame.source = payload.bytes;
   frame.keyBytes = 0;
+  frame.valueAt = 0;
   frame.valueBytes = 0;
-  if (payload.count === 0) frame.command = REQUEST.PING;
-  else if (!tryPlain(out)) {
+  if (list.commands + list.conditions > 0) {
+    list.finish();
+    frame.command = (list.flags & COMMAND.WRITES) === 0 ? REQUEST.READ_CALL : REQUEST.CALL;
+    frame.database = 0;
+    frame.source = list.bytes;
+    frame.valueBytes = list.used;
+  } else if (payload.count === 0) frame.command = REQUEST.PING;
+  else if (!tryNative(out)) {
     payload.finish(call.conditions);
     frame.command = payload.writes ? REQUEST.TRANSACTION : REQUEST.READ;
-    frame.valueAt = 0;
     frame.valueBytes = payload.used;
   }
   push(state, out, reply);
@@ -122,11 +139,11 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
 
 /** Adds a row that needs no store. */
 export function answer(state: RespState, out: ProtocolOut, reply: Reply): void {
-  out.call.clear();
+  out.call.begin(state);
   submit(state, out, reply);
 }
 
-const PLAIN_REQUESTS: ReadonlyMap<number, number> = new Map([
+const NATIVE_REQUESTS: ReadonlyMap<number, number> = new Map([
   [TX.GET, REQUEST.GET],
   [TX.SET, REQUEST.PUT],
   [TX.DELETE, REQUEST.DEL],
@@ -134,13 +151,13 @@ const PLAIN_REQUESTS: ReadonlyMap<number, number> = new Map([
   [TX.APPEND, REQUEST.APPEND],
 ]);
 
-/** Rule 2. */
-function tryPlain({ call, frame }: ProtocolOut): boolean {
+/** Rule 3. */
+function tryNative({ call, frame }: ProtocolOut): boolean {
   const { payload, reader } = call;
   if (payload.count > 1 || call.needsRows) return false;
   reader.begin(payload.bytes, 0, payload.used);
   reader.next();
-  const request = PLAIN_REQUESTS.get(reader.operation);
+  const request = NATIVE_REQUESTS.get(reader.operation);
   if (request === undefined) return false;
   if (reader.condition !== CONDITION.NONE || reader.expiry !== EXPIRY.NONE) return false;
   frame.command = request;

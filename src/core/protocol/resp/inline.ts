@@ -4,7 +4,7 @@
  * Blanks separate words. Double quotes know `\n`, `\r`, `\t`, `\b`, `\a` and `\xHH`; single quotes
  * know only `\'`. A quote may open inside a word, but a closing quote must end the word.
  */
-import type { Arguments } from './arguments.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 
 const DOUBLE_QUOTE = 0x22;
 const SINGLE_QUOTE = 0x27;

@@ -12,9 +12,9 @@
  *    bulk string.
  */
 import { parseI64 } from '../../../base/text.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 import { TX_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import type { Arguments } from './arguments.ts';
 import { splitInline } from './inline.ts';
 
 export const LINE_BYTES_MAX = 64 * 1024;

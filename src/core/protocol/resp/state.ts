@@ -1,11 +1,15 @@
 /** What a RESP connection remembers, and the scratch space that all connections share. */
-import { newPrng, type Prng } from '../../../base/prng.ts';
+
+import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
+import { Arguments } from '../../commands/arguments.ts';
+import { CommandList, ListReader } from '../../commands/list.ts';
+import type { Reply } from '../../commands/replies.ts';
+import type { Translation } from '../../commands/row.ts';
+import { Payload } from '../../commands/steps.ts';
 import { TxReader } from '../../transaction.ts';
 import { type Gather, largeBytes } from '../gather.ts';
-import { Arguments } from './arguments.ts';
 import { Parser } from './parser.ts';
-import { Payload } from './payload.ts';
-import type { Reply } from './replies.ts';
+import type { Server } from './server.ts';
 
 /** Bits that a RESP request adds to the FLAG bits of its row. */
 export const RESP_FLAG = {
@@ -24,10 +28,12 @@ const BACKLOG_BYTES_MAX = 16 * 1024;
 
 /** The commands between MULTI and EXEC. */
 export interface Queue {
-  readonly payload: Payload;
-  /** For each command: its reply, and how many commands of the payload belong to it. */
-  readonly replies: Reply[];
-  readonly rowCounts: number[];
+  /** The commands on keys. */
+  readonly list: CommandList;
+  /** For each command: its reply if it is local, else null. */
+  readonly replies: (Reply | null)[];
+  /** The connection as the queued SELECT and HELLO will leave it. */
+  readonly after: RespState;
   /** An estimate of the memory in use. */
   bytes: number;
   /** Whether a command reads or changes the connection's own state. */
@@ -37,7 +43,7 @@ export interface Queue {
 }
 
 export interface Watch {
-  /** By key, with one character for each byte. 0: the key was missing. */
+  /** By database and key, with one character for the number and for each byte. 0: it was missing. */
   readonly revisions: Map<string, number>;
   bytes: number;
   hasMissing: boolean;
@@ -60,6 +66,7 @@ export interface RespState {
   readonly parser: Parser;
   readonly random: Prng;
   isResp3: boolean;
+  database: number;
   name: string;
   /**
    * blocked: a request with BLOCKS is unanswered, and input is buffered. answered: it has its
@@ -77,6 +84,7 @@ export function newRespState(connection: number, now: number): RespState {
     parser: new Parser(),
     random: newPrng([connection, now]),
     isResp3: false,
+    database: 0,
     name: '',
     flow: 'open',
     queue: null,
@@ -96,27 +104,52 @@ export function heldBytes(tail: Gather, resp: RespState | null): number {
 export const isBacklogged = (tail: Gather, resp: RespState | null): boolean =>
   resp !== null && resp.flow !== 'open' && tail.used >= BACKLOG_BYTES_MAX;
 
-/** The command that is being translated: its words in, the store's commands out. */
-export class Call {
+/** The command that is being dispatched: its words in, and steps or words for the store out. */
+export class Call implements Translation {
+  readonly server: Server;
   readonly args: Arguments;
+  /** A request has steps or words, never both. */
   readonly payload = new Payload();
+  readonly list = new CommandList();
   readonly reader = new TxReader();
-  /** How many of the payload's commands are conditions. */
+  readonly listReader = new ListReader();
+  database = 0;
+  targetDatabase = 0;
+  /** How many of the payload's steps are conditions. */
   conditions = 0;
-  /** The reply needs a transaction's rows, even for a single command. */
   needsRows = false;
   blocks = false;
   closes = false;
+  /** False if only the reply is used, as inside EXEC. A local command must not ask the store then. */
+  mayAskStore = true;
+  #random: Prng | null = null;
 
-  constructor(args = new Arguments()) {
+  constructor(server: Server, args = new Arguments()) {
+    this.server = server;
     this.args = args;
   }
 
-  clear(): void {
+  begin({ database, random }: RespState): void {
     this.payload.clear();
+    this.list.clear();
+    this.database = database;
+    this.targetDatabase = database;
     this.conditions = 0;
     this.needsRows = false;
     this.blocks = false;
     this.closes = false;
+    this.#random = random;
+  }
+
+  random(): number {
+    return nextWord(this.#random!);
+  }
+
+  /** Another call, for a local command whose reply needs nothing from the store. */
+  answering(args: Arguments, state: RespState): Call {
+    const call = new Call(this.server, args);
+    call.begin(state);
+    call.mayAskStore = false;
+    return call;
   }
 }

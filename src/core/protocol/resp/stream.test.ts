@@ -3,6 +3,8 @@ import { expect, test } from 'vitest';
 import { ERROR_CODES, errorRow } from '../../../base/errors.ts';
 import { millis } from '../../../base/units.ts';
 import { newCommandView, readCommand } from '../../command.ts';
+import { latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { failureText } from '../../commands/failures.ts';
 import { TxReader } from '../../transaction.ts';
 import { isRead, isTransaction, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../types.ts';
 import { ProtocolOut } from '../requests.ts';
@@ -10,12 +12,9 @@ import type { ProtocolEvent } from '../state.ts';
 import { protocol } from '../step.ts';
 import { commandRow } from '../wire.ts';
 import { RespAnswers } from './answer.ts';
-import { latin1, latin1Bytes } from './arguments.ts';
 import { encodeCommands, type Word } from './client.ts';
-import { failureText } from './failures.ts';
 import { LINE_BYTES_MAX } from './parser.ts';
 import { COMMANDS } from './table.ts';
-import type { ServerStatus } from './writer.ts';
 
 /** One connection of a node without a store: it refuses every request that needs one. */
 class Connection {
@@ -23,7 +22,7 @@ class Connection {
   /** A local reply's bytes, or a request's name, key and value. */
   readonly rows: string[] = [];
   readonly #out = new ProtocolOut();
-  readonly #answers = new RespAnswers(() => ({ wallMs: 0, storeBytes: 0 }) as ServerStatus);
+  readonly #answers = new RespAnswers();
 
   receive(...pieces: (string | Uint8Array)[]): this {
     for (const piece of pieces) {

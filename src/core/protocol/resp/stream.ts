@@ -8,13 +8,13 @@
  * 2. A protocol error gets one reply and closes the connection.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
+import { error, refusal } from '../../commands/replies.ts';
 import { appendGather, dropGathered } from '../gather.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { closeProtocol, type ProtocolState } from '../state.ts';
-import { continueListing } from './commands/listing.ts';
+import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
 import { answer, dispatch, submit } from './dispatch.ts';
-import { error, refusal } from './replies.ts';
 
 export function receiveResp(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
   const { tail } = state;
@@ -34,7 +34,7 @@ export function resumeResp(state: ProtocolState, out: ProtocolOut): void {
   if (state.mode !== 'resp' || resp.flow !== 'answered') return;
   resp.flow = 'open';
   if (resp.listing !== null) {
-    out.call.clear();
+    out.call.begin(resp);
     submit(resp, out, continueListing(out.call, resp, resp.listing));
   } else parseTail(state, out);
 }

@@ -1,5 +1,8 @@
 /** What the commands of a running transaction work with. One per store, reused. */
+
+import { ListReader } from '../../commands/list.ts';
 import { TxReader } from '../../transaction.ts';
+import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
 import { TxRows } from './rows.ts';
 
@@ -8,6 +11,11 @@ export interface TxContext {
   readonly command: TxReader;
   readonly draft: Draft;
   readonly rows: TxRows;
+  /** Only for commands that run from their words. */
+  readonly list: ListReader;
+  readonly call: StoreCall;
+  /** Whether a FLUSH step can name all databases. */
+  hasDatabases: boolean;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
   /** As in ReadTimes. */
@@ -16,8 +24,19 @@ export interface TxContext {
 }
 
 export function newTxContext(): TxContext {
-  const parts = { command: new TxReader(), draft: new Draft(), rows: new TxRows() };
-  return { ...parts, now: 0, logTime: 0, sentAt: 0 };
+  const draft = new Draft();
+  const list = new ListReader();
+  return {
+    command: new TxReader(),
+    draft,
+    rows: new TxRows(),
+    list,
+    call: new StoreCall(list.args, draft),
+    hasDatabases: false,
+    now: 0,
+    logTime: 0,
+    sentAt: 0,
+  };
 }
 
 /** Sets the times for the commands of an entry and the reads between them. */

@@ -7,8 +7,10 @@
  *    is copied until the commit.
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
-import { KEY_OVERHEAD_BYTES } from '../../types.ts';
+import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
+import { tableOf } from '../databases.ts';
 import { hasPassed, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
+import type { StoreState } from '../state.ts';
 import type { Table } from '../table.ts';
 
 const NONE = new Uint8Array(0);
@@ -16,7 +18,8 @@ const NONE = new Uint8Array(0);
 const KEYS_KEPT = 1024;
 
 export class DraftKey {
-  /** The key is in the transaction's payload. */
+  database = 0;
+  key: Uint8Array = NONE;
   keyAt = 0;
   keyBytes = 0;
   hashHigh = 0;
@@ -33,60 +36,85 @@ export class DraftKey {
   revision = 0;
   /** What the key counts towards the quota. An expired key counts until it is removed. */
   logicalBytes = 0;
+  /** What its record counts. */
+  storedBytes = 0;
   isChanged = false;
+  /** Its record has expired, but is still in the table. */
+  wasExpired = false;
+  /** A SET reached it, even if that changed nothing because its expiry had passed. */
+  wasSet = false;
+  /** Its database was flushed since. */
+  isForgotten = false;
   nextInBucket: DraftKey | null = null;
 }
 
 export class Draft {
-  payload: Uint8Array = NONE;
+  /** The database that steps act on. */
+  database = 0;
   logTime = 0;
+  /** Log time minus the clocks' time. */
+  clockOffset = 0;
   /** The revision that the transaction gets if it changes anything. */
   revision = 0;
   isChanged = false;
-  /** The table's keys are gone. */
-  isFlushed = false;
-  /** The group's logical bytes after the commit. */
-  logicalBytes = 0;
+  /** One bit for each database whose stored keys are gone. */
+  flushed = 0;
+  /** What the commit adds to the group's logical bytes. */
+  addedBytes = 0;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
   workBytes = 0;
+  hits = 0;
+  misses = 0;
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
-  #table: Table | null = null;
+  #state: StoreState | null = null;
   readonly #keys: DraftKey[] = [];
   #count = 0;
   #buckets = newBuckets(KEYS_KEPT);
-  /** Keys created minus keys removed. */
-  #addedKeys = 0;
-  /** The table's keys that have not expired; -1 until they are counted. */
-  #tableKeys = -1;
+  /** By database: keys created minus keys removed. */
+  readonly #addedKeys = new Int32Array(DATABASES);
+  /** The unexpired keys in the table of `#countedDatabase`, which is -1 until one is counted. */
+  #tableKeys = 0;
+  #countedDatabase = -1;
   readonly #record = newRecordView();
 
   get table(): Table {
-    return this.#table!;
+    return tableOf(this.#state!, this.database);
   }
 
-  /** `payload` holds every key that will be passed to `find`. */
-  begin(table: Table, payload: Uint8Array, logTime: number, revision: number): void {
-    this.#table = table;
-    this.payload = payload;
+  /** Starts in the store's selected database. */
+  begin(state: StoreState, logTime: number): void {
+    this.#state = state;
+    this.database = state.table.database;
     this.logTime = logTime;
-    this.revision = revision;
+    this.clockOffset = state.clockOffset;
+    this.revision = state.revision + 1;
     this.isChanged = false;
-    this.isFlushed = false;
-    this.logicalBytes = table.logicalBytes;
+    this.flushed = 0;
+    this.addedBytes = 0;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
-    this.#tableKeys = -1;
+    this.hits = 0;
+    this.misses = 0;
+    this.#countedDatabase = -1;
   }
 
   /** Drops all references, so that the draft keeps no entry, region or table alive. */
   end(): void {
-    this.#forgetKeys();
-    this.#table = null;
-    this.payload = NONE;
+    for (let row = 0; row < this.#count; row++) {
+      const key = this.#keys[row]!;
+      this.#buckets[this.#bucketOf(key.hashLow)] = null;
+      this.#addedKeys[key.database] = 0;
+      key.key = NONE;
+      key.value = NONE;
+      key.nextInBucket = null;
+    }
+    this.#count = 0;
+    this.changedCount = 0;
+    this.#state = null;
     this.#record.bytes = NONE;
     if (this.#keys.length <= KEYS_KEPT) return;
     this.#keys.length = KEYS_KEPT;
@@ -94,17 +122,27 @@ export class Draft {
     this.#buckets = newBuckets(KEYS_KEPT);
   }
 
-  find(keyAt: number, keyBytes: number): DraftKey {
-    const { table, payload } = this;
-    const isStored = table.locate(payload, keyAt, keyAt + keyBytes) && !this.isFlushed;
+  isFlushed(database: number): boolean {
+    return (this.flushed & (1 << database)) !== 0;
+  }
+
+  /** The key in `bytes`, which must not change until `end`. */
+  find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number): DraftKey {
+    const table = tableOf(this.#state!, database);
+    const isStored = table.locate(bytes, keyAt, keyAt + keyBytes) && !this.isFlushed(database);
     let key = this.#buckets[this.#bucketOf(table.hashLow)] ?? null;
     for (; key !== null; key = key.nextInBucket) {
       const isCandidate = key.hashLow === table.hashLow && key.keyBytes === keyBytes;
-      if (isCandidate && areEqual(payload, key.keyAt, keyAt, keyBytes)) return key;
+      if (isCandidate && key.database === database && isNamed(key, bytes, keyAt)) return key;
     }
-    key = this.#newKey(keyAt, keyBytes);
-    if (isStored) this.#load(key);
+    key = this.#newKey(table, bytes, keyAt, keyBytes);
+    if (isStored) this.#load(table, key);
     return key;
+  }
+
+  countLookup({ exists }: DraftKey): void {
+    if (exists) this.hits++;
+    else this.misses++;
   }
 
   /** Sets the value to bytes [at, at + count) of `bytes`, which must not change afterwards. */
@@ -133,22 +171,42 @@ export class Draft {
     this.#noteChange(key, false);
   }
 
-  flush(): void {
-    this.#forgetKeys();
+  /** Empties the database, unless the transaction has found it empty and changed nothing. */
+  flush(database: number): void {
+    const table = tableOf(this.#state!, database);
+    if (!this.isChanged && table.keys === 0) return;
+    if (!this.isFlushed(database)) this.addedBytes -= table.logicalBytes;
+    for (let row = 0; row < this.#count; row++) {
+      const key = this.#keys[row]!;
+      if (key.database !== database || key.isForgotten) continue;
+      this.addedBytes -= key.logicalBytes - key.storedBytes;
+      key.isForgotten = true;
+    }
+    this.#dropForgotten();
     this.isChanged = true;
-    this.isFlushed = true;
-    this.logicalBytes = 0;
-    this.#tableKeys = 0;
+    this.flushed |= 1 << database;
+    this.#addedKeys[database] = 0;
   }
 
-  /** The number of keys that exist. */
+  flushAll(): void {
+    // Tables that only this replica has are empty, so they must not count as work or as changes.
+    const used = new Set(this.changed.slice(0, this.changedCount).map(({ database }) => database));
+    for (const { database, keys } of this.#state!.tables) {
+      if (keys > 0 || used.has(database)) this.flush(database);
+    }
+  }
+
+  /** The number of keys that exist in the current database. */
   count(): number {
-    if (this.#tableKeys < 0) {
+    const { database } = this;
+    if (this.isFlushed(database)) return this.#addedKeys[database]!;
+    if (this.#countedDatabase !== database) {
       const { table } = this;
+      this.#countedDatabase = database;
       this.#tableKeys = table.keys - table.countExpired(this.logTime);
       this.noteDeadline(table.earliestDeadline());
     }
-    return this.#tableKeys + this.#addedKeys;
+    return this.#tableKeys + this.#addedKeys[database]!;
   }
 
   noteDeadline(deadline: number): void {
@@ -157,8 +215,8 @@ export class Draft {
 
   #noteChange(key: DraftKey, exists: boolean): void {
     const logicalBytes = exists ? key.keyBytes + key.valueBytes + KEY_OVERHEAD_BYTES : 0;
-    this.logicalBytes += logicalBytes - key.logicalBytes;
-    this.#addedKeys += Number(exists) - Number(key.exists);
+    this.addedBytes += logicalBytes - key.logicalBytes;
+    this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists) this.workBytes += key.valueBytes;
     if (!key.isChanged) this.changed[this.changedCount++] = key;
     this.isChanged = true;
@@ -169,29 +227,35 @@ export class Draft {
   }
 
   /** A missing key with the hash that the table located last. */
-  #newKey(keyAt: number, keyBytes: number): DraftKey {
+  #newKey(table: Table, bytes: Uint8Array, keyAt: number, keyBytes: number): DraftKey {
     if (this.#count === this.#buckets.length) this.#growBuckets();
     if (this.#count === this.#keys.length) this.#keys.push(new DraftKey());
     const key = this.#keys[this.#count++]!;
+    key.database = table.database;
+    key.key = bytes;
     key.keyAt = keyAt;
     key.keyBytes = keyBytes;
-    key.hashHigh = this.table.hashHigh;
-    key.hashLow = this.table.hashLow;
+    key.hashHigh = table.hashHigh;
+    key.hashLow = table.hashLow;
     key.exists = false;
     key.revision = 0;
     key.logicalBytes = 0;
+    key.storedBytes = 0;
     key.isChanged = false;
+    key.wasExpired = false;
+    key.wasSet = false;
     this.#link(key);
     return key;
   }
 
   /** Fills `key` from the record that the table located last. */
-  #load(key: DraftKey): void {
-    const { slab, address } = this.table;
+  #load({ slab, address }: Table, key: DraftKey): void {
     const record = this.#record;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
     key.logicalBytes = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
-    if (hasPassed(record.deadline, this.logTime)) return;
+    key.storedBytes = key.logicalBytes;
+    key.wasExpired = hasPassed(record.deadline, this.logTime);
+    if (key.wasExpired) return;
     this.noteDeadline(record.deadline);
     key.exists = true;
     key.value = record.bytes;
@@ -202,16 +266,22 @@ export class Draft {
     key.revision = record.revision;
   }
 
-  #forgetKeys(): void {
-    for (let row = 0; row < this.#count; row++) {
-      const key = this.#keys[row]!;
-      this.#buckets[this.#bucketOf(key.hashLow)] = null;
-      key.value = NONE;
-      key.nextInBucket = null;
-    }
+  /** Takes the keys of a flushed database out of the draft. Their objects are not reused. */
+  #dropForgotten(): void {
+    const keys = this.#keys.slice(0, this.#count);
+    for (const key of keys) this.#buckets[this.#bucketOf(key.hashLow)] = null;
+    const kept = keys.filter(({ isForgotten }) => !isForgotten);
+    const changed = this.changed.slice(0, this.changedCount).filter((key) => !key.isForgotten);
+    this.workBytes += KEY_OVERHEAD_BYTES * kept.length;
+    this.#keys.length = 0;
     this.#count = 0;
+    for (const key of kept) {
+      this.#keys[this.#count++] = key;
+      this.#link(key);
+    }
+    this.changed.length = 0;
     this.changedCount = 0;
-    this.#addedKeys = 0;
+    for (const key of changed) this.changed[this.changedCount++] = key;
   }
 
   #growBuckets(): void {
@@ -232,9 +302,9 @@ export class Draft {
 
 const newBuckets = (count: number): (DraftKey | null)[] => new Array(count).fill(null);
 
-function areEqual(bytes: Uint8Array, left: number, right: number, count: number): boolean {
-  for (let offset = 0; offset < count; offset++) {
-    if (bytes[left + offset] !== bytes[right + offset]) return false;
+function isNamed({ key, keyAt, keyBytes }: DraftKey, bytes: Uint8Array, at: number): boolean {
+  for (let offset = 0; offset < keyBytes; offset++) {
+    if (key[keyAt + offset] !== bytes[at + offset]) return false;
   }
   return true;
 }

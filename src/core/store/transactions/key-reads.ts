@@ -6,7 +6,8 @@ import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 
 export function readKey(context: TxContext, key: DraftKey): void {
-  const { command, rows, now } = context;
+  const { command, draft, rows, now } = context;
+  draft.countLookup(key);
   if (!key.exists) {
     rows.push(STATUS.NOT_FOUND, 0);
     return;
@@ -27,7 +28,10 @@ export function readKey(context: TxContext, key: DraftKey): void {
       rows.pushNumber(revision, deadline === NO_DEADLINE ? -1 : Math.max(1, deadline - now));
       break;
     default:
-      rows.pushNumber(revision, deadline === NO_DEADLINE ? -1 : deadline);
+      rows.pushNumber(
+        revision,
+        deadline === NO_DEADLINE ? -1 : Math.max(0, deadline - draft.clockOffset),
+      );
   }
 }
 

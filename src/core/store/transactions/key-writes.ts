@@ -60,6 +60,7 @@ const lengthOf = (key: DraftKey): number => (key.exists ? key.valueBytes : 0);
 
 function set(context: TxContext, key: DraftKey): void {
   const { command, draft, rows } = context;
+  key.wasSet = true;
   const isKept = command.expiry === EXPIRY.KEEP;
   const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
   if (deadline > draft.logTime) {
@@ -78,7 +79,7 @@ function set(context: TxContext, key: DraftKey): void {
 function deadlineOf({ command, draft }: TxContext): number {
   const { expiry, number } = command;
   if (expiry === EXPIRY.NONE) return NO_DEADLINE;
-  if (expiry === EXPIRY.AT) return number;
+  if (expiry === EXPIRY.AT) return Math.min(number + draft.clockOffset, Number.MAX_SAFE_INTEGER);
   return draft.logTime + Math.min(number, Number.MAX_SAFE_INTEGER - draft.logTime);
 }
 
@@ -115,8 +116,13 @@ function comparable({ command, draft }: TxContext, deadline: number): number {
   return (left - rest) / 1000 + (rest < 500 ? 0 : 1);
 }
 
-function renameOrCopy({ command, draft, rows }: TxContext, key: DraftKey): void {
-  const target = draft.find(command.valueAt, command.valueBytes);
+function renameOrCopy({ command, draft, rows, call }: TxContext, key: DraftKey): void {
+  const target = draft.find(
+    command.bytes,
+    command.valueAt,
+    command.valueBytes,
+    call.targetDatabase,
+  );
   if (target.exists && (command.flags & TX_FLAG.IF_NEW) !== 0) {
     rows.push(STATUS.CONDITION_FAILED, key.revision);
     return;

@@ -12,6 +12,7 @@ import { SCAN_BYTES_MAX, SCAN_KEYS_MAX, type TxReader } from '../../transaction.
 import { KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { TableIterator } from '../iterator.ts';
 import { hasPassed, newRecordView, readRecord } from '../record.ts';
+import type { Table } from '../table.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
 
@@ -20,6 +21,7 @@ interface Hashed {
   readonly hashLow: number;
 }
 
+const NONE = new Uint8Array(0);
 const START: Hashed = { hashHigh: 0, hashLow: 0 };
 
 const compareHashes = (left: Hashed, right: Hashed): number =>
@@ -82,7 +84,7 @@ export function randomKey({ command, draft, rows }: TxContext): void {
 class KeyWalk implements Hashed {
   isAtEnd = false;
   /** The current key. */
-  bytes: Uint8Array;
+  bytes: Uint8Array = NONE;
   keyAt = 0;
   keyBytes = 0;
   hashHigh = -1;
@@ -92,20 +94,21 @@ class KeyWalk implements Hashed {
   /** Whether the key before had the same hash. */
   hasSameHash = false;
   readonly #draft: Draft;
+  readonly #table: Table;
   readonly #iterator: TableIterator;
   readonly #record = newRecordView();
   /** The changed keys that are still to come, the next one last. */
   readonly #changes: DraftKey[];
 
   constructor(draft: Draft, from: Hashed) {
-    this.bytes = draft.payload;
     this.#draft = draft;
-    this.#iterator = new TableIterator(draft.table);
-    if (!draft.isFlushed) this.#iterator.seek(from.hashHigh, from.hashLow);
+    this.#table = draft.table;
+    this.#iterator = new TableIterator(this.#table);
+    if (!draft.isFlushed(draft.database)) this.#iterator.seek(from.hashHigh, from.hashLow);
     draft.workBytes += KEY_OVERHEAD_BYTES * draft.changedCount;
     this.#changes = draft.changed
       .slice(0, draft.changedCount)
-      .filter((key) => compareHashes(key, from) >= 0)
+      .filter((key) => key.database === draft.database && compareHashes(key, from) >= 0)
       .sort((a, b) => compareHashes(b, a) || compareBytes(this.#nameOf(b), this.#nameOf(a)));
     this.#advance();
   }
@@ -127,19 +130,19 @@ class KeyWalk implements Hashed {
         const record = this.#record;
         const exists = !hasPassed(record.deadline, this.#draft.logTime);
         if (exists) this.#draft.noteDeadline(record.deadline);
-        this.#moveTo(record.bytes, record, this.#draft.table, exists);
+        this.#moveTo(record.bytes, record, this.#table, exists);
         return;
       }
       this.#changes.pop();
       if (!change!.exists) continue;
-      this.#moveTo(this.#draft.payload, change!, change!, true);
+      this.#moveTo(change!.key, change!, change!, true);
       return;
     }
   }
 
   /** Reads the iterator's record, and puts its hash into the table's fields. False: no record. */
   #readRecord(): boolean {
-    const { table } = this.#draft;
+    const table = this.#table;
     const { address } = this.#iterator;
     if (address === 0) return false;
     readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record);
@@ -149,12 +152,12 @@ class KeyWalk implements Hashed {
 
   #compareRecordWith(change: DraftKey): number {
     const { bytes, keyAt, valueAt } = this.#record;
-    const order = compareHashes(this.#draft.table, change);
+    const order = compareHashes(this.#table, change);
     return order || compareBytes(bytes.subarray(keyAt, valueAt), this.#nameOf(change));
   }
 
-  #nameOf({ keyAt, keyBytes }: DraftKey): Uint8Array {
-    return this.#draft.payload.subarray(keyAt, keyAt + keyBytes);
+  #nameOf({ key, keyAt, keyBytes }: DraftKey): Uint8Array {
+    return key.subarray(keyAt, keyAt + keyBytes);
   }
 
   #moveTo(

@@ -5,10 +5,11 @@
  *
  * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
  */
-import { putU32BE } from '../../../base/bytes.ts';
+import { equalBytes, putU32BE } from '../../../base/bytes.ts';
 import type { CommandView } from '../../command.ts';
 import type { ResultLane } from '../../results.ts';
 import {
+  ALL_DATABASES,
   CONDITION,
   isWriting,
   TX,
@@ -17,11 +18,11 @@ import {
   usesKey,
 } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
-import { newTable, nextRevision, removeRecord, storeRecord, swapTable } from '../changes.ts';
-import { hasPassed } from '../record.ts';
+import { isAtCommandsLevel } from '../databases.ts';
 import type { StoreState } from '../state.ts';
+import { commit, endDraft, exceedsQuota } from './commit.ts';
 import type { TxContext } from './context.ts';
-import type { Draft, DraftKey } from './draft.ts';
+import type { DraftKey } from './draft.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
 import { randomKey, scan } from './listing.ts';
@@ -39,17 +40,15 @@ export function runTransaction(
   lane: ResultLane,
 ): void {
   const context = state.scratch.transaction;
-  const { command, draft, rows } = context;
+  const { command, draft } = context;
   const end = valueAt + valueBytes;
   if (command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION) === null) {
     command.begin(bytes, valueAt, end);
-    draft.begin(state.table, bytes, context.logTime, state.revision + 1);
+    draft.begin(state, context.logTime);
+    context.hasDatabases = isAtCommandsLevel(state);
+    context.call.targetDatabase = draft.database;
     if (checkConditions(context, lane)) runAndCommit(state, context, lane);
-    if (context.sentAt > context.logTime && hasPassed(draft.earliestDeadline, context.sentAt)) {
-      lane.drop(lane.count - 1, STATUS.EXPIRY_PENDING);
-    }
-    draft.end();
-    rows.clear();
+    endDraft(context, lane);
   } else {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
   }
@@ -57,21 +56,30 @@ export function runTransaction(
 }
 
 /** Returns false after pushing the position of the first condition that fails. */
-function checkConditions({ command, draft, rows }: TxContext, lane: ResultLane): boolean {
+function checkConditions(context: TxContext, lane: ResultLane): boolean {
+  const { command, draft } = context;
   for (let position = 0; position < command.conditions; position++) {
     command.next();
-    const key = draft.find(command.keyAt, command.keyBytes);
-    if (holds(command, key)) continue;
-    putU32BE(rows.bytes, 0, position);
-    lane.push(STATUS.CONDITION_FAILED, key.revision, rows.bytes, 0, 4);
-    return false;
+    const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
+    if (!holds(command, key)) return pushFailedCondition(context, position, key, lane);
   }
   return true;
 }
 
+export function pushFailedCondition(
+  { rows }: TxContext,
+  position: number,
+  key: DraftKey,
+  lane: ResultLane,
+): false {
+  putU32BE(rows.bytes, 0, position);
+  lane.push(STATUS.CONDITION_FAILED, key.revision, rows.bytes, 0, 4);
+  return false;
+}
+
 function runAndCommit(state: StoreState, context: TxContext, lane: ResultLane): void {
   const { draft, rows } = context;
-  if (!runCommands(context)) {
+  if (!runSteps(context, context.command.commands)) {
     lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
   } else if (exceedsQuota(state, draft)) {
     lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
@@ -81,15 +89,11 @@ function runAndCommit(state: StoreState, context: TxContext, lane: ResultLane): 
   }
 }
 
-/** The quota refuses only a transaction that raises the logical bytes. */
-const exceedsQuota = ({ table, settings }: StoreState, { logicalBytes }: Draft): boolean =>
-  logicalBytes > table.logicalBytes && logicalBytes > settings!.quotaBytes;
-
-/** Returns false as soon as the result or the work exceeds its limit. */
-function runCommands(context: TxContext): boolean {
+/** Runs the next `count` steps. Returns false as soon as the result or the work exceeds its limit. */
+export function runSteps(context: TxContext, count: number): boolean {
   const { command, draft, rows } = context;
   let skipped = 0;
-  for (let position = 0; position < command.commands; position++) {
+  for (let position = 0; position < count; position++) {
     command.next();
     if (skipped > 0) {
       skipped--;
@@ -104,7 +108,7 @@ function runCommands(context: TxContext): boolean {
 /** Returns false if the command's condition does not hold. */
 function runOnKey(context: TxContext): boolean {
   const { command, draft, rows } = context;
-  const key = draft.find(command.keyAt, command.keyBytes);
+  const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
   if (!holds(command, key)) {
     rows.push(STATUS.CONDITION_FAILED, key.revision);
     return false;
@@ -128,10 +132,14 @@ function runOnGroup(context: TxContext): void {
       randomKey(context);
       break;
     default:
-      if (draft.isChanged || draft.table.keys > 0) draft.flush();
+      if (context.hasDatabases && namesAllDatabases(command)) draft.flushAll();
+      else draft.flush(draft.database);
       rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
   }
 }
+
+const namesAllDatabases = ({ bytes, keyAt, keyBytes }: TxReader): boolean =>
+  equalBytes(bytes.subarray(keyAt, keyAt + keyBytes), ALL_DATABASES);
 
 function holds(command: TxReader, key: DraftKey): boolean {
   switch (command.condition) {
@@ -156,39 +164,4 @@ function hasExpectedValue({ bytes, expectedAt, expectedBytes }: TxReader, key: D
     if (key.value[key.valueAt + offset] !== bytes[expectedAt + offset]) return false;
   }
   return true;
-}
-
-function commit(state: StoreState, draft: Draft): void {
-  const { changed, changedCount } = draft;
-  nextRevision(state);
-  // Storing one key may free the record that holds the value of the next.
-  for (let row = 0; row < changedCount; row++) copyOutOfSlab(changed[row]!);
-  if (draft.isFlushed) swapTable(state, newTable(state, state.settings!.tableSeed));
-  for (let row = 0; row < changedCount; row++) commitKey(state, draft.payload, changed[row]!);
-}
-
-function copyOutOfSlab(key: DraftKey): void {
-  if (!key.exists || !key.isInSlab) return;
-  key.value = key.value.slice(key.valueAt, key.valueAt + key.valueBytes);
-  key.valueAt = 0;
-}
-
-function commitKey(state: StoreState, payload: Uint8Array, key: DraftKey): void {
-  const isStored = state.table.locate(payload, key.keyAt, key.keyAt + key.keyBytes);
-  if (!key.exists) {
-    if (isStored) removeRecord(state);
-    return;
-  }
-  const { write } = state.scratch;
-  write.key = payload;
-  write.keyAt = key.keyAt;
-  write.keyBytes = key.keyBytes;
-  write.head = key.value;
-  write.headAt = key.valueAt;
-  write.headBytes = key.valueBytes;
-  write.tail = NONE;
-  write.tailBytes = 0;
-  write.deadline = key.deadline;
-  write.revision = key.revision;
-  storeRecord(state);
 }

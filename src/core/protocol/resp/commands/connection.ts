@@ -1,16 +1,19 @@
 /** The commands about the connection itself. */
-import type { Arguments } from '../arguments.ts';
-import { commandGroup, NO_KEY, type Translate } from '../command.ts';
+
+import type { Arguments } from '../../../commands/arguments.ts';
+import { NO_SUCH_DATABASE, readDatabase } from '../../../commands/databases.ts';
 import {
   error,
   literal,
-  NOT_AN_INTEGER,
   NULL,
   OK,
   type Reply,
   SYNTAX_ERROR,
   wrongArity,
-} from '../replies.ts';
+} from '../../../commands/replies.ts';
+import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { COMMANDS_LEVEL } from '../../../settings.ts';
+import { type Answer, localCommands } from '../local.ts';
 import type { RespState } from '../state.ts';
 
 /** Programs choose commands by the version. This one promises none that are missing here. */
@@ -20,12 +23,12 @@ const NAME_BYTES_MAX = 1024;
 const PONG = literal('+PONG\r\n');
 const WRONG_USER = error('WRONGPASS invalid username-password pair or user is disabled.');
 
-const echo: Translate = ({ args }) => {
+const echo: Answer = ({ args }) => {
   const text = new Uint8Array(args.view(1));
   return (out) => out.bulk(text, 0, text.length);
 };
 
-const ping: Translate = (call, state) => {
+const ping: Answer = (call, state) => {
   if (call.args.count > 2) return wrongArity('ping');
   return call.args.count === 1 ? PONG : echo(call, state);
 };
@@ -34,7 +37,7 @@ const ping: Translate = (call, state) => {
 const isDefaultUser = (args: Arguments, word: number): boolean =>
   args.is(word, 'DEFAULT') && args.text(word) === 'default';
 
-const auth: Translate = ({ args }) => {
+const auth: Answer = ({ args }) => {
   if (args.count > 3) return SYNTAX_ERROR;
   if (args.count === 3) return isDefaultUser(args, 1) ? OK : WRONG_USER;
   return error(
@@ -57,7 +60,7 @@ function setName(state: RespState, args: Arguments, word: number): Reply {
   return OK;
 }
 
-const hello: Translate = ({ args }, state) => {
+const hello: Answer = ({ args }, state) => {
   const version = args.count > 1 ? args.integer(1) : 2 + Number(state.isResp3);
   if (version === null) return error('ERR Protocol version is not an integer or out of range');
   if (version !== 2 && version !== 3) return error('NOPROTO unsupported protocol version');
@@ -89,36 +92,35 @@ const welcome =
     out.array(0);
   };
 
-/** Null: the word names database 0, the only one. */
-export function databaseError(args: Arguments, word: number): Reply | null {
-  const index = args.integer(word);
-  if (index === null) return NOT_AN_INTEGER;
-  if (index !== (index | 0)) {
-    return error('ERR value is out of range, value must between -2147483648 and 2147483647');
-  }
-  return index === 0 ? null : error('ERR DB index is out of range');
-}
+/** A node that does not know the level yet accepts any database. The leader checks each command. */
+const select: Answer = ({ args, server }, state) => {
+  const database = readDatabase(args, 1);
+  if (typeof database !== 'number') return database;
+  const level = server.level();
+  if (database > 0 && level > 0 && level < COMMANDS_LEVEL) return NO_SUCH_DATABASE;
+  state.database = database;
+  return OK;
+};
 
-const select: Translate = ({ args }) => databaseError(args, 1) ?? OK;
-
-const quit: Translate = (call) => {
+const quit: Answer = (call) => {
   call.closes = true;
   return OK;
 };
 
-const reset: Translate = (_, state) => {
+const reset: Answer = (_, state) => {
   state.isResp3 = false;
+  state.database = 0;
   state.name = '';
   state.queue = null;
   state.watch = null;
   return literal('+RESET\r\n');
 };
 
-const id: Translate = (_, { connection }) => literal(`:${connection}\r\n`);
-const getname: Translate = (_, { name }) => (name === '' ? NULL : (out) => out.string(name));
-const setname: Translate = ({ args }, state) => setName(state, args, 2);
+const id: Answer = (_, { connection }) => literal(`:${connection}\r\n`);
+const getname: Answer = (_, { name }) => (name === '' ? NULL : (out) => out.string(name));
+const setname: Answer = ({ args }, state) => setName(state, args, 2);
 
-const setinfo: Translate = ({ args }) => {
+const setinfo: Answer = ({ args }) => {
   if (args.oneOf(2, ['LIB-NAME', 'LIB-VER']) === null) {
     return error(`ERR Unrecognized option '${args.quoted(2)}'`);
   }
@@ -126,20 +128,23 @@ const setinfo: Translate = ({ args }) => {
   return error(`ERR ${args.text(2)} cannot contain spaces, newlines or special characters.`);
 };
 
-const noEvict: Translate = ({ args }) =>
-  args.oneOf(2, ['ON', 'OFF']) === null ? SYNTAX_ERROR : OK;
+const noEvict: Answer = ({ args }) => (args.oneOf(2, ['ON', 'OFF']) === null ? SYNTAX_ERROR : OK);
 
-export const CONNECTION_COMMANDS = commandGroup('connection', [
-  ['ping', -1, 'local', NO_KEY, ping, 'Returns PONG or its argument'],
-  ['echo', 2, 'local', NO_KEY, echo, 'Returns its argument'],
-  ['hello', -1, 'local', NO_KEY, hello, 'Chooses the protocol version'],
-  ['auth', -2, 'local', NO_KEY, auth, 'Accepts any password of the user default'],
-  ['select', 2, 'local', NO_KEY, select, 'Selects database 0'],
-  ['quit', -1, 'control', NO_KEY, quit, 'Closes the connection'],
-  ['reset', 1, 'control', NO_KEY, reset, 'Makes the connection like a new one'],
-  ['client|id', 2, 'local', NO_KEY, id, "Returns the connection's number"],
-  ['client|getname', 2, 'local', NO_KEY, getname, "Returns the connection's name"],
-  ['client|setname', 3, 'local', NO_KEY, setname, 'Names the connection'],
-  ['client|setinfo', 4, 'local', NO_KEY, setinfo, "Accepts the library's name or version"],
-  ['client|no-evict', 3, 'local', NO_KEY, noEvict, 'Accepts ON or OFF'],
+// biome-ignore format: a table
+export const CONNECTION_COMMANDS = localCommands('connection', [
+  ['PING [message]', -1, LOCAL, NO_KEY, ping, 'Returns PONG or its argument'],
+  ['ECHO message', 2, LOCAL, NO_KEY, echo, 'Returns its argument'],
+  ['HELLO [protover [AUTH username password] [SETNAME name]]', -1, CONNECTION, NO_KEY, hello,
+    'Chooses the protocol version'],
+  ['AUTH [username] password', -2, CONNECTION, NO_KEY, auth,
+    'Accepts any password of the user default'],
+  ['SELECT database', 2, CONNECTION, NO_KEY, select, 'Selects a database, 0 to 15'],
+  ['QUIT', -1, CONTROL, NO_KEY, quit, 'Closes the connection'],
+  ['RESET', 1, CONTROL, NO_KEY, reset, 'Makes the connection like a new one'],
+  ['CLIENT|ID', 2, CONNECTION, NO_KEY, id, "Returns the connection's number"],
+  ['CLIENT|GETNAME', 2, CONNECTION, NO_KEY, getname, "Returns the connection's name"],
+  ['CLIENT|SETNAME name', 3, CONNECTION, NO_KEY, setname, 'Names the connection'],
+  ['CLIENT|SETINFO <LIB-NAME | LIB-VER> value', 4, CONNECTION, NO_KEY, setinfo,
+    "Accepts the library's name or version"],
+  ['CLIENT|NO-EVICT <ON | OFF>', 3, CONNECTION, NO_KEY, noEvict, 'Accepts ON or OFF'],
 ]);

@@ -1,29 +1,43 @@
 /**
- * MULTI queues commands on the connection, and EXEC sends them as one transaction.
+ * MULTI queues commands on the connection, and EXEC sends them as one request.
  *
- * 1. A command is translated when it is queued. An error in its arguments becomes its element of
- *    EXEC's reply. An unknown command, a wrong number of words or an exceeded limit aborts the queue.
+ * 1. An error in a command's arguments becomes its element of EXEC's reply. An unknown command, a
+ *    wrong number of words or an exceeded limit aborts the queue.
  * 2. A local command runs only when EXEC is answered, because a failed WATCH must undo it too.
+ * 3. EXEC sends the words. Below feature level 4 it sends steps, if they can express the commands.
  */
+import { CommandList } from '../../../commands/list.ts';
+import {
+  error,
+  literal,
+  NEXT_REPLY,
+  OK,
+  REPLIES,
+  type Reply,
+  refusal,
+} from '../../../commands/replies.ts';
+import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../../commands/row.ts';
+import { hasLongKey } from '../../../commands/table.ts';
+import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';
-import { ALL_KEYS, type Command, commandGroup, NO_KEY, type Translate } from '../command.ts';
+import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
-import { Payload } from '../payload.ts';
-import { error, literal, OK, type Reply, refusal } from '../replies.ts';
-import { Call, type Queue, type RespState } from '../state.ts';
-import { addConditions, unwatch, watch } from './watch.ts';
+import type { Call, Queue, RespState, Watch } from '../state.ts';
+import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
 
 /** Roughly the memory of a queued command, without its words. */
-const QUEUED_BYTES = 64;
+const QUEUED_BYTES = 96;
 const QUEUED_LOCAL_BYTES = 1024;
+/** These change how later commands of the queue are sent. */
+const FORESEEN: ReadonlySet<string> = new Set(['select', 'hello']);
 
 const QUEUED = literal('+QUEUED\r\n');
 const WATCH_FAILED: Reply = (out) => out.nullArray();
 
-const newQueue = (isAborted: boolean): Queue => ({
-  payload: new Payload(),
+const newQueue = (state: RespState, isAborted: boolean): Queue => ({
+  list: new CommandList(),
   replies: [],
-  rowCounts: [],
+  after: { ...state, queue: null, watch: null },
   bytes: 0,
   hasLocal: false,
   isAborted,
@@ -31,35 +45,35 @@ const newQueue = (isAborted: boolean): Queue => ({
 
 /** Makes the next EXEC fail, if there is a queue. Frees the queued commands. */
 export function abortQueue(state: RespState): void {
-  if (state.queue?.isAborted === false) state.queue = newQueue(true);
+  if (state.queue?.isAborted === false) state.queue = newQueue(state, true);
 }
 
-export function enqueue(call: Call, state: RespState, command: Command): Reply {
+export function enqueue(call: Call, state: RespState, command: AnyCommand): Reply {
   const queue = state.queue!;
-  const { args, payload } = call;
+  const { args } = call;
   if (queue.isAborted) return QUEUED;
-  const isLocal = command.access === 'local';
-  queue.replies.push(isLocal ? later(call, state, command) : command.translate(call, state));
-  queue.rowCounts.push(payload.count);
-  queue.payload.append(payload);
+  const { after, list, replies } = queue;
+  const isLocal = hasFlag(command, COMMAND.LOCAL);
+  if (isLocal) replies.push(later(call, state, command));
+  else replies.push(null);
+  if (!isLocal) list.add(args, command.flags, after.database, after.isResp3);
+  else if (FORESEEN.has(command.name)) command.translate!(call.answering(args, after), after);
   queue.hasLocal ||= isLocal;
-  queue.bytes += Math.max(payload.used, args.spanBytes);
-  queue.bytes += isLocal ? QUEUED_LOCAL_BYTES : QUEUED_BYTES;
-  const { hasLongKey } = payload;
-  payload.clear();
-  if (!hasLongKey && queue.bytes <= COMMAND_BYTES_MAX) return QUEUED;
+  queue.bytes += args.spanBytes + (isLocal ? QUEUED_LOCAL_BYTES : QUEUED_BYTES);
+  const isLong = hasLongKey(command, args);
+  if (!isLong && queue.bytes <= COMMAND_BYTES_MAX) return QUEUED;
   abortQueue(state);
-  return refusal(hasLongKey ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE');
+  return refusal(isLong ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE');
 }
 
-function later({ args }: Call, state: RespState, { translate }: Command): Reply {
-  const copy = args.copy();
-  return (out, rows) => translate(new Call(copy), state)(out, rows);
+function later(call: Call, state: RespState, { translate }: AnyCommand): Reply {
+  const copy = call.args.copy();
+  return (out, rows) => translate!(call.answering(copy, state), state)(out, rows);
 }
 
-const multi: Translate = (_, state) => {
+const multi: Answer = (_, state) => {
   if (state.queue !== null) return error('ERR MULTI calls can not be nested');
-  state.queue = newQueue(false);
+  state.queue = newQueue(state, false);
   return OK;
 };
 
@@ -68,45 +82,89 @@ export function endTransaction(state: RespState): void {
   state.watch = null;
 }
 
-const discard: Translate = (_, state) => {
+const discard: Answer = (_, state) => {
   if (state.queue === null) return error('ERR DISCARD without MULTI');
   endTransaction(state);
   return OK;
 };
 
-const exec: Translate = (call, state) => {
+const exec: Answer = (call, state) => {
   const { queue, watch: watched } = state;
   if (queue === null) return error('ERR EXEC without MULTI');
   endTransaction(state);
   if (queue.isAborted) return error('EXECABORT Transaction discarded because of previous errors.');
   if (watched?.isBroken === true) return WATCH_FAILED;
-  if (watched !== null) addConditions(call, watched);
-  call.payload.append(queue.payload);
-  call.needsRows = true;
   call.blocks = queue.hasLocal;
-  return allReplies(queue.replies, queue.rowCounts);
+  const reply = call.server.level() < COMMANDS_LEVEL ? trySteps(call, queue, watched) : null;
+  if (reply !== null) return reply;
+  call.payload.clear();
+  if (watched !== null) addConditions(call, watched);
+  call.list.append(queue.list);
+  const { replies } = queue;
+  if (queue.hasLocal)
+    return inArray(
+      replies.length,
+      replies.map((own) => own ?? NEXT_REPLY),
+    );
+  return inArray(replies.length, replies.length === 0 ? [] : [REPLIES]);
 };
 
-/** Each reply sees only the rows of its own command. */
-const allReplies =
-  (replies: readonly Reply[], rowCounts: readonly number[]): Reply =>
+/** Translates the queue. Null: it needs feature level 4. */
+function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): Reply | null {
+  const { payload, database, listReader: reader } = call;
+  if (watched !== null && !tryAddChecks(call, watched)) return null;
+  list.finish();
+  reader.begin(list.bytes, 0, list.used);
+  const random = () => call.random();
+  const step = {
+    args: reader.args,
+    payload,
+    database,
+    targetDatabase: database,
+    needsRows: true,
+    random,
+  };
+  const parts: Reply[] = [];
+  for (const own of replies) {
+    const command = own === null ? reader.next() : null;
+    if (command !== null && (command.level >= COMMANDS_LEVEL || reader.database !== database))
+      break;
+    const { count } = payload;
+    const reply = own ?? command!.translate!(step);
+    parts.push(withOwnRows(reply, payload.count - count));
+  }
+  reader.end();
+  call.needsRows = true;
+  const isWhole = parts.length === replies.length && step.targetDatabase === database;
+  return isWhole ? inArray(parts.length, parts) : null;
+}
+
+/** The reply sees only the rows of its own steps. */
+const withOwnRows =
+  (reply: Reply, count: number): Reply =>
+  (out, rows) => {
+    rows.end = rows.after(count);
+    reply(out, rows);
+    rows.at = rows.end;
+  };
+
+const inArray =
+  (count: number, parts: readonly Reply[]): Reply =>
   (out, rows) => {
     if (rows.status === STATUS.CONDITION_FAILED) {
       WATCH_FAILED(out, rows);
       return;
     }
-    out.array(replies.length);
-    for (let command = 0; command < replies.length; command++) {
-      rows.end = rows.after(rowCounts[command]!);
-      replies[command]!(out, rows);
-      rows.at = rows.end;
-    }
+    out.array(count);
+    for (const part of parts) part(out, rows);
   };
 
-export const MULTI_COMMANDS = commandGroup('transactions', [
-  ['multi', 1, 'control', NO_KEY, multi, 'Starts to queue commands'],
-  ['exec', 1, 'control', NO_KEY, exec, 'Runs the queued commands as one transaction'],
-  ['discard', 1, 'control', NO_KEY, discard, 'Drops the queued commands'],
-  ['watch', -2, 'control', ALL_KEYS, watch, 'Makes EXEC fail if one of the keys changes'],
-  ['unwatch', 1, 'local', NO_KEY, unwatch, 'Forgets the watched keys'],
+// biome-ignore format: a table
+export const MULTI_COMMANDS = localCommands('transactions', [
+  ['MULTI', 1, CONTROL, NO_KEY, multi, 'Starts to queue commands'],
+  ['EXEC', 1, CONTROL, NO_KEY, exec, 'Runs the queued commands as one transaction'],
+  ['DISCARD', 1, CONTROL, NO_KEY, discard, 'Drops the queued commands'],
+  ['WATCH key [key ...]', -2, CONTROL, ALL_KEYS, watch,
+    'Makes EXEC fail if one of the keys changes'],
+  ['UNWATCH', 1, CONNECTION, NO_KEY, unwatch, 'Forgets the watched keys'],
 ]);

@@ -6,15 +6,20 @@
  * that was missing at WATCH, the watch is broken. Such a command blocks, so that a pipelined EXEC
  * waits for that check.
  */
+
+import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { CONDITION_KIND } from '../../../commands/list.ts';
+import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
+import { someKey } from '../../../commands/row.ts';
 import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';
-import { STATUS } from '../../../types.ts';
-import { latin1, latin1Bytes } from '../arguments.ts';
-import type { Translate } from '../command.ts';
+import { DATABASES, STATUS } from '../../../types.ts';
+import type { Answer, AnyCommand } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
-import { error, OK, type Reply, refusal } from '../replies.ts';
 import type { Call, Watch } from '../state.ts';
 
-export const watch: Translate = (call, state) => {
+const nameOf = (database: number, key: string): string => String.fromCharCode(database) + key;
+
+export const watch: Answer = (call, state) => {
   if (state.queue !== null) return error('ERR WATCH inside MULTI is not allowed');
   state.watch ??= { revisions: new Map(), bytes: 0, hasMissing: false, isBroken: false };
   const watched = state.watch;
@@ -25,7 +30,7 @@ export const watch: Translate = (call, state) => {
   }
   const keys: string[] = [];
   for (let word = 1; word < args.count; word++) {
-    const key = args.text(word);
+    const key = nameOf(state.database, args.text(word));
     if (watched.revisions.has(key)) continue;
     keys.push(key);
     watched.bytes += key.length + TX_COMMAND_BYTES;
@@ -41,21 +46,60 @@ export const watch: Translate = (call, state) => {
   };
 };
 
-export const unwatch: Translate = (_, state) => {
+export const unwatch: Answer = (_, state) => {
   state.watch = null;
   return OK;
 };
 
+function addCondition({ list }: Call, name: string, kind: number, revision: number): void {
+  list.addCondition({
+    database: name.charCodeAt(0),
+    kind,
+    revision,
+    key: latin1Bytes(name.slice(1)),
+  });
+}
+
 export function addConditions(call: Call, { revisions }: Watch): void {
-  for (const [key, revision] of revisions) {
-    call.payload.addWithKey(TX.CHECK, latin1Bytes(key));
+  for (const [name, revision] of revisions) {
+    addCondition(call, name, CONDITION_KIND.REVISION, revision);
+  }
+}
+
+/** Adds the conditions as steps. False: a key is in another database than the call. */
+export function tryAddChecks(call: Call, { revisions }: Watch): boolean {
+  for (const [name, revision] of revisions) {
+    if (name.charCodeAt(0) !== call.database) return false;
+    call.payload.addWithKey(TX.CHECK, latin1Bytes(name.slice(1)));
     call.payload.condition(CONDITION.REVISION).second(revision);
   }
   call.conditions = revisions.size;
+  return true;
 }
 
-/** Extends `reply` by the check above, if the call uses a key that was missing at WATCH. */
-export function guardMissingKeys(call: Call, watched: Watch, reply: Reply): Reply {
+/** The reply to a command's words, with the check above. The store observes the missing keys. */
+export function guardWords(call: Call, watched: Watch, command: AnyCommand): Reply {
+  const missing = new Set<string>();
+  someKey(command, call.args, (args, word) => {
+    const key = args.text(word);
+    // MOVE and COPY may write to any database.
+    for (let database = 0; database < DATABASES; database++) {
+      const name = nameOf(database, key);
+      if (watched.revisions.get(name) === 0) missing.add(name);
+    }
+    return false;
+  });
+  if (missing.size === 0) return REPLIES;
+  for (const name of missing) addCondition(call, name, CONDITION_KIND.OBSERVED, 0);
+  call.blocks = true;
+  return (out, rows) => {
+    watched.isBroken ||= rows.isTouched;
+    REPLIES(out, rows);
+  };
+}
+
+/** Extends the reply to steps by the check above, if they use a key that was missing at WATCH. */
+export function guardSteps(call: Call, watched: Watch, reply: Reply): Reply {
   const operations = operationsOnMissingKeys(call, watched);
   if (operations.size === 0) return reply;
   call.blocks = true;
@@ -76,11 +120,11 @@ export function guardMissingKeys(call: Call, watched: Watch, reply: Reply): Repl
 
 /** By position in the payload. */
 function operationsOnMissingKeys(
-  { payload, reader }: Call,
+  { payload, reader, database }: Call,
   { revisions }: Watch,
 ): Map<number, number> {
   const wasMissing = (at: number, bytes: number): boolean =>
-    revisions.get(latin1(payload.bytes.subarray(at, at + bytes))) === 0;
+    revisions.get(nameOf(database, latin1(payload.bytes.subarray(at, at + bytes)))) === 0;
   const operations = new Map<number, number>();
   reader.begin(payload.bytes, 0, payload.used);
   for (let row = 0; reader.next(); row++) {

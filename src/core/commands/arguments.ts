@@ -1,5 +1,6 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
-import { equalsIgnoringCase, parseI64 } from '../../../base/text.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { equalsIgnoringCase, parseI64 } from '../../base/text.ts';
 
 const WORDS_FIRST = 16;
 /** Longer columns are freed before the next command. */
@@ -15,6 +16,17 @@ export class Arguments {
   count = 0;
   at = new Int32Array(WORDS_FIRST);
   bytes = new Int32Array(WORDS_FIRST);
+
+  static of(words: readonly Uint8Array[]): Arguments {
+    const args = new Arguments();
+    args.source = concatBytes(words);
+    let at = 0;
+    for (const { length } of words) {
+      args.push(at, length);
+      at += length;
+    }
+    return args;
+  }
 
   begin(source: Uint8Array): void {
     this.source = source;

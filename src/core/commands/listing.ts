@@ -3,14 +3,13 @@
  *
  * 1. A client gets only the upper 53 bits of the store's cursor, because some keep it in a double
  *    or a signed integer. Rounding down can repeat a key, but never skips one.
- * 2. KEYS reads page after page, so that other requests run in between. Inside MULTI it has only
- *    one page.
+ * 2. Here KEYS has only one page. A Redis client's KEYS outside MULTI reads page after page.
  */
-import { getU32BE } from '../../../../base/bytes.ts';
-import { nextWord } from '../../../../base/prng.ts';
-import { asciiBytes } from '../../../../base/text.ts';
-import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../../../transaction.ts';
-import { commandGroup, NO_KEY, type Translate } from '../command.ts';
+
+import { getU32BE } from '../../base/bytes.ts';
+import { asciiBytes } from '../../base/text.ts';
+import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../transaction.ts';
 import {
   error,
   literal,
@@ -19,13 +18,12 @@ import {
   type Reply,
   SYNTAX_ERROR,
   VALUE,
-} from '../replies.ts';
-import type { Rows } from '../rows.ts';
-import type { Call, Listing, RespState } from '../state.ts';
-import type { RespWriter } from '../writer.ts';
+} from './replies.ts';
+import type { Translation } from './row.ts';
+import { NO_KEY, READS, SPANS_KEYS, type Translate, translated } from './row.ts';
+import type { Rows } from './rows.ts';
+import type { RespWriter } from './writer.ts';
 
-export const LISTING_PAGE_KEYS = 4096;
-export const LISTING_BYTES_MAX = 64 * 1024 * 1024;
 const SCAN_KEYS_DEFAULT = 10;
 /** A page gets past two keys whose hashes have the same upper 53 bits. */
 const SCAN_KEYS_MIN = 2;
@@ -33,8 +31,8 @@ const CURSOR_UNIT = 2 ** 11;
 const PAGE_HEAD_BYTES = 12;
 const EVERY_KEY = asciiBytes('*');
 
-const LONG_PATTERN = error(`ERR the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
-const TOO_MANY_KEYS = error('ERR too many keys for KEYS. Use SCAN.');
+export const LONG_PATTERN = error(`ERR the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
+export const TOO_MANY_KEYS = error('ERR too many keys for KEYS. Use SCAN.');
 const LAST_PAGE = literal('*2\r\n$1\r\n0\r\n*0\r\n');
 
 interface Page {
@@ -44,7 +42,7 @@ interface Page {
   readonly keys: Uint8Array;
 }
 
-function readPage(rows: Rows): Page {
+export function readPage(rows: Rows): Page {
   rows.next();
   const { source, valueAt, valueBytes } = rows;
   const high = getU32BE(source, valueAt);
@@ -56,7 +54,7 @@ function readPage(rows: Rows): Page {
   };
 }
 
-function writeKeys(out: RespWriter, count: number, pages: readonly Uint8Array[]): void {
+export function writeKeys(out: RespWriter, count: number, pages: readonly Uint8Array[]): void {
   out.array(count);
   for (const keys of pages) {
     for (let at = 0; at < keys.length; at += 4 + getU32BE(keys, at)) {
@@ -65,7 +63,12 @@ function writeKeys(out: RespWriter, count: number, pages: readonly Uint8Array[])
   }
 }
 
-function addScan({ payload }: Call, cursor: number, count: number, pattern: Uint8Array): void {
+export function addScan(
+  { payload }: Translation,
+  cursor: number,
+  count: number,
+  pattern: Uint8Array,
+): void {
   payload.addWithKey(TX.SCAN).valueBytes(pattern);
   payload.number(cursor * CURSOR_UNIT).second(count);
 }
@@ -112,36 +115,14 @@ const ONLY_PAGE: Reply = (out, rows) => {
   else TOO_MANY_KEYS(out, rows);
 };
 
-const keys: Translate = (call, state) => {
+const keys: Translate = (call) => {
   if (call.args.bytes[1]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
-  const pattern = new Uint8Array(call.args.view(1));
-  if (state.queue !== null) {
-    addScan(call, 0, SCAN_KEYS_MAX, pattern);
-    return ONLY_PAGE;
-  }
-  state.listing = { pattern, cursor: 0, pages: [], keys: 0, bytes: 0 };
-  return continueListing(call, state, state.listing);
+  addScan(call, 0, SCAN_KEYS_MAX, call.args.view(1));
+  return ONLY_PAGE;
 };
 
-/** Requests the next page. Only the reply to the last page writes anything. */
-export function continueListing(call: Call, state: RespState, listing: Listing): Reply {
-  addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
-  call.blocks = true;
-  return (out, rows) => {
-    const page = readPage(rows);
-    listing.cursor = page.cursor;
-    listing.pages.push(page.keys.slice());
-    listing.keys += page.count;
-    listing.bytes += page.keys.length;
-    if (listing.bytes > LISTING_BYTES_MAX) TOO_MANY_KEYS(out, rows);
-    else if (page.cursor === 0) writeKeys(out, listing.keys, listing.pages);
-    else return;
-    state.listing = null;
-  };
-}
-
-const randomkey: Translate = ({ payload }, { random }) => {
-  payload.addWithKey(TX.RANDOM_KEY).number(nextWord(random) * 2 ** 32);
+const randomkey: Translate = (call) => {
+  call.payload.addWithKey(TX.RANDOM_KEY).number(call.random() * 2 ** 32);
   return VALUE;
 };
 
@@ -150,9 +131,11 @@ const dbsize: Translate = ({ payload }) => {
   return NUMBER;
 };
 
-export const LISTING_COMMANDS = commandGroup('generic', [
-  ['scan', -2, 'read', NO_KEY, scan, 'Returns a page of keys and the next cursor'],
-  ['keys', 2, 'read', NO_KEY, keys, 'Returns all keys that match a pattern'],
-  ['randomkey', 1, 'read', NO_KEY, randomkey, 'Returns a random key'],
-  ['dbsize', 1, 'read', NO_KEY, dbsize, 'Counts the keys'],
+// biome-ignore format: a table
+export const LISTING_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+  ['SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]', -2, READS | SPANS_KEYS, NO_KEY, scan,
+    'Returns a page of keys and the next cursor'],
+  ['KEYS pattern', 2, READS | SPANS_KEYS, NO_KEY, keys, 'Returns all keys that match a pattern'],
+  ['RANDOMKEY', 1, READS | SPANS_KEYS, NO_KEY, randomkey, 'Returns a random key'],
+  ['DBSIZE', 1, READS | SPANS_KEYS, NO_KEY, dbsize, 'Counts the keys'],
 ]);

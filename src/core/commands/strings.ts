@@ -1,10 +1,10 @@
 /** The commands that read values, change parts of them, count, or delete by value. */
-import { asciiBytes, formatI64, I64_MIN } from '../../../../base/text.ts';
-import { CONDITION, TX } from '../../../transaction.ts';
-import { STATUS } from '../../../types.ts';
-import { statusCode } from '../../writer.ts';
-import { ALL_KEYS, commandGroup, ONE_KEY, type Translate } from '../command.ts';
-import { failureText } from '../failures.ts';
+
+import { asciiBytes, formatI64, I64_MIN } from '../../base/text.ts';
+import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { CONDITION, TX } from '../transaction.ts';
+import { STATUS } from '../types.ts';
+import { failureText, statusCode } from './failures.ts';
 import {
   COUNT,
   error,
@@ -13,7 +13,18 @@ import {
   type Reply,
   SYNTAX_ERROR,
   VALUE,
-} from '../replies.ts';
+} from './replies.ts';
+import {
+  ALL_KEYS,
+  EXPANDS,
+  FREES,
+  GROWS,
+  NATIVE,
+  ONE_KEY,
+  READS,
+  type Translate,
+  translated,
+} from './row.ts';
 import { CONDITIONS } from './set.ts';
 
 /** A command that runs one operation on each of its words. */
@@ -43,9 +54,9 @@ const VALUES: Reply = (out, rows) => {
 
 const readEach = forEachKey(TX.GET, VALUES);
 
-const mget: Translate = (call, state) => {
+const mget: Translate = (call) => {
   call.needsRows = true;
-  return readEach(call, state);
+  return readEach(call);
 };
 
 const getdel: Translate = ({ args, payload }) => {
@@ -118,20 +129,25 @@ const delex: Translate = ({ args, payload }) => {
   return COUNT;
 };
 
-export const STRING_COMMANDS = commandGroup('string', [
-  ['get', 2, 'read', ONE_KEY, forEachKey(TX.GET, VALUE), 'Returns a value'],
-  ['mget', -2, 'read', ALL_KEYS, mget, 'Returns several values at once'],
-  ['getdel', 2, 'write', ONE_KEY, getdel, 'Returns a value and deletes its key'],
-  ['strlen', 2, 'read', ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
-  ['getrange', 4, 'read', ONE_KEY, getrange, 'Returns a part of a value'],
-  ['substr', 4, 'read', ONE_KEY, getrange, 'The same as GETRANGE'],
-  ['setrange', 4, 'write', ONE_KEY, setrange, 'Overwrites a part of a value'],
-  ['append', 3, 'write', ONE_KEY, withValue(TX.APPEND, NUMBER), 'Appends to a value'],
-  ['incr', 2, 'write', ONE_KEY, step('1'), 'Adds 1'],
-  ['decr', 2, 'write', ONE_KEY, step('-1'), 'Subtracts 1'],
-  ['incrby', 3, 'write', ONE_KEY, incrby, 'Adds an integer'],
-  ['decrby', 3, 'write', ONE_KEY, decrby, 'Subtracts an integer'],
-  ['incrbyfloat', 3, 'write', ONE_KEY, withValue(TX.INCREMENT_FLOAT, FLOAT), 'Adds a float'],
-  ['delifeq', 3, 'write', ONE_KEY, delifeq, 'Deletes a key if it has a given value'],
-  ['delex', -2, 'write', ONE_KEY, delex, 'Deletes a key if its value meets a condition'],
+// biome-ignore format: a table
+export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
+  ['GET key', 2, READS | NATIVE, ONE_KEY, forEachKey(TX.GET, VALUE), 'Returns a value'],
+  ['MGET key [key ...]', -2, READS, ALL_KEYS, mget, 'Returns several values at once'],
+  ['GETDEL key', 2, FREES, ONE_KEY, getdel, 'Returns a value and deletes its key'],
+  ['STRLEN key', 2, READS, ONE_KEY, forEachKey(TX.LENGTH, NUMBER), 'Returns the length of a value'],
+  ['GETRANGE key start end', 4, READS, ONE_KEY, getrange, 'Returns a part of a value'],
+  ['SUBSTR key start end', 4, READS, ONE_KEY, getrange, 'The same as GETRANGE'],
+  ['SETRANGE key offset value', 4, GROWS | EXPANDS, ONE_KEY, setrange,
+    'Overwrites a part of a value'],
+  ['APPEND key value', 3, GROWS | NATIVE, ONE_KEY, withValue(TX.APPEND, NUMBER),
+    'Appends to a value'],
+  ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), 'Adds 1'],
+  ['DECR key', 2, GROWS | NATIVE, ONE_KEY, step('-1'), 'Subtracts 1'],
+  ['INCRBY key increment', 3, GROWS | NATIVE, ONE_KEY, incrby, 'Adds an integer'],
+  ['DECRBY key decrement', 3, GROWS | NATIVE, ONE_KEY, decrby, 'Subtracts an integer'],
+  ['INCRBYFLOAT key increment', 3, GROWS, ONE_KEY, withValue(TX.INCREMENT_FLOAT, FLOAT),
+    'Adds a float'],
+  ['DELIFEQ key value', 3, FREES, ONE_KEY, delifeq, 'Deletes a key if it has a given value'],
+  ['DELEX key [IFEQ expected | IFNE expected]', -2, FREES, ONE_KEY, delex,
+    'Deletes a key if its value meets a condition'],
 ]);

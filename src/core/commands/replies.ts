@@ -4,10 +4,9 @@
  * A command chooses its reply when it is parsed, and the node keeps it with the request. Common
  * commands use the constants here, so they allocate nothing. Others make a closure.
  */
-import type { ErrorCode } from '../../../base/errors.ts';
-import { STATUS } from '../../types.ts';
-import { statusCode } from '../writer.ts';
-import { failureText } from './failures.ts';
+import type { ErrorCode } from '../../base/errors.ts';
+import { STATUS } from '../types.ts';
+import { failureText, statusCode } from './failures.ts';
 import type { Rows } from './rows.ts';
 import type { RespWriter } from './writer.ts';
 
@@ -34,6 +33,16 @@ export const NULL: Reply = (out) => out.null();
 export const EMPTY_ARRAY = literal('*0\r\n');
 export const SYNTAX_ERROR = error('ERR syntax error');
 export const NOT_AN_INTEGER = refusal('NOT_AN_INTEGER');
+
+/** All replies that the store has encoded. */
+export const REPLIES: Reply = (out, rows) => out.copy(rows.source, rows.at, rows.end - rows.at);
+
+/** The next of them. */
+export const NEXT_REPLY: Reply = (out, rows) => {
+  const { at } = rows;
+  rows.skipReply();
+  out.copy(rows.source, at, rows.at - at);
+};
 
 /** The value, or null for a missing key. */
 export const VALUE: Reply = (out, rows) => {

@@ -1,12 +1,18 @@
 /**
  * Reads the store's result for one request, row by row. A transaction has one row for each of its
- * commands (docs/protocol/transactions.md). Any other operation reads as a single row.
+ * steps (docs/protocol/transactions.md). Commands that were sent as words have RESP replies instead.
+ * Any other operation reads as a single row.
  */
-import { assert } from '../../../base/assert.ts';
-import { getU32BE, getU64BE } from '../../../base/bytes.ts';
-import type { ResultLane } from '../../results.ts';
-import { TX_ROW_BYTES } from '../../transaction.ts';
-import { STATUS } from '../../types.ts';
+import { assert } from '../../base/assert.ts';
+import { getU32BE, getU64BE } from '../../base/bytes.ts';
+import type { ResultLane } from '../results.ts';
+import { TX_ROW_BYTES } from '../transaction.ts';
+import { STATUS } from '../types.ts';
+
+/** Hits, misses, and whether an observed key was touched. The replies follow. */
+export const RESULT_HEAD_BYTES = 12;
+
+const LF = 10;
 
 export class Rows {
   /** The fields of the current row. */
@@ -18,6 +24,8 @@ export class Rows {
   /** The next row of a transaction, and the end of the rows that may be read. */
   at = 0;
   end = 0;
+  /** Only with replies: an observed key existed or was written. */
+  isTouched = false;
   #isSingleUnread = false;
 
   /** Starts before the first row. Until then, `status` is that of the whole request. */
@@ -29,6 +37,42 @@ export class Rows {
     this.#isSingleUnread = !isTransaction;
     this.at = this.valueAt;
     this.end = isTransaction && this.status === STATUS.VALUE ? this.at + this.valueBytes : this.at;
+  }
+
+  /** Starts before the first reply of commands that were sent as words. */
+  beginReplies(lane: ResultLane, row: number): void {
+    this.begin(lane, row, true);
+    if (this.status !== STATUS.VALUE) return;
+    this.isTouched = getU32BE(this.source, this.at + 8) !== 0;
+    this.at += RESULT_HEAD_BYTES;
+  }
+
+  /** Starts before the first of the rows that fill `source` up to `end`. */
+  beginRows(source: Uint8Array, end: number): void {
+    this.beginEmpty();
+    this.source = source;
+    this.at = 0;
+    this.end = end;
+  }
+
+  /** Moves past the next RESP reply. */
+  skipReply(): void {
+    for (let left = 1; left > 0; left--) {
+      const kind = String.fromCharCode(this.source[this.at]!);
+      const count = this.nextInteger();
+      if (count < 0) continue;
+      if (kind === '$' || kind === '=') this.at += count + 2;
+      else if (kind === '*' || kind === '~') left += count;
+      else if (kind === '%') left += 2 * count;
+    }
+  }
+
+  /** Moves past the next line of RESP, and returns its number. A negative one counts as -1. */
+  nextInteger(): number {
+    this.valueAt = this.at + 1;
+    this.at = this.source.indexOf(LF, this.at) + 1;
+    this.valueBytes = this.at - 2 - this.valueAt;
+    return this.number();
   }
 
   /** Starts a result without rows. */

@@ -1,10 +1,12 @@
 /** The commands that set or read a key's expiry, and the time arguments of all commands. */
-import { I64_MAX, I64_MIN } from '../../../../base/text.ts';
-import { EXPIRY, TX, TX_FLAG } from '../../../transaction.ts';
-import { STATUS } from '../../../types.ts';
-import { type Arguments, clampSafe } from '../arguments.ts';
-import { commandGroup, ONE_KEY, type Translate } from '../command.ts';
-import { COUNT, error, NOT_AN_INTEGER, type Reply } from '../replies.ts';
+
+import { I64_MAX, I64_MIN } from '../../base/text.ts';
+import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { EXPIRY, TX, TX_FLAG } from '../transaction.ts';
+import { STATUS } from '../types.ts';
+import { type Arguments, clampSafe } from './arguments.ts';
+import { COUNT, error, NOT_AN_INTEGER, type Reply } from './replies.ts';
+import { CHANGES, FREES, ONE_KEY, READS, type Translate, translated } from './row.ts';
 
 export interface TimeUnit {
   readonly expiry: number;
@@ -85,14 +87,20 @@ const persist: Translate = ({ args, payload }) => {
   return COUNT;
 };
 
-export const EXPIRY_COMMANDS = commandGroup('generic', [
-  ['expire', -3, 'write', ONE_KEY, expire(UNITS.EX), 'Sets the time to live in seconds'],
-  ['pexpire', -3, 'write', ONE_KEY, expire(UNITS.PX), 'Sets the time to live in milliseconds'],
-  ['expireat', -3, 'write', ONE_KEY, expire(UNITS.EXAT), 'Sets the expiry in Unix seconds'],
-  ['pexpireat', -3, 'write', ONE_KEY, expire(UNITS.PXAT), 'Sets the expiry in Unix milliseconds'],
-  ['ttl', 2, 'read', ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
-  ['pttl', 2, 'read', ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
-  ['expiretime', 2, 'read', ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
-  ['pexpiretime', 2, 'read', ONE_KEY, time(UNITS.PXAT), 'Returns the expiry in Unix milliseconds'],
-  ['persist', 2, 'write', ONE_KEY, persist, 'Removes the expiry'],
+// biome-ignore format: a table
+export const EXPIRY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+  ['EXPIRE key seconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.EX),
+    'Sets the time to live in seconds'],
+  ['PEXPIRE key milliseconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.PX),
+    'Sets the time to live in milliseconds'],
+  ['EXPIREAT key unix-seconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.EXAT),
+    'Sets the expiry in Unix seconds'],
+  ['PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.PXAT),
+    'Sets the expiry in Unix milliseconds'],
+  ['TTL key', 2, READS, ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
+  ['PTTL key', 2, READS, ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
+  ['EXPIRETIME key', 2, READS, ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
+  ['PEXPIRETIME key', 2, READS, ONE_KEY, time(UNITS.PXAT),
+    'Returns the expiry in Unix milliseconds'],
+  ['PERSIST key', 2, CHANGES, ONE_KEY, persist, 'Removes the expiry'],
 ]);

@@ -1,19 +1,11 @@
 /** The commands that write whole values, and their options. */
-import { CONDITION, EXPIRY, TX } from '../../../transaction.ts';
-import { STATUS } from '../../../types.ts';
-import type { Arguments } from '../arguments.ts';
-import { commandGroup, ONE_KEY, PAIRS, type Translate } from '../command.ts';
-import {
-  COUNT,
-  either,
-  NULL,
-  OK,
-  type Reply,
-  SYNTAX_ERROR,
-  VALUE,
-  wrongArity,
-} from '../replies.ts';
+import { TRANSACTIONS_LEVEL } from '../settings.ts';
+import { CONDITION, EXPIRY, TX } from '../transaction.ts';
+import { STATUS } from '../types.ts';
+import type { Arguments } from './arguments.ts';
 import { invalidTime, readTime, type TimeUnit, UNITS } from './expiry.ts';
+import { COUNT, either, NULL, OK, type Reply, SYNTAX_ERROR, VALUE, wrongArity } from './replies.ts';
+import { FREES, GROWS, NATIVE, ONE_KEY, PAIRS, type Translate, translated } from './row.ts';
 
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
@@ -134,24 +126,30 @@ const WAS_LAST_SET: Reply = (out, rows) => {
   out.integer(rows.status === STATUS.OK ? 1 : 0);
 };
 
-const msetnx: Translate = (call, state) => {
+const msetnx: Translate = (call) => {
   const { args, payload } = call;
   if (args.count % 2 === 0) return wrongArity('msetnx');
   // A failed check skips the later checks and all writes.
   for (let word = 1, later = args.count - 2; word < args.count; word += 2, later--) {
     payload.add(TX.CHECK, args, word).condition(CONDITION.ABSENT).number(later);
   }
-  mset(call, state);
+  mset(call);
   return WAS_LAST_SET;
 };
 
-export const SET_COMMANDS = commandGroup('string', [
-  ['set', -3, 'write', ONE_KEY, set, 'Sets a value, with an optional condition and expiry'],
-  ['setnx', 3, 'write', ONE_KEY, setnx, 'Sets a value if the key is missing'],
-  ['setex', 4, 'write', ONE_KEY, setex(UNITS.EX), 'Sets a value that lives for some seconds'],
-  ['psetex', 4, 'write', ONE_KEY, setex(UNITS.PX), 'Sets a value that lives for milliseconds'],
-  ['getset', 3, 'write', ONE_KEY, getset, 'Sets a value and returns the previous one'],
-  ['getex', -2, 'write', ONE_KEY, getex, 'Returns a value and changes its expiry'],
-  ['mset', -3, 'write', PAIRS, mset, 'Sets several values at once'],
-  ['msetnx', -3, 'write', PAIRS, msetnx, 'Sets several values if all keys are missing'],
+// biome-ignore format: a table
+export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
+  ['SET key value [NX | XX | IFEQ expected | IFNE expected] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE, ONE_KEY, set,
+    'Sets a value, with an optional condition and expiry'],
+  ['SETNX key value', 3, GROWS, ONE_KEY, setnx, 'Sets a value if the key is missing'],
+  ['SETEX key seconds value', 4, GROWS, ONE_KEY, setex(UNITS.EX),
+    'Sets a value that lives for some seconds'],
+  ['PSETEX key milliseconds value', 4, GROWS, ONE_KEY, setex(UNITS.PX),
+    'Sets a value that lives for milliseconds'],
+  ['GETSET key value', 3, GROWS, ONE_KEY, getset, 'Sets a value and returns the previous one'],
+  ['GETEX key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]', -2, FREES, ONE_KEY, getex,
+    'Returns a value and changes its expiry'],
+  ['MSET key value [key value ...]', -3, GROWS, PAIRS, mset, 'Sets several values at once'],
+  ['MSETNX key value [key value ...]', -3, GROWS, PAIRS, msetnx,
+    'Sets several values if all keys are missing'],
 ]);

@@ -1,55 +1,31 @@
 /**
- * Encodes RESP values. All connections use one writer in turn.
+ * Encodes RESP values, which are the replies of all commands. All connections use one writer in turn,
+ * and a store has its own.
  *
  * Strings have one character for each byte. RESP3 differs only in nulls, maps, sets and text.
  */
-import { copyBytes } from '../../../base/copy.ts';
+import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
 
 const CR = 13;
 const LF = 10;
 
-/** What the node knows about itself, for INFO, HELLO, TIME and WAIT. */
-export interface ServerStatus {
-  /** The product's name and version. */
-  readonly server: string;
-  readonly nodeId: number;
-  /** 0: unknown. */
-  readonly leaderId: number;
-  /** The followers that have synced a write before it is acknowledged. */
-  readonly syncedReplicas: number;
-  /** The node is starting or stopping, and refuses commands. */
-  readonly isLoading: boolean;
-  /** The node has no leader, and not just because of an election. */
-  readonly isCutOff: boolean;
-  readonly wallMs: number;
-  readonly uptimeMs: number;
-  readonly connections: number;
-  readonly connectionsMax: number;
-  readonly connectionsRefused: number;
-  readonly commands: number;
-  /** The next four describe this node's replica, which may lag behind. */
-  readonly keys: number;
-  readonly expiringKeys: number;
-  readonly storeBytes: number;
-  readonly quotaBytes: number;
-}
-
 export class RespWriter {
   readonly arena = new Arena();
   /** The version of the reply that is being written. */
   isResp3 = false;
-  readonly status: () => ServerStatus;
-
-  constructor(status: () => ServerStatus) {
-    this.status = status;
-  }
 
   /** Writes `text` as it is. */
   raw(text: string): void {
     const at = this.arena.reserve(text.length);
     const { bytes } = this.arena;
     for (let n = 0; n < text.length; n++) bytes[at + n] = text.charCodeAt(n);
+  }
+
+  /** Copies replies that are already encoded. */
+  copy(source: Uint8Array, from: number, length: number): void {
+    const at = this.arena.reserve(length);
+    copyBytes(this.arena.bytes, at, source, from, length);
   }
 
   /** `text` starts with the error's word, such as ERR. */

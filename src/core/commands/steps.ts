@@ -4,10 +4,10 @@
  * `add` starts a command, and the other methods fill in its fields. `value` comes before
  * `expected`, because the strings follow each other.
  */
-import { putU32BE } from '../../../base/bytes.ts';
-import { copyBytes } from '../../../base/copy.ts';
-import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES, usesKey } from '../../transaction.ts';
-import { KEY_BYTES_MAX } from '../../types.ts';
+import { putU32BE } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/copy.ts';
+import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES, usesKey } from '../transaction.ts';
+import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 
 const BYTES_FIRST = 256;

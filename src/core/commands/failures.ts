@@ -5,7 +5,9 @@
  * after which the command may have been applied always starts with UNCERTAIN. Some retry the whole
  * pipeline, so a refusal starts with REFUSED if later writes may run.
  */
-import { ERROR_CODES, type ErrorCode, errorRow } from '../../../base/errors.ts';
+import { assert } from '../../base/assert.ts';
+import { ERROR_CODES, type ErrorCode, errorRow, isErrorCode } from '../../base/errors.ts';
+import { STATUS } from '../types.ts';
 
 /** Errors that Redis has too. */
 const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
@@ -48,3 +50,16 @@ export const isRetriedByClients = (code: ErrorCode): boolean =>
 export const refusalText = (code: ErrorCode): string =>
   `REFUSED ${code} ${errorRow(code).meaning} Later commands of the pipeline may have run. ` +
   'Retry only the refused ones.';
+
+/** The error code of each failure status. Most share their names. */
+const STATUS_CODES: readonly (ErrorCode | null)[] = Array.from({ length: 256 }, (_, status) => {
+  if (status === STATUS.RESULTS_FULL) return 'OVERLOADED';
+  const name = Object.entries(STATUS).find(([, value]) => value === status)?.[0] ?? '';
+  return status >= STATUS.CONDITION_FAILED && isErrorCode(name) ? name : null;
+});
+
+export function statusCode(status: number): ErrorCode {
+  const code = STATUS_CODES[status] ?? null;
+  assert(code !== null, 'internal', 'a status without an error code');
+  return code;
+}

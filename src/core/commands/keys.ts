@@ -1,0 +1,146 @@
+/** The commands that find, delete, move and describe keys. */
+
+import { equalBytes } from '../../base/bytes.ts';
+import { parseI64 } from '../../base/text.ts';
+import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../settings.ts';
+import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
+import { KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
+import type { Arguments } from './arguments.ts';
+import { readDatabase } from './databases.ts';
+import {
+  COUNT,
+  either,
+  error,
+  literal,
+  NOT_AN_INTEGER,
+  NULL,
+  OK,
+  type Reply,
+  SYNTAX_ERROR,
+} from './replies.ts';
+import {
+  ALL_KEYS,
+  CHANGES,
+  EXPANDS,
+  FREES,
+  GROWS,
+  type KeyWords,
+  NATIVE,
+  NO_KEY,
+  ONE_KEY,
+  READS,
+  SPANS_KEYS,
+  type Translate,
+  TWO_KEYS,
+  translated,
+} from './row.ts';
+import { forEachKey } from './strings.ts';
+
+const SECOND_WORD: KeyWords = [2, 2, 1];
+const TYPE = either(literal('+string\r\n'), literal('+none\r\n'));
+const NO_SUCH_KEY = error('ERR no such key');
+const RENAMED = either(OK, NO_SUCH_KEY);
+
+const RENAMED_IF_NEW: Reply = (out, rows) => {
+  if (rows.next() === STATUS.NOT_FOUND) NO_SUCH_KEY(out, rows);
+  else out.integer(rows.status === STATUS.OK ? 1 : 0);
+};
+
+const rename: Translate = ({ args, payload }) => {
+  payload.add(TX.RENAME, args, 1).target(args, 2);
+  return RENAMED;
+};
+
+const renamenx: Translate = ({ args, payload }) => {
+  payload.add(TX.RENAME, args, 1).target(args, 2).flags(TX_FLAG.IF_NEW);
+  return RENAMED_IF_NEW;
+};
+
+const SAME_OBJECT = error('ERR source and destination objects are the same');
+
+const move: Translate = (call) => {
+  const database = readDatabase(call.args, 2);
+  if (typeof database !== 'number') return database;
+  if (database === call.database) return SAME_OBJECT;
+  call.targetDatabase = database;
+  call.payload.add(TX.RENAME, call.args, 1).target(call.args, 1).flags(TX_FLAG.IF_NEW);
+  return COUNT;
+};
+
+const copy: Translate = (call) => {
+  const { args, payload } = call;
+  let flags: number = TX_FLAG.IF_NEW;
+  let target = call.database;
+  for (let word = 3; word < args.count; word++) {
+    if (args.is(word, 'REPLACE')) flags = 0;
+    else if (args.is(word, 'DB') && ++word < args.count) {
+      const database = readDatabase(args, word);
+      if (typeof database !== 'number') return database;
+      target = database;
+    } else return SYNTAX_ERROR;
+  }
+  if (target === call.database && equalBytes(args.view(1), args.view(2))) return SAME_OBJECT;
+  if (target !== call.database) call.targetDatabase = target;
+  payload.add(TX.COPY, args, 1).target(args, 2).flags(flags);
+  return COUNT;
+};
+
+export const hasFlushSyntax = (args: Arguments, word: number): boolean =>
+  args.count === word || (args.count === word + 1 && args.oneOf(word, ['SYNC', 'ASYNC']) !== null);
+
+const flush =
+  (key?: Uint8Array): Translate =>
+  ({ args, payload }) => {
+    if (!hasFlushSyntax(args, 1)) return SYNTAX_ERROR;
+    payload.addWithKey(TX.FLUSH, key);
+    return OK;
+  };
+
+/** Redis calls a string up to this length `embstr`. */
+const EMBEDDED_BYTES_MAX = 44;
+
+const ENCODING = either((out, { source, valueAt, valueBytes }) => {
+  if (parseI64(source, valueAt, valueAt + valueBytes) !== null) out.string('int');
+  else out.string(valueBytes > EMBEDDED_BYTES_MAX ? 'raw' : 'embstr');
+}, NULL);
+
+const encoding: Translate = ({ args, payload }) => {
+  payload.add(TX.GET_RANGE, args, 2).second(EMBEDDED_BYTES_MAX);
+  return ENCODING;
+};
+
+const usage: Translate = ({ args, payload }) => {
+  if (args.count !== (args.is(3, 'SAMPLES') ? 5 : 3)) return SYNTAX_ERROR;
+  if (args.count === 5 && args.integer(4) === null) return NOT_AN_INTEGER;
+  const keyBytes = args.bytes[2]!;
+  payload.add(TX.LENGTH, args, 2);
+  return either((out, rows) => out.integer(keyBytes + rows.number() + KEY_OVERHEAD_BYTES), NULL);
+};
+
+// biome-ignore format: a table
+export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
+  ['DEL key [key ...]', -2, FREES | NATIVE, ALL_KEYS, forEachKey(TX.DELETE, COUNT), 'Deletes keys'],
+  ['UNLINK key [key ...]', -2, FREES | NATIVE, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+    'The same as DEL'],
+  ['EXISTS key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
+    'Counts the keys that exist'],
+  ['TOUCH key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.LENGTH, COUNT), 'The same as EXISTS'],
+  ['TYPE key', 2, READS, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Returns string or none'],
+  ['RENAME key newkey', 3, CHANGES, TWO_KEYS, rename,
+    'Moves a value and its expiry to another key'],
+  ['RENAMENX key newkey', 3, CHANGES, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
+  ['COPY source destination [DB database] [REPLACE]', -3, GROWS | EXPANDS, TWO_KEYS, copy,
+    'Copies a value and its expiry to another key'],
+  ['FLUSHDB [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(),
+    'Deletes all keys of the database'],
+  ['FLUSHALL [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(ALL_DATABASES),
+    'Deletes all keys of all databases'],
+  ['OBJECT|ENCODING key', 3, READS, SECOND_WORD, encoding,
+    'Names the encoding that Redis would use'],
+  ['MEMORY|USAGE key [SAMPLES count]', -3, READS, SECOND_WORD, usage,
+    'Returns the bytes that count for the quota'],
+]);
+
+export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
+  ['MOVE key database', 3, CHANGES, ONE_KEY, move, 'Moves a key to another database'],
+]);

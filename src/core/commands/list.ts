@@ -1,0 +1,237 @@
+/**
+ * The payload of COMMANDS and READ_COMMANDS: conditions, then commands as their words. Big-endian.
+ * See docs/protocol/commands.md.
+ *
+ *   head       u32 conditions · u32 commands · str(rights)
+ *   condition  u8 database · u8 kind · u16 zero · u64 revision · str(key)
+ *   command    u8 database · u8 protocol · u16 zero · u32 words · str(word)…
+ */
+import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/copy.ts';
+import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
+import { Arguments, latin1Bytes } from './arguments.ts';
+import type { Command } from './row.ts';
+import { hasLongKey, storeCommand } from './table.ts';
+
+export const LIST_HEAD_BYTES = 12;
+export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1 } as const;
+
+const CONDITION_BYTES = 16;
+const COMMAND_BYTES = 8;
+const BYTES_FIRST = 256;
+/** A larger buffer is freed by `clear`. */
+const BYTES_KEPT_MAX = 1024 * 1024;
+
+export interface ListCondition {
+  readonly database: number;
+  readonly kind: number;
+  readonly revision: number;
+  readonly key: Uint8Array;
+}
+
+/** Builds a payload in a reused buffer. All conditions come before the first command. */
+export class CommandList {
+  bytes = new Uint8Array(BYTES_FIRST);
+  used = LIST_HEAD_BYTES;
+  conditions = 0;
+  commands = 0;
+  /** The COMMAND bits of all commands. */
+  flags = 0;
+
+  clear(): void {
+    if (this.bytes.length > BYTES_KEPT_MAX) this.bytes = new Uint8Array(BYTES_FIRST);
+    this.used = LIST_HEAD_BYTES;
+    this.conditions = 0;
+    this.commands = 0;
+    this.flags = 0;
+  }
+
+  addCondition({ database, kind, revision, key }: ListCondition): void {
+    const at = this.#reserve(CONDITION_BYTES + key.length);
+    putU32BE(this.bytes, at, (database << 24) | (kind << 16));
+    putU64BE(this.bytes, at + 4, revision);
+    putU32BE(this.bytes, at + 12, key.length);
+    this.bytes.set(key, at + CONDITION_BYTES);
+    this.conditions++;
+  }
+
+  add(args: Arguments, flags: number, database: number, isResp3: boolean): void {
+    let size = COMMAND_BYTES;
+    for (let word = 0; word < args.count; word++) size += 4 + args.bytes[word]!;
+    let at = this.#reserve(size);
+    const { bytes } = this;
+    putU32BE(bytes, at, (database << 24) | ((isResp3 ? 3 : 2) << 16));
+    putU32BE(bytes, at + 4, args.count);
+    at += COMMAND_BYTES;
+    for (let word = 0; word < args.count; word++) {
+      const length = args.bytes[word]!;
+      putU32BE(bytes, at, length);
+      copyBytes(bytes, at + 4, args.source, args.at[word]!, length);
+      at += 4 + length;
+    }
+    this.commands++;
+    this.flags |= flags;
+  }
+
+  /** Adds the commands of `other`, which has no conditions. */
+  append(other: CommandList): void {
+    const size = other.used - LIST_HEAD_BYTES;
+    const at = this.#reserve(size);
+    copyBytes(this.bytes, at, other.bytes, LIST_HEAD_BYTES, size);
+    this.commands += other.commands;
+    this.flags |= other.flags;
+  }
+
+  /** Writes the head. */
+  finish(): void {
+    putU32BE(this.bytes, 0, this.conditions);
+    putU32BE(this.bytes, 4, this.commands);
+  }
+
+  #reserve(size: number): number {
+    const at = this.used;
+    this.used += size;
+    if (this.used > this.bytes.length) {
+      const bytes = new Uint8Array(Math.max(this.used, 2 * this.bytes.length));
+      bytes.set(this.bytes.subarray(0, at));
+      this.bytes = bytes;
+    }
+    return at;
+  }
+}
+
+export type ListFault = 'MALFORMED' | 'KEY_TOO_LARGE' | 'VALUE_TOO_LARGE' | 'UNKNOWN_COMMAND';
+
+/** Goes through a payload's conditions, then its commands. Reused; holds no copy. */
+export class ListReader {
+  bytes: Uint8Array = new Uint8Array(0);
+  conditions = 0;
+  commands = 0;
+  /** Of the current condition or command. */
+  database = 0;
+  /** The current condition. */
+  kind = 0;
+  revision = 0;
+  keyAt = 0;
+  keyBytes = 0;
+  /** The current command. */
+  readonly args = new Arguments();
+  isResp3 = false;
+  /** After `validate`: the COMMAND bits of all commands. */
+  flags = 0;
+  #at = 0;
+  #end = 0;
+
+  /** The payload has at least LIST_HEAD_BYTES. */
+  begin(bytes: Uint8Array, at: number, end: number): void {
+    this.bytes = bytes;
+    this.conditions = Math.min(getU32BE(bytes, at), end - at);
+    this.commands = Math.min(getU32BE(bytes, at + 4), end - at);
+    this.#at = at + LIST_HEAD_BYTES;
+    this.#end = end;
+  }
+
+  /** Drops the references to the payload. */
+  end(): void {
+    this.bytes = NONE;
+    this.args.begin(NONE);
+  }
+
+  /** False: the payload holds no valid one. */
+  nextCondition(): boolean {
+    const { bytes } = this;
+    const at = this.#at;
+    const spare = this.#end - at - CONDITION_BYTES;
+    if (spare < 0 || !this.#readHead(at) || getU32BE(bytes, at + 4) >= 0x20_0000) return false;
+    this.kind = bytes[at + 1]!;
+    this.revision = getU64BE(bytes, at + 4);
+    this.keyAt = at + CONDITION_BYTES;
+    this.keyBytes = Math.min(getU32BE(bytes, at + 12), spare + 1);
+    this.#at = this.keyAt + this.keyBytes;
+    const isObserved = this.kind === CONDITION_KIND.OBSERVED && this.revision === 0;
+    return this.keyBytes <= spare && (isObserved || this.kind === CONDITION_KIND.REVISION);
+  }
+
+  /** Reads the next command into `args`. False: the payload holds no valid one. */
+  nextCommand(): boolean {
+    const { bytes, args } = this;
+    const end = this.#end;
+    let at = this.#at;
+    if (end - at < COMMAND_BYTES || !this.#readHead(at)) return false;
+    const protocol = bytes[at + 1]!;
+    this.isResp3 = protocol === 3;
+    const words = Math.min(getU32BE(bytes, at + 4), end - at);
+    args.begin(bytes);
+    for (at += COMMAND_BYTES; args.count < words; ) {
+      if (end - at < 4 || getU32BE(bytes, at) > end - at - 4) return false;
+      const length = getU32BE(bytes, at) | 0;
+      args.push(at + 4, length);
+      at += 4 + length;
+    }
+    this.#at = at;
+    return words > 0 && (protocol === 2 || protocol === 3);
+  }
+
+  /** Moves past the conditions of a valid payload, to the first command. */
+  skipConditions(): void {
+    for (let left = this.conditions; left > 0; left--) this.nextCondition();
+  }
+
+  /** The row of the next command of a valid payload. */
+  next(): Command {
+    this.nextCommand();
+    return storeCommand(this.args)!;
+  }
+
+  /** Returns the first fault, or null. After UNKNOWN_COMMAND, `args` has the words. */
+  validate(bytes: Uint8Array, at: number, end: number): ListFault | null {
+    if (end - at <= LIST_HEAD_BYTES || getU32BE(bytes, at + 8) !== 0) return 'MALFORMED';
+    this.begin(bytes, at, end);
+    this.flags = 0;
+    for (let left = this.conditions; left > 0; left--) {
+      if (!this.nextCondition()) return 'MALFORMED';
+      if (this.keyBytes > KEY_BYTES_MAX) return 'KEY_TOO_LARGE';
+    }
+    const { args } = this;
+    for (let left = this.commands; left > 0; left--) {
+      if (!this.nextCommand()) return 'MALFORMED';
+      const command = storeCommand(args);
+      if (command === null) return 'UNKNOWN_COMMAND';
+      if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
+      for (let word = 1; word < args.count; word++) {
+        if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
+      }
+      this.flags |= command.flags;
+    }
+    return this.#at === end ? null : 'MALFORMED';
+  }
+
+  #readHead(at: number): boolean {
+    this.database = this.bytes[at]!;
+    return this.database < DATABASES && this.bytes[at + 2] === 0 && this.bytes[at + 3] === 0;
+  }
+}
+
+const NONE = new Uint8Array(0);
+
+export interface ListCommand {
+  /** A string has one character for each byte. */
+  readonly words: readonly (string | Uint8Array)[];
+  readonly database?: number;
+  readonly protocol?: 2 | 3;
+}
+
+/** A payload as fresh bytes, by default for database 0 and RESP3. Not for the hot path. */
+export function encodeCommandList(
+  commands: readonly ListCommand[],
+  conditions: readonly ListCondition[] = [],
+): Uint8Array {
+  const list = new CommandList();
+  for (const condition of conditions) list.addCondition(condition);
+  for (const { words, database = 0, protocol = 3 } of commands) {
+    const parts = words.map((word) => (typeof word === 'string' ? latin1Bytes(word) : word));
+    list.add(Arguments.of(parts), 0, database, protocol === 3);
+  }
+  list.finish();
+  return list.bytes.slice(0, list.used);
+}

@@ -1,0 +1,131 @@
+/** A row of the table of commands, and the two ways in which a command on keys is written. */
+import type { Arguments } from './arguments.ts';
+import type { KeySpace } from './key-space.ts';
+import type { Reply } from './replies.ts';
+import type { Payload } from './steps.ts';
+import type { RespWriter } from './writer.ts';
+
+export const COMMAND = {
+  /** It reads keys and changes none. */
+  READS: 1,
+  WRITES: 2,
+  /** It may add data, so a full disk refuses it. */
+  GROWS: 4,
+  /** It only removes data, so it runs on a full disk too. */
+  FREES: 8,
+  /** It may wait for a key. */
+  BLOCKS: 16,
+  /** It may add much more data than its words hold. */
+  EXPANDS: 32,
+  /** It acts on all keys, which one group can do only if there is no other. */
+  SPANS_KEYS: 64,
+  /** With one key and no options it is a native operation, which is faster and needs no level. */
+  NATIVE: 128,
+  /** The node answers it. */
+  LOCAL: 256,
+  /** It uses the state of a Redis connection, so a native client cannot send it. */
+  CONNECTION: 512,
+  /** MULTI does not queue it. */
+  CONTROL: 1024,
+} as const;
+
+export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL } = COMMAND;
+export const CHANGES = COMMAND.WRITES;
+export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
+export const FREES = COMMAND.WRITES | COMMAND.FREES;
+export const CONNECTION = LOCAL | COMMAND.CONNECTION;
+export const CONTROL = CONNECTION | COMMAND.CONTROL;
+
+/** The first key, the last (-1: the last word) and the step, as COMMAND INFO reports them. */
+export type KeyWords = readonly [first: number, last: number, step: number];
+
+export const NO_KEY: KeyWords = [0, 0, 0];
+export const ONE_KEY: KeyWords = [1, 1, 1];
+export const TWO_KEYS: KeyWords = [1, 2, 1];
+export const ALL_KEYS: KeyWords = [1, -1, 1];
+export const PAIRS: KeyWords = [1, -1, 2];
+
+/** A command that is being translated: its words in, a transaction's steps out. */
+export interface Translation {
+  readonly args: Arguments;
+  readonly payload: Payload;
+  readonly database: number;
+  /** The database of the target of a RENAME or COPY step. Another one needs feature level 4. */
+  targetDatabase: number;
+  /** The reply needs a transaction's rows, even for a single step. */
+  needsRows: boolean;
+  /** 32 random bits. In apply they are the same on every replica. */
+  random(): number;
+}
+
+/**
+ * A command that feature level 3 has: it adds steps to `call.payload`, and returns the reply that
+ * reads their results. An error adds nothing.
+ */
+export type Translate = (call: Translation) => Reply;
+
+/** Any later command: it acts on the keys, and writes exactly one reply. */
+export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void;
+
+export interface Command<Translator = Translate> {
+  /** In lower case. A subcommand is `client|id`. */
+  readonly name: string;
+  /** What follows the name: values in lower case, and options in upper case. */
+  readonly syntax: string;
+  /** The number of words, including the name. Negative: at least that many. */
+  readonly arity: number;
+  /** COMMAND bits. */
+  readonly flags: number;
+  readonly keys: KeyWords;
+  /** The feature level that it needs in general. */
+  readonly level: number;
+  /** Exactly one of the two is set. */
+  readonly translate: Translator | null;
+  readonly run: Run | null;
+  readonly summary: string;
+  /** Redis' name for its part of the manual. */
+  readonly group: string;
+}
+
+/** `usage` is the name and the syntax: `OBJECT|ENCODING key`. */
+type Row<Action> = readonly [
+  usage: string,
+  arity: number,
+  flags: number,
+  keys: KeyWords,
+  action: Action,
+  summary: string,
+];
+
+function fieldsOf([usage, arity, flags, keys, , summary]: Row<unknown>) {
+  const [name, ...syntax] = usage.split(' ');
+  return { name: name!.toLowerCase(), syntax: syntax.join(' '), arity, flags, keys, summary };
+}
+
+export const translated = <Translator = Translate>(
+  group: string,
+  level: number,
+  rows: readonly Row<NoInfer<Translator>>[],
+): readonly Command<Translator>[] =>
+  rows.map((row) => ({ ...fieldsOf(row), level, group, translate: row[4], run: null }));
+
+export const commands = (
+  group: string,
+  level: number,
+  rows: readonly Row<Run>[],
+): readonly Command[] =>
+  rows.map((row) => ({ ...fieldsOf(row), level, group, translate: null, run: row[4] }));
+
+export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (flags & flag) !== 0;
+
+/** Whether `test` holds for the number of a word that is a key. */
+export function someKey(
+  { keys }: Command<unknown>,
+  args: Arguments,
+  test: (args: Arguments, word: number) => boolean,
+): boolean {
+  if (keys[0] === 0) return false;
+  const last = keys[1] < 0 ? args.count + keys[1] : keys[1];
+  for (let word = keys[0]; word <= last; word += keys[2]) if (test(args, word)) return true;
+  return false;
+}

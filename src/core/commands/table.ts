@@ -1,0 +1,32 @@
+/** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
+import { KEY_BYTES_MAX } from '../types.ts';
+import type { Arguments } from './arguments.ts';
+import { EXPIRY_COMMANDS } from './expiry.ts';
+import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
+import { LISTING_COMMANDS } from './listing.ts';
+import { CommandIndex, hasArity } from './lookup.ts';
+import { type Command, someKey } from './row.ts';
+import { SET_COMMANDS } from './set.ts';
+import { STRING_COMMANDS } from './strings.ts';
+
+export const STORE_COMMANDS: readonly Command[] = [
+  ...STRING_COMMANDS,
+  ...SET_COMMANDS,
+  ...KEY_COMMANDS,
+  ...DATABASE_COMMANDS,
+  ...EXPIRY_COMMANDS,
+  ...LISTING_COMMANDS,
+];
+
+const INDEX = new CommandIndex(STORE_COMMANDS);
+
+/** Null: the words are no command on keys, or too many or too few. */
+export function storeCommand(args: Arguments): Command | null {
+  const command = INDEX.find(args);
+  return command !== null && hasArity(command, args) ? command : null;
+}
+
+const isLong = (args: Arguments, word: number): boolean => args.bytes[word]! > KEY_BYTES_MAX;
+
+export const hasLongKey = (command: Command<unknown>, args: Arguments): boolean =>
+  someKey(command, args, isLong);

@@ -1,0 +1,38 @@
+/** KEYS outside MULTI reads page after page, so that other requests run in between. */
+import {
+  addScan,
+  LONG_PATTERN,
+  readPage,
+  TOO_MANY_KEYS,
+  writeKeys,
+} from '../../../commands/listing.ts';
+import type { Reply } from '../../../commands/replies.ts';
+import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
+import type { Call, Listing, RespState } from '../state.ts';
+
+export const LISTING_PAGE_KEYS = 4096;
+export const LISTING_BYTES_MAX = 64 * 1024 * 1024;
+
+export function startListing(call: Call, state: RespState): Reply {
+  if (call.args.bytes[1]! > PATTERN_BYTES_MAX) return LONG_PATTERN;
+  const pattern = new Uint8Array(call.args.view(1));
+  state.listing = { pattern, cursor: 0, pages: [], keys: 0, bytes: 0 };
+  return continueListing(call, state, state.listing);
+}
+
+/** Requests the next page. Only the reply to the last page writes anything. */
+export function continueListing(call: Call, state: RespState, listing: Listing): Reply {
+  addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
+  call.blocks = true;
+  return (out, rows) => {
+    const page = readPage(rows);
+    listing.cursor = page.cursor;
+    listing.pages.push(page.keys.slice());
+    listing.keys += page.count;
+    listing.bytes += page.keys.length;
+    if (listing.bytes > LISTING_BYTES_MAX) TOO_MANY_KEYS(out, rows);
+    else if (page.cursor === 0) writeKeys(out, listing.keys, listing.pages);
+    else return;
+    state.listing = null;
+  };
+}

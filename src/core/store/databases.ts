@@ -1,0 +1,52 @@
+/**
+ * Each database is a table, which is created when it is first used. An empty table and a missing one
+ * cannot be told apart, so a read may create one on a single replica.
+ *
+ * `state.table` is the table that commands act on. Between commands it is that of database 0.
+ */
+import { COMMANDS_LEVEL } from '../settings.ts';
+import type { StoreState } from './state.ts';
+import { Table, tableHash } from './table.ts';
+
+/** Whether apply follows the rules of feature level 4. */
+export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>
+  settings !== null && settings.featureLevel >= COMMANDS_LEVEL;
+
+export function newTable({ slab, settings }: StoreState, database: number): Table {
+  return new Table(slab, tableHash(settings!.tableSeed), database);
+}
+
+export function tableOf(state: StoreState, database: number): Table {
+  const { tables } = state;
+  let at = 0;
+  while (at < tables.length && tables[at]!.database < database) at++;
+  if (tables[at]?.database !== database) tables.splice(at, 0, newTable(state, database));
+  return tables[at]!;
+}
+
+export function select(state: StoreState, database: number): void {
+  if (state.table.database !== database) state.table = tableOf(state, database);
+}
+
+/** The table whose key expires first. The lowest database wins a tie. */
+export function firstToExpire({ tables }: StoreState): Table {
+  let first = tables[0]!;
+  for (let at = 1; at < tables.length; at++) {
+    if (tables[at]!.earliestDeadline() < first.earliestDeadline()) first = tables[at]!;
+  }
+  return first;
+}
+
+/** The number of records with a deadline. */
+export function expiringKeys({ tables }: StoreState): number {
+  let keys = 0;
+  for (const table of tables) keys += table.expiringKeys;
+  return keys;
+}
+
+/** The number of records whose deadline has passed at `time`, up to `most`. */
+export function countExpired({ tables }: StoreState, time: number, most: number): number {
+  let expired = 0;
+  for (const table of tables) expired += table.countExpired(time, most - expired);
+  return expired;
+}

@@ -1,0 +1,82 @@
+/** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
+import type { Arguments } from '../../commands/arguments.ts';
+import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import type { Translation } from '../../commands/row.ts';
+import { Rows } from '../../commands/rows.ts';
+import { Payload } from '../../commands/steps.ts';
+import { RespWriter } from '../../commands/writer.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { NO_DEADLINE } from '../record.ts';
+import type { Draft, DraftKey } from './draft.ts';
+
+const NONE = new Uint8Array(0);
+
+export class StoreCall implements Translation, KeySpace {
+  readonly args: Arguments;
+  readonly payload = new Payload();
+  readonly rows = new Rows();
+  readonly out = new RespWriter();
+  targetDatabase = 0;
+  needsRows = false;
+  /** Counts reads, to seed their randomness. It is not replicated. */
+  reads = 0;
+  #random = 0;
+  readonly #draft: Draft;
+
+  constructor(args: Arguments, draft: Draft) {
+    this.args = args;
+    this.#draft = draft;
+  }
+
+  get database(): number {
+    return this.#draft.database;
+  }
+
+  begin(seed: number): void {
+    this.#random = seed | 0;
+  }
+
+  /** Frees what a large request has left. */
+  end(): void {
+    this.payload.clear();
+    this.out.arena.rewind();
+    this.rows.beginRows(NONE, 0);
+  }
+
+  /** A Weyl sequence through an integer mixer, as in SplitMix. */
+  random(): number {
+    this.#random = (this.#random + 0x9e37_79b9) | 0;
+    const mixed = Math.imul(this.#random ^ (this.#random >>> 16), 0x85eb_ca6b);
+    return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35) >>> 0;
+  }
+
+  string(args: Arguments, word: number): StringKey {
+    const draft = this.#draft;
+    const key = draft.find(args.source, args.at[word]!, args.bytes[word]!, draft.database);
+    draft.countLookup(key);
+    return key;
+  }
+
+  bytes(key: StringKey): Uint8Array {
+    const { exists, value, valueAt, valueBytes } = key as DraftKey;
+    return exists ? value.subarray(valueAt, valueAt + valueBytes) : NONE;
+  }
+
+  change(key: StringKey, value: Uint8Array): void {
+    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+  }
+
+  replace(key: StringKey, value: Uint8Array): void {
+    this.change(key, value);
+    (key as DraftKey).deadline = NO_DEADLINE;
+  }
+
+  remove(key: StringKey): void {
+    if (key.exists) this.#draft.remove(key as DraftKey);
+  }
+
+  charge(bytes: number): boolean {
+    this.#draft.workBytes += bytes;
+    return this.#draft.workBytes <= TX_WORK_BYTES_MAX;
+  }
+}

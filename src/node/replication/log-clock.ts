@@ -1,0 +1,95 @@
+/**
+ * Keeps log time running when the clocks are set back. Log time is the voters' median plus an offset,
+ * which the leader changes through the log (feature level 4).
+ *
+ * 1. The leader expects log time to advance with its monotonic clock. A new leader expects at least
+ *    the previous stamp.
+ * 2. If a quorum's clocks are behind that, the offset grows by the difference.
+ * 3. If the clocks jump ahead while there is an offset, the offset shrinks. Otherwise, clocks that were
+ *    wrongly set back would expire keys early once they are corrected. A new leader cannot tell a
+ *    jump from downtime. It assumes a jump only if the clocks alone have reached the previous stamp.
+ */
+import { getU64, isSafeU64, putU64 } from '../../base/bytes.ts';
+import { logIndex, type Millis, millis } from '../../base/units.ts';
+import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
+import { entryAt, lastIndex } from '../../core/raft/log.ts';
+import { clusterTime, isQuorumBefore, previousStamp } from '../../core/raft/time.ts';
+import { isAtCommandsLevel } from '../../core/store/databases.ts';
+import { OPERATION } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import { entryOf } from '../requests/batch.ts';
+import type { NodeState } from '../state.ts';
+import { stepRaft } from './step-raft.ts';
+
+/** A smaller step back only pauses log time. */
+const STEP_MS_MIN = 2_000;
+
+/** What the leader of `term` knows. */
+export interface LogClock {
+  term: number;
+  /** The offset after the last entry of its log. */
+  offset: number;
+  /** Log time minus the monotonic clock, at the last check. Null: there was none in this term. */
+  reading: number | null;
+  checkAt: Millis;
+}
+
+/** Runs before a turn's proposals. Without an offset it checks only once for each heartbeat. */
+export function followClocks(node: NodeState, group: Group): void {
+  const { raft, logClock: clock } = group;
+  const { leading } = raft;
+  if (leading === null) return;
+  if (clock.term !== raft.currentTerm) beginTerm(group);
+  if (clock.offset === 0 && (node.now < clock.checkAt || !isAtCommandsLevel(group.store))) return;
+  const median = clusterTime(raft, leading, node.wall, node.now);
+  if (median === 0) return;
+  clock.checkAt = millis(node.now + node.config.heartbeatMs);
+  const expected = Math.max(previousStamp(raft), (clock.reading ?? 0) + node.now);
+  const offset = offsetFor(node, group, { median, expected });
+  const isBehind = median + offset < expected - STEP_MS_MIN;
+  const time = isBehind ? expected : median + offset;
+  leading.stampFloor = offset > 0 || clock.offset > 0 ? time : 0;
+  clock.reading = time - node.now;
+  if (offset !== clock.offset && proposeOffset(node, group, offset)) clock.offset = offset;
+}
+
+function beginTerm({ raft, store, logClock: clock }: Group): void {
+  clock.term = raft.currentTerm;
+  clock.offset = store.clockOffset;
+  clock.reading = null;
+  clock.checkAt = millis(0);
+  const command = newCommandView();
+  const first = Math.max(store.appliedIndex, raft.log.baseIndex) + 1;
+  for (let index = first; index <= lastIndex(raft.log); index++) {
+    const entry = entryAt(raft.log, logIndex(index));
+    if (entryKind(entry) !== ENTRY_KIND.COMMANDS) continue;
+    if (!readCommand(entry, ENTRY_HEADER_BYTES, entry.length, command)) continue;
+    const isClock = command.operation === OPERATION.CLOCK && command.valueBytes === 8;
+    if (isClock && isSafeU64(entry, command.valueAt)) clock.offset = getU64(entry, command.valueAt);
+  }
+}
+
+/** Rules 2 and 3. */
+function offsetFor(
+  { wall, now }: NodeState,
+  { raft, logClock: { offset, reading } }: Group,
+  { median, expected }: { readonly median: number; readonly expected: number },
+): number {
+  const fitting = Math.max(0, expected - median);
+  if (fitting > offset + STEP_MS_MIN) {
+    return isQuorumBefore(raft, expected - offset - STEP_MS_MIN, wall, now) ? fitting : offset;
+  }
+  if (fitting >= offset - STEP_MS_MIN) return offset;
+  if (fitting <= STEP_MS_MIN) return 0;
+  return reading === null ? offset : fitting;
+}
+
+function proposeOffset(node: NodeState, group: Group, offset: number): boolean {
+  const value = new Uint8Array(8);
+  putU64(value, 0, offset);
+  const command = encodeCommand({ operation: OPERATION.CLOCK, value });
+  const bytes = entryOf(command);
+  const proposal = { entryKind: ENTRY_KIND.COMMANDS, count: 1, bytes, wall: node.wall };
+  return stepRaft(node, group, { kind: 'propose', ...proposal }).kind === 'accepted';
+}

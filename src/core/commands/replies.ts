@@ -31,8 +31,10 @@ export const wrongArity = (name: string): Reply =>
 export const OK: Reply = (out) => out.raw('+OK\r\n');
 export const NULL: Reply = (out) => out.null();
 export const EMPTY_ARRAY = literal('*0\r\n');
-export const SYNTAX_ERROR = error('ERR syntax error');
-export const NOT_AN_INTEGER = refusal('NOT_AN_INTEGER');
+export const SYNTAX_ERROR_TEXT = 'ERR syntax error';
+export const NOT_AN_INTEGER_TEXT = failureText('NOT_AN_INTEGER');
+export const SYNTAX_ERROR = error(SYNTAX_ERROR_TEXT);
+export const NOT_AN_INTEGER = error(NOT_AN_INTEGER_TEXT);
 
 /** All replies that the store has encoded. */
 export const REPLIES: Reply = (out, rows) => out.copy(rows.source, rows.at, rows.end - rows.at);

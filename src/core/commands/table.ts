@@ -1,6 +1,8 @@
 /** The commands on keys, which apply can run. protocol/resp/table.ts adds those that a node answers. */
 import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
+import { BITFIELD_COMMANDS } from './bitfield.ts';
+import { BITMAP_COMMANDS } from './bitmaps.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
 import { LISTING_COMMANDS } from './listing.ts';
@@ -16,6 +18,8 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...DATABASE_COMMANDS,
   ...EXPIRY_COMMANDS,
   ...LISTING_COMMANDS,
+  ...BITMAP_COMMANDS,
+  ...BITFIELD_COMMANDS,
 ];
 
 const INDEX = new CommandIndex(STORE_COMMANDS);

@@ -38,6 +38,10 @@ export class RespWriter {
     else this.raw(`:${value}\r\n`);
   }
 
+  bigint(value: bigint): void {
+    this.raw(`:${value}\r\n`);
+  }
+
   /** An integer that is already in decimal. */
   digits(source: Uint8Array, from: number, length: number): void {
     const at = this.arena.reserve(length + 3);

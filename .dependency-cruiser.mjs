@@ -11,6 +11,8 @@ const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';
+/** What is built on the product, the simulator and the clients. */
+const ABOVE = '^(ui|scripts|test|bench|deploy)/';
 const NODE = '^src/node/';
 const NODE_FOLDER = '^src/node/[^/]+/';
 
@@ -157,6 +159,36 @@ export default {
       'Only the command line may start the simulator; there is no simulator build.',
       { path: '^src/', pathNot: ['^src/main\\.ts$', '^src/cli/', TEST] },
       { path: '^sim/' },
+    ),
+    mustNotImport(
+      'product-stands-alone',
+      'The dashboard, the tools and the system tests import the product, never the reverse.',
+      { path: '^src/' },
+      { path: [ABOVE, '^clients/conformance/'] },
+    ),
+    mustNotImport(
+      'simulator-stands-on-the-product',
+      'The simulator imports the product, and nothing that is built on either.',
+      { path: '^sim/' },
+      { path: [ABOVE, '^clients/'] },
+    ),
+    mustNotImport(
+      'clients-know-no-cluster',
+      'The libraries and their specification start no nodes; test/system/clients does.',
+      { path: '^clients/' },
+      { path: [ABOVE, '^sim/'] },
+    ),
+    mustNotImport(
+      'library-stands-alone',
+      'The JavaScript client is a package of its own.',
+      { path: '^clients/js/', pathNot: TEST },
+      { path: '^src/' },
+    ),
+    mustNotImport(
+      'product-knows-no-test-code',
+      'The package leaves out the folders named testing.',
+      { path: '^src/', pathNot: [TEST, '/testing/'] },
+      { path: '^src/.*/testing/' },
     ),
     mustNotImport(
       'simulator-runs-in-a-browser',

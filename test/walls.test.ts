@@ -22,6 +22,13 @@ const validTree: Readonly<Record<string, string>> = {
   'package.json': '{ "type": "module", "dependencies": { "xstate": "5", "pino": "10" } }',
   'tsconfig.json': '{ "compilerOptions": { "module": "nodenext" } }',
   'native/addon.ts': empty,
+  'clients/js/client.js': empty,
+  'clients/conformance/script.ts': "import '../js/client.js';\nimport '../../src/base/bits.ts';\n",
+  'scripts/charts.ts': empty,
+  'test/system/cluster.ts': empty,
+  'ui/files.ts': empty,
+  'src/runtime/testing/journal.ts': empty,
+  'src/runtime/disk.test.ts': "import './testing/journal.ts';\n",
   'sim/world/world.ts': "import { it } from '../../src/node/turn.ts';\nexport const world = it;\n",
   'sim/cli/main.ts': "import 'node:fs';\nimport '../world/world.ts';\n",
   'sim/conformance/disk.ts': "import 'node:fs';\nimport '../../src/runtime/disk.ts';\n",
@@ -98,6 +105,16 @@ const violations: readonly (readonly [string, string, string])[] = [
   ['native-behind-the-runtime', 'src/cli/native.ts', "import '../../native/addon.ts';"],
   ['native-behind-the-runtime', 'sim/conformance/native.ts', "import '../../native/addon.ts';"],
   ['production-knows-no-simulator', 'src/runtime/sim.ts', "import '../../sim/world/world.ts';"],
+  ['product-stands-alone', 'src/runtime/page.ts', "import '../../ui/files.ts';"],
+  ['product-stands-alone', 'src/cli/prompt.test.ts', "import '../../test/system/cluster.ts';"],
+  ['simulator-stands-on-the-product', 'sim/cli/docs.test.ts', "import '../../scripts/charts.ts';"],
+  [
+    'clients-know-no-cluster',
+    'clients/conformance/run.ts',
+    "import '../../test/system/cluster.ts';",
+  ],
+  ['library-stands-alone', 'clients/js/bits.js', "import '../../src/base/bits.ts';"],
+  ['product-knows-no-test-code', 'src/runtime/daemon.ts', "import './testing/journal.ts';"],
   ['simulator-runs-in-a-browser', 'sim/world/clock.ts', "import 'node:perf_hooks';"],
   ['no-cycles', 'src/base/bits.ts', "import './bytes.ts';"],
   ['no-dead-imports', 'src/base/dead.ts', "import './missing.ts';"],
@@ -134,7 +151,7 @@ function restore(file: string): void {
 }
 
 async function rulesBroken(): Promise<readonly string[]> {
-  const reply = await cruise(['src', 'sim'], {
+  const reply = await cruise(['src', 'sim', 'clients'], {
     ...rules.options,
     tsConfig: { fileName: join(root, 'tsconfig.json') },
     baseDir: root,
@@ -160,7 +177,10 @@ describe('the import rules', () => {
   });
 });
 
-test('src/node has at most 12 files beside its folders', () => {
-  const entries = readdirSync(new URL('../src/node', import.meta.url), { withFileTypes: true });
-  expect(entries.filter((entry) => entry.isFile()).length).toBeLessThanOrEqual(12);
+test.each([
+  ['src/node', 12],
+  ['src/runtime', 15],
+])('%s has at most %i files beside its folders', (folder, filesMax) => {
+  const entries = readdirSync(new URL(`../${folder}`, import.meta.url), { withFileTypes: true });
+  expect(entries.filter((entry) => entry.isFile()).length).toBeLessThanOrEqual(filesMax);
 });

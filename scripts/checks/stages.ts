@@ -76,7 +76,10 @@ const fileSizes: Stage = {
 };
 
 const CRUISE = ['depcruise', '--config', '.dependency-cruiser.mjs'] as const;
-const importRules = tool('import rules', [...CRUISE, ...present(['src', 'sim'])]);
+const importRules = tool('import rules', [
+  ...CRUISE,
+  ...present(['src', 'sim', 'clients/js/src', 'clients/conformance']),
+]);
 /** Excludes code that imports src/runtime, which may be absent. */
 const coreImportRules = tool('import rules (core)', [
   ...CRUISE,

@@ -12,8 +12,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { MAIN as KV_MAIN } from '../test/system/harness/node-process.ts';
 import { type Machine, machineAt } from './machine.ts';
-import { KV_MAIN, Servers } from './servers.ts';
+import { Servers } from './servers.ts';
 
 const run = promisify(execFile);
 

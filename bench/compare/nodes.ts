@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Addon } from '../../src/runtime/native/addon.ts';
+import { MAIN as KV_MAIN } from '../../test/system/harness/node-process.ts';
 import { HOST } from '../ports.ts';
-import { KV_MAIN, Servers } from '../servers.ts';
+import { Servers } from '../servers.ts';
 import { fillBy, type LocalContestant, loadBy, type Shape, type Target } from './contestant.ts';
 import { TICKS_PER_SECOND } from './processes.ts';
 

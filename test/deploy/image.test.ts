@@ -1,14 +1,12 @@
 /** The Dockerfile's settings, without building it. scripts/deploy/image.ts builds and runs it. */
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { loadAddon } from '../../src/runtime/native/load.ts';
 import { removeDirectory, temporaryDirectory } from '../../src/runtime/testing/cluster.ts';
-import { freePort } from '../../src/runtime/testing/ports.ts';
-import { ROOT } from './node.ts';
+import { ROOT, startNode } from './node.ts';
 
 const DOCKERFILE = readFileSync(join(ROOT, 'Dockerfile'), 'utf8');
 const LISTEN = /APEX_LISTEN=(\S+)/.exec(DOCKERFILE)![1]!;
@@ -33,29 +31,17 @@ int socket(int family, int type, int protocol) {
 /** Starts a node on the image's address, and expects it to become ready at each of `hosts`. */
 async function expectReady(net: string, hosts: readonly string[], preload: string | null) {
   const directory = await temporaryDirectory();
+  onTestFinished(() => removeDirectory(directory));
   const env = { ...process.env, APEX_LISTEN: LISTEN, APEX_NET: net };
   if (preload !== null) {
     const library = join(directory, 'preload.so');
     execFileSync('cc', ['-shared', '-fPIC', '-x', 'c', '-o', library, '-'], { input: preload });
     Object.assign(env, { LD_PRELOAD: library });
   }
-  const port = await freePort(new Set());
-  const args = [join(ROOT, 'src/main.ts'), 'serve', '--port', `${port}`, '--wal-dir', directory];
-  const child = spawn(process.execPath, args, { env, stdio: 'ignore' });
-  const ended = once(child, 'exit');
-  onTestFinished(async () => {
-    child.kill('SIGKILL');
-    await ended;
-    await removeDirectory(directory);
-  });
-  const statusAt = (host: string): Promise<number | null> =>
-    fetch(`http://${host}:${port + 2000}/readyz`).then(
-      ({ status }) => status,
-      () => null,
-    );
-  const hasSettled = async () => child.exitCode !== null || (await statusAt('127.0.0.1')) === 200;
-  await expect.poll(hasSettled, { timeout: 60_000 }).toBe(true);
-  for (const host of hosts) expect(await statusAt(host), host).toBe(200);
+  const { port } = (await startNode([], env)).cluster.member(1);
+  for (const host of hosts) {
+    expect((await fetch(`http://${host}:${port + 2000}/readyz`)).status, host).toBe(200);
+  }
 }
 
 test('the image has chattr and lsattr, which a node needs on btrfs', () => {

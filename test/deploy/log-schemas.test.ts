@@ -8,10 +8,10 @@ import { kv, ROOT, startNode } from './node.ts';
 
 /** The lines of a node's whole life, and of a second one that finds the directory locked. */
 async function capture(format: LogFormat): Promise<string[]> {
-  const node = await startNode('--log-format', format, '--debug');
-  const refused = await kv(...node.args).ended;
-  node.child.kill('SIGTERM');
-  const output = (await node.ended).stdout + refused.stdout;
+  const { cluster } = await startNode(['--log-format', format, '--debug']);
+  const refused = await kv(...cluster.argsOf(1)).ended;
+  await cluster.stop();
+  const output = cluster.output(1) + refused.stdout;
   expect(output).toMatch(/leads term.*has stopped.*DATA_DIR_LOCKED/s);
   return output.trimEnd().split('\n');
 }

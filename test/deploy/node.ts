@@ -4,13 +4,15 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
+import { addressText } from '../../src/client/address.ts';
 import { removeDirectory, temporaryDirectory } from '../../src/runtime/testing/cluster.ts';
-import { freePort } from '../../src/runtime/testing/ports.ts';
+import { Cluster } from '../system/harness/cluster.ts';
+import { MAIN, SOURCES } from '../system/harness/node-process.ts';
 
 export const ROOT = join(import.meta.dirname, '../..');
 
 export function kv(...args: string[]) {
-  const child = spawn(process.execPath, [join(ROOT, 'src/main.ts'), ...args]);
+  const child = spawn(process.execPath, [MAIN, ...args]);
   const streams = [text(child.stdout), text(child.stderr)] as const;
   const ended = Promise.all([once(child, 'close'), ...streams]).then(
     ([[status], stdout, stderr]) => ({ status, stdout, stderr }),
@@ -23,14 +25,12 @@ export function kv(...args: string[]) {
 }
 
 /** Resolves when the node is ready. */
-export async function startNode(...flags: string[]) {
-  const directory = await temporaryDirectory();
-  onTestFinished(() => removeDirectory(directory));
-  const port = await freePort(new Set());
-  const args = ['serve', '--port', `${port}`, '--wal-dir', directory, ...flags];
-  const node = kv(...args);
-  const address = `127.0.0.1:${port}`;
-  const { status, stderr } = await kv('healthcheck', '--wait', '100s', address).ended;
-  if (status !== 0) throw new Error(stderr);
-  return { ...node, args, address };
+export async function startNode(flags: readonly string[] = [], env = process.env) {
+  const folder = await temporaryDirectory();
+  onTestFinished(() => removeDirectory(folder));
+  const argsOf = (own: readonly string[]) => ['serve', ...own, '--wal-dir', folder, ...flags];
+  const plan = { name: 'deploy', folder, size: 1, env, argsOf };
+  const cluster = await Cluster.boot(plan, false, [SOURCES]);
+  onTestFinished(() => cluster.close());
+  return { cluster, address: addressText(cluster.address(1)) };
 }

@@ -1,21 +1,24 @@
 /**
- * Three `kv serve` nodes, their directories and their links.
+ * `kv serve` nodes on free ports, their directories and their links. System tests, benchmarks and
+ * the checks of the packages all start their nodes here.
  *
  * In a proxied cluster, peer traffic goes through proxies that can be cut. Clients and gossip
  * bypass them; no decision depends on gossip.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../../src/client/address.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { CURRENT, type Ended, NodeProcess, type Program } from './node-process.ts';
-import { demand } from './verdict.ts';
+import { CheckFailed, demand } from './verdict.ts';
 
 const ANSWER_WITHIN_MS = 1000;
 const POLL_EVERY_MS = 25;
 const READY_WITHIN_MS = 30_000;
+/** Only catches hangs: a first start may run under an emulator, or on a busy machine. */
+const BOOT_WITHIN_MS = 100_000;
 
 export interface Member {
   readonly id: number;
@@ -55,32 +58,45 @@ export interface ClusterNode {
   process: NodeProcess | null;
 }
 
+export interface ClusterPlan {
+  readonly name: string;
+  /** The nodes' working directory, which gets their data and logs. */
+  readonly folder: string;
+  /** Default: 3. */
+  readonly size?: number;
+  readonly env?: NodeJS.ProcessEnv;
+  /** A node's arguments, given its `--id`, `--port` and `--peers`. Default: `serve` in `folder`. */
+  readonly argsOf?: (flags: readonly string[], id: number) => readonly string[];
+}
+
 export class Cluster {
   readonly name: string;
   readonly folder: string;
   readonly members: readonly ClusterNode[];
+  readonly #plan: ClusterPlan;
   readonly #proxies: ReadonlyMap<string, LinkProxy>;
 
   private constructor(
-    at: { readonly name: string; readonly folder: string },
+    plan: ClusterPlan,
     members: readonly ClusterNode[],
     proxies: ReadonlyMap<string, LinkProxy>,
   ) {
-    this.name = at.name;
-    this.folder = at.folder;
+    this.name = plan.name;
+    this.folder = plan.folder;
+    this.#plan = plan;
     this.members = members;
     this.#proxies = proxies;
   }
 
-  /** Boots three nodes below `folder` and waits until all are ready. */
+  /** Boots the nodes and waits until all are ready. */
   static async boot(
-    at: { readonly name: string; readonly folder: string },
+    plan: ClusterPlan,
     isProxied: boolean,
     programs: readonly Program[] = [],
   ): Promise<Cluster> {
     const taken = new Set<number>();
     const members: ClusterNode[] = [];
-    for (const id of [1, 2, 3]) {
+    for (let id = 1; id <= (plan.size ?? 3); id++) {
       const program = programs[id - 1] ?? CURRENT;
       members.push({ id, port: await freePort(taken), program, process: null });
     }
@@ -90,10 +106,15 @@ export class Cluster {
         proxies.set(`${from.id}>${to.id}`, await LinkProxy.open(to.port));
       }
     }
-    mkdirSync(at.folder, { recursive: true });
-    const cluster = new Cluster(at, members, proxies);
+    mkdirSync(plan.folder, { recursive: true });
+    const cluster = new Cluster(plan, members, proxies);
     for (const { id } of members) cluster.start(id);
-    await cluster.untilReady();
+    try {
+      await cluster.untilReady(cluster.ids, BOOT_WITHIN_MS);
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
     return cluster;
   }
 
@@ -125,17 +146,22 @@ export class Cluster {
     return join(this.folder, `node-${id}.log`);
   }
 
+  /** What the node has written to both of its streams, in all its runs. */
+  output(id: number): string {
+    return readFileSync(this.logFile(id), 'utf8');
+  }
+
+  argsOf(id: number): readonly string[] {
+    const flags = ['--id', `${id}`, '--port', `${this.member(id).port}`];
+    if (this.members.length > 1) flags.push('--peers', this.#peersOf(id));
+    return this.#plan.argsOf?.(flags, id) ?? ['serve', ...flags, '--wal-dir', this.folder];
+  }
+
   start(id: number): NodeProcess {
     const member = this.member(id);
     demand(!member.process?.isRunning, `node ${id} is already running`);
-    const args = ['--id', `${id}`, '--port', `${member.port}`, '--peers', this.#peersOf(id)];
-    const at = { logFile: this.logFile(id), folder: this.folder };
-    member.process = new NodeProcess(
-      id,
-      ['serve', ...args, '--wal-dir', this.folder],
-      at,
-      member.program,
-    );
+    const at = { logFile: this.logFile(id), folder: this.folder, env: this.#plan.env };
+    member.process = new NodeProcess(id, this.argsOf(id), at, member.program);
     return member.process;
   }
 
@@ -163,6 +189,14 @@ export class Cluster {
     for (const proxy of this.#proxies.values()) proxy.heal();
   }
 
+  /** Stops the nodes with SIGTERM, as an operator would. */
+  async stop(): Promise<Ended[]> {
+    const ends = await Promise.all(this.members.map(({ process }) => process!.stop()));
+    await this.close();
+    return ends;
+  }
+
+  /** Kills what still runs. */
   async close(): Promise<void> {
     this.heal();
     const left = this.members.flatMap(({ process }) => (process?.isRunning ? [process] : []));
@@ -177,6 +211,16 @@ export class Cluster {
       const url = `http://${this.httpAddress(id)}/health`;
       const answer = await fetch(url, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
       return (await answer.json()) as Health;
+    } catch {
+      return null;
+    }
+  }
+
+  /** The body of a successful response, or null. */
+  async get(id: number, path: string): Promise<string | null> {
+    try {
+      const answer = await fetch(`http://${this.httpAddress(id)}${path}`);
+      return answer.ok ? await answer.text() : null;
     } catch {
       return null;
     }
@@ -206,10 +250,13 @@ export class Cluster {
     return leader!;
   }
 
-  async untilReady(ids: readonly number[] = this.ids): Promise<void> {
-    await until(`nodes ${ids.join(', ')} ready`, READY_WITHIN_MS, async () => {
+  async untilReady(ids: readonly number[] = this.ids, withinMs = READY_WITHIN_MS): Promise<void> {
+    await until(`nodes ${ids.join(', ')} ready`, withinMs, async () => {
       const lost = ids.find((id) => !this.member(id).process?.isRunning);
-      demand(lost === undefined, `node ${lost} has ended; see ${this.logFile(lost ?? 0)}`);
+      if (lost !== undefined) {
+        const last = this.output(lost).trimEnd().split('\n').slice(-3).join('\n');
+        throw new CheckFailed(`node ${lost} has ended; ${this.logFile(lost)} ends with:\n${last}`);
+      }
       return (await this.healthOf(ids)).every((health) => health?.status === 'ready');
     });
   }

@@ -10,10 +10,15 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
 export const LAUNCHER = fileURLToPath(new URL('../../../build/kv', import.meta.url));
+export const MAIN = fileURLToPath(new URL('../../../src/main.ts', import.meta.url));
 
 /** A file and its first arguments. */
 export type Program = readonly [file: string, ...args: string[]];
 export const CURRENT: Program = [LAUNCHER];
+/** The sources, without the launcher and its flags for Node. */
+export const SOURCES: Program = [process.execPath, MAIN];
+
+const STOP_WITHIN_MS = 30_000;
 
 const running = new Set<ChildProcess>();
 process.on('exit', () => {
@@ -42,7 +47,7 @@ export class NodeProcess {
   constructor(
     id: number,
     args: readonly string[],
-    at: { logFile: string; folder: string },
+    at: { logFile: string; folder: string; env?: NodeJS.ProcessEnv | undefined },
     [file, ...before]: Program = CURRENT,
   ) {
     this.id = id;
@@ -51,6 +56,7 @@ export class NodeProcess {
     this.#child = spawn(file, [...before, ...args], {
       stdio: ['ignore', log, log],
       cwd: at.folder,
+      env: at.env,
     });
     closeSync(log);
     running.add(this.#child);
@@ -75,6 +81,12 @@ export class NodeProcess {
   async end(signal: NodeJS.Signals): Promise<Ended> {
     this.signal(signal);
     return await this.ended;
+  }
+
+  /** Sends SIGTERM, then SIGKILL after a timeout. */
+  async stop(): Promise<Ended> {
+    const timer = setTimeout(() => this.signal('SIGKILL'), STOP_WITHIN_MS);
+    return await this.end('SIGTERM').finally(() => clearTimeout(timer));
   }
 }
 

@@ -55,7 +55,8 @@ new term, a follower may, and no other role does.`,
     chart: membershipChart,
     text: `The allowed sequences of configurations in a log (\`membership.ts\`). Replacing a lost store takes the
 path settled, learning, joint, settled. The log holds this state, and the next leader continues from
-it. The simulator checks every pair of consecutive configurations.`,
+it. The simulator checks every pair of consecutive configurations. A daemon changes its voters only to
+replace a store: no command adds or removes a member. The simulator also makes other changes.`,
   },
   {
     title: 'Snapshot transfer',
@@ -67,10 +68,12 @@ more than one turn, and loads only a complete, verified file.`,
   {
     title: 'Helper supervision',
     chart: supervisionChart,
-    text: `A helper is a part that can fail while the node keeps running: the disk, the listeners, the gossip
+    text: `A helper is a part that can fail on its own: the disk, the network thread, the listeners, the gossip
 socket or the HTTP endpoint. The daemon runs this chart (\`supervision.ts\`) for each one
 (\`src/runtime/supervision/supervisor.ts\`). \`src/node/lifecycle/supervision.ts\` holds the limits and chooses between
-\`failed\` and \`give-up\`. A disk is never restarted, and the simulator checks that.
+\`failed\` and \`give-up\`. The disk and the network thread are never restarted; the simulator checks that for the
+disk. Without the gossip socket or the HTTP endpoint the node goes on. If any other helper is down, it stops
+with \`HELPER_DOWN\`.
 [ADR 0006](adr/0006-supervision.md) says what a restart may do.`,
   },
 ];

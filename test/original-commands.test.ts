@@ -1,5 +1,5 @@
 /**
- * The command lines of the original design (docs/install.md), on free ports. The integration
+ * The command lines for a clone (docs/install.md), on free ports. The integration
  * scenario `seed` starts three nodes by hand, and scripts/package/check.ts runs `kv --test`.
  */
 import { execSync } from 'node:child_process';

@@ -84,6 +84,18 @@ at 0 until something happens. Durations are in seconds, sizes in bytes. The node
 counts the request, and the node that proposes an entry counts the entry. The stages and their resolution
 are defined in \`src/node/metrics/stages.ts\`.
 
+The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for every write. That of
+\`apex_request_duration_seconds\` names the [request](protocol/wire.md):
+
+| \`op\` | requests |
+|---|---|
+| \`get\`, \`put\`, \`del\`, \`compare_and_swap\`, \`increment\`, \`append\` | these operations on one key, in either protocol |
+| \`open_session\`, \`close_session\` | sessions of the libraries |
+| \`read\`, \`transaction\` | [transactions](protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
+| \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](protocol/commands.md), also split into reads and writes |
+
+The \`apex_store_\` series cover all 16 databases.
+
 A test generates this page from a running node, and fails when it is out of date. To update it:
 \`vitest run src/runtime/metrics/node-metrics.test.ts -u\`.
 

@@ -122,7 +122,7 @@ async function formCluster(): Promise<void> {
 
 async function upgrade(): Promise<void> {
   copyRelease();
-  assert.match(await follow('Upgrade'), /featureLevel\t3\n/);
+  assert.match(await follow('Upgrade'), /featureLevel\t4\n/);
   await onNodes('cmp kv /proc/$(systemctl show -P MainPID apex-kv)/exe');
   for (const log of await onNodes('journalctl -u apex-kv -o cat')) {
     assert.match(log, /"event":"node.stopped"/);

@@ -168,8 +168,8 @@ describe('a lane of results', () => {
       expect(lane.isShort(1)).toBe(true);
     });
 
-    test('exposes the last row if it fits the limit for session results', () => {
-      const lane = new ResultLane(undefined, BOUND);
+    test('exposes the last row, which a session may keep', () => {
+      const lane = new ResultLane(undefined, BOUND, true);
       let row = -1;
       do {
         lane.push(1, 1, new Uint8Array(4_096).fill(++row), 0, 4_096);
@@ -177,7 +177,7 @@ describe('a lane of results', () => {
       } while (!lane.isShort(row));
       lane.push(1, 1, new Uint8Array(4_097), 0, 4_097);
       expect(() => lane.value(row)).toThrow('a short row');
-      expect(() => lane.value(row + 1)).toThrow('a short row');
+      expect(lane.value(row + 1)).toEqual(new Uint8Array(4_097));
       lane.drop(row, 9);
       expect(lane.value(row)).toEqual(NOTHING);
       expect(lane.status[row]).toBe(9);

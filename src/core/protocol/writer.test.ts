@@ -81,7 +81,10 @@ describe('plain replies match the original protocol byte for byte', () => {
 });
 
 describe('every status', () => {
-  const statuses = Object.entries(STATUS).filter(([name]) => name !== 'SKIPPED');
+  // Two of them never reach a client.
+  const statuses = Object.entries(STATUS)
+    .filter(([name]) => name !== 'SKIPPED' && name !== 'EXPIRY_PENDING')
+    .map(([name, status]) => [name === 'RESULTS_FULL' ? 'OVERLOADED' : name, status] as const);
 
   test.each(statuses)('%s has a plain reply', (name, status) => {
     const reader = read(result({ status }, status === STATUS.VALUE ? 'v' : ''));

@@ -7,7 +7,7 @@ import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
 import { type Group, isLeading } from '../../src/node/group.ts';
-import { stampOf } from '../../src/node/requests/reads.ts';
+import { stampOf } from '../../src/node/replication/log-clock.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { Cluster } from './cluster.ts';
 

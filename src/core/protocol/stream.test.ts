@@ -3,6 +3,7 @@ import { concatBytes, fromHex, toHex } from '../../base/bytes.ts';
 import { newPrng, nextBelow } from '../../base/prng.ts';
 import { millis } from '../../base/units.ts';
 import { encodeCommand, encodeSwap } from '../command.ts';
+import { encodeCommandList } from '../commands/list.ts';
 import { TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION } from '../types.ts';
@@ -255,7 +256,9 @@ describe('splits', () => {
     const key = new Uint8Array(seq % 7).fill(seq);
     const bytes = new Uint8Array((seq * 5) % 23).fill(seq);
     const isTransaction = row.fields === FIELD.TRANSACTION;
-    const value = isTransaction ? encodeTransaction([{ operation: TX.GET, key }]) : bytes;
+    const plain =
+      row.fields === FIELD.COMMANDS ? encodeCommandList([{ words: ['GET', key] }]) : bytes;
+    const value = isTransaction ? encodeTransaction([{ operation: TX.GET, key }]) : plain;
     const expected = seq % 2 === 0 ? null : value;
     const session = { session: seq, sequence: seq * 2, lowestUnacknowledged: seq };
     if (row.command === REQUEST.HELLO) continue;

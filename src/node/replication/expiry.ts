@@ -16,10 +16,10 @@ import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import { TX, TxReader } from '../../core/transaction.ts';
 import { KEY_OVERHEAD_BYTES, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { Group } from '../group.ts';
-import { stampOf } from '../requests/reads.ts';
 import type { NodeState } from '../state.ts';
 import { hasDiskSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
+import { stampOf } from './log-clock.ts';
 import { stepRaft } from './step-raft.ts';
 
 const IDLE_ENTRIES_MAX = 32;

@@ -14,7 +14,7 @@ import { logIndex, type Millis, millis } from '../../base/units.ts';
 import { encodeCommand, newCommandView, readCommand } from '../../core/command.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../../core/entry.ts';
 import { entryAt, lastIndex } from '../../core/raft/log.ts';
-import { clusterTime, isQuorumBefore, previousStamp } from '../../core/raft/time.ts';
+import { clusterTime, isQuorumBefore, nextStamp, previousStamp } from '../../core/raft/time.ts';
 import { isAtCommandsLevel } from '../../core/store/databases.ts';
 import { OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
@@ -33,6 +33,14 @@ export interface LogClock {
   /** Log time minus the monotonic clock, at the last check. Null: there was none in this term. */
   reading: number | null;
   checkAt: Millis;
+}
+
+/** The stamp that an entry written now would get; a follower knows only what it has applied. */
+export function stampOf(node: NodeState, group: Group): number {
+  const { leading } = group.raft;
+  return leading === null
+    ? group.store.logTime
+    : nextStamp(group.raft, leading, node.wall, node.now);
 }
 
 /** Runs before a turn's proposals. Without an offset it checks only once for each heartbeat. */

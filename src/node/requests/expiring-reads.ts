@@ -16,9 +16,9 @@ import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
 import { store } from '../../core/store/step.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, SafeReads } from '../group.ts';
+import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import { ReadBatchBuilder } from './batch.ts';
-import { stampOf } from './reads.ts';
 import { answerRow, type Requester, refuse } from './requester.ts';
 
 const keyOf = (requester: Requester): Requester | 'peer' =>

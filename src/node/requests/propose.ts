@@ -16,13 +16,14 @@ import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { makeRoom } from '../replication/expiry.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
+import { stampOf } from '../replication/log-clock.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/disk-space.ts';
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
-import { evaluate, stampOf } from './reads.ts';
+import { evaluate } from './reads.ts';
 import { answerAll, lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
 import { spaceOperation } from './transactions.ts';
 

@@ -1,9 +1,10 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
-import { nextStamp } from '../../core/raft/time.ts';
+
 import { expiringKeys } from '../../core/store/databases.ts';
 import { store } from '../../core/store/step.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, WaitingRead } from '../group.ts';
+import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
 import { answerOrDelay } from './expiring-reads.ts';
@@ -54,12 +55,4 @@ export function evaluate(node: NodeState, group: Group, { batch }: ReadRows, sen
   const times = { stampNow: stampOf(node, group), logTime: 0, sentAt };
   store.step(group.store, { kind: 'read', batch, times }, node.now, node.storeOut);
   return first;
-}
-
-/** The stamp that an entry written now would get; a follower knows only what it has applied. */
-export function stampOf(node: NodeState, group: Group): number {
-  const { leading } = group.raft;
-  return leading === null
-    ? group.store.logTime
-    : nextStamp(group.raft, leading, node.wall, node.now);
 }

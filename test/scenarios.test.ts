@@ -33,6 +33,10 @@ test('every row has a test or a reason, and none has both', () => {
   for (const { reason } of absences) expect(reason.length).toBeGreaterThan(20);
 });
 
+test('a row with a missing cell is refused, not skipped', () => {
+  expect(() => readIndex('# note\nE01\twhat\tfile\ttitle')).toThrow('line 2');
+});
+
 describe.each(scenarios)('$id: $title', ({ file, title, mutant }) => {
   test('is a title in its file, and its bug is known', () => {
     const literal = literalOf(title);

@@ -1,13 +1,8 @@
-/**
- * Parses the index of directed scenarios, docs/scenarios.md.
- *
- * A table row is `id | what | file › title | mutant`. The title is a test's title or a prefix of
- * it. A row that does not apply has a reason in place of the test, and no mutant.
- */
+/** Parses the index of directed scenarios. Its first lines describe the format. */
 import { readFileSync } from 'node:fs';
 
 export const ROOT = new URL('../../', import.meta.url);
-const PAGE = new URL('docs/scenarios.md', ROOT);
+const INDEX = new URL('sim/scenarios/index.tsv', ROOT);
 
 export interface Scenario {
   readonly id: string;
@@ -28,19 +23,16 @@ export interface ScenarioIndex {
   readonly absences: readonly Absence[];
 }
 
-const ROW = /^\| (\S+) \| ([^|]+) \| ([^|]+) \| ([^|]+) \|$/;
-const TEST = /^`([^`]+)` › (.+)$/;
-
-export function readIndex(page: string = readFileSync(PAGE, 'utf8')): ScenarioIndex {
+export function readIndex(text: string = readFileSync(INDEX, 'utf8')): ScenarioIndex {
   const scenarios: Scenario[] = [];
   const absences: Absence[] = [];
-  for (const line of page.split('\n')) {
-    const row = ROW.exec(line);
-    if (row === null || row[1] === 'id' || row[1] === '---') continue;
-    const [, id = '', what = '', where = '', mutant = ''] = row;
-    const test = TEST.exec(where.trim());
-    if (test === null) absences.push({ id, reason: where.trim() });
-    else scenarios.push({ id, what, file: test[1]!, title: test[2]!, mutant: mutant.trim() });
+  for (const [at, line] of text.split('\n').entries()) {
+    if (line === '' || line.startsWith('#')) continue;
+    const cells = line.split('\t');
+    const [id = '', what = '', third = '', title = '', mutant = ''] = cells;
+    if (cells.length === 5) scenarios.push({ id, what, file: third, title, mutant });
+    else if (cells.length === 3) absences.push({ id, reason: third });
+    else throw new Error(`scenario index, line ${at + 1}: expected 3 or 5 cells between tabs`);
   }
   return { scenarios, absences };
 }

@@ -1,6 +1,6 @@
 /**
  * `npm run scenarios:mutants [-- ID …]`: checks that each directed scenario passes unchanged and
- * fails under the mutant that docs/scenarios.md names. Exits with 0 if all do.
+ * fails under the mutant that sim/scenarios/index.tsv names. Exits with 0 if all do.
  */
 import process from 'node:process';
 import { readIndex, type Scenario } from './index.ts';

@@ -1,6 +1,6 @@
 /**
  * Published bugs of other systems: the track record of etcd's robustness tests, and related issues.
- * Each scenario applies the bug's trigger to our cluster. docs/scenarios.md lists the bugs that
+ * Each scenario applies the bug's trigger to our cluster. index.tsv lists the bugs that
  * cannot exist here, and why.
  */
 import { describe, expect, test } from 'vitest';

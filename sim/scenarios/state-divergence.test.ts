@@ -98,6 +98,8 @@ test('a wrong snapshot being renamed compacts the log, and the leader takes one 
   scenario.until(() => group.rebuild !== null, { ms: 400 });
   expect(scenario.snapshotIndex(id)).toBe(before);
   scenario.until(() => scenario.snapshotIndex(id) > before);
+  // The next request names the new index. It does not wait until the old snapshot has arrived.
+  scenario.until(() => scenario.snapshotIndex(leader) >= scenario.snapshotIndex(id), { ms: 1_000 });
   scenario.until(() => group.rebuild === null);
   scenario.cluster.corrupted.clear();
   scenario.settle();

@@ -73,19 +73,17 @@ test('a lagging replacement does not block the promotion of another', () => {
   scenario.until(() => scenario.hasApplied(20) && scenario.hasConverged());
   const lost = scenario.others(scenario.leader()!).slice(-2);
   const stores = lost.map((id) => scenario.store(id));
-  for (const id of lost) {
-    scenario.cluster.wipe(nodeId(id));
-    scenario.start(id);
-  }
-  const isLearning = (id: number): boolean =>
-    configuration(scenario).learners.some((learner) => learner.id === id);
-  scenario.until(() => lost.every(isLearning));
-  // The first of the two learners goes silent before either is promoted.
-  const [silent, other] = configuration(scenario).learners.map(({ id }) => id);
-  scenario.powerOff(silent!);
+  for (const id of lost) scenario.cluster.wipe(nodeId(id));
+  const [silent, other] = [lost[0]!, lost[1]!];
+  // The first learner goes silent before it has any entry, so it can never be promoted.
+  scenario.start(silent);
+  scenario.until(() => configuration(scenario).learners.some(({ id }) => id === silent));
+  scenario.powerOff(silent);
+  scenario.start(other);
   const isVoting = (): boolean =>
     configuration(scenario).voters.some(({ id, store }) => id === other && !stores.includes(store));
   scenario.until(isVoting);
+  expect(configuration(scenario).learners.map(({ id }) => id)).toEqual([silent]);
   scenario.finish();
 });
 

@@ -18,6 +18,7 @@ export function newTable({ slab, settings }: StoreState, database: number): Tabl
 
 export function tableOf(state: StoreState, database: number): Table {
   const { tables } = state;
+  if (database === 0) return tables[0]!;
   let at = 0;
   while (at < tables.length && tables[at]!.database < database) at++;
   if (tables[at]?.database !== database) tables.splice(at, 0, newTable(state, database));

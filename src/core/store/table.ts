@@ -35,6 +35,14 @@ export interface KeyHash {
   hash(bytes: Uint8Array, from: number, to: number): void;
 }
 
+export interface HashedKey {
+  readonly key: Uint8Array;
+  readonly keyAt: number;
+  readonly keyBytes: number;
+  readonly hashHigh: number;
+  readonly hashLow: number;
+}
+
 /** The hash function for a table seed of 16 hex digits, most significant first. */
 export function tableHash(seed: string): KeyHash {
   const bytes = fromHex(seed);
@@ -93,6 +101,13 @@ export class Table {
     this.hashHigh = this.ahead.high[row]!;
     this.hashLow = this.ahead.low[row]!;
     return this.#hasValidLookup(row) ? this.#useLookup(row) : this.#find(bytes, from, to);
+  }
+
+  /** Like `locate`, for a key whose hash is known. */
+  locateHashed(key: HashedKey): boolean {
+    this.hashHigh = key.hashHigh;
+    this.hashLow = key.hashLow;
+    return this.#find(key.key, key.keyAt, key.keyAt + key.keyBytes);
   }
 
   /** Whether the native lookup result in this row of `ahead` is still valid. */

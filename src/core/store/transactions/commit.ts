@@ -39,7 +39,7 @@ function copyOutOfSlab(key: DraftKey): void {
 
 function commitKey(state: StoreState, key: DraftKey): void {
   select(state, key.database);
-  const isStored = state.table.locate(key.key, key.keyAt, key.keyAt + key.keyBytes);
+  const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);
     return;

@@ -5,7 +5,6 @@
  */
 import { putU32BE, putU64BE } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
-import { asciiBytes } from '../../../base/text.ts';
 import { TX_RESULT_BYTES_MAX, TX_ROW_BYTES } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 
@@ -39,9 +38,11 @@ export class TxRows {
   }
 
   pushNumber(revision: number, value: number): void {
-    const text = asciiBytes(`${value}`);
+    const text = `${value}`;
     this.push(STATUS.VALUE, revision);
-    this.append(text, 0, text.length);
+    const at = this.used;
+    if (!this.#extend(text.length)) return;
+    for (let n = 0; n < text.length; n++) this.bytes[at + n] = text.charCodeAt(n);
   }
 
   append(source: Uint8Array, from: number, count: number): void {

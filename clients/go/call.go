@@ -11,6 +11,7 @@ type call struct {
 	operation string
 	command   byte
 	stale     bool
+	database  byte   // For the flags. A CALL has its own in the payload.
 	keyHash   uint32 // 0 without a key.
 	payload   []byte
 
@@ -22,14 +23,33 @@ type call struct {
 	inDoubt     bool
 	sessionless bool
 	lastError   *Error
+	drops       int    // How often a node said that the write was applied, but sent no result.
+	dropped     *Error // The latest of those answers. No other error says more.
 
 	ended  bool
 	answer reply
 	err    *Error // Set from the start if the request is invalid.
 }
 
+// writes is true for every CALL that is not stale, since only the node knows its command.
 func (c *call) writes() bool {
-	return c.command != cmdGet && c.command != cmdRead && c.command != cmdPing && c.command != cmdMetrics
+	return !c.stale && c.command != cmdGet && c.command != cmdRead && c.command != cmdPing && c.command != cmdMetrics
+}
+
+// onlyRead reports whether the call that got this answer changed nothing.
+func (c *call) onlyRead(answer *reply) bool {
+	return !c.writes() || c.command == cmdCall && answer.revision == 0
+}
+
+// explain names the cause if a version without feature level 4 refuses the call.
+func (c *call) explain(err *Error) *Error {
+	switch {
+	case err.Code == "UNKNOWN_COMMAND" && c.command == cmdCall:
+		return notApplied("FEATURE_LEVEL_TOO_LOW", "a generic call needs feature level 4; upgrade the cluster")
+	case err.Code == "MALFORMED" && c.database != 0:
+		return notApplied(err.Code, err.Message+" (a database other than 0 needs feature level 4; is the cluster upgraded?)")
+	}
+	return err
 }
 
 // batch is the calls that one goroutine has given to one lane.

@@ -17,9 +17,10 @@ import (
 //
 // The deadline of a call's context replaces [Options.Timeout].
 type Client struct {
-	links   []*link
-	timeout time.Duration
-	stale   bool
+	links    []*link
+	timeout  time.Duration
+	stale    bool
+	database byte
 }
 
 // New takes HOST:PORT addresses, separated by commas. The first call connects.
@@ -42,7 +43,7 @@ func NewWithOptions(addresses []string, options Options) (*Client, error) {
 			return nil, badArgument("%q is not HOST:PORT, such as 127.0.0.1:7001", address)
 		}
 	}
-	client := &Client{timeout: settings.Timeout}
+	client := &Client{timeout: settings.Timeout, database: byte(settings.DB)}
 	for range settings.PoolSize {
 		client.links = append(client.links, newLink(newLane(trimmed, settings)))
 	}
@@ -50,7 +51,7 @@ func NewWithOptions(addresses []string, options Options) (*Client, error) {
 }
 
 // Stale returns a view of the client whose reads any node may answer. They may miss recent writes.
-// It shares the client's connections.
+// It shares the client's connections. Its [Client.Call] takes only commands that read.
 func (c *Client) Stale() *Client {
 	view := *c
 	view.stale = true
@@ -82,7 +83,10 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 		if it.err != nil {
 			continue
 		}
-		it.stale = c.stale && (it.command == cmdGet || it.command == cmdRead)
+		it.stale = c.stale && (it.command == cmdGet || it.command == cmdRead || it.command == cmdCall)
+		if it.command != cmdPing && it.command != cmdMetrics && it.command != cmdCall {
+			it.database = c.database
+		}
 		lane := it.keyHash % uint32(len(batches))
 		if batches[lane] == nil {
 			batches[lane] = &batch{started: started, done: make(chan struct{})}

@@ -46,6 +46,7 @@ func TestClient(t *testing.T) {
 		"it reads while it writes":            testLargeValues,
 		"an ended context sends nothing":      testEndedContext,
 		"an expiry of zero is refused":        testZeroExpiry,
+		"Call returns text":                   testCallText,
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := must(NewWithOptions(addresses, Options{
@@ -56,6 +57,20 @@ func TestClient(t *testing.T) {
 			must(client.Do(context.Background(), Flush()).OK())
 			test(t, context.Background(), client)
 		})
+	}
+}
+
+func testCallText(t *testing.T, ctx context.Context, client *Client) {
+	must(client.Call(ctx, "SET", "a", "é"))
+	if got := must(client.Call(ctx, "MGET", "a", "none")); !slices.Equal(got.([]any), []any{"é", nil}) {
+		t.Errorf("MGET gave %v", got)
+	}
+	must(client.Call(ctx, "SET", "a", "\xff"))
+	if _, err := client.Call(ctx, "GET", "a"); !errors.Is(err, ErrNotApplied) {
+		t.Errorf("GET of bytes gave %v", err)
+	}
+	if _, err := client.Call(ctx, "GETDEL", "a"); !errors.Is(err, ErrResultLost) {
+		t.Errorf("GETDEL of bytes gave %v", err)
 	}
 }
 

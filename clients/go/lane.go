@@ -8,6 +8,9 @@ import (
 
 const window, flightBytesMax = 1024, 16 << 20
 
+// A session may be refused once it holds a window of results that are larger than this.
+const smallResultBytesMax = 1024
+
 // lane is one connection, one session and one queue of calls, as a state machine without I/O.
 // clients/conformance/README.md specifies its behaviour. This file sends, and recovery.go handles
 // replies and failures. Its link reports what happens, calls step, and then acts on conn.
@@ -36,6 +39,9 @@ type connection struct {
 	seq         uint32
 	welcomed    bool
 	proven      bool // It has ended a call.
+	// A large result came, and requests are still in flight. The node may be refusing them until it
+	// can free that result. A new request would free it, and then run ahead of them.
+	defersAcknowledgement bool
 }
 
 type flight struct {
@@ -114,9 +120,10 @@ func (l *lane) step(now time.Time) {
 func (l *lane) trySend(c *call, now time.Time) bool {
 	conn := l.conn
 	busy := len(conn.flights) > 0
-	if busy && (!conn.proven || len(conn.flights) >= window || conn.flightBytes+len(c.payload) > flightBytesMax) {
+	if busy && (!conn.proven || conn.defersAcknowledgement || len(conn.flights) >= window || conn.flightBytes+len(c.payload) > flightBytesMax) {
 		return false
 	}
+	conn.defersAcknowledgement = false
 	var flags byte
 	if l.route.wantsRedirect(now) {
 		flags = flagRedirect
@@ -130,6 +137,7 @@ func (l *lane) trySend(c *call, now time.Time) bool {
 			return false
 		}
 	}
+	flags |= c.database << databaseShift
 	if c.stale {
 		flags |= flagStale
 	}
@@ -211,6 +219,9 @@ func (l *lane) errorOf(c *call, cause string) *Error {
 func (l *lane) end(c *call, err *Error, now time.Time) {
 	if c.ended {
 		return
+	}
+	if err != nil && c.dropped != nil {
+		err = c.dropped
 	}
 	c.ended, c.err, c.payload = true, err, nil
 	l.unfinished--

@@ -34,6 +34,8 @@ type Options struct {
 	// OnEvent is a hook for logs and metrics. It gets one event at a time, and must not block or
 	// call the client.
 	OnEvent func(Event)
+	// DB is the database of all calls, from 0 to 15. Others than 0 need feature level 4.
+	DB int
 }
 
 // EventKind says what an [Event] reports, and which of its fields are set.
@@ -77,6 +79,8 @@ func (o Options) withDefaults() (*Options, error) {
 		return nil, badArgument("BackoffMin must not exceed BackoffMax")
 	case o.Attempts < 0 || o.PendingMax < 0:
 		return nil, badArgument("Attempts and PendingMax must not be negative")
+	case o.DB < 0 || o.DB > databaseMax:
+		return nil, badArgument("DB must be from 0 to 15, not %d", o.DB)
 	case o.PoolSize < 1 || o.PoolSize > 64:
 		return nil, badArgument("PoolSize must be from 1 to 64, not %d", o.PoolSize)
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+const dropRetriesMax = 2
+
 // drain is what the lane does once nothing is in flight.
 type drain struct {
 	code        string
@@ -76,7 +78,7 @@ func (l *lane) lost(reason string, now time.Time) {
 }
 
 func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
-	if f.flags == flagRedirect && r.kind == replyResult {
+	if f.flags&(flagRedirect|flagStale) == flagRedirect && r.kind == replyResult {
 		l.route.forwardFor = forwardMin
 	}
 	switch {
@@ -87,15 +89,21 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 	case f.command == cmdOpenSession:
 		l.session, l.nextSequence = r.revision, 1
 		l.emit(Event{Kind: EventSession, Session: r.revision})
-	case l.drain != nil && len(l.drain.held) > 0 && !f.call.writes():
+	case l.drain != nil && len(l.drain.held) > 0 && f.call.onlyRead(r):
 		l.drain.held = append(l.drain.held, f.call) // It must see the held writes before it.
 	default:
+		if f.call.sequence != 0 && len(r.value) > smallResultBytesMax {
+			l.conn.defersAcknowledgement = true
+		}
 		l.settle(f.call, r, nil, now)
 	}
 }
 
 func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 	inDoubt := c != nil && c.inDoubt
+	if c != nil {
+		err = c.explain(err)
+	}
 	switch code := err.Code; {
 	case slices.Contains(codesOfOtherNodes, code):
 		l.hold(c, err).moveOn = true
@@ -109,6 +117,10 @@ func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 		if len(l.waiting) > 0 {
 			l.waiting[0].sessionless = true
 		}
+	case code == "APPLIED_RESULT_DROPPED" && c.sequence != 0 && c.drops < dropRetriesMax:
+		// The session may have kept a result that did not fit a reply.
+		c.drops, c.dropped, c.inDoubt = c.drops+1, err, true
+		l.hold(c, notApplied("UNAVAILABLE", code+": "+err.Message))
 	case code == "CONDITION_FAILED_VALUE_DROPPED" && c.command == cmdSwap:
 		l.settle(c, &reply{status: StatusConditionFailed}, nil, now)
 	case inDoubt && err.Outcome == ErrNotApplied && !slices.Contains(codesOfEveryAttempt, code):

@@ -26,6 +26,7 @@ const (
 	cmdAppend       = 0x25
 	cmdTransaction  = 0x26
 	cmdRead         = 0x27
+	cmdCall         = 0x28
 
 	replyOK       = 0x10
 	replyValue    = 0x11
@@ -42,6 +43,9 @@ const (
 	flagStale    = 2
 	flagRedirect = 4
 	featureTyped = 4
+
+	databaseShift = 4 // The upper four bits of the flags are the database.
+	databaseMax   = 15
 
 	keyBytesMax         = 64 << 10
 	valueBytesMax       = 8 << 20

@@ -4,6 +4,7 @@ import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
 import { RETRIES } from '../scripts/retries.ts';
+import { WORDS } from '../scripts/words.ts';
 import type { Backend } from './backend.ts';
 import type { Driver } from './driver.ts';
 import { FakeBackend } from './fake-backend.ts';
@@ -11,7 +12,7 @@ import { type Cluster, RealBackend } from './real-backend.ts';
 import { PATIENCE_MS, type Script } from './script.ts';
 import { ScriptedServer } from './server.ts';
 
-export const SCRIPTS: readonly Script[] = [...CALLS, ...FAULTS, ...RETRIES, ...LIMITS];
+export const SCRIPTS: readonly Script[] = [...CALLS, ...FAULTS, ...RETRIES, ...LIMITS, ...WORDS];
 
 const PATIENT = {
   timeoutMs: PATIENCE_MS,

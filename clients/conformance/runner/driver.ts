@@ -21,7 +21,7 @@ export interface Event {
   readonly attempts?: number;
 }
 
-const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern'];
+const HEX_FIELDS = ['key', 'keys', 'value', 'expected', 'prefix', 'pattern', 'words'];
 
 export const hex = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString('hex');
 

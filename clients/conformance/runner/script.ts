@@ -32,6 +32,7 @@ export interface Script {
 export const get = (key: string): Call => ({ op: 'get', key });
 export const put = (key: string, value: string | Buffer): Call => ({ op: 'put', key, value });
 export const increment = (key: string, by = '1'): Call => ({ op: 'increment', key, by });
+export const call = (...words: string[]): Call => ({ op: 'call', words });
 
 export const times = <T>(count: number, make: (at: number) => T): T[] =>
   Array.from({ length: count }, (_, at) => make(at));

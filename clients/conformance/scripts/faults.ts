@@ -1,7 +1,7 @@
 /** Faults of nodes and networks. These scripts judge only results, so they also run on real nodes. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client } from '../runner/driver.ts';
+import { type Client, hex } from '../runner/driver.ts';
 import {
   get,
   holdReplies,
@@ -131,9 +131,10 @@ export const FAULTS: Script[] = [
       await client.must(put(large, 'v'.repeat(5000)));
       server.rule = next('TRANSACTION', LOSE_REPLY);
       const commands = [get(large), { op: 'delete', key }];
-      const { error } = await client.start({ op: 'transaction', conditions: [], commands });
-      // Without an error, a chance election refused the attempt whose reply was lost.
-      assert.equal(error?.outcome ?? 'applied', 'applied');
+      await client.expect(
+        { op: 'transaction', conditions: [], commands },
+        { succeeded: true, values: [hex('v'.repeat(5000)), null] },
+      );
       await client.expect(get(key), null);
     },
   },

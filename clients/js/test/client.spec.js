@@ -51,6 +51,42 @@ describe('with a node', () => {
     node.stdin.end();
   });
 
+  test('call returns text and numbers, or bytes and bigints', async () => {
+    assert.equal(await client.call(['SET', 'word', 2n ** 53n - 2n]), 'OK');
+    assert.equal(await client.call(['INCR', 'word']), 2 ** 53 - 1);
+    assert.equal(await client.call(['INCRBY', 'word', 2]), 2n ** 53n + 1n);
+    assert.deepEqual(await client.call(['MGET', 'word', 'none']), ['9007199254740993', null]);
+    assert.equal(await client.call(['STRLEN', 'word'], { raw: true }), 16n);
+    await client.put('word', Buffer.of(0xff));
+    assert.deepEqual(await client.call(['GET', 'word'], { raw: true }), Buffer.of(0xff));
+    await assert.rejects(client.call(['GET', 'word']), {
+      code: 'NOT_TEXT',
+      outcome: 'not-applied',
+    });
+    await assert.rejects(client.call(['GETDEL', 'word']), { code: 'NOT_TEXT', outcome: 'applied' });
+    await assert.rejects(client.call(['GET', wrong(null)]), BAD_ARGUMENT);
+  });
+
+  test('callAll is one transaction with conditions, in the database of the call', async () => {
+    const revision = await client.put('all', 'text', { db: 3 });
+    const commands = [
+      ['INCR', 'all'],
+      ['APPEND', 'all', '!'],
+    ];
+    const options = { db: 3, conditions: [{ key: 'all', revision }] };
+    const [error, length] = (await client.callAll(commands, options)) ?? [];
+    assert(error instanceof NotAppliedError);
+    assert.deepEqual([error.detail, length], ['ERR value is not an integer or out of range', 5]);
+    assert.equal(await client.callAll(commands, options), null);
+    const refused = client.callAll([['DEL', 'all'], ['GET']], { db: 3 });
+    await assert.rejects(refused, { code: 'COMMAND_FAILED', operation: 'callAll' });
+    assert.deepEqual(
+      [await client.get('all', { db: 3 }), await client.get('all')],
+      ['text!', null],
+    );
+    await assert.rejects(client.get('all', { db: 16 }), BAD_ARGUMENT);
+  });
+
   test('a wrong argument rejects, and writes nothing', async () => {
     const calls = [
       client.put('k', wrong(1)),

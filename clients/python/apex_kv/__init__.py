@@ -7,6 +7,7 @@ from ._errors import ApexError, NotAppliedError, ResultLostError, UnknownOutcome
 from ._options import Event, Options
 from ._requests import Entry, TransactionResult
 from ._wire import Metrics
+from ._words import Word
 
 __all__ = [
     "ApexClient",
@@ -26,4 +27,5 @@ __all__ = [
     "Status",
     "TransactionResult",
     "UnknownOutcomeError",
+    "Word",
 ]

@@ -7,7 +7,7 @@ import os
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any
 
-from . import _requests
+from . import _requests, _words
 from ._asyncio_pool import AsyncPool
 from ._call import Call, by_lane, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
@@ -15,6 +15,7 @@ from ._errors import ApexError
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._wire import Answer, Metrics
+from ._words import Word
 
 
 class AsyncApexClient:
@@ -139,6 +140,20 @@ class AsyncApexClient:
     ) -> TransactionResult:
         """Runs the commands atomically if each key in `when` meets its condition."""
         return await self._call(_requests.transaction(commands, when, stale), timeout)
+
+    async def call(self, *words: Word, stale: bool = False, timeout: float | None = None) -> Any:
+        """Runs a Redis command exactly once, such as `call("SETBIT", "seen", 7, 1)`.
+
+        Returns None, str, int, float, bool, list, set or dict. An error reply raises
+        COMMAND_FAILED with Redis' text; a nested one is a value. Needs feature level 4.
+        """
+        return await self._call(_words.call(words, self._options.db, stale, as_text=True), timeout)
+
+    async def call_bytes(
+        self, *words: Word, stale: bool = False, timeout: float | None = None
+    ) -> Any:
+        """Like `call`, but bulk strings are bytes. A status and a verbatim string are still str."""
+        return await self._call(_words.call(words, self._options.db, stale, as_text=False), timeout)
 
     async def ping(self, *, timeout: float | None = None) -> None:
         """Checks that a node answers."""

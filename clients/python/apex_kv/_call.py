@@ -22,6 +22,10 @@ class Call:
     in_doubt: bool = False
     sessionless: bool = False
     last_error: ApexError | None = None
+    drops: int = 0
+    """How often a node said that the write was applied, but sent no result."""
+    dropped: ApexError | None = None
+    """The latest of those answers. No other error says more."""
 
 
 def outcomes_of(ended: list[Call]) -> list[Answer | ApexError]:

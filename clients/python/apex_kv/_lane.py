@@ -26,6 +26,11 @@ from ._wire import Answer, Failure, Redirect, Reply
 
 _WINDOW = 1024
 _FLIGHT_BYTES_MAX = 16 << 20
+# A session may be refused once it holds a window of results that are larger than this.
+_SMALL_RESULT_BYTES_MAX = 1024
+_DROP_RETRIES_MAX = 2
+# A CALL has its database in the payload.
+_WITHOUT_DATABASE = {_wire.PING, _wire.METRICS, _wire.CALL}
 _MOVE_ON = {
     *("NOT_LEADER", "NO_LEADER", "QUORUM_LOST", "UNAVAILABLE"),
     *("STATE_DIVERGED", "STORES_MISSING", "CLOCK_SKEW"),
@@ -67,6 +72,9 @@ class Connection:
     welcomed: bool = False
     proven: bool = False
     """It has ended a call."""
+    defers_acknowledgement: bool = False
+    """A large result came, and requests are still in flight. The node may be refusing them until
+    it can free that result. A new request would free it, and then run ahead of them."""
 
 
 @dataclass(slots=True)
@@ -81,6 +89,19 @@ class _Drain:
     move_on: bool = False
     drop_session: bool = False
     retry_after: float = 0.0
+
+
+def _explained(flight: _Flight, it: Failure) -> Failure:
+    """A version without feature level 4 knows neither CALL nor the database bits."""
+    code, message = it.error.code, it.error.message
+    if code == "UNKNOWN_COMMAND" and flight.command == _wire.CALL:
+        code = "FEATURE_LEVEL_TOO_LOW"
+        message = "A generic call needs feature level 4. Upgrade the cluster."
+    elif code == "MALFORMED" and flight.flags >> _wire.DATABASE_SHIFT:
+        message += " (A database other than 0 needs feature level 4. Is the cluster upgraded?)"
+    else:
+        return it
+    return Failure(NotAppliedError(code, message), it.retry_after)
 
 
 class Lane:
@@ -213,6 +234,10 @@ class Lane:
 
     def _send_waiting(self, connection: Connection, now: float) -> None:
         waiting, flights, sequenced = self._waiting, connection.flights, self._sequenced
+        if flights and connection.defers_acknowledgement:
+            return
+        connection.defers_acknowledgement = False
+        database = self._options.db << _wire.DATABASE_SHIFT
         redirect = _wire.FLAG_REDIRECT if self._route.wants_redirect(now) else 0
         while sequenced and sequenced[0].outcome is not None:
             sequenced.popleft()
@@ -244,6 +269,8 @@ class Lane:
             call.attempts += 1
             call.in_flight = True
             flags = redirect | (_wire.FLAG_STALE if request.stale else 0)
+            if database and request.command not in _WITHOUT_DATABASE:
+                flags |= database
             flight = _Flight(0, request.command, flags, size, call)
             self._send(connection, flight, request.payload, now, session)
 
@@ -298,13 +325,14 @@ class Lane:
             if is_address(reply.address):
                 drain.redirect = reply.address
         else:
-            self._on_failure(connection, flight.call, reply, now)
+            self._on_failure(connection, flight.call, _explained(flight, reply), now)
         if not flights:
             self._recover(now)
 
     def _on_answer(self, connection: Connection, flight: _Flight, it: Answer, now: float) -> None:
         call, drain = flight.call, self._drain
-        if flight.flags == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
+        routing = flight.flags & (_wire.FLAG_REDIRECT | _wire.FLAG_STALE)
+        if routing == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
             self._route.reached_leader()
         if flight.command == _wire.HELLO:
             connection.welcomed = True
@@ -313,9 +341,11 @@ class Lane:
         elif call is None:
             self._session, self._next_sequence = it.revision, 1
             self._emit(Event("session", id=it.revision))
-        elif drain is not None and drain.held and not call.request.writes:
+        elif drain is not None and drain.held and call.request.only_read(it):
             drain.held.append(call)  # It must see the held writes before it.
         else:
+            if call.sequence and len(it.value) > _SMALL_RESULT_BYTES_MAX:
+                connection.defers_acknowledgement = True
             self._settle(connection, call, it, now)
 
     def _on_failure(
@@ -335,6 +365,10 @@ class Lane:
             # OPEN_SESSION was refused. Deletes must work when a full disk admits no new session.
             if self._waiting:
                 self._waiting[0].sessionless = True
+        elif code == "APPLIED_RESULT_DROPPED" and call.sequence and call.drops < _DROP_RETRIES_MAX:
+            # The session may have kept a result that did not fit a reply.
+            call.drops, call.dropped, call.in_doubt = call.drops + 1, error, True
+            self._hold(call, NotAppliedError("UNAVAILABLE", str(error)))
         elif (
             code == "CONDITION_FAILED_VALUE_DROPPED"
             and call.request.command == _wire.COMPARE_AND_SWAP
@@ -442,6 +476,8 @@ class Lane:
     def _end(self, call: Call, outcome: Answer | ApexError, now: float) -> None:
         if call.outcome is not None:
             return
+        if call.dropped is not None and isinstance(outcome, ApexError):
+            outcome = call.dropped
         call.outcome = outcome
         self._calls.pop(call, None)
         if self._options.on_event is not None:

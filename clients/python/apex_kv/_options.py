@@ -60,10 +60,13 @@ class Options:
     """Unfinished calls per connection. One more fails with OVERLOADED."""
     on_event: Callable[[Event], object] | None = None
     """A hook for logs and metrics. It must not block or call the client."""
+    db: int = 0
+    """The database of all calls, 0 to 15. Others than 0 need feature level 4."""
 
     def __post_init__(self) -> None:
         for name in ("timeout", "connect_timeout", "stall_timeout", "backoff_min", "backoff_max"):
             check_seconds(name, getattr(self, name))
+        check_integer("db", self.db, 0, 15)
         check_integer("attempts", self.attempts, 0, 2**31)
         check_integer("pool_size", self.pool_size, 1, 64)
         check_integer("pending_max", self.pending_max, 1, 2**31)

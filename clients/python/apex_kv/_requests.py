@@ -58,7 +58,11 @@ class Request(Generic[T]):
 
     @property
     def writes(self) -> bool:
-        return self.command not in _READS
+        """True for every CALL that is not stale, since only the node knows its command."""
+        return not self.stale and self.command not in _READS
+
+    def only_read(self, answer: Answer) -> bool:
+        return not self.writes or (self.command == _wire.CALL and answer.revision == 0)
 
     def finish(self, outcome: Answer | ApexError) -> T:
         if isinstance(outcome, ApexError):
@@ -75,6 +79,12 @@ class Request(Generic[T]):
             return self.finish(outcome)
         except ApexError as error:
             return error
+
+
+def check_payload(payload: bytes) -> bytes:
+    if len(payload) > _wire.TRANSACTION_BYTES_MAX:
+        raise NotAppliedError("TRANSACTION_TOO_LARGE", "The request exceeds 16 MiB. Split it.")
+    return payload
 
 
 def _checked(outcome: Outcome) -> Result:
@@ -100,8 +110,7 @@ def _transaction(
     """The first `checks` steps are the conditions."""
     payload = struct.pack(">II", checks, len(steps) - checks)
     payload += b"".join(map(_commands.encode, steps))
-    if len(payload) > _wire.TRANSACTION_BYTES_MAX:
-        raise NotAppliedError("TRANSACTION_TOO_LARGE", "The request exceeds 16 MiB. Split it.")
+    check_payload(payload)
     key = next((step._key for step in steps if step._operation not in _commands.KEYLESS), None)
     if any(step._operation >= _commands.SET for step in steps):
         return Request(name, _wire.TRANSACTION, key, payload, read)

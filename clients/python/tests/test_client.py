@@ -16,6 +16,7 @@ from conftest import PATIENT
 
 from apex_kv import (
     ApexClient,
+    ApexError,
     AsyncApexClient,
     Command,
     Condition,
@@ -55,6 +56,16 @@ def test_every_command_runs_in_a_transaction(client: ApexClient) -> None:
     done = client.transaction(step for step, _ in steps)
     seen = [(it.text or it.status) if isinstance(it, Result) else it.code for it in done.results]
     assert seen == [expected for _, expected in steps]
+
+
+def test_call_returns_text(client: ApexClient) -> None:
+    assert client.call("SET", "a", 1.5) == "OK"
+    assert client.call("MGET", "a", b"none") == ["1.5", None]
+    client.put("a", b"\xff")
+    for command, outcome in ("GET", "not-applied"), ("GETDEL", "applied"):
+        with pytest.raises(ApexError) as caught:
+            client.call(command, "a")
+        assert (caught.value.code, caught.value.outcome) == ("NOT_TEXT", outcome)
 
 
 def test_threads_share_a_client(client: ApexClient) -> None:

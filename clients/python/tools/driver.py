@@ -45,6 +45,25 @@ def failure(error: ApexError) -> Json:
     return {"error": {"code": error.code, "outcome": error.outcome, "message": error.message}}
 
 
+def describe(reply: Any) -> Any:
+    match reply:
+        case bytes():
+            return {"bytes": reply.hex()}
+        case int() if not isinstance(reply, bool):
+            return {"integer": str(reply)}
+        case float() if not math.isfinite(reply):
+            return {"double": str(reply)}
+        case ApexError():
+            return {"error": reply.message}
+        case list() | tuple():
+            return [describe(item) for item in reply]
+        case set():
+            return {"set": describe(sorted(reply))}
+        case dict():
+            return {"map": describe(list(reply.items()))}
+    return reply
+
+
 def condition(given: Json) -> Condition:
     if given["is"] == "value":
         return Condition.equals(unhex(given["value"]))
@@ -88,17 +107,17 @@ def command(line: Json) -> Any:
     return getattr(Command, line["op"])(**arguments(line))
 
 
-async def call(client: Any, method: str, **named: Any) -> Any:
+async def call(client: Any, method: str, *words: bytes, **named: Any) -> Any:
     """Runs a call of the asyncio client, or one of the blocking client in a new thread."""
     if IS_ASYNC:
-        result = getattr(client, method)(**named)
+        result = getattr(client, method)(*words, **named)
         return [key async for key in result] if inspect.isasyncgen(result) else await result
     loop = asyncio.get_running_loop()
     future = loop.create_future()
 
     def run() -> None:
         try:
-            result = getattr(client, method)(**named)
+            result = getattr(client, method)(*words, **named)
             result = list(result) if inspect.isgenerator(result) else result
             loop.call_soon_threadsafe(future.set_result, result)
         except Exception as error:
@@ -147,6 +166,8 @@ async def perform(line: Json) -> Any:
     if op == "pipeline":
         results = await call(client, op, commands=map(command, line["calls"]), **named)
         return [piped(it["op"], result) for it, result in zip(line["calls"], results, strict=True)]
+    if op == "call":
+        return describe(await call(client, "call_bytes", *map(unhex, line["words"]), **named))
     if op == "scan":
         return [key.hex() for key in await call(client, "scan_bytes", **named)]
     if op == "transaction":

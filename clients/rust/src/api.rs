@@ -58,7 +58,7 @@ macro_rules! calls {
                 let client = Self::new(addresses, Options::default())?;
                 let attempts_max = Some(addresses.split(',').count());
                 let ping = Request { attempts_max, ..Request::bare("ping", wire::PING) };
-                client.call(Ok(ping))$(.$await)??;
+                client.request(Ok(ping))$(.$await)??;
                 Ok(client)
             }
 
@@ -68,7 +68,13 @@ macro_rules! calls {
                 Self { pool: self.pool.with_timeout(timeout) }
             }
 
+            /// A clone whose calls use this database, 0 to 15. Others than 0 need feature level 4.
+            pub fn with_db(&self, db: u8) -> Result<Self> {
+                Ok(Self { pool: self.pool.with_db(db)? })
+            }
+
             /// A clone whose reads any node may answer. They may miss recent writes.
+            /// Its `call` takes only commands that read.
             #[must_use]
             pub fn stale(&self) -> Self {
                 Self { pool: self.pool.stale() }
@@ -95,7 +101,7 @@ macro_rules! calls {
                     return Ok(Vec::new());
                 }
                 let commands: Vec<_> = keys.iter().map(Command::get).collect();
-                let answer = self.call(Request::transaction("get_many", &[], &commands))$(.$await)??;
+                let answer = self.request(Request::transaction("get_many", &[], &commands))$(.$await)??;
                 answer.rows(keys.len())?.into_iter().map(|row| row?.into_text()).collect()
             }
 
@@ -148,7 +154,7 @@ macro_rules! calls {
                 value: impl AsRef<[u8]>,
             ) -> Result<bool> {
                 let request = Request::swap(key.as_ref(), expected, value.as_ref());
-                Ok(self.call(request)$(.$await)??.row()?.status == Status::Ok)
+                Ok(self.request(request)$(.$await)??.row()?.status == Status::Ok)
             }
 
             /// Adds to a 64-bit integer and returns the sum. A missing key counts as 0.
@@ -198,7 +204,7 @@ macro_rules! calls {
             /// Runs the commands atomically if all conditions hold.
             pub $($async)? fn transaction(&self, it: &Transaction) -> Result<TransactionResult> {
                 let request = Request::transaction("transaction", &it.checks, &it.commands);
-                self.call(request)$(.$await)??.transaction(it.commands.len())
+                self.request(request)$(.$await)??.transaction(it.commands.len())
             }
 
             /// Sends the commands together, but not atomically. Each has its own result.
@@ -207,14 +213,21 @@ macro_rules! calls {
                 self.run(requests)$(.$await)?.into_iter().map(|answer| answer?.row()).collect()
             }
 
+            /// Runs a Redis command exactly once, such as `call(&["SETBIT", "seen", "7", "1"])`.
+            ///
+            /// An error reply fails with `COMMAND_FAILED` and Redis' text. Needs feature level 4.
+            pub $($async)? fn call(&self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
+                self.request(Request::words(self.pool.database, words))$(.$await)??.reply()
+            }
+
             /// Checks that a node answers.
             pub $($async)? fn ping(&self) -> Result<()> {
-                self.call(Ok(Request::bare("ping", wire::PING)))$(.$await)?.map(drop)
+                self.request(Ok(Request::bare("ping", wire::PING)))$(.$await)?.map(drop)
             }
 
             /// The metrics of the connected node.
             pub $($async)? fn metrics(&self) -> Result<Metrics> {
-                Ok(self.call(Ok(Request::bare("metrics", wire::METRICS)))$(.$await)??.metrics())
+                Ok(self.request(Ok(Request::bare("metrics", wire::METRICS)))$(.$await)??.metrics())
             }
 
             $($async)? fn changes(&self, operation: &'static str, command: Command) -> Result<bool> {
@@ -222,10 +235,10 @@ macro_rules! calls {
             }
 
             $($async)? fn single(&self, operation: &'static str, command: Command) -> Result<Answer> {
-                self.call(Request::single(operation, &command))$(.$await)?
+                self.request(Request::single(operation, &command))$(.$await)?
             }
 
-            $($async)? fn call(&self, request: Result<Request>) -> Result<Answer> {
+            $($async)? fn request(&self, request: Result<Request>) -> Result<Answer> {
                 self.run(vec![request])$(.$await)?.pop().unwrap_or_else(pool::unanswered)
             }
         }

@@ -81,7 +81,7 @@ impl Scan<'_, AsyncApexClient> {
     /// The next key.
     pub async fn next(&mut self) -> Option<Result<Vec<u8>>> {
         while let Some(request) = self.request() {
-            let answer = self.client.call(request).await;
+            let answer = self.client.request(request).await;
             if let Err(error) = self.accept(answer) {
                 return Some(Err(error));
             }

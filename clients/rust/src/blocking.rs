@@ -57,7 +57,7 @@ impl Iterator for Scan<'_, ApexClient> {
 
     fn next(&mut self) -> Option<Self::Item> {
         while let Some(request) = self.request() {
-            if let Err(error) = self.accept(self.client.call(request)) {
+            if let Err(error) = self.accept(self.client.request(request)) {
                 return Some(Err(error));
             }
         }

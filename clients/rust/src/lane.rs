@@ -39,6 +39,10 @@ struct Call {
     in_doubt: bool,
     sessionless: bool,
     last_error: Option<Error>,
+    /// How often a node said that the write was applied, but sent no result.
+    drops: usize,
+    /// The latest of those answers. No other error says more.
+    dropped: Option<Error>,
 }
 
 #[derive(Clone, Copy)]
@@ -64,6 +68,9 @@ pub struct Connection {
     welcomed: bool,
     /// It has ended a call.
     proven: bool,
+    /// A large result came, and requests are still in flight. The node may be refusing them until
+    /// it can free that result. A new request would free it, and then run ahead of them.
+    defers_acknowledgement: bool,
 }
 
 impl Connection {
@@ -79,6 +86,7 @@ impl Connection {
             heard_at: now,
             welcomed: false,
             proven: false,
+            defers_acknowledgement: false,
         };
         let hello = Header { command: wire::HELLO, ..Header::default() };
         connection.send(hello, &wire::hello(wire::FEATURE_TYPED, "apex-kv-rust"), None, now);
@@ -94,12 +102,13 @@ impl Connection {
 
     fn has_room(&self, bytes: usize) -> bool {
         let fits = self.flights.len() < WINDOW && self.flight_bytes + bytes <= FLIGHT_BYTES_MAX;
-        self.flights.is_empty() || (self.proven && fits)
+        self.flights.is_empty() || (self.proven && fits && !self.defers_acknowledgement)
     }
 
     fn send(&mut self, mut header: Header, payload: &[u8], call: Option<u64>, now: Instant) {
         if self.flights.is_empty() {
             self.heard_at = now;
+            self.defers_acknowledgement = false;
         }
         self.seq = self.seq.wrapping_add(1);
         header.seq = self.seq;
@@ -171,6 +180,8 @@ impl Lane {
             in_doubt: false,
             sessionless: false,
             last_error: None,
+            drops: 0,
+            dropped: None,
         };
         self.calls.insert(self.last_id, call);
         match refusal {
@@ -246,6 +257,7 @@ impl Lane {
             }
             header.session = Some([session, call.sequence, floor]);
         }
+        header.flags |= call.request.database << wire::DATABASE_SHIFT;
         if call.request.stale {
             header.flags |= wire::FLAG_STALE;
         }
@@ -300,6 +312,7 @@ impl Lane {
 
     fn end(&mut self, id: u64, result: Result<Answer>, now: Instant) {
         if let Some(call) = self.calls.remove(&id) {
+            let result = result.map_err(|error| call.dropped.unwrap_or(error));
             self.options.emit(Event::Call {
                 operation: call.request.operation,
                 duration: now.saturating_duration_since(call.started),

@@ -33,6 +33,7 @@ pub struct Pool<L> {
     pid: u32,
     timeout: Duration,
     stale: bool,
+    pub database: u8,
 }
 
 impl<L: Link> Pool<L> {
@@ -45,11 +46,18 @@ impl<L: Link> Pool<L> {
         let links =
             (0..options.pool_size).map(|_| start(Lane::new(addresses.clone(), options.clone())));
         let links = links.collect::<Result<_>>()?;
-        Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false })
+        Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false, database: 0 })
     }
 
     pub fn with_timeout(&self, timeout: Duration) -> Self {
         Self { links: Arc::clone(&self.links), timeout: timeout.min(DURATION_MAX), ..*self }
+    }
+
+    pub fn with_db(&self, database: u8) -> Result<Self> {
+        if database > wire::DATABASE_MAX {
+            return Err(Error::bad_argument("the database must be from 0 to 15"));
+        }
+        Ok(Self { links: Arc::clone(&self.links), database, ..*self })
     }
 
     pub fn stale(&self) -> Self {
@@ -76,7 +84,11 @@ impl<L: Link> Pool<L> {
             if let Ok(mut request) = request
                 && let Some(share) = shares.get_mut(request.key_hash as usize % self.links.len())
             {
-                request.stale = self.stale && matches!(request.command, wire::GET | wire::READ);
+                request.stale =
+                    self.stale && matches!(request.command, wire::GET | wire::READ | wire::CALL);
+                if !matches!(request.command, wire::PING | wire::METRICS | wire::CALL) {
+                    request.database = self.database;
+                }
                 share.push((request, Slot { batch: Arc::clone(&batch), index }));
                 state.left += 1;
             }

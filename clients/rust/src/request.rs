@@ -3,6 +3,8 @@
 use crate::command::{Operation, check_sizes};
 use crate::{Command, Error, Result, wire};
 
+const RESP_VERSION: u8 = 3;
+
 #[derive(Default)]
 pub struct Request {
     pub operation: &'static str,
@@ -11,6 +13,8 @@ pub struct Request {
     /// It picks the lane, so calls on one key keep their order. 0 without a key.
     pub key_hash: u32,
     pub stale: bool,
+    /// For the flags. A CALL has its own in the payload.
+    pub database: u8,
     /// Replaces the option `attempts`.
     pub attempts_max: Option<usize>,
 }
@@ -59,19 +63,42 @@ impl Request {
             step.validate()?;
             step.write(&mut payload);
         }
-        if payload.len() > wire::TRANSACTION_BYTES_MAX {
-            let message = "the request exceeds 16 MiB; split it";
-            return Err(Error::not_applied("TRANSACTION_TOO_LARGE", message));
-        }
+        check_payload(&payload)?;
         let key_hash = steps.find(|step| step.has_key()).map_or(0, |step| fnv1a(&step.key));
         let command =
             if commands.iter().any(Command::writes) { wire::TRANSACTION } else { wire::READ };
         Ok(Self { payload, key_hash, ..Self::bare(operation, command) })
     }
 
-    pub fn writes(&self) -> bool {
-        wire::writes(self.command)
+    pub fn words(database: u8, words: &[impl AsRef<[u8]>]) -> Result<Self> {
+        if words.is_empty() {
+            return Err(Error::bad_argument("a command needs at least its name"));
+        }
+        // No conditions, one command, and no rights.
+        let mut payload = [0, 1, 0].map(u32::to_be_bytes).concat();
+        payload.extend([database, RESP_VERSION, 0, 0]);
+        payload.extend((words.len() as u32).to_be_bytes());
+        for word in words {
+            check_sizes(&[], [word.as_ref(), &[]])?;
+            wire::put_strings(&mut payload, &[word.as_ref()]);
+        }
+        check_payload(&payload)?;
+        // Most commands have their key there.
+        let key_hash = words.get(1).map_or(0, |key| fnv1a(key.as_ref()));
+        Ok(Self { payload, key_hash, ..Self::bare("call", wire::CALL) })
     }
+
+    pub fn writes(&self) -> bool {
+        !self.stale && wire::writes(self.command)
+    }
+}
+
+fn check_payload(payload: &[u8]) -> Result<()> {
+    if payload.len() > wire::TRANSACTION_BYTES_MAX {
+        let message = "the request exceeds 16 MiB; split it";
+        return Err(Error::not_applied("TRANSACTION_TOO_LARGE", message));
+    }
+    Ok(())
 }
 
 fn fnv1a(key: &[u8]) -> u32 {

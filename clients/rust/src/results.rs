@@ -128,7 +128,7 @@ pub struct Metrics {
     pub p99_put_us: u64,
 }
 
-fn unreadable(command: u8) -> Error {
+pub(crate) fn unreadable(command: u8) -> Error {
     let outcome = if wire::writes(command) { Error::ResultLost } else { Error::NotApplied };
     outcome(Failure::new("MALFORMED", "the result cannot be read"))
 }

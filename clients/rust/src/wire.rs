@@ -17,6 +17,7 @@ pub const INCREMENT: u8 = 0x24;
 pub const APPEND: u8 = 0x25;
 pub const TRANSACTION: u8 = 0x26;
 pub const READ: u8 = 0x27;
+pub const CALL: u8 = 0x28;
 
 pub const REPLY_PONG: u8 = 0x15;
 pub const REPLY_METRICS: u8 = 0x16;
@@ -25,6 +26,9 @@ pub const REPLY_RESULT: u8 = 0x31;
 
 pub const FLAG_STALE: u8 = 2;
 pub const FLAG_REDIRECT: u8 = 4;
+/// The upper four bits of the flags are the database.
+pub const DATABASE_SHIFT: u8 = 4;
+pub const DATABASE_MAX: u8 = 15;
 pub const FEATURE_TYPED: u32 = 4;
 
 pub const KEY_BYTES_MAX: usize = 64 << 10;
@@ -54,6 +58,16 @@ impl Header {
         out.extend(self.seq.to_be_bytes());
         out.extend(self.session.iter().flatten().flat_map(|number| number.to_be_bytes()));
         out.extend_from_slice(payload);
+    }
+
+    /// True for every CALL that is not stale, since only the node knows its command.
+    pub fn writes(&self) -> bool {
+        self.flags & FLAG_STALE == 0 && writes(self.command)
+    }
+
+    /// Whether the request that got this answer changed nothing.
+    pub fn only_read(&self, answer: &Answer) -> bool {
+        !self.writes() || (self.command == CALL && answer.revision == 0)
     }
 
     /// The type of reply that this request gets unless it is refused.

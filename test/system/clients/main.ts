@@ -7,9 +7,10 @@ import { bench } from './bench.ts';
 import { corpus } from './corpus.ts';
 import { counters } from './counters.ts';
 import { install, snippets, tests } from './packages.ts';
+import { released } from './released.ts';
 import { Run } from './run.ts';
 
-const STAGES = { tests, corpus, install, snippets, counters, bench };
+const STAGES = { tests, corpus, install, snippets, counters, released, bench };
 type StageName = keyof typeof STAGES;
 const USUAL: readonly StageName[] = ['tests', 'corpus', 'install', 'snippets'];
 const NAMES = LANGUAGES.map(({ name }) => name);
@@ -60,7 +61,7 @@ await program
   .addOption(
     new Option('--only <languages...>', 'the clients to check').choices(NAMES).default(NAMES),
   )
-  .option('--script <text>', 'corpus: only the scripts with this in their name', '')
+  .option('--script <text>', 'corpus, released: only the scripts with this in their name', '')
   .option(
     '--seconds <n>',
     'counters: the duration (60); bench: that of one measurement (1)',

@@ -6,9 +6,15 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log"
+	"maps"
+	"math"
+	"math/big"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -34,7 +40,7 @@ type line struct {
 	Options                     options
 	Key, Value, Prefix, Pattern data
 	Expected                    *data
-	Keys                        []data
+	Keys, Words                 []data
 	By                          json.Number
 	Stale                       bool
 	TimeoutMs                   time.Duration
@@ -46,7 +52,7 @@ type line struct {
 
 type options struct {
 	TimeoutMs, ConnectTimeoutMs, StallTimeoutMs, BackoffMinMs, BackoffMaxMs time.Duration
-	Attempts, PoolSize, PendingMax                                          int
+	Attempts, PoolSize, PendingMax, DB                                      int
 	Sessions, Redirects                                                     *bool
 	Ordered                                                                 bool
 }
@@ -106,7 +112,7 @@ func open(l line) error {
 	client, err := apexkv.NewWithOptions(l.Addresses, apexkv.Options{
 		Timeout: o.TimeoutMs * ms, ConnectTimeout: o.ConnectTimeoutMs * ms, StallTimeout: o.StallTimeoutMs * ms,
 		BackoffMin: o.BackoffMinMs * ms, BackoffMax: o.BackoffMaxMs * ms,
-		Attempts: o.Attempts, PoolSize: o.PoolSize, PendingMax: o.PendingMax, Ordered: o.Ordered,
+		Attempts: o.Attempts, PoolSize: o.PoolSize, PendingMax: o.PendingMax, Ordered: o.Ordered, DB: o.DB,
 		DisableSessions:  o.Sessions != nil && !*o.Sessions,
 		DisableRedirects: o.Redirects != nil && !*o.Redirects,
 		OnEvent:          func(event apexkv.Event) { record(l.Client, event) },
@@ -216,6 +222,9 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 		return nil, client.Ping(ctx)
 	case "metrics":
 		return client.Metrics(ctx)
+	case "call":
+		reply, err := client.CallBytes(ctx, each(l.Words, func(word data) string { return string(word) })...)
+		return describe(reply), err
 	case "getMany":
 		return getMany(ctx, client, l)
 	case "scan":
@@ -226,6 +235,29 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 		return transaction(ctx, client, l)
 	}
 	return nil, errors.New("unknown op " + l.Op)
+}
+
+func describe(reply any) any {
+	switch it := reply.(type) {
+	case []byte:
+		return object{"bytes": hex.EncodeToString(it)}
+	case int64, *big.Int:
+		return object{"integer": fmt.Sprint(it)}
+	case float64:
+		if math.IsInf(it, 0) || math.IsNaN(it) {
+			return object{"double": strings.ToLower(strings.TrimPrefix(fmt.Sprint(it), "+"))}
+		}
+	case *apexkv.Error:
+		return object{"error": it.Message}
+	case []any:
+		return each(it, describe)
+	case apexkv.Set:
+		return object{"set": each(it, describe)}
+	case map[any]any:
+		keys := slices.SortedFunc(maps.Keys(it), func(a, b any) int { return strings.Compare(a.(string), b.(string)) })
+		return object{"map": each(keys, func(key any) any { return describe([]any{[]byte(key.(string)), it[key]}) })}
+	}
+	return reply
 }
 
 func getMany(ctx context.Context, client *apexkv.Client, l line) (any, error) {

@@ -5,8 +5,12 @@ use std::time::{Duration, Instant};
 
 use super::{Cause, Flight, Lane};
 use crate::options::is_address;
-use crate::wire::{self, Answer, Reply};
+use crate::wire::{self, Answer, Header, Reply};
 use crate::{Error, Event, Failure, Result};
+
+/// A session may be refused once it holds a window of results that are larger than this.
+const SMALL_RESULT_BYTES_MAX: usize = 1024;
+const DROP_RETRIES_MAX: usize = 2;
 
 /// Another node may serve what these refuse.
 const CODES_OF_OTHER_NODES: [&str; 7] = [
@@ -43,6 +47,21 @@ pub struct Drain {
     move_on: bool,
     drop_session: bool,
     retry_after: Duration,
+}
+
+/// A version without feature level 4 knows neither CALL nor the database bits, and cannot say so.
+fn explained(header: Header, error: Error) -> Error {
+    match error.code() {
+        "UNKNOWN_COMMAND" if header.command == wire::CALL => {
+            let message = "a generic call needs feature level 4; upgrade the cluster";
+            Error::not_applied("FEATURE_LEVEL_TOO_LOW", message)
+        }
+        "MALFORMED" if header.flags >> wire::DATABASE_SHIFT != 0 => {
+            let hint = "a database other than 0 needs feature level 4; is the cluster upgraded?";
+            Error::not_applied("MALFORMED", format!("{} ({hint})", error.message()))
+        }
+        _ => error,
+    }
 }
 
 impl Lane {
@@ -115,7 +134,7 @@ impl Lane {
                 }
             }
             Reply::Failure { error, retry_after } => {
-                self.on_failure(flight, error, now);
+                self.on_failure(flight, explained(flight.header, error), now);
                 if let Some(drain) = &mut self.drain {
                     drain.retry_after = drain.retry_after.max(retry_after);
                 }
@@ -128,7 +147,12 @@ impl Lane {
 
     fn on_answer(&mut self, flight: Flight, answer: Answer, now: Instant) {
         let command = flight.header.command;
-        if flight.header.flags == wire::FLAG_REDIRECT && answer.kind == wire::REPLY_RESULT {
+        if let Some(connection) = &mut self.connection {
+            connection.defers_acknowledgement |=
+                flight.header.session.is_some() && answer.value.len() > SMALL_RESULT_BYTES_MAX;
+        }
+        let routing = flight.header.flags & (wire::FLAG_REDIRECT | wire::FLAG_STALE);
+        if routing == wire::FLAG_REDIRECT && answer.kind == wire::REPLY_RESULT {
             self.route.reached_leader();
         }
         match (flight.call, &mut self.drain) {
@@ -141,7 +165,9 @@ impl Lane {
                 self.options.emit(Event::Session { id: answer.revision });
             }
             // A read must see the held writes before it.
-            (Some(id), Some(drain)) if !drain.held.is_empty() && !wire::writes(command) => {
+            (Some(id), Some(drain))
+                if !drain.held.is_empty() && flight.header.only_read(&answer) =>
+            {
                 drain.held.push(id)
             }
             _ => self.settle(flight, Ok(Answer { command, ..answer }), now),
@@ -149,6 +175,17 @@ impl Lane {
     }
 
     fn on_failure(&mut self, flight: Flight, error: Error, now: Instant) {
+        // The session may have kept a result that did not fit a reply.
+        if error.code() == "APPLIED_RESULT_DROPPED"
+            && let Some(call) = flight.call.and_then(|id| self.calls.get_mut(&id))
+            && call.sequence != 0
+            && call.drops < DROP_RETRIES_MAX
+        {
+            let cause = Error::not_applied("UNAVAILABLE", error.to_string());
+            (call.drops, call.dropped, call.in_doubt) = (call.drops + 1, Some(error), true);
+            self.hold(flight, cause);
+            return;
+        }
         let in_doubt =
             flight.call.and_then(|id| self.calls.get(&id)).is_some_and(|call| call.in_doubt);
         let command = flight.header.command;
@@ -182,7 +219,7 @@ impl Lane {
 
     fn on_lost_reply(&mut self, flight: Flight, reason: &str, now: Instant) {
         if let Some(id) = flight.call
-            && wire::writes(flight.header.command)
+            && flight.header.writes()
         {
             self.overtake();
             match self.calls.get_mut(&id) {
@@ -218,7 +255,7 @@ impl Lane {
 
     /// Ends a call with a node's final answer or error.
     fn settle(&mut self, flight: Flight, result: Result<Answer>, now: Instant) {
-        if wire::writes(flight.header.command) && !matches!(result, Err(Error::NotApplied(_))) {
+        if flight.header.writes() && !matches!(result, Err(Error::NotApplied(_))) {
             self.overtake();
         }
         if let Some(id) = flight.call.filter(|id| self.calls.contains_key(id))

@@ -6,7 +6,7 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use apex_kv::{
-    Command, Condition, Error, Event, Hook, Options, Result, Row, Status, Transaction, Ttl,
+    Command, Condition, Error, Event, Hook, Options, Reply, Result, Row, Status, Transaction, Ttl,
 };
 use serde_json::{Value, json};
 
@@ -111,6 +111,26 @@ fn transaction(line: &Value) -> Transaction {
     list(&line["commands"]).map(command).fold(conditions, Transaction::then)
 }
 
+fn describe(reply: Reply) -> Value {
+    let all = |items: Vec<Reply>| items.into_iter().map(describe).collect::<Value>();
+    match reply {
+        Reply::Status(text) | Reply::Verbatim(text) => json!(text),
+        Reply::Bytes(bytes) => json!({ "bytes": hex(bytes) }),
+        Reply::Integer(number) => json!({ "integer": number.to_string() }),
+        Reply::BigNumber(number) => json!({ "integer": number }),
+        Reply::Double(number) if number.is_finite() => json!(number),
+        Reply::Double(number) => json!({ "double": number.to_string().to_lowercase() }),
+        Reply::Boolean(truth) => json!(truth),
+        Reply::Array(items) => all(items),
+        Reply::Set(items) => json!({ "set": all(items) }),
+        Reply::Map(pairs) => {
+            json!({ "map": pairs.into_iter().map(|(key, value)| all(vec![key, value])).collect::<Value>() })
+        }
+        Reply::Error(error) => json!({ "error": error.message() }),
+        _ => Value::Null,
+    }
+}
+
 fn piped((call, row): (&Value, Result<Row>)) -> Value {
     outcome(row.and_then(|row| match text(&call["op"]) {
         "delete" => Ok(json!(row.status == Status::Ok)),
@@ -130,6 +150,7 @@ macro_rules! perform {
                 let addresses = list(&line["addresses"]).map(text).collect::<Vec<_>>().join(",");
                 let events = Events::default();
                 let client = <$client>::new(&addresses, options(&line["options"], events.clone()))?;
+                let client = client.with_db(line["options"]["db"].as_u64().unwrap_or(0) as u8)?;
                 CLIENTS.lock().unwrap().insert(name.into(), (client, events));
                 return Ok(Value::Null);
             }
@@ -146,6 +167,10 @@ macro_rules! perform {
                 "getBytes" => json!(client.get_bytes(key)$(.$await)??.map(hex)),
                 "getEntry" => json!(client.get_entry(key)$(.$await)??
                     .map(|it| json!({ "value": hex(it.value), "revision": it.revision }))),
+                "call" => {
+                    let words: Vec<_> = list(&line["words"]).map(unhex).collect();
+                    describe(client.call(&words)$(.$await)??)
+                }
                 "getMany" => {
                     let keys: Vec<_> = list(&line["keys"]).map(unhex).collect();
                     json!(client.get_many(&keys)$(.$await)??)

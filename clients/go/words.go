@@ -1,0 +1,177 @@
+package apexkv
+
+// Redis commands as words (docs/protocol/commands.md), and their replies in RESP3.
+
+import (
+	"bytes"
+	"context"
+	"math/big"
+	"strconv"
+	"unicode/utf8"
+)
+
+const respVersion = 3
+
+// Set is a reply whose items have no order.
+type Set []any
+
+// Call runs a Redis command exactly once, such as Call(ctx, "SETBIT", "seen", "7", "1").
+// It needs feature level 4. An error reply is an [*Error] with the code COMMAND_FAILED and Redis' text.
+//
+// The reply is nil, a string, int64, float64, bool, *big.Int, []any, [Set] or map[any]any.
+// A nested error is an [*Error]. A string that is not UTF-8 fails with NOT_TEXT.
+func (c *Client) Call(ctx context.Context, words ...string) (any, error) {
+	return c.callWords(ctx, words, true)
+}
+
+// CallBytes is like [Client.Call], but a bulk string is a []byte unless it is the key of a map.
+// A status and a verbatim string are still strings.
+func (c *Client) CallBytes(ctx context.Context, words ...string) (any, error) {
+	return c.callWords(ctx, words, false)
+}
+
+func (c *Client) callWords(ctx context.Context, words []string, asText bool) (any, error) {
+	it := c.call(ctx, wordsCall(c.database, words))
+	if it.err != nil {
+		return nil, it.err
+	}
+	reader := respReader{rest: it.answer.value, asText: asText}
+	value := reader.reply()
+	switch failure, failed := value.(*Error); {
+	case reader.broken || len(reader.rest) > 0:
+		return nil, it.unreadable()
+	case failed:
+		return nil, failure
+	case reader.notText:
+		failure = notApplied("NOT_TEXT", "the reply is not UTF-8; use CallBytes")
+		if it.answer.revision != 0 {
+			failure.Outcome = ErrResultLost
+		}
+		return nil, failure
+	}
+	return value, nil
+}
+
+func wordsCall(database byte, words []string) *call {
+	it := &call{operation: "call", command: cmdCall}
+	// No conditions, one command, and no rights.
+	it.payload = appendStrings(be.AppendUint32(be.AppendUint32(nil, 0), 1), "")
+	it.payload = be.AppendUint32(append(it.payload, database, respVersion, 0, 0), uint32(len(words)))
+	for _, word := range words {
+		if it.err = (&Command{value: word}).validate(); it.err != nil {
+			return it
+		}
+		it.payload = appendStrings(it.payload, word)
+	}
+	switch {
+	case len(words) == 0:
+		it.err = badArgument("a command needs at least its name")
+	case len(it.payload) > transactionBytesMax:
+		it.err = notApplied("TRANSACTION_TOO_LARGE", "the request exceeds 16 MiB; split it")
+	case len(words) > 1:
+		it.keyHash = hashKey(words[1]) // Most commands have their key there.
+	}
+	return it
+}
+
+// respReader returns nil and sets broken if the bytes are not RESP3.
+type respReader struct {
+	rest                    []byte
+	asText, notText, broken bool
+}
+
+func (r *respReader) reply() any {
+	head := r.take(bytes.Index(r.rest, []byte("\r\n")))
+	if !r.require(len(head) > 0) {
+		return nil
+	}
+	switch line := string(head[1:]); head[0] {
+	case '+':
+		return line
+	case '-':
+		return notApplied("COMMAND_FAILED", line)
+	case '_':
+		return nil
+	case '#':
+		return line == "t"
+	case ':':
+		number, err := strconv.ParseInt(line, 10, 64)
+		r.require(err == nil)
+		return number
+	case ',':
+		number, err := strconv.ParseFloat(line, 64)
+		r.require(err == nil)
+		return number
+	case '(':
+		number, ok := new(big.Int).SetString(line, 10)
+		r.require(ok)
+		return number
+	case '$':
+		return r.bulk(r.take(r.length(line)))
+	case '=':
+		_, text, _ := bytes.Cut(r.take(r.length(line)), []byte(":"))
+		return string(text)
+	case '*':
+		return r.items(r.length(line))
+	case '~':
+		return Set(r.items(r.length(line)))
+	case '%':
+		return r.pairs(r.items(2 * r.length(line)))
+	}
+	r.broken = true
+	return nil
+}
+
+func (r *respReader) bulk(value []byte) any {
+	if !r.asText {
+		return value
+	}
+	r.notText = r.notText || !utf8.Valid(value)
+	return string(value)
+}
+
+func (r *respReader) items(count int) []any {
+	items := make([]any, count)
+	for i := 0; i < count && !r.broken; i++ {
+		items[i] = r.reply()
+	}
+	return items
+}
+
+func (r *respReader) pairs(items []any) map[any]any {
+	pairs := make(map[any]any, len(items)/2)
+	for i := 0; i < len(items); i += 2 {
+		switch key := items[i].(type) {
+		case []byte:
+			pairs[string(key)] = items[i+1]
+		case []any, Set, map[any]any: // No command has such keys, and Go cannot hash them.
+			r.broken = true
+		default:
+			pairs[key] = items[i+1]
+		}
+	}
+	return pairs
+}
+
+func (r *respReader) length(line string) int {
+	length, err := strconv.Atoi(line)
+	if !r.require(err == nil && length >= 0 && length <= len(r.rest)) {
+		return 0
+	}
+	return length
+}
+
+// take also skips the line's end.
+func (r *respReader) take(length int) []byte {
+	if !r.require(length >= 0 && length+2 <= len(r.rest)) {
+		return nil
+	}
+	taken := r.rest[:length:length]
+	r.rest = r.rest[length+2:]
+	return taken
+}
+
+func (r *respReader) require(holds bool) bool {
+	r.broken = r.broken || !holds
+	return holds
+}

@@ -1,0 +1,96 @@
+"""Redis commands as words (docs/protocol/commands.md), and their replies in RESP3. No I/O."""
+
+import struct
+from collections.abc import Sequence
+from typing import Any
+
+from . import _wire
+from ._commands import Data, to_value
+from ._errors import ApexError, NotAppliedError, ResultLostError, bad_argument
+from ._requests import Request, check_payload
+from ._wire import Answer, WireError
+
+Word = Data | int | float
+
+_RESP_VERSION = 3
+_FORMAT_BYTES = len("txt:")
+
+
+def call(words: Sequence[Word], db: int, stale: bool, as_text: bool) -> Request[Any]:
+    if not words:
+        raise bad_argument("A command needs at least its name.")
+    parts = [_bytes_of(word) for word in words]
+    # No conditions, one command, and no rights.
+    payload = struct.pack(">IIIBBxxI", 0, 1, 0, db, _RESP_VERSION, len(parts))
+    payload += b"".join(map(_wire.string, parts))
+    key = parts[1] if len(parts) > 1 else None  # Most commands have their key there.
+
+    def read(answer: Answer) -> Any:
+        try:
+            reply = _RespReader(answer.value, as_text).reply()
+        except UnicodeDecodeError:
+            kind = ResultLostError if answer.revision else NotAppliedError
+            raise kind("NOT_TEXT", "The reply is not UTF-8. Use call_bytes.") from None
+        if isinstance(reply, ApexError):
+            raise reply
+        return reply
+
+    return Request("call", _wire.CALL, key, check_payload(payload), read, stale)
+
+
+def _bytes_of(word: Word) -> bytes:
+    if isinstance(word, bool):
+        raise bad_argument("A word is text, bytes or a number, not a bool.")
+    return to_value(str(word) if isinstance(word, (int, float)) else word)
+
+
+class _RespReader:
+    def __init__(self, data: bytes, as_text: bool) -> None:
+        self._data = data
+        self._as_text = as_text
+        self._at = 0
+
+    def reply(self) -> Any:
+        head = self._take(self._data.index(b"\r\n", self._at) - self._at).decode(errors="replace")
+        line = head[1:]
+        match head[:1]:
+            case "+":
+                return line
+            case "-":
+                return NotAppliedError("COMMAND_FAILED", line)
+            case "_":
+                return None
+            case "#":
+                return line == "t"
+            case ":" | "(":
+                return int(line)
+            case ",":
+                return float(line)
+            case "$":
+                data = self._take(int(line))
+                return data.decode() if self._as_text else data
+            case "=":
+                return self._take(int(line))[_FORMAT_BYTES:].decode(errors="replace")
+            case "*":
+                return [self.reply() for _ in range(int(line))]
+            case "~":
+                return {_hashable(self.reply()) for _ in range(int(line))}
+            case "%":
+                return {_hashable(self.reply()): self.reply() for _ in range(int(line))}
+        raise WireError(f"a reply has the unknown type {head[:1]!r}")
+
+    def _take(self, count: int) -> bytes:
+        """Also skips the line's end."""
+        start = self._at
+        self._at += count + 2
+        if count < 0 or self._at > len(self._data):
+            raise WireError("a reply is too short")
+        return self._data[start : start + count]
+
+
+def _hashable(reply: Any) -> Any:
+    if isinstance(reply, dict):
+        return tuple(map(_hashable, map(list, reply.items())))
+    if isinstance(reply, list):
+        return tuple(map(_hashable, reply))
+    return frozenset(reply) if isinstance(reply, set) else reply

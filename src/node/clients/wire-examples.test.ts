@@ -6,11 +6,12 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
+import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
 import { partsOf } from '../../core/protocol/fixture.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
 import { protocol } from '../../core/protocol/step.ts';
-import { FLAG, REQUEST } from '../../core/protocol/wire.ts';
+import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import {
   newReplyView,
   writeFailure,
@@ -55,7 +56,7 @@ class ToyStore {
   readonly #values = new Map<string, string>();
   readonly #results = new Map<string, ToyResult>();
   #revision = 0;
-  /** Transactions run on the real store. */
+  /** Transactions and calls run on the real store. */
   readonly #replica = Replica.formed();
 
   apply(command: NonNullable<ReturnType<typeof partsOf>>): ToyResult {
@@ -91,8 +92,10 @@ class ToyStore {
       case OPERATION.COMPARE_AND_SWAP:
         return this.#swap(key, current, command.value);
       case OPERATION.TRANSACTION:
+      case OPERATION.COMMANDS:
         return this.#replica.one({ operation: command.operation, value: command.value });
       case OPERATION.READ:
+      case OPERATION.READ_COMMANDS:
         return this.#replica.read([{ operation: command.operation, value: command.value }])[0]!;
       default:
         return this.#changed();
@@ -174,7 +177,7 @@ class ToyNode {
     const at = requests.at[row]!;
     const command = partsOf(requests.commands.slice(at, at + requests.bytes[row]!))!;
     const { status, revision, value } = this.#store.apply(command);
-    const source = encodeUtf8(value);
+    const source = encodeUtf8(value).subarray(isCall(request.command) ? RESULT_HEAD_BYTES : 0);
     const staleMs = (request.flags & FLAG.STALE) !== 0 ? 12 : 0;
     const result = { status, revision, staleMs, source, valueAt: 0, valueBytes: source.length };
     if (status === STATUS.NOT_AN_INTEGER) {

@@ -66,7 +66,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       diskCompleted(node, event.completion);
       break;
     case 'connected':
-      node.connections.open(event.connection, node.now);
+      node.connections.open(event.connection, node.now, event.address);
       break;
     case 'received':
       node.connections.receive(event.connection, event.bytes, node.now);

@@ -23,7 +23,9 @@ import {
 } from '../command.ts';
 import type { Reply } from '../commands/replies.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
-import { NO_SERVER, type Server } from './resp/server.ts';
+import { Activity } from './resp/activity/activity.ts';
+import type { Trace } from './resp/activity/slow-log.ts';
+import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
 import { Call } from './resp/state.ts';
 import { commandRow, FIELD, FLAG } from './wire.ts';
 
@@ -44,6 +46,10 @@ export class RequestLane {
   readonly error: (ErrorCode | null)[] = [];
   /** Only for a RESP request, or a CALL that the node answers: how to write its reply. */
   readonly reply: (Reply | null)[] = [];
+  /** Only for a RESP request: see resp/activity/activity.ts. */
+  tag = new Uint16Array(ROWS_FIRST);
+  /** Valid only if the request's tag has TRACED. */
+  readonly trace: (Trace | null)[] = new Array(ROWS_FIRST).fill(null);
   /** The offset and length of the row's command or payload in `commands`. */
   at = new Uint32Array(ROWS_FIRST);
   bytes = new Uint32Array(ROWS_FIRST);
@@ -78,9 +84,11 @@ export class RequestLane {
     this.error[this.#newRow(connection, frame)] = error;
   }
 
-  /** Adds a row for a CALL that the node answers. Uses only the frame's header. */
+  /** Adds a row for a CALL that the node answers. */
   pushLocal(connection: number, frame: Frame, reply: Reply): void {
-    this.reply[this.#newRow(connection, frame)] = reply;
+    const index = this.#newRow(connection, frame);
+    this.reply[index] = reply;
+    this.#appendPayload(index, frame);
   }
 
   /** Sets the reply of the last row. */
@@ -184,6 +192,8 @@ export class RequestLane {
     this.command = grown(this.command, new Uint8Array(size));
     this.flags = grown(this.flags, new Uint8Array(size));
     this.operation = grown(this.operation, new Uint8Array(size));
+    this.tag = grown(this.tag, new Uint16Array(size));
+    while (this.trace.length < size) this.trace.push(null);
     this.at = grown(this.at, new Uint32Array(size));
     this.bytes = grown(this.bytes, new Uint32Array(size));
     this.keyAt = grown(this.keyAt, new Uint32Array(size));
@@ -223,8 +233,8 @@ export class ProtocolOut {
   readonly frame = newFrame();
   readonly call: Call;
 
-  constructor(server: Server = NO_SERVER) {
-    this.call = new Call(server);
+  constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
+    this.call = new Call({ server, activity: new Activity(clients), ignoredSettings: new Map() });
   }
 
   clear(): void {

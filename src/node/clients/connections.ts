@@ -9,6 +9,7 @@
  * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
  *    even if their clients are still reading.
  * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
+ * 6. A monitor cannot slow its source down, so it is closed at its limit of unsent bytes.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -20,8 +21,11 @@ import {
   type NodeId,
   ZERO_INDEX,
 } from '../../base/units.ts';
+import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
+import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
+import type { Clients } from '../../core/protocol/resp/server.ts';
 import { isBacklogged, RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import type { ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
@@ -32,8 +36,12 @@ import { isRead } from '../../core/types.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
+import type { SlowStages } from '../metrics/slow-stage.ts';
 import type { Requester } from '../requests/requester.ts';
+import { clientStatus } from './client-status.ts';
+import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
+import { ReplyCounter } from './reply-counter.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
 import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
 import { SLOT, Slots } from './slots.ts';
@@ -45,8 +53,12 @@ const IDLE_MS = 100;
 const COUNT_DELAY_MS = 100;
 const LARGE_REPLIES_BYTES = 64 * 1024;
 
+const MONITOR_UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+
 export interface Connection {
   readonly id: ConnectionId;
+  readonly address: string;
+  readonly openedAt: Millis;
   readonly requester: Requester;
   readonly protocol: ProtocolState;
   readonly slots: Slots;
@@ -75,12 +87,19 @@ export interface Connection {
   unsent: number;
   /** Its part of the node's total of partial requests. */
   heldBytes: number;
+  bytesIn: number;
+  bytesOut: number;
+  /** These two are for a native client. A Redis client has them in its protocol state. */
+  database: number;
+  lastCommand: number;
 }
 
-function newConnection(requester: Requester, now: Millis): Connection {
+function newConnection(requester: Requester, now: Millis, address: string): Connection {
   const { id } = requester;
   return {
     id,
+    address,
+    openedAt: now,
     requester,
     protocol: protocol.init({ connection: id, mode: 'unknown' }),
     slots: new Slots(),
@@ -99,6 +118,10 @@ function newConnection(requester: Requester, now: Millis): Connection {
     unsentBefore: 0,
     unsent: 0,
     heldBytes: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    database: 0,
+    lastCommand: 0,
   };
 }
 
@@ -109,6 +132,7 @@ function noteHeard(connection: Connection, now: Millis): void {
 
 function noteReplies(connection: Connection, bytes: number, now: Millis): void {
   connection.activeAt = now;
+  connection.bytesOut += bytes;
   if (bytes >= LARGE_REPLIES_BYTES) connection.countedAt = now + COUNT_DELAY_MS;
 }
 
@@ -131,6 +155,12 @@ export function unsentLimit(connection: Connection, limits: ConnectionLimits): n
 
 export class Connections {
   readonly out: ProtocolOut;
+  readonly stages: SlowStages;
+  readonly #activity: Activity;
+  readonly #native: NativeCommands;
+  readonly #local: LocalAnswers;
+  /** The time of the current flush. */
+  #flushedAt = 0 as Millis;
   readonly #rows = new Map<ConnectionId, Connection>();
   readonly #partial: PartialRequests;
   /** Caches the last lookup, because requests of one connection come in runs. */
@@ -159,11 +189,30 @@ export class Connections {
     readonly limits: ConnectionLimits;
     readonly local: LocalAnswers;
   }) {
-    this.out = new ProtocolOut(options.local);
+    this.out = new ProtocolOut(options.local, this.#clients());
+    this.#local = options.local;
+    this.#activity = this.out.call.activity;
+    this.#native = new NativeCommands(this.#activity, this.out.requests);
+    const counter = new ReplyCounter(this.#activity, options.local);
+    this.stages = counter.stages;
     this.#net = options.net;
     this.#limits = options.limits;
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
-    this.#writer = new ReplyWriter(options.nodeId, options.net, options.local);
+    this.#writer = new ReplyWriter(options.nodeId, options.net, options.local, counter);
+  }
+
+  #clients(): Clients {
+    const statusOf = (connection: Connection) =>
+      clientStatus(connection, this.#flushedAt, this.#net.unsentBytes(connection.id));
+    return {
+      list: () => [...this.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
+      status: (id) => (this.#rows.has(id) ? statusOf(this.#rows.get(id)!) : null),
+      addressOf: (id) => this.find(id)?.address ?? '',
+      kill: (id, isCaller) => {
+        if (isCaller) this.close(id);
+        else this.#abort(id, this.#net.unsentBytes(id) > 0);
+      },
+    };
   }
 
   /** The turn's time in microseconds. */
@@ -173,6 +222,9 @@ export class Connections {
 
   set micros(micros: number) {
     this.#writer.micros = micros;
+    this.stages.turnAt = micros;
+    this.stages.now = micros;
+    this.#activity.startTurn(micros);
   }
 
   get latencies(): Latencies {
@@ -210,21 +262,23 @@ export class Connections {
     if (connection === undefined) return;
     this.#unsent -= connection.unsent;
     this.#partial.forget(connection);
+    this.#activity.monitors.connections.delete(id);
     this.#rows.delete(id);
   }
 
-  #abort(id: ConnectionId): void {
+  #abort(id: ConnectionId, resets = true): void {
     this.#delete(id);
-    this.#net.close(id, true);
+    this.#net.close(id, resets);
   }
 
-  open(id: ConnectionId, now: Millis): void {
+  open(id: ConnectionId, now: Millis, address = ''): void {
     if (this.#rows.size >= this.#limits.connectionsMax) {
       this.refused++;
       this.#net.close(id, true);
       return;
     }
-    this.#rows.set(id, newConnection(new ClientRequester(this, id), now));
+    this.#activity.counts.connections++;
+    this.#rows.set(id, newConnection(new ClientRequester(this, id), now, address));
   }
 
   /** Parses received bytes into rows of `out.requests`. */
@@ -232,6 +286,8 @@ export class Connections {
     const connection = this.find(id);
     if (connection === null || connection.isClosing) return;
     connection.activeAt = now;
+    connection.bytesIn += bytes.length;
+    this.#activity.counts.bytesIn += bytes.length;
     noteHeard(connection, now);
     this.#partial.step(connection, { kind: 'received', bytes }, now);
     if (isBacklogged(connection.protocol.tail, connection.protocol.resp)) this.#pause(connection);
@@ -263,7 +319,13 @@ export class Connections {
       requests.flags[row]!,
       this.micros,
     );
-    if (requests.reply[row] !== null) slots.reply[slots.at(slot)] = requests.takeReply(row);
+    const at = slots.at(slot);
+    if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
+    const isNative = connection.protocol.resp === null;
+    const tag = isNative ? this.#native.describe(connection, row) : requests.tag[row]!;
+    slots.tag[at] = tag;
+    connection.lastCommand = tag & TAG.NUMBER;
+    if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.trace[row]!;
     if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
     return slot;
   }
@@ -282,7 +344,10 @@ export class Connections {
   markSent(id: ConnectionId, slot: number): void {
     const connection = this.find(id);
     if (connection === null || !connection.slots.isOpen(slot)) return;
-    connection.slots.isSent[connection.slots.at(slot)] = 1;
+    const { slots } = connection;
+    const at = slots.at(slot);
+    slots.isSent[at] = 1;
+    if ((slots.tag[at]! & TAG.TRACED) !== 0) slots.trace[at]!.sentAt = this.micros;
   }
 
   complete(id: ConnectionId, slot: number, lane: ResultLane, row: number): void {
@@ -354,11 +419,15 @@ export class Connections {
   /** Sends every reply that is ready, and keeps a copy of those that must wait. */
   flush(now: Millis): void {
     if (now >= this.silenceDeadline) this.#endSilence();
+    this.#flushedAt = now;
+    if (this.#activity.monitors.hasLines) this.#feedMonitors();
     for (const connection of this.#dirty) {
       connection.isDirty = false;
       if (this.#rows.get(connection.id) !== connection) continue;
       this.#writeReplies(connection, now);
-      noteReplies(connection, this.#writer.takeSentBytes(), now);
+      const sentBytes = this.#writer.takeSentBytes();
+      this.#activity.counts.bytesOut += sentBytes;
+      noteReplies(connection, sentBytes, now);
       const hasResumed = this.#resume(connection, now);
       this.#applyBackPressure(connection, now);
       if (!hasResumed && isFinished(connection, now)) connection.isClosing = true;
@@ -369,6 +438,26 @@ export class Connections {
       if (this.#unsent > this.#limits.unsentTotalBytesMax) this.#evict();
     }
     clearList(this.#dirty);
+  }
+
+  /** Rule 6. */
+  #feedMonitors(): void {
+    const { monitors, counts } = this.#activity;
+    const lines = monitors.take(this.#local.status().wallMs);
+    const bytes = latin1Bytes(lines ?? '');
+    for (const id of monitors.connections) {
+      const connection = this.#rows.get(id)!;
+      const bytesMax = Math.min(MONITOR_UNSENT_BYTES_MAX, unsentLimit(connection, this.#limits));
+      if (lines === null || this.#net.unsentBytes(id) >= bytesMax) {
+        this.slowReadersClosed++;
+        this.#abort(id);
+        continue;
+      }
+      this.#net.send(id, bytes);
+      connection.bytesOut += bytes.length;
+      counts.bytesOut += bytes.length;
+      this.#markDirty(connection);
+    }
   }
 
   /** Parses what followed a blocking RESP request. Returns whether that made new requests. */

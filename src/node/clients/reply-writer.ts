@@ -9,9 +9,10 @@
 import { NOBODY, type NodeId } from '../../base/units.ts';
 import { RESULT_HEAD_BYTES } from '../../core/commands/rows.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { TAG } from '../../core/protocol/resp/activity/activity.ts';
+import { errorWord } from '../../core/protocol/resp/activity/counts.ts';
 import { RespAnswers } from '../../core/protocol/resp/answer.ts';
 import type { Server } from '../../core/protocol/resp/server.ts';
-import type { RespState } from '../../core/protocol/resp/state.ts';
 import { FLAG, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import {
   framePlainResult,
@@ -30,6 +31,7 @@ import { STATUS } from '../../core/types.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import { Latencies } from '../metrics/latencies.ts';
 import type { Connection } from './connections.ts';
+import { type ReplyCounter, resultError } from './reply-counter.ts';
 import { SLOT, type Slots } from './slots.ts';
 
 /** What local replies need to know. */
@@ -46,6 +48,7 @@ export class ReplyWriter {
   micros = 0;
   readonly #net: NetPort;
   readonly #local: LocalAnswers;
+  readonly #counter: ReplyCounter;
   readonly #writer: FrameWriter;
   readonly #resp = new RespAnswers();
   readonly #reply = newReplyView();
@@ -55,7 +58,8 @@ export class ReplyWriter {
   #to = 0;
   #sentBytes = 0;
 
-  constructor(nodeId: number, net: NetPort, local: LocalAnswers) {
+  constructor(nodeId: number, net: NetPort, local: LocalAnswers, counter: ReplyCounter) {
+    this.#counter = counter;
     this.#net = net;
     this.#local = local;
     this.#writer = new FrameWriter(nodeId);
@@ -66,13 +70,14 @@ export class ReplyWriter {
     const { slots } = connection;
     const at = slots.at(slot);
     const { resp } = connection.protocol;
-    if (resp !== null && slots.state[at] !== SLOT.KEPT) this.#writeResp(resp, slots, at);
+    if (resp !== null && slots.state[at] !== SLOT.KEPT) this.#writeResp(connection, at);
     else if (slots.state[at] !== SLOT.RESULT) {
       this.#sendFrames(connection.id);
       this.#writeOther(connection, at);
-    } else if (!this.#frame(connection.id, slots, at)) {
+    } else if (this.#frame(connection.id, slots, at)) this.#counter.count(connection, at, null);
+    else {
       this.#sendFrames(connection.id);
-      this.#writeResult(slots, at);
+      this.#writeResult(connection, at);
     }
     slots.release(slot);
   }
@@ -82,8 +87,8 @@ export class ReplyWriter {
     const { slots } = connection;
     this.flush(connection.id);
     const { resp } = connection.protocol;
-    if (resp === null) this.#writeResult(slots, slots.at(slot));
-    else this.#writeResp(resp, slots, slots.at(slot));
+    if (resp === null) this.#writeResult(connection, slots.at(slot));
+    else this.#writeResp(connection, slots.at(slot));
     slots.release(slot);
     slots.setKept(slot, resp === null ? this.#writer.take() : this.#resp.out.arena.take().slice());
   }
@@ -120,8 +125,11 @@ export class ReplyWriter {
     if (!this.#net.keepsBytes) arena.rewind();
   }
 
-  #writeResp(state: RespState, slots: Slots, at: number): void {
-    const answers = this.#resp.to(state, slots.flags[at]!);
+  #writeResp(connection: Connection, at: number): void {
+    const { slots } = connection;
+    const answers = this.#resp.to(connection.protocol.resp!, slots.flags[at]!);
+    const { arena } = answers.out;
+    const before = arena.pendingBytes;
     const reply = slots.reply[at]!;
     slots.reply[at] = null;
     if (slots.state[at] === SLOT.RESULT) {
@@ -129,6 +137,11 @@ export class ReplyWriter {
       this.#note(slots, at);
     } else if (slots.state[at] === SLOT.LOCAL) answers.local(reply);
     else answers.failure(slots.failure[at]!.code);
+    const from = arena.start + before;
+    // Only the last page of KEYS has a reply.
+    if (from === arena.used) return;
+    this.#counter.count(connection, at, errorWord(arena.bytes, from));
+    if ((slots.tag[at]! & TAG.SILENT) !== 0) arena.used = from;
   }
 
   /** Returns false if the result has no header space, or needs another reply format. */
@@ -148,7 +161,8 @@ export class ReplyWriter {
     return true;
   }
 
-  #writeResult(slots: Slots, at: number): void {
+  #writeResult(connection: Connection, at: number): void {
+    const { slots } = connection;
     const reply = this.#reply;
     const lane = slots.lane[at]!;
     const row = slots.row[at]!;
@@ -166,12 +180,15 @@ export class ReplyWriter {
       reply.valueBytes -= RESULT_HEAD_BYTES;
     }
     this.#note(slots, at);
+    this.#counter.count(connection, at, resultError(slots, at));
     writeResult(this.#writer, reply);
   }
 
-  #writeLocalCall(slots: Slots, at: number, request: Request): void {
+  #writeLocalCall(connection: Connection, at: number, request: Request): void {
+    const { slots } = connection;
     const source = this.#resp.localCall(slots.reply[at]!);
     slots.reply[at] = null;
+    this.#counter.count(connection, at, errorWord(source, 0));
     const result = { status: STATUS.VALUE, source, valueBytes: source.length };
     writeResult(this.#writer, { ...newReplyView(), ...request, ...result });
   }
@@ -193,13 +210,18 @@ export class ReplyWriter {
         break;
       case SLOT.FAILED:
         writeFailure(this.#writer, request, slots.failure[at]!);
+        this.#counter.count(connection, at, slots.failure[at]!.code);
         break;
       case SLOT.REDIRECT:
         this.#writeRedirect(request, slots.row[at] as NodeId);
+        this.#counter.count(connection, at, null);
         break;
       case SLOT.LOCAL:
-        if (isCall(request.command)) this.#writeLocalCall(slots, at, request);
-        else this.#writeLocal(connection, request);
+        if (isCall(request.command)) this.#writeLocalCall(connection, at, request);
+        else {
+          this.#writeLocal(connection, request);
+          this.#counter.count(connection, at, null);
+        }
         break;
     }
   }

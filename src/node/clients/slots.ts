@@ -10,6 +10,7 @@
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Reply } from '../../core/commands/replies.ts';
+import type { Trace } from '../../core/protocol/resp/activity/slow-log.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 
@@ -48,6 +49,9 @@ export class Slots {
   failure: (WireFailure | null)[] = new Array(ROWS_INITIAL).fill(null);
   /** Only for a RESP request: how to write its reply. */
   reply: (Reply | null)[] = new Array(ROWS_INITIAL).fill(null);
+  /** See core/protocol/resp/activity/activity.ts. */
+  tag = new Uint16Array(ROWS_INITIAL);
+  trace: (Trace | null)[] = new Array(ROWS_INITIAL).fill(null);
 
   /** Bytes of replies that wait for an earlier one. */
   keptBytes = 0;
@@ -148,6 +152,8 @@ export class Slots {
     this.kept = new Array(size).fill(null);
     this.failure = new Array(size).fill(null);
     this.reply = new Array(size).fill(null);
+    this.tag = new Uint16Array(size);
+    this.trace = new Array(size).fill(null);
     for (let slot = this.head; slot < this.tail; slot++) {
       const from = slot & oldMask;
       const to = slot & (size - 1);
@@ -163,6 +169,8 @@ export class Slots {
       this.kept[to] = old.kept[from]!;
       this.failure[to] = old.failure[from]!;
       this.reply[to] = old.reply[from]!;
+      this.tag[to] = old.tag[from]!;
+      this.trace[to] = old.trace[from]!;
     }
   }
 }

@@ -22,7 +22,7 @@ function databasesOf(groups: readonly Group[]): DatabaseStatus[] {
 }
 
 export function serverStatus(node: NodeState): ServerStatus {
-  const { config, connections, counters, groups } = node;
+  const { config, connections, groups } = node;
   const sum = (read: (group: Group) => number): number =>
     groups.reduce((total, group) => total + read(group), 0);
   const first = groups[0];
@@ -38,7 +38,9 @@ export function serverStatus(node: NodeState): ServerStatus {
     connections: connections.count,
     connectionsMax: config.limits.connectionsMax,
     connectionsRefused: connections.refused,
-    commands: counters.gets + counters.puts,
+    connectionsEvicted: connections.evicted,
+    slowReadersClosed: connections.slowReadersClosed,
+    expiredKeys: sum(({ store }) => store.expiredKeys),
     databases: databasesOf(groups),
     storeBytes: sum(({ store }) => logicalBytes(store)),
     quotaBytes: sum(({ store }) => store.settings?.quotaBytes ?? 0),

@@ -57,6 +57,9 @@ export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) |
 /** Records a stage that ends in this turn. `since` is a turn's time in microseconds. */
 export function noteStage(node: NodeState, stage: Stage, since: number): void {
   node.timings.stages[stage].note(Math.max(0, node.connections.micros - since));
+  const { stages } = node.connections;
+  if (stage === 'fsync') stages.noteDurable(since);
+  else if (stage === 'replicate') stages.committedAt = stages.turnAt;
 }
 
 /** The turn's records go to the log under `ticket`. */
@@ -71,8 +74,12 @@ export function noteDurable(node: NodeState, durable: Ticket): void {
   }
 }
 
-/** The current time within a turn, in microseconds. */
-export const readStopwatch = ({ timings }: NodeState): number => timings.stopwatch?.() ?? 0;
+/** The current time within a turn, in microseconds. The slow log ends a request at the last reading. */
+export function readStopwatch({ timings, connections: { stages } }: NodeState): number {
+  const micros = timings.stopwatch?.() ?? 0;
+  stages.now = Math.max(stages.turnAt, micros);
+  return micros;
+}
 
 /** Records a stage within a turn. `since` comes from `readStopwatch`. */
 export function notePart(node: NodeState, stage: Stage, since: number): void {

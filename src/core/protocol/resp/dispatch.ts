@@ -16,12 +16,14 @@ import { CONDITION, EXPIRY, TX, TX_BYTES_MAX } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
+import { type Shown, TAG } from './activity/activity.ts';
+import { COUNTED } from './activity/counts.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
 import { guardSteps, guardWords } from './commands/watch.ts';
 import type { AnyCommand } from './local.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
-import { findCommand } from './table.ts';
+import { findCommand, nameOf } from './table.ts';
 
 /** A local command with longer words blocks, because its reply may keep a copy of them. */
 const LOCAL_BYTES_MAX = 1024;
@@ -31,6 +33,9 @@ const NATIVE_WORDS_MAX = 3;
 const GET = 0x67_65_74;
 const SET = 0x73_65_74;
 
+const PLAIN_GET: Shown = { name: 'get', flags: 0 };
+const PLAIN_SET: Shown = { name: 'set', flags: 0 };
+
 const EXEC_WITH_WORDS = error(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
 );
@@ -39,6 +44,7 @@ const EXEC_WITH_WORDS = error(
 export function dispatch(state: RespState, out: ProtocolOut): boolean {
   const { call } = out;
   const { args } = call;
+  beginCommand(state);
   if (state.queue === null && state.watch === null && tryGetOrSet(state, out)) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
@@ -47,17 +53,40 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   return !call.closes;
 }
 
+function beginCommand(state: RespState): void {
+  state.isSilent = state.replies !== 'ON';
+  if (state.replies === 'SKIP') state.replies = 'ON';
+}
+
+/** Tags the command's requests, and tells the monitors and the slow log. */
+function observe({ activity, args }: Call, state: RespState, number: number, command: Shown): void {
+  state.lastCommand = number;
+  state.tag = number;
+  if (!activity.wants(number, state.connection)) return;
+  activity.show(command, args, state);
+  state.trace = activity.trace(number, command, args, state.connection);
+  if (state.trace !== null) state.tag |= TAG.TRACED;
+}
+
 function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Reply {
-  const { args } = call;
+  const { args, activity } = call;
   if (typeof command === 'function') {
+    state.lastCommand = activity.counts.numberOf(nameOf(args));
+    state.tag = state.lastCommand | TAG.REJECTED;
     abortQueue(state);
     if (!args.is(0, 'EXEC')) return command;
     endTransaction(state);
     return EXEC_WITH_WORDS;
   }
+  const number = activity.counts.numberOf(command.name);
   if (state.queue !== null && !hasFlag(command, COMMAND.CONTROL)) {
+    state.lastCommand = number;
+    // EXEC counts it.
+    state.tag = COUNTED.NONE;
+    activity.show(command, args, state);
     return enqueue(call, state, command);
   }
+  observe(call, state, number, command);
   if (!hasFlag(command, COMMAND.LOCAL)) return onKeys(call, state, command);
   const reply = command.translate!(call, state);
   call.blocks ||= !hasFlag(command, COMMAND.CONTROL) && args.spanBytes > LOCAL_BYTES_MAX;
@@ -100,6 +129,7 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   frame.keyBytes = bytes[1]!;
   frame.valueAt = at[2]!;
   frame.valueBytes = isGet ? 0 : bytes[2]!;
+  observe(out.call, state, isGet ? COUNTED.GET : COUNTED.SET, isGet ? PLAIN_GET : PLAIN_SET);
   push(state, out, isGet ? VALUE : OK);
   return true;
 }
@@ -111,7 +141,9 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   if (payload.hasLongKey || Math.max(payload.used, list.used) > TX_BYTES_MAX) {
     const code = payload.hasLongKey ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE';
     if (call.blocks && state.watch !== null) state.watch.isBroken = true;
-    answer(state, out, refusal(code));
+    state.tag |= TAG.REJECTED;
+    call.begin(state);
+    submit(state, out, refusal(code));
     return;
   }
   frame.flags =
@@ -137,8 +169,10 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   push(state, out, reply);
 }
 
-/** Adds a row that needs no store. */
+/** Adds a row that refuses input which is no command. */
 export function answer(state: RespState, out: ProtocolOut, reply: Reply): void {
+  beginCommand(state);
+  state.tag = TAG.REJECTED;
   out.call.begin(state);
   submit(state, out, reply);
 }
@@ -172,4 +206,6 @@ function push(state: RespState, { frame, requests }: ProtocolOut, reply: Reply):
   if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
   requests.push(state.connection, frame);
   requests.setReply(reply);
+  requests.tag[requests.count - 1] = state.isSilent ? state.tag | TAG.SILENT : state.tag;
+  if ((state.tag & TAG.TRACED) !== 0) requests.trace[requests.count - 1] = state.trace;
 }

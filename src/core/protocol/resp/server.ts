@@ -1,9 +1,39 @@
 /** What the commands that a node answers can ask it. */
+import type { RespState } from './state.ts';
 
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
   status(): ServerStatus;
+}
+
+/** The node's client connections. */
+export interface Clients {
+  /** Oldest first. */
+  list(): ClientStatus[];
+  status(id: number): ClientStatus | null;
+  addressOf(id: number): string;
+  /** The caller's own connection gets its replies first. */
+  kill(id: number, isCaller: boolean): void;
+}
+
+export interface ClientStatus {
+  readonly id: number;
+  readonly address: string;
+  /** Null: a native client, or one that has sent nothing. */
+  readonly resp: RespState | null;
+  readonly isClosing: boolean;
+  readonly ageMs: number;
+  readonly idleMs: number;
+  readonly database: number;
+  /** Its number in activity/counts.ts. */
+  readonly lastCommand: number;
+  readonly requests: number;
+  readonly openRequests: number;
+  readonly unparsedBytes: number;
+  readonly unsentBytes: number;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
 }
 
 /** Its place in a list is its number. */
@@ -30,14 +60,24 @@ export interface ServerStatus {
   readonly connections: number;
   readonly connectionsMax: number;
   readonly connectionsRefused: number;
-  readonly commands: number;
-  /** The next three describe this node's replica, which may lag behind. */
+  /** Closed because all clients together left too much unread. */
+  readonly connectionsEvicted: number;
+  readonly slowReadersClosed: number;
+  /** The rest describes this node's replica, which may lag behind. */
+  readonly expiredKeys: number;
   readonly databases: readonly DatabaseStatus[];
   readonly storeBytes: number;
   readonly quotaBytes: number;
 }
 
-/** For a protocol machine that runs without a node, as in the self-test. */
+/** These two are for a protocol machine that runs without a node, as in the self-test. */
+export const NO_CLIENTS: Clients = {
+  list: () => [],
+  status: () => null,
+  addressOf: () => '',
+  kill: () => {},
+};
+
 export const NO_SERVER: Server = {
   level: () => 0,
   status: () => ({
@@ -52,7 +92,9 @@ export const NO_SERVER: Server = {
     connections: 0,
     connectionsMax: 0,
     connectionsRefused: 0,
-    commands: 0,
+    connectionsEvicted: 0,
+    slowReadersClosed: 0,
+    expiredKeys: 0,
     databases: [],
     storeBytes: 0,
     quotaBytes: 0,

@@ -8,6 +8,8 @@ import type { Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
 import { TxReader } from '../../transaction.ts';
 import { type Gather, largeBytes } from '../gather.ts';
+import type { Activity } from './activity/activity.ts';
+import type { Trace } from './activity/slow-log.ts';
 import { Parser } from './parser.ts';
 import type { Server } from './server.ts';
 
@@ -32,6 +34,8 @@ export interface Queue {
   readonly list: CommandList;
   /** For each command: its reply if it is local, else null. */
   readonly replies: (Reply | null)[];
+  /** For each command: its number in activity/counts.ts. */
+  readonly numbers: number[];
   /** The connection as the queued SELECT and HELLO will leave it. */
   readonly after: RespState;
   /** An estimate of the memory in use. */
@@ -68,6 +72,17 @@ export interface RespState {
   isResp3: boolean;
   database: number;
   name: string;
+  libraryName: string;
+  libraryVersion: string;
+  /** Only CLIENT LIST reads it. */
+  isNoEvict: boolean;
+  /** As CLIENT REPLY set it. */
+  replies: 'ON' | 'OFF' | 'SKIP';
+  /** The next four describe the last command. `tag` and `trace` go with its requests. */
+  isSilent: boolean;
+  lastCommand: number;
+  tag: number;
+  trace: Trace | null;
   /**
    * blocked: a request with BLOCKS is unanswered, and input is buffered. answered: it has its
    * reply, and the machine waits for a `resume` event.
@@ -86,6 +101,14 @@ export function newRespState(connection: number, now: number): RespState {
     isResp3: false,
     database: 0,
     name: '',
+    libraryName: '',
+    libraryVersion: '',
+    isNoEvict: false,
+    replies: 'ON',
+    isSilent: false,
+    lastCommand: 0,
+    tag: 0,
+    trace: null,
     flow: 'open',
     queue: null,
     watch: null,
@@ -107,6 +130,9 @@ export const isBacklogged = (tail: Gather, resp: RespState | null): boolean =>
 /** The command that is being dispatched: its words in, and steps or words for the store out. */
 export class Call implements Translation {
   readonly server: Server;
+  readonly activity: Activity;
+  /** The values of Redis' settings that have no effect here. All calls of a node share them. */
+  readonly ignoredSettings: Map<string, bigint>;
   readonly args: Arguments;
   /** A request has steps or words, never both. */
   readonly payload = new Payload();
@@ -124,8 +150,10 @@ export class Call implements Translation {
   mayAskStore = true;
   #random: Prng | null = null;
 
-  constructor(server: Server, args = new Arguments()) {
-    this.server = server;
+  constructor(node: Pick<Call, 'server' | 'activity' | 'ignoredSettings'>, args = new Arguments()) {
+    this.server = node.server;
+    this.activity = node.activity;
+    this.ignoredSettings = node.ignoredSettings;
     this.args = args;
   }
 
@@ -147,7 +175,7 @@ export class Call implements Translation {
 
   /** Another call, for a local command whose reply needs nothing from the store. */
   answering(args: Arguments, state: RespState): Call {
-    const call = new Call(this.server, args);
+    const call = new Call(this, args);
     call.begin(state);
     call.mayAskStore = false;
     return call;

@@ -2,11 +2,15 @@
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { CommandIndex, hasArity } from '../../commands/lookup.ts';
 import { error, type Reply, wrongArity } from '../../commands/replies.ts';
+import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
+import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { describingCommands } from './commands/command.ts';
+import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
 import { SERVER_COMMANDS } from './commands/server.ts';
+import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { helpCommands } from './help.ts';
 import type { AnyCommand } from './local.ts';
 
@@ -14,7 +18,10 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...STORE_COMMANDS,
   ...MULTI_COMMANDS,
   ...CONNECTION_COMMANDS,
+  ...CLIENT_COMMANDS,
   ...SERVER_COMMANDS,
+  ...CONFIG_COMMANDS,
+  ...SLOWLOG_COMMANDS,
   ...describingCommands(() => INDEX),
 ];
 
@@ -22,6 +29,16 @@ const INDEX: CommandIndex<NonNullable<AnyCommand['translate']>> = new CommandInd
   ...COMMANDS,
   ...helpCommands(COMMANDS),
 ]);
+
+const KEY_READERS: ReadonlySet<string> = new Set(
+  COMMANDS.filter((row) => hasFlag(row, COMMAND.READS) && row.keys[0] > 0).map(({ name }) => name),
+);
+
+/** Whether the command only reads the keys that it names. */
+export const readsKeys = (name: string): boolean => KEY_READERS.has(name);
+
+/** The name of the command, whatever the number of words. Empty: it is unknown. */
+export const nameOf = (args: Arguments): string => INDEX.find(args)?.name ?? '';
 
 /** The command, or the error that rejects it. */
 export function findCommand(args: Arguments): AnyCommand | Reply {

@@ -1,76 +1,244 @@
-/** COMMAND describes the table. */
-import type { Arguments } from '../../../commands/arguments.ts';
-import type { CommandIndex, Entry } from '../../../commands/lookup.ts';
-import { COMMAND, hasFlag, LOCAL, NO_KEY } from '../../../commands/row.ts';
+/** COMMAND describes the table. All that it says is derived from the rows. */
+import { matchesGlob } from '../../../../base/glob.ts';
+import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
+import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import { COMMAND, LOCAL, NO_KEY, someKey } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
-import { type Answer, type AnyCommand, localCommands } from '../local.ts';
+import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
+import { type Argument, argumentsOf } from '../syntax.ts';
 
 type Index = CommandIndex<Answer>;
-type Described = Pick<AnyCommand, 'name' | 'arity' | 'flags' | 'keys' | 'summary' | 'group'>;
+type Described = Omit<AnyCommand, 'level' | 'translate' | 'run'>;
 
 /** Bounds the reply. Later names are ignored. */
 const NAMED_MAX = 1024;
 
-/** The entries that the words after the subcommand name. All, if there are no such words. */
-function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
-  if (args.count <= 2) return index.entries;
-  const length = Math.min(args.count - 2, NAMED_MAX);
-  return Array.from({ length }, (_, n) => index.entry(args, n + 2));
-}
+/** The ACL categories that are not called like their group. */
+const GROUP_CATEGORIES: Readonly<Record<string, string | null>> = {
+  generic: 'keyspace',
+  transactions: 'transaction',
+  'sorted-set': 'sortedset',
+  server: null,
+};
+
+const everyEntry = ({ entries }: Index): Entry<Answer>[] =>
+  entries.flatMap((entry) => [entry, ...entry.subcommands]);
 
 function described({ word, command, subcommands }: Entry<Answer>): Described {
   if (command !== null) return command;
   const { group } = subcommands[0]!.command!;
-  const summary = 'Has subcommands';
-  return { name: word.toLowerCase(), arity: -2, flags: LOCAL, keys: NO_KEY, summary, group };
+  const name = word.toLowerCase();
+  return { name, syntax: '', arity: -2, flags: 0, keys: NO_KEY, summary: 'Has subcommands', group };
+}
+
+/** The entries that the words after the subcommand name. All, if there are no such words. */
+function named(index: Index, args: Arguments): (Entry<Answer> | null)[] {
+  if (args.count <= 2) return index.entries;
+  const byName = new Map(everyEntry(index).map((entry) => [described(entry).name, entry]));
+  const length = Math.min(args.count - 2, NAMED_MAX);
+  return Array.from({ length }, (_, n) => byName.get(args.quoted(n + 2).toLowerCase()) ?? null);
+}
+
+const namesOf = (facts: Readonly<Record<string, unknown>>): string[] =>
+  Object.keys(facts).filter((name) => facts[name]);
+
+/** Its words are few, and name at most one key. */
+const isFast = ({ flags, arity, keys }: Described): boolean =>
+  (flags & (ADMIN | COMMAND.SPANS_KEYS | COMMAND.EXPANDS | COMMAND.BLOCKS)) === 0 &&
+  arity > 0 &&
+  keys[0] === keys[1];
+
+function flagsOf(command: Described): string[] {
+  const { flags } = command;
+  return namesOf({
+    write: flags & COMMAND.WRITES,
+    readonly: flags & COMMAND.READS,
+    denyoom: flags & COMMAND.GROWS,
+    admin: flags & ADMIN,
+    noscript: flags & (ADMIN | COMMAND.CONNECTION),
+    blocking: flags & COMMAND.BLOCKS,
+    loading: flags & LOCAL,
+    stale: flags & LOCAL,
+    fast: isFast(command),
+  });
+}
+
+function categoriesOf(command: Described): string[] {
+  const { flags, group, arity } = command;
+  const own = group in GROUP_CATEGORIES ? GROUP_CATEGORIES[group]! : group;
+  const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
+  const categories = namesOf({
+    keyspace: spansKeys || own === 'keyspace',
+    read: flags & COMMAND.READS,
+    write: flags & COMMAND.WRITES,
+    ...(own === null || own === 'keyspace' ? {} : { [own]: true }),
+    admin: flags & ADMIN,
+    fast: isFast(command),
+    slow: !isFast(command),
+    blocking: flags & COMMAND.BLOCKS,
+    // It changes all keys, or reads them without a count: FLUSHDB, FLUSHALL and KEYS.
+    dangerous: flags & ADMIN || (spansKeys && (flags & COMMAND.WRITES || arity > 1)),
+  });
+  return categories.map((name) => `@${name}`);
+}
+
+/** A row does not tell its keys apart, so each gets the most that the command may do. */
+function keyFlagsOf({ flags }: Described): string[] {
+  if ((flags & COMMAND.WRITES) === 0) return (flags & LOCAL) === 0 ? ['RO', 'access'] : ['RO'];
+  return ['RW', 'access', (flags & COMMAND.FREES) === 0 ? 'update' : 'delete'];
+}
+
+function writeStatuses(out: RespWriter, statuses: readonly string[]): void {
+  out.set(statuses.length);
+  for (const status of statuses) out.raw(`+${status}\r\n`);
+}
+
+function writeSearch(out: RespWriter, type: string, spec: Readonly<Record<string, number>>): void {
+  out.map(2);
+  for (const text of ['type', type, 'spec']) out.string(text);
+  out.map(Object.keys(spec).length);
+  for (const [name, number] of Object.entries(spec)) {
+    out.string(name);
+    out.integer(number);
+  }
+}
+
+function writeKeySpecifications(out: RespWriter, command: Described): void {
+  const [first, last, keystep] = command.keys;
+  out.set(first === 0 ? 0 : 1);
+  if (first === 0) return;
+  out.map(3);
+  out.string('flags');
+  writeStatuses(out, keyFlagsOf(command));
+  out.string('begin_search');
+  writeSearch(out, 'index', { index: first });
+  out.string('find_keys');
+  writeSearch(out, 'range', { lastkey: last < 0 ? last : last - first, keystep, limit: 0 });
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
-  const { name, arity, flags, keys } = described(entry);
+  const command = described(entry);
   out.array(10);
-  out.string(name);
-  out.integer(arity);
-  out.set(1);
-  const isWrite = entry.command !== null && hasFlag(entry.command, COMMAND.WRITES);
-  out.raw(`+${isWrite ? 'write' : (flags & LOCAL) === 0 ? 'readonly' : 'fast'}\r\n`);
-  for (const number of keys) out.integer(number);
-  // ACL categories, tips and key specifications.
-  for (let field = 0; field < 3; field++) out.set(0);
+  out.string(command.name);
+  out.integer(command.arity);
+  writeStatuses(out, flagsOf(command));
+  for (const number of command.keys) out.integer(number);
+  writeStatuses(out, categoriesOf(command));
+  // Tips are for clients of a Redis Cluster.
+  out.set(0);
+  writeKeySpecifications(out, command);
   out.array(entry.subcommands.length);
   for (const subcommand of entry.subcommands) writeInfo(out, subcommand);
+}
+
+function writeArguments(out: RespWriter, list: readonly Argument[]): void {
+  out.string('arguments');
+  out.array(list.length);
+  for (const { name, type, token, isOptional, isMultiple, parts } of list) {
+    const texts = ['name', name, 'type', type];
+    if (parts.length === 0) texts.push('display_text', name);
+    if (token !== null) texts.push('token', token);
+    const flags = namesOf({ optional: isOptional, multiple: isMultiple });
+    const others = [type === 'key', flags.length > 0, parts.length > 0].filter(Boolean);
+    out.map(texts.length / 2 + others.length);
+    for (const text of texts) out.string(text);
+    if (type === 'key') {
+      out.string('key_spec_index');
+      out.integer(0);
+    }
+    if (flags.length > 0) {
+      out.string('flags');
+      writeStatuses(out, flags);
+    }
+    if (parts.length > 0) writeArguments(out, parts);
+  }
 }
 
 function writeDocs(out: RespWriter, entries: readonly Entry<Answer>[]): void {
   out.map(entries.length);
   for (const entry of entries) {
-    const { name, summary, group } = described(entry);
+    const { name, summary, group, syntax } = described(entry);
     out.string(name);
-    out.map(entry.subcommands.length > 0 ? 3 : 2);
+    out.map(2 + Number(syntax !== '') + Number(entry.subcommands.length > 0));
     for (const text of ['summary', summary, 'group', group]) out.string(text);
+    if (syntax !== '') writeArguments(out, argumentsOf(syntax));
     if (entry.subcommands.length === 0) continue;
     out.string('subcommands');
     writeDocs(out, entry.subcommands);
   }
 }
 
-/** `index` is asked only when a command runs, because it holds these rows too. */
-export function describingCommands(index: () => Index): readonly AnyCommand[] {
-  const info: Answer = ({ args }) => {
-    const entries = named(index(), args);
+/** Null: the words are no filter. */
+function listFilter(args: Arguments): ((command: Described) => boolean) | null {
+  if (args.count === 2) return () => true;
+  if (args.count !== 5 || !args.is(2, 'FILTERBY')) return null;
+  const value = args.quoted(4).toLowerCase();
+  if (args.is(3, 'MODULE')) return () => false;
+  if (args.is(3, 'ACLCAT')) return (command) => categoriesOf(command).includes(`@${value}`);
+  if (!args.is(3, 'PATTERN')) return null;
+  return ({ name }) => matchesGlob(latin1Bytes(value), latin1Bytes(name), 0, name.length);
+}
+
+const getKeys =
+  (index: () => Index, hasFlags: boolean): Answer =>
+  ({ args }) => {
+    const words = Arguments.of(Array.from({ length: args.count - 2 }, (_, n) => args.view(n + 2)));
+    const command = index().find(words);
+    if (command === null) return error('ERR Invalid command specified');
+    if (command.keys[0] === 0) return error('ERR The command has no key arguments');
+    if (!hasArity(command, words))
+      return error('ERR Invalid number of arguments specified for command');
+    const keys: number[] = [];
+    someKey(command, words, (_, word) => {
+      keys.push(word);
+      return false;
+    });
     return (out) => {
-      out.array(entries.length);
-      for (const entry of entries) entry === null ? out.null() : writeInfo(out, entry);
+      out.array(keys.length);
+      for (const word of keys) {
+        if (hasFlags) out.array(2);
+        out.bulk(words.source, words.at[word]!, words.bytes[word]!);
+        if (hasFlags) writeStatuses(out, keyFlagsOf(command));
+      }
     };
   };
-  const docs: Answer = ({ args }) => {
-    const entries = named(index(), args).filter((entry) => entry !== null);
-    return (out) => writeDocs(out, entries);
+
+/** `index` is asked only when a command runs, because it holds these rows too. */
+export function describingCommands(index: () => Index): readonly AnyCommand[] {
+  const info: Answer = (call) => {
+    const entries = named(index(), call.args);
+    return inOrder(call, (out) => {
+      out.array(entries.length);
+      for (const entry of entries) entry === null ? out.null() : writeInfo(out, entry);
+    });
+  };
+  const docs: Answer = (call) => {
+    const entries = named(index(), call.args).filter((entry) => entry !== null);
+    return inOrder(call, (out) => writeDocs(out, entries));
   };
   const count: Answer = () => (out) => out.integer(index().entries.length);
+  const list: Answer = ({ args }) => {
+    const filter = listFilter(args);
+    if (filter === null) return SYNTAX_ERROR;
+    return (out) => {
+      const found = everyEntry(index()).map(described).filter(filter);
+      out.array(found.length);
+      for (const { name } of found) out.string(name);
+    };
+  };
+  // biome-ignore format: a table
   return localCommands('server', [
     ['COMMAND', -1, LOCAL, NO_KEY, info, 'Describes all commands'],
     ['COMMAND|COUNT', 2, LOCAL, NO_KEY, count, 'Counts the commands'],
-    ['COMMAND|INFO [name ...]', -2, LOCAL, NO_KEY, info, "Returns commands' arity and keys"],
-    ['COMMAND|DOCS [name ...]', -2, LOCAL, NO_KEY, docs, "Returns commands' summaries"],
+    ['COMMAND|INFO [name ...]', -2, LOCAL, NO_KEY, info, "Returns commands' arity, flags and keys"],
+    ['COMMAND|DOCS [name ...]', -2, LOCAL, NO_KEY, docs,
+      "Returns commands' summaries and arguments"],
+    ['COMMAND|LIST [FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]', -2, LOCAL, NO_KEY,
+      list, "Returns the commands' names"],
+    ['COMMAND|GETKEYS command [argument ...]', -3, LOCAL, NO_KEY, getKeys(index, false),
+      "Returns the keys among a command's words"],
+    ['COMMAND|GETKEYSANDFLAGS command [argument ...]', -3, LOCAL, NO_KEY, getKeys(index, true),
+      'Returns those keys, and what the command may do with them'],
   ]);
 }

@@ -13,7 +13,7 @@ import {
 } from '../../../commands/replies.ts';
 import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
-import { type Answer, localCommands } from '../local.ts';
+import { type Answer, inOrder, localCommands, SECRET } from '../local.ts';
 import type { RespState } from '../state.ts';
 
 /** Programs choose commands by the version. This one promises none that are missing here. */
@@ -107,36 +107,50 @@ const quit: Answer = (call) => {
   return OK;
 };
 
-const reset: Answer = (_, state) => {
+const reset: Answer = (call, state) => {
+  state.replies = 'ON';
+  state.isSilent = false;
+  state.isNoEvict = false;
   state.isResp3 = false;
   state.database = 0;
   state.name = '';
   state.queue = null;
   state.watch = null;
-  return literal('+RESET\r\n');
+  const { connections } = call.activity.monitors;
+  return inOrder(call, (out) => {
+    connections.delete(state.connection);
+    out.raw('+RESET\r\n');
+  });
 };
 
 const id: Answer = (_, { connection }) => literal(`:${connection}\r\n`);
 const getname: Answer = (_, { name }) => (name === '' ? NULL : (out) => out.string(name));
 const setname: Answer = ({ args }, state) => setName(state, args, 2);
 
-const setinfo: Answer = ({ args }) => {
+const setinfo: Answer = ({ args }, state) => {
   if (args.oneOf(2, ['LIB-NAME', 'LIB-VER']) === null) {
     return error(`ERR Unrecognized option '${args.quoted(2)}'`);
   }
-  if (isPrintable(args, 3)) return OK;
-  return error(`ERR ${args.text(2)} cannot contain spaces, newlines or special characters.`);
+  if (!isPrintable(args, 3)) {
+    return error(`ERR ${args.text(2)} cannot contain spaces, newlines or special characters.`);
+  }
+  state[args.is(2, 'LIB-NAME') ? 'libraryName' : 'libraryVersion'] = args.quoted(3, NAME_BYTES_MAX);
+  return OK;
 };
 
-const noEvict: Answer = ({ args }) => (args.oneOf(2, ['ON', 'OFF']) === null ? SYNTAX_ERROR : OK);
+const noEvict: Answer = ({ args }, state) => {
+  if (args.oneOf(2, ['ON', 'OFF']) === null) return SYNTAX_ERROR;
+  state.isNoEvict = args.is(2, 'ON');
+  return OK;
+};
 
 // biome-ignore format: a table
 export const CONNECTION_COMMANDS = localCommands('connection', [
   ['PING [message]', -1, LOCAL, NO_KEY, ping, 'Returns PONG or its argument'],
   ['ECHO message', 2, LOCAL, NO_KEY, echo, 'Returns its argument'],
-  ['HELLO [protover [AUTH username password] [SETNAME name]]', -1, CONNECTION, NO_KEY, hello,
-    'Chooses the protocol version'],
-  ['AUTH [username] password', -2, CONNECTION, NO_KEY, auth,
+  ['HELLO [protover [AUTH username password] [SETNAME name]]', -1, CONNECTION | SECRET, NO_KEY,
+    hello, 'Chooses the protocol version'],
+  ['AUTH [username] password', -2, CONNECTION | SECRET, NO_KEY, auth,
     'Accepts any password of the user default'],
   ['SELECT database', 2, CONNECTION, NO_KEY, select, 'Selects a database, 0 to 15'],
   ['QUIT', -1, CONTROL, NO_KEY, quit, 'Closes the connection'],
@@ -145,6 +159,7 @@ export const CONNECTION_COMMANDS = localCommands('connection', [
   ['CLIENT|GETNAME', 2, CONNECTION, NO_KEY, getname, "Returns the connection's name"],
   ['CLIENT|SETNAME name', 3, CONNECTION, NO_KEY, setname, 'Names the connection'],
   ['CLIENT|SETINFO <LIB-NAME | LIB-VER> value', 4, CONNECTION, NO_KEY, setinfo,
-    "Accepts the library's name or version"],
-  ['CLIENT|NO-EVICT <ON | OFF>', 3, CONNECTION, NO_KEY, noEvict, 'Accepts ON or OFF'],
+    "Sets the library's name or version for CLIENT LIST"],
+  ['CLIENT|NO-EVICT <ON | OFF>', 3, CONNECTION, NO_KEY, noEvict,
+    'Sets a flag that CLIENT LIST shows'],
 ]);

@@ -17,9 +17,11 @@ import {
   refusal,
 } from '../../../commands/replies.ts';
 import { ALL_KEYS, COMMAND, CONNECTION, CONTROL, hasFlag, NO_KEY } from '../../../commands/row.ts';
+import { Rows } from '../../../commands/rows.ts';
 import { hasLongKey } from '../../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';
+import { errorWord } from '../activity/counts.ts';
 import { type Answer, type AnyCommand, localCommands } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Queue, RespState, Watch } from '../state.ts';
@@ -37,6 +39,7 @@ const WATCH_FAILED: Reply = (out) => out.nullArray();
 const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   list: new CommandList(),
   replies: [],
+  numbers: [],
   after: { ...state, queue: null, watch: null },
   bytes: 0,
   hasLocal: false,
@@ -58,6 +61,7 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   else replies.push(null);
   if (!isLocal) list.add(args, command.flags, after.database, after.isResp3);
   else if (FORESEEN.has(command.name)) command.translate!(call.answering(args, after), after);
+  queue.numbers.push(state.lastCommand);
   queue.hasLocal ||= isLocal;
   queue.bytes += args.spanBytes + (isLocal ? QUEUED_LOCAL_BYTES : QUEUED_BYTES);
   const isLong = hasLongKey(command, args);
@@ -95,6 +99,31 @@ const exec: Answer = (call, state) => {
   if (queue.isAborted) return error('EXECABORT Transaction discarded because of previous errors.');
   if (watched?.isBroken === true) return WATCH_FAILED;
   call.blocks = queue.hasLocal;
+  return counted(call, queue, sendQueue(call, queue, watched));
+};
+
+/** Counts the queued commands and their errors, if they ran. */
+function counted({ activity: { counts } }: Call, { numbers }: Queue, reply: Reply): Reply {
+  return (out, rows) => {
+    const { arena } = out;
+    const before = arena.pendingBytes;
+    const hasRun = rows.status !== STATUS.CONDITION_FAILED;
+    reply(out, rows);
+    if (!hasRun) return;
+    const written = new Rows();
+    written.beginRows(arena.bytes, arena.used);
+    written.at = arena.start + before;
+    written.nextInteger();
+    for (const number of numbers) {
+      counts.commands[number]!.calls++;
+      const word = errorWord(arena.bytes, written.at);
+      if (word !== null) counts.noteError(number, word, false);
+      written.skipReply();
+    }
+  };
+}
+
+function sendQueue(call: Call, queue: Queue, watched: Watch | null): Reply {
   const reply = call.server.level() < COMMANDS_LEVEL ? trySteps(call, queue, watched) : null;
   if (reply !== null) return reply;
   call.payload.clear();
@@ -107,7 +136,7 @@ const exec: Answer = (call, state) => {
       replies.map((own) => own ?? NEXT_REPLY),
     );
   return inArray(replies.length, replies.length === 0 ? [] : [REPLIES]);
-};
+}
 
 /** Translates the queue. Null: it needs feature level 4. */
 function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): Reply | null {

@@ -1,0 +1,58 @@
+/** The newest requests that took long, and the traces of open requests that may still do so. */
+import { Excerpt } from './excerpt.ts';
+
+/** Bounds `slowlog-max-len`. An entry has up to 5 KiB. */
+export const SLOW_ENTRIES_MAX = 4096;
+const SPARE_TRACES_MAX = 1024;
+const EXCERPT_LIMITS = { words: 32, wordBytes: 128 };
+
+/** Times are those of turns, in microseconds. */
+export interface Trace {
+  readonly excerpt: Excerpt;
+  arrivedAt: number;
+  /** When it was proposed or forwarded. -1: it was not. */
+  sentAt: number;
+}
+
+export interface SlowEntry {
+  readonly id: number;
+  readonly wallMs: number;
+  readonly micros: number;
+  readonly words: readonly string[];
+  readonly address: string;
+  readonly name: string;
+  /** Where it spent the most time. */
+  readonly stage: string;
+}
+
+export class SlowLog {
+  /** Negative: nothing is logged. */
+  thresholdMicros = 10_000;
+  /** Oldest first. */
+  readonly entries: SlowEntry[] = [];
+  #entriesMax = 128;
+  #nextId = 0;
+  readonly #spare: Trace[] = [];
+
+  get entriesMax(): number {
+    return this.#entriesMax;
+  }
+
+  set entriesMax(count: number) {
+    this.#entriesMax = count;
+    this.entries.splice(0, this.entries.length - count);
+  }
+
+  add(entry: Omit<SlowEntry, 'id'>): void {
+    this.entries.push({ id: this.#nextId++, ...entry });
+    if (this.entries.length > this.#entriesMax) this.entries.shift();
+  }
+
+  takeTrace(): Trace {
+    return this.#spare.pop() ?? { excerpt: new Excerpt(EXCERPT_LIMITS), arrivedAt: 0, sentAt: -1 };
+  }
+
+  recycle(trace: Trace): void {
+    if (this.#spare.length < SPARE_TRACES_MAX) this.#spare.push(trace);
+  }
+}

@@ -1,0 +1,177 @@
+/** The commands that list, close and watch this node's clients. */
+import type { Arguments } from '../../../commands/arguments.ts';
+import { error, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import { CONNECTION, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import type { Activity } from '../activity/activity.ts';
+import { ADMIN, type Answer, inOrder, localCommands } from '../local.ts';
+import type { ClientStatus } from '../server.ts';
+
+type Filter = (client: ClientStatus) => boolean;
+
+const NOTHING: Reply = () => {};
+
+function flagsOf({ id, resp, isClosing }: ClientStatus, { monitors }: Activity): string {
+  const flags = [
+    monitors.connections.has(id) ? 'O' : '',
+    resp?.queue ? 'x' : '',
+    resp?.watch?.isBroken ? 'd' : '',
+    isClosing ? 'c' : '',
+    resp?.isNoEvict ? 'e' : '',
+  ];
+  return flags.join('') || 'N';
+}
+
+/** Redis' fields in Redis' order, without those that describe its sockets and buffers. */
+function describe(client: ClientStatus, activity: Activity): string {
+  const { resp } = client;
+  const fields = {
+    id: client.id,
+    addr: client.address,
+    name: resp?.name ?? '',
+    age: Math.floor(client.ageMs / 1000),
+    idle: Math.floor(client.idleMs / 1000),
+    flags: flagsOf(client, activity),
+    db: client.database,
+    sub: 0,
+    psub: 0,
+    ssub: 0,
+    multi: resp?.queue?.replies.length ?? -1,
+    qbuf: client.unparsedBytes,
+    'multi-mem': resp?.queue?.bytes ?? 0,
+    oll: client.openRequests,
+    omem: client.unsentBytes,
+    'tot-mem': client.unparsedBytes + (resp?.queue?.bytes ?? 0) + client.unsentBytes,
+    cmd: activity.counts.commands[client.lastCommand]!.name || 'NULL',
+    user: 'default',
+    redir: -1,
+    resp: resp === null ? 0 : 2 + Number(resp.isResp3),
+    'lib-name': resp?.libraryName ?? '',
+    'lib-ver': resp?.libraryVersion ?? '',
+  };
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(' ');
+}
+
+/** Later versions of Redis have these. CLIENT INFO leaves them out, for strict parsers of 7.2. */
+const totalsOf = ({ bytesIn, bytesOut, requests }: ClientStatus): string =>
+  `tot-net-in=${bytesIn} tot-net-out=${bytesOut} tot-cmds=${requests}`;
+
+/** All our clients are normal ones. */
+function typeFilter(args: Arguments, word: number): Filter | string {
+  const type = args.oneOf(word, ['NORMAL', 'MASTER', 'REPLICA', 'SLAVE', 'PUBSUB']);
+  if (type === null) return `ERR Unknown client type '${args.quoted(word)}'`;
+  return () => type === 'NORMAL';
+}
+
+/** A string is an error. */
+function listFilter(args: Arguments): Filter | string {
+  if (args.count === 2) return () => true;
+  if (args.count === 4 && args.is(2, 'TYPE')) return typeFilter(args, 3);
+  if (args.count === 3 || !args.is(2, 'ID')) return 'ERR syntax error';
+  const ids = new Set<number | null>();
+  for (let word = 3; word < args.count; word++) ids.add(args.integer(word));
+  return ids.has(null) ? 'ERR Invalid client ID' : ({ id }) => ids.has(id);
+}
+
+const list: Answer = (call) => {
+  const { activity } = call;
+  const filter = listFilter(call.args);
+  if (typeof filter === 'string') return error(filter);
+  return inOrder(call, (out) => {
+    const clients = activity.clients.list().filter(filter);
+    out.verbatim(clients.map((one) => `${describe(one, activity)} ${totalsOf(one)}\n`).join(''));
+  });
+};
+
+const info: Answer = (call, { connection }) => {
+  const { activity } = call;
+  return inOrder(call, (out) => {
+    const client = activity.clients.status(connection);
+    out.verbatim(client === null ? '' : `${describe(client, activity)}\n`);
+  });
+};
+
+/** The filter that starts at `word`. A string is an error. */
+function killFilter(args: Arguments, word: number): Filter | string {
+  const value = args.quoted(word + 1);
+  switch (args.oneOf(word, ['ID', 'TYPE', 'ADDR', 'LADDR', 'USER'])) {
+    case 'ID': {
+      const wanted = args.integer(word + 1) ?? 0;
+      return wanted > 0 ? ({ id }) => id === wanted : 'ERR client-id should be greater than 0';
+    }
+    case 'TYPE':
+      return typeFilter(args, word + 1);
+    case 'ADDR':
+      return ({ address }) => address === value;
+    case 'LADDR':
+      return 'ERR LADDR is not supported. Use ID, ADDR or TYPE.';
+    case 'USER':
+      return value === 'default' ? () => true : `ERR No such user '${value}'`;
+    default:
+      return 'ERR syntax error';
+  }
+}
+
+function killAll({ clients }: Activity, filter: Filter, caller: number): number {
+  const found = clients.list().filter(filter);
+  for (const { id } of found) clients.kill(id, id === caller);
+  return found.length;
+}
+
+const kill: Answer = (call, { connection }) => {
+  const { args, activity } = call;
+  if (args.count === 3) {
+    const wanted = args.quoted(2);
+    return inOrder(call, (out, rows) => {
+      const count = killAll(activity, ({ address }) => address === wanted, connection);
+      (count > 0 ? OK : error('ERR No such client'))(out, rows);
+    });
+  }
+  // As in Redis, the last filter of a kind counts.
+  const filters = new Map<string, Filter>([['SKIPME', ({ id }) => id !== connection]]);
+  for (let word = 2; word < args.count; word += 2) {
+    if (word + 1 === args.count) return SYNTAX_ERROR;
+    const skips = args.is(word, 'SKIPME') ? args.oneOf(word + 1, ['YES', 'NO']) : null;
+    const skipMe: Filter = ({ id }) => skips === 'NO' || id !== connection;
+    const filter = skips === null ? killFilter(args, word) : skipMe;
+    if (typeof filter === 'string') return error(filter);
+    filters.set(args.text(word).toUpperCase(), filter);
+  }
+  const matchesAll: Filter = (client) => [...filters.values()].every((test) => test(client));
+  return inOrder(call, (out) => out.integer(killAll(activity, matchesAll, connection)));
+};
+
+const reply: Answer = ({ args }, state) => {
+  const mode = args.oneOf(2, ['ON', 'OFF', 'SKIP']);
+  if (mode === null) return SYNTAX_ERROR;
+  if (mode !== 'SKIP' || state.replies !== 'OFF') state.replies = mode;
+  state.isSilent = mode !== 'ON';
+  return OK;
+};
+
+const monitor: Answer = (call, { connection }) => {
+  if (!call.mayAskStore) return error("ERR MONITOR isn't allowed for DENY BLOCKING client");
+  const { activity } = call;
+  return inOrder(call, (out, rows) => {
+    (activity.monitors.connections.has(connection) ? NOTHING : OK)(out, rows);
+    activity.monitors.connections.add(connection);
+    activity.refresh();
+  });
+};
+
+// biome-ignore format: a table
+export const CLIENT_COMMANDS = [
+  ...localCommands('connection', [
+    ['CLIENT|LIST [TYPE type | ID id [id ...]]', -2, LOCAL | ADMIN, NO_KEY, list,
+      "Describes this node's clients"],
+    ['CLIENT|INFO', 2, LOCAL, NO_KEY, info, 'Describes the connection'],
+    ['CLIENT|KILL [address] [ID id] [ADDR address] [TYPE type] [USER username] [SKIPME <YES | NO>]',
+      -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes connections of this node'],
+    ['CLIENT|REPLY <ON | OFF | SKIP>', 3, CONNECTION, NO_KEY, reply,
+      'Turns replies on or off, or skips the next one'],
+  ]),
+  ...localCommands('server', [
+    ['MONITOR', 1, CONNECTION | ADMIN, NO_KEY, monitor, "Streams the commands of this node's clients"],
+  ]),
+];

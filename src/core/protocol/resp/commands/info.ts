@@ -1,0 +1,144 @@
+/**
+ * INFO. A node with a quorum describes itself as a standalone Redis master, because clients may send
+ * it any command. Figures that we do not have are left out.
+ */
+import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { READS, SPANS_KEYS } from '../../../commands/row.ts';
+import type { Rows } from '../../../commands/rows.ts';
+import { COMMANDS_LEVEL } from '../../../settings.ts';
+import { TX } from '../../../transaction.ts';
+import { DATABASES, STATUS } from '../../../types.ts';
+import type { Counts } from '../activity/counts.ts';
+import type { Answer } from '../local.ts';
+import type { DatabaseStatus, ServerStatus } from '../server.ts';
+import type { Call } from '../state.ts';
+import { REDIS_VERSION } from './connection.ts';
+
+type Fields = Readonly<Record<string, string | number>>;
+
+/** Balancers look for `role:master`. This is how a Redis replica without its master reports. */
+const CUT_OFF: Fields = { role: 'slave', master_link_status: 'down' };
+
+function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<string, Fields>> {
+  const { storeBytes } = status;
+  return {
+    Server: {
+      redis_version: REDIS_VERSION,
+      redis_mode: 'standalone',
+      arch_bits: 64,
+      server_time_usec: status.wallMs * 1000,
+      uptime_in_seconds: Math.floor(status.uptimeMs / 1000),
+      uptime_in_days: Math.floor(status.uptimeMs / 86_400_000),
+      apex_server: status.server,
+      apex_node: status.nodeId,
+      apex_leader: status.leaderId,
+    },
+    Clients: {
+      connected_clients: status.connections,
+      maxclients: status.connectionsMax,
+      blocked_clients: 0,
+    },
+    Memory: {
+      used_memory: storeBytes,
+      used_memory_human: `${(storeBytes / 2 ** 20).toFixed(2)}M`,
+      maxmemory: 0,
+      maxmemory_policy: 'noeviction',
+      apex_quota: status.quotaBytes,
+    },
+    Persistence: { loading: Number(status.isLoading), aof_enabled: 1 },
+    Stats: statsOf(status, counts),
+    Replication: { ...(status.isCutOff ? CUT_OFF : { role: 'master' }), connected_slaves: 0 },
+    Commandstats: commandsOf(counts),
+    Errorstats: Object.fromEntries(
+      [...counts.errors].sort().map(([word, count]) => [`errorstat_${word}`, `count=${count}`]),
+    ),
+    Cluster: { cluster_enabled: 0 },
+    Keyspace: keyspaceOf(status.databases),
+  };
+}
+
+/** The node's own counters, which CONFIG RESETSTAT must not change. */
+export const totalsOf = (status: ServerStatus): Readonly<Record<string, number>> => ({
+  rejected_connections: status.connectionsRefused,
+  expired_keys: status.expiredKeys,
+  evicted_clients: status.connectionsEvicted,
+  client_output_buffer_limit_disconnections: status.slowReadersClosed,
+});
+
+function statsOf(status: ServerStatus, counts: Counts): Fields {
+  // A replica that is loaded from a snapshot counts its expired keys from 0 again.
+  const sinceReset = Object.entries(totalsOf(status)).map(([name, total]) => [
+    name,
+    Math.max(0, total - (counts.atReset[name] ?? 0)),
+  ]);
+  const named = counts.commands.filter(({ name }) => name !== '');
+  return {
+    total_connections_received: counts.connections,
+    total_commands_processed: named.reduce((sum, { calls }) => sum + calls, 0),
+    total_net_input_bytes: counts.bytesIn,
+    total_net_output_bytes: counts.bytesOut,
+    ...Object.fromEntries(sinceReset),
+    evicted_keys: 0,
+    keyspace_hits: counts.hits,
+    keyspace_misses: counts.misses,
+    total_error_replies: counts.errorReplies,
+  };
+}
+
+function commandsOf({ commands }: Counts): Fields {
+  const fields: Record<string, string> = {};
+  for (const { name, calls, micros, rejected, failed } of commands) {
+    if (name === '' || calls + rejected === 0) continue;
+    const mean = (calls === 0 ? 0 : micros / calls).toFixed(2);
+    fields[`cmdstat_${name}`] =
+      `calls=${calls},usec=${Math.round(micros)},usec_per_call=${mean},` +
+      `rejected_calls=${rejected},failed_calls=${failed}`;
+  }
+  return fields;
+}
+
+function keyspaceOf(databases: readonly DatabaseStatus[]): Fields {
+  const fields: Record<string, string> = {};
+  for (const [database, { keys, expiringKeys }] of databases.entries()) {
+    const expires = Math.min(keys, expiringKeys);
+    if (keys > 0) fields[`db${database}`] = `keys=${keys},expires=${expires},avg_ttl=0`;
+  }
+  return fields;
+}
+
+const DBSIZE = Arguments.of([latin1Bytes('DBSIZE')]);
+
+/** Asks the store for the number of keys. Returns how to read that of each database in turn. */
+function countKeys({ server, list, payload, database }: Call): (rows: Rows, at: number) => number {
+  if (server.level() < COMMANDS_LEVEL && database === 0) {
+    payload.addWithKey(TX.COUNT);
+    return (rows, at) => (at === 0 && rows.next() === STATUS.VALUE ? rows.number() : 0);
+  }
+  for (let at = 0; at < DATABASES; at++) list.add(DBSIZE, READS | SPANS_KEYS, at, false);
+  return (rows) => rows.nextInteger();
+}
+
+/** Clients send INFO to connect, so it needs no leader. Only `INFO keyspace` asks the store. */
+export const info: Answer = (call) => {
+  const { args, server, activity } = call;
+  const wanted = new Set<string>();
+  for (let word = 1; word < args.count; word++) wanted.add(args.quoted(word).toLowerCase());
+  const wantsAll = wanted.has('all') || wanted.has('everything');
+  const wantsDefault = args.count === 1 || wanted.has('default');
+  const count = wanted.has('keyspace') && call.mayAskStore ? countKeys(call) : null;
+  return (out, rows) => {
+    let status = server.status();
+    if (count !== null) {
+      const databases = status.databases.map((own, at) => ({ ...own, keys: count(rows, at) }));
+      status = { ...status, databases };
+    }
+    const texts: string[] = [];
+    for (const [title, fields] of Object.entries(sectionsOf(status, activity.counts))) {
+      const isDefault = wantsDefault && title !== 'Commandstats';
+      if (!wantsAll && !isDefault && !wanted.has(title.toLowerCase())) continue;
+      const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+      texts.push(`# ${title}\r\n${lines.join('')}`);
+    }
+    out.verbatim(texts.join('\r\n'));
+  };
+};

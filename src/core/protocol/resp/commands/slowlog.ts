@@ -1,0 +1,53 @@
+/** SLOWLOG reads the node's slow log. */
+import { error, OK } from '../../../commands/replies.ts';
+import { LOCAL, NO_KEY } from '../../../commands/row.ts';
+import type { RespWriter } from '../../../commands/writer.ts';
+import type { SlowEntry } from '../activity/slow-log.ts';
+import { ADMIN, type Answer, inOrder, localCommands, wrongSubcommand } from '../local.ts';
+
+const COUNT_DEFAULT = 10;
+
+/** Some clients fail on a seventh field. So the stage follows the name, which has no spaces. */
+function writeEntry(out: RespWriter, entry: SlowEntry): void {
+  out.array(6);
+  out.integer(entry.id);
+  out.integer(Math.floor(entry.wallMs / 1000));
+  out.integer(entry.micros);
+  out.array(entry.words.length);
+  for (const word of entry.words) out.string(word);
+  out.string(entry.address);
+  out.string(`${entry.name} stage=${entry.stage}`.trimStart());
+}
+
+const get: Answer = (call) => {
+  const { args } = call;
+  if (args.count > 3) return wrongSubcommand(args, 'SLOWLOG');
+  const count = args.count === 3 ? args.integer(2) : COUNT_DEFAULT;
+  if (count === null || count < -1) return error('ERR count should be greater than or equal to -1');
+  const { entries } = call.activity.slowLog;
+  return inOrder(call, (out) => {
+    const newest = entries.slice(count < 0 ? 0 : Math.max(0, entries.length - count)).reverse();
+    out.array(newest.length);
+    for (const entry of newest) writeEntry(out, entry);
+  });
+};
+
+const len: Answer =
+  ({ activity }) =>
+  (out) =>
+    out.integer(activity.slowLog.entries.length);
+
+const reset: Answer = (call) => {
+  const { entries } = call.activity.slowLog;
+  return inOrder(call, (out, rows) => {
+    entries.length = 0;
+    OK(out, rows);
+  });
+};
+
+// biome-ignore format: a table
+export const SLOWLOG_COMMANDS = localCommands('server', [
+  ['SLOWLOG|GET [count]', -2, LOCAL | ADMIN, NO_KEY, get, 'Returns the newest slow commands'],
+  ['SLOWLOG|LEN', 2, LOCAL | ADMIN, NO_KEY, len, 'Counts the entries of the slow log'],
+  ['SLOWLOG|RESET', 2, LOCAL | ADMIN, NO_KEY, reset, 'Empties the slow log'],
+]);

@@ -1,0 +1,30 @@
+/** A connection as CLIENT LIST shows it. */
+import type { Millis } from '../../base/units.ts';
+import type { ClientStatus } from '../../core/protocol/resp/server.ts';
+import type { Connection } from './connections.ts';
+
+/** `queuedBytes`: what the port has not sent yet. */
+export function clientStatus(
+  connection: Connection,
+  now: Millis,
+  queuedBytes: number,
+): ClientStatus {
+  const { id, address, protocol, slots, isClosing, bytesIn, bytesOut } = connection;
+  const { resp } = protocol;
+  return {
+    id,
+    address,
+    resp,
+    isClosing,
+    ageMs: now - connection.openedAt,
+    idleMs: now - connection.activeAt,
+    database: resp?.database ?? connection.database,
+    lastCommand: resp?.lastCommand ?? connection.lastCommand,
+    requests: slots.tail,
+    openRequests: slots.pending,
+    unparsedBytes: protocol.tail.used,
+    unsentBytes: queuedBytes + slots.keptBytes,
+    bytesIn,
+    bytesOut,
+  };
+}

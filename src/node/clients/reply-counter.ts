@@ -1,0 +1,103 @@
+/** Counts each reply for INFO, and adds slow requests to the slow log. */
+import { getU32BE } from '../../base/bytes.ts';
+import { errorRow } from '../../base/errors.ts';
+import { statusCode } from '../../core/commands/failures.ts';
+import { RESULT_HEAD_BYTES, Rows } from '../../core/commands/rows.ts';
+import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
+import { type Counts, errorWord } from '../../core/protocol/resp/activity/counts.ts';
+import type { Server } from '../../core/protocol/resp/server.ts';
+import { readsKeys } from '../../core/protocol/resp/table.ts';
+import { commandRow, isCall, REQUEST } from '../../core/protocol/wire.ts';
+import { isRead, STATUS } from '../../core/types.ts';
+import { SlowStages } from '../metrics/slow-stage.ts';
+import type { Connection } from './connections.ts';
+import { SLOT, type Slots } from './slots.ts';
+
+export class ReplyCounter {
+  readonly stages = new SlowStages();
+  readonly #activity: Activity;
+  readonly #counts: Counts;
+  readonly #server: Server;
+  readonly #rows = new Rows();
+
+  constructor(activity: Activity, server: Server) {
+    this.#activity = activity;
+    this.#counts = activity.counts;
+    this.#server = server;
+  }
+
+  /** `error`: the first word of the reply if that is an error, else null. */
+  count(connection: Connection, at: number, error: string | null): void {
+    const { slots } = connection;
+    const tag = slots.tag[at]!;
+    const state = slots.state[at]!;
+    const isRejected = error !== null && ((tag & TAG.REJECTED) !== 0 || isRefused(slots, at));
+    if (error !== null) this.#counts.noteError(tag & TAG.NUMBER, error, isRejected);
+    if (state === SLOT.RESULT) this.#countLookups(slots, at);
+    if (!isRejected && state !== SLOT.REDIRECT) {
+      const counts = this.#counts.commands[tag & TAG.NUMBER]!;
+      counts.calls++;
+      if (state !== SLOT.LOCAL) counts.micros += this.stages.now - slots.since[at]!;
+    }
+    if ((tag & TAG.TRACED) !== 0) this.#endTrace(connection, at);
+  }
+
+  #countLookups(slots: Slots, at: number): void {
+    const counts = this.#counts;
+    const lane = slots.lane[at]!;
+    const row = slots.row[at]!;
+    const status = lane.status[row]!;
+    const command = slots.command[at]!;
+    if (command === REQUEST.GET) this.#countLookup(status);
+    else if (status !== STATUS.VALUE) return;
+    else if (command === REQUEST.READ_CALL) {
+      counts.hits += getU32BE(lane.values, lane.valueAt[row]!);
+      counts.misses += getU32BE(lane.values, lane.valueAt[row]! + 4);
+    } else if (command === REQUEST.READ) {
+      // Below feature level 4, such a command has one step for each key.
+      if (!readsKeys(counts.commands[slots.tag[at]! & TAG.NUMBER]!.name)) return;
+      this.#rows.begin(lane, row, true);
+      while (this.#rows.hasMore) this.#countLookup(this.#rows.next());
+    }
+  }
+
+  #countLookup(status: number): void {
+    if (status <= STATUS.VALUE) this.#counts.hits++;
+    else if (status === STATUS.NOT_FOUND) this.#counts.misses++;
+  }
+
+  #endTrace({ slots, address, protocol }: Connection, at: number): void {
+    const { slowLog } = this.#activity;
+    const trace = slots.trace[at]!;
+    slots.trace[at] = null;
+    // The node's own answer only waits for the replies before it.
+    const isLocal = slots.state[at] === SLOT.LOCAL;
+    const micros = isLocal ? 0 : this.stages.now - trace.arrivedAt;
+    if (micros >= slowLog.thresholdMicros && slowLog.thresholdMicros >= 0) {
+      const isAnsweredRead =
+        slots.state[at] === SLOT.RESULT && isRead(commandRow(slots.command[at]!)!.operation);
+      slowLog.add({
+        wallMs: this.#server.status().wallMs,
+        micros: Math.round(micros),
+        words: trace.excerpt.words(),
+        address,
+        name: protocol.resp?.name ?? '',
+        stage: isLocal ? 'reply' : this.stages.slowest(trace, isAnsweredRead),
+      });
+    }
+    slowLog.recycle(trace);
+  }
+}
+
+const isRefused = (slots: Slots, at: number): boolean =>
+  slots.state[at] === SLOT.FAILED && errorRow(slots.failure[at]!.code).outcome === 'not-applied';
+
+/** The code of a native client's result if that is an error, else null. */
+export function resultError(slots: Slots, at: number): string | null {
+  const lane = slots.lane[at]!;
+  const row = slots.row[at]!;
+  const status = lane.status[row]!;
+  if (status > STATUS.CONDITION_FAILED) return statusCode(status);
+  const hasReply = isCall(slots.command[at]!) && lane.valueBytes[row]! > RESULT_HEAD_BYTES;
+  return hasReply ? errorWord(lane.values, lane.valueAt[row]! + RESULT_HEAD_BYTES) : null;
+}

@@ -1,8 +1,10 @@
 /** When connections are closed, depending on their unsent bytes and open requests. */
 import { expect, test } from 'vitest';
+import { asciiBytes } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
+import { NO_SERVER } from '../../core/protocol/resp/server.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { Connections } from './connections.ts';
 
@@ -34,7 +36,7 @@ function bench(...ids: number[]) {
     server: 'test',
     metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
     addressOf: () => null,
-    status: () => expect.unreachable(),
+    status: NO_SERVER.status,
     level: () => 0,
   };
   const connections = new Connections({ nodeId: 1, net, limits, local });
@@ -58,6 +60,24 @@ test('a slow client stays open while it reads; a client that stops reading is cl
     connections.closeSlowReaders(millis(now));
   }
   expect(closed).toEqual([2]);
+});
+
+test('a monitor that does not read is closed, and the client that it watches is not', () => {
+  const { connections, unsent, closed } = bench(1, 2);
+  const send = (id: number, line: string): void => {
+    connections.receive(id, asciiBytes(`${line}\r\n`), millis(0));
+    const connection = connections.find(id)!;
+    connections.answerLocally(connection, connections.openSlot(connection, 0));
+    connections.out.clear();
+    connections.flush(millis(0));
+  };
+  send(1, 'MONITOR');
+  unsent.set(1, 249);
+  send(2, 'PING');
+  expect(closed).toEqual([]);
+  unsent.set(1, 250);
+  send(2, 'PING');
+  expect(closed).toEqual([1]);
 });
 
 test('above the total limit, the clients with the most unsent bytes are closed', () => {

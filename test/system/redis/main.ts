@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [import] [import-setups] [programs] [haproxy]
- *                              [--seed N] [--commands N]
+ *                              [exporter] [--seed N] [--commands N]
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Cluster } from '../harness/cluster.ts';
 import { differential } from './differential.ts';
+import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importFromSetups } from './import-setups.ts';
@@ -33,6 +34,7 @@ const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
   ['import-setups', importFromSetups],
   ['programs', programs],
   ['haproxy', behindHaproxy],
+  ['exporter', exporter],
 ]);
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];

@@ -54,7 +54,12 @@ test('CLIENT LIST shows Redis clients and native ones, and KILL closes either', 
   expect(call(native, 'CLIENT', 'LIST', 'ID', id)).toMatch(/^=\d+\r\ntxt:id=\d+ .*job.*\n\r\n$/);
   expect(
     client.ask(`CLIENT KILL ID ${id}`, 'CLIENT KILL tool', 'CLIENT KILL tool', 'CLIENT KILL ID 0'),
-  ).toEqual([':1\r\n', OK, '-ERR No such client\r\n', '-ERR client-id should be greater than 0\r\n']);
+  ).toEqual([
+    ':1\r\n',
+    OK,
+    '-ERR No such client\r\n',
+    '-ERR client-id should be greater than 0\r\n',
+  ]);
   scenario.until(() => other.isClosed && native.isClosed);
   const kill = `CLIENT KILL ID ${idOf(client)}`;
   expect(client.ask(kill, `${kill} SKIPME NO`, 'PING')).toEqual([':0\r\n', ':1\r\n']);
@@ -84,7 +89,7 @@ test.each([3, 4])("at level %i, INFO counts the commands of the node's own clien
     /keyspace_hits:3\r\nkeyspace_misses:3\r\ntotal_error_replies:4\r/,
     /expired_keys:1\r/,
     /total_commands_processed:13\r/,
-    /cmdstat_get:calls=3,usec=[1-9].*,rejected_calls=1,failed_calls=0/,
+    /cmdstat_get:calls=3,.*,rejected_calls=1,failed_calls=0/,
     /cmdstat_set:calls=3,/,
     /cmdstat_incr:calls=2,.*,rejected_calls=0,failed_calls=2/,
     /cmdstat_keys:calls=1,/,

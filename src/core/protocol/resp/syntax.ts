@@ -43,10 +43,9 @@ const isSame = (one: unknown, other: unknown): boolean =>
 /** Consumes words up to the end of an alternative. */
 function readSequence(words: string[]): Argument[] {
   const parts: Argument[] = [];
-  while (words.length > 0 && !['|', ']', '>'].includes(words[0]!)) {
+  while (words.length > 0 && !['|', '...', ']', '>'].includes(words[0]!)) {
     const word = words.shift()!;
-    if (word === '...') parts.push({ ...group('block', parts.splice(0)), isMultiple: true });
-    else if (word === '<') parts.push(readGroup(words));
+    if (word === '<') parts.push(readGroup(words));
     else if (word === '[') addOptional(parts, readGroup(words));
     else parts.push(wordArgument(word));
   }
@@ -61,12 +60,19 @@ function addOptional(parts: Argument[], optional: Argument): void {
   } else parts.push({ ...optional, isOptional: true });
 }
 
-/** Consumes the alternatives and the closing bracket. */
+/** Consumes the alternatives and the closing bracket. Dots before that repeat the whole group. */
 function readGroup(words: string[]): Argument {
-  const alternatives: Argument[] = [];
-  do alternatives.push(block(readSequence(words)));
-  while (words.shift() === '|');
-  return group('oneof', alternatives);
+  const alternatives: Argument[][] = [];
+  let end: string | undefined;
+  do {
+    alternatives.push(readSequence(words));
+    end = words.shift();
+  } while (end === '|');
+  const whole = group('oneof', alternatives.map(block));
+  if (end !== '...') return whole;
+  words.shift();
+  const repeated = alternatives.length === 1 ? group('block', alternatives[0]!) : whole;
+  return { ...repeated, isMultiple: true };
 }
 
 export function argumentsOf(syntax: string): Argument[] {

@@ -28,7 +28,12 @@ test('COMMAND INFO derives flags, categories and key specifications from a row',
   expect(ask('COMMAND INFO mset')).toEqual([
     ['mset', '-3', ['write', 'denyoom'], '1', '-1', '2', categories, [], [keys], []],
   ]);
-  expect(ask('COMMAND INFO client|list')[0]).toContainEqual(['admin', 'noscript', 'loading', 'stale']);
+  expect(ask('COMMAND INFO client|list')[0]).toContainEqual([
+    'admin',
+    'noscript',
+    'loading',
+    'stale',
+  ]);
 });
 
 test('COMMAND LIST filters, and GETKEYS finds the keys', () => {
@@ -57,5 +62,6 @@ function written({ name, type, token, parts, isOptional, isMultiple }: Argument)
 }
 
 test("the arguments of COMMAND DOCS say all that a row's syntax says", () => {
-  for (const { syntax } of COMMANDS) expect(argumentsOf(syntax).map(written).join(' ')).toBe(syntax);
+  for (const { syntax } of COMMANDS)
+    expect(argumentsOf(syntax).map(written).join(' ')).toBe(syntax);
 });

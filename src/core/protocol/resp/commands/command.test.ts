@@ -58,7 +58,7 @@ function written({ name, type, token, parts, isOptional, isMultiple }: Argument)
   const value = type === 'pure-token' ? '' : isBare ? inner || name : `<${inner}>`;
   const once = `${token ?? ''} ${value}`.trim();
   if (isOptional) return `[${once}${isMultiple ? ' ...' : ''}]`;
-  return isMultiple ? `${once} [${once} ...]` : once;
+  return isMultiple ? `${once} [${value} ...]` : once;
 }
 
 test("the arguments of COMMAND DOCS say all that a row's syntax says", () => {

@@ -51,6 +51,7 @@ const REFUSALS: ReadonlySet<number> = new Set([
   STATUS.QUOTA_EXCEEDED,
   STATUS.SEQUENCE_BEYOND_WINDOW,
   STATUS.SESSIONS_FULL,
+  STATUS.RESULTS_FULL,
 ]);
 
 /** The command ran, but its result was too large to cache. */

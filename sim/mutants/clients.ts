@@ -134,9 +134,9 @@ const rows: readonly MutantRow[] = [
     note: 'a key with a renewed deadline still expires at the old one',
     edits: [
       {
-        file: 'src/core/store/commands.ts',
-        find: '  else rewriteDeadline(state, view.deadline);\n}\n\nfunction persist',
-        replace: '}\n\nfunction persist',
+        file: 'src/core/store/transactions/key-writes.ts',
+        find: 'draft.setDeadline(key, deadline);',
+        replace: 'draft.setDeadline(key, Math.min(deadline, key.deadline));',
       },
     ],
   },

@@ -239,8 +239,8 @@ function drawSessionLimits(stream: Stream) {
     sessionsMax: stream.pick([...Array<number>(6).fill(sessionsMax), 2, 6]),
     sessionIdleMs: stream.pick([sessionIdleMs, sessionIdleMs, 1_000, 2_000]),
     sessionResultBytesMax: stream.pick([sessionResultBytesMax, sessionResultBytesMax, 4_096]),
-    // Level 1 is a cluster formed by an earlier version. Some raise their level during the run.
-    featureLevel: stream.pick([1, featureLevel, featureLevel, featureLevel]),
+    // Earlier versions formed clusters at lower levels. Some raise their level during the run.
+    featureLevel: stream.pick([1, 2, 3, 3, ...Array<number>(4).fill(featureLevel)]),
   };
 }
 

@@ -1,7 +1,7 @@
 /**
- * Edge-case commands, proposed directly at the leader: every operation with every flag, past
- * deadlines, numbers at the end of their range, and valid or invalid settings. Sessions get
- * sequences that are far ahead, repeated or below the floor, and some are closed.
+ * Edge-case commands, proposed directly at the leader: every operation at every feature level,
+ * valid and invalid databases and settings, past deadlines, and numbers at the end of their range.
+ * Sessions get sequences that are far ahead, repeated or below the floor, and some are closed.
  *
  * They get no replies and use their own keys, so they are not in the history. The comparison with
  * the reference store checks them. They use only sessions that no client owns: those opened here,
@@ -9,32 +9,32 @@
  */
 import { asciiBytes } from '../../src/base/text.ts';
 import type { GroupId } from '../../src/base/units.ts';
-import { COMMAND_FLAG, encodeCommand, encodeSwap } from '../../src/core/command.ts';
+import { encodeCommand, encodeSwap } from '../../src/core/command.ts';
+import { EXPIRY, TX } from '../../src/core/transaction.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
+import { drawDatabase } from './checked-keys.ts';
 import type { Cluster } from './cluster.ts';
 import { collidingKeys } from './colliding-keys.ts';
 import { newestLeader } from './membership.ts';
+import { drawCall, encodeCall } from './random-calls.ts';
 import { drawSettings } from './random-settings.ts';
 import { drawTransaction } from './random-transactions.ts';
+import { encodeSteps } from './raw-commands.ts';
 import { recur } from './recur.ts';
 
 const ROUGH_EVENT = eventKind('rough');
 const WRITES_MAX = 400;
 const KEYS = 4;
+const NO_DATABASE = 16;
 const NO_KEY = new Uint8Array(0);
 const VALUES = [
   ...['0', '7', '-3', '', 'b', 'bb', 'bbb', '9223372036854775807', '-9223372036854775808', '007'],
-  // Larger than a cached result, and larger than the slots of a slab page.
+  // Larger than the smallest budget for results, and larger than the slots of a slab page.
   ...['x'.repeat(4_200), 'y'.repeat(4_200), 'z'.repeat(17_000)],
-];
-const PUT_FLAGS = [
-  ...[0, COMMAND_FLAG.RETURN_OLD, COMMAND_FLAG.RETURN_OLD, COMMAND_FLAG.IF_ABSENT],
-  COMMAND_FLAG.KEEP_DEADLINE,
-  COMMAND_FLAG.IF_PRESENT | COMMAND_FLAG.RETURN_OLD,
 ];
 
 type Command = Parameters<typeof encodeCommand>[0];
@@ -98,13 +98,16 @@ export class EdgeCaseCommands {
     const end = this.#bulkWritesLeft % 2 === 0 ? wall + stream.between(500, 8_000) : null;
     const close =
       end === null || settings === null ? null : collidingKeys(settings.tableSeed, BULK_SIZE);
-    return Array.from({ length: BULK_SIZE }, (_, at) => {
+    const steps = Array.from({ length: BULK_SIZE }, (_, at) => {
       const key = close?.[at] ?? asciiBytes(`m${stream.below(BULK_KEYS)}`);
       const value = asciiBytes('v'.repeat(stream.below(20)));
       const deadline = end ?? wall + stream.between(500, 8_000);
-      const mayEnd = end !== null || stream.permille(500) ? { deadline } : {};
-      return encodeCommand({ operation: OPERATION.PUT, key, value, ...mayEnd });
+      const mayEnd =
+        end !== null || stream.permille(500) ? { expiry: EXPIRY.AT, number: deadline } : {};
+      return { operation: TX.SET, key, value, ...mayEnd };
     });
+    // The same keys and deadlines in two databases make their order of expiry matter.
+    return [encodeSteps(steps), encodeSteps(steps.slice(0, BULK_SIZE / 8), drawDatabase(stream))];
   }
 
   #propose(group: GroupId, commandsFor: (led: Group, wall: number) => Uint8Array[]): void {
@@ -117,7 +120,8 @@ export class EdgeCaseCommands {
   }
 
   #draw(group: Group, wall: number): Uint8Array {
-    const command = this.#drawOnKey(wall);
+    const database = this.#stream.permille(30) ? NO_DATABASE : drawDatabase(this.#stream);
+    const command = { ...this.#drawOnKey(wall), database };
     const isOpening = command.operation === OPERATION.OPEN_SESSION;
     if (isOpening || this.#stream.permille(400)) return encodeCommand(command);
     const place = this.#drawPlace(group);
@@ -150,36 +154,32 @@ export class EdgeCaseCommands {
   #drawOnKey(wall: number): Command {
     const stream = this.#stream;
     const key = asciiBytes(`u${stream.below(KEYS)}`);
-    const text = stream.pick(VALUES);
-    const value = asciiBytes(text);
-    const deadline = wall + stream.pick([-50, 0, 1, 20, 100, 1_000, 3_000]);
-    const mayEnd = stream.permille(500) ? { deadline } : {};
-    const flags = stream.pick(PUT_FLAGS);
+    const value = asciiBytes(stream.pick(VALUES));
     const expected = stream.permille(300) ? null : asciiBytes(stream.pick(VALUES));
-    switch (stream.weighted([5, 2, 3, 3, 2, 2, 1, 2, 4, 1])) {
+    switch (stream.weighted([3, 2, 3, 3, 2, 4, 2, 4, 4, 1])) {
       case 0:
-        if (flags === COMMAND_FLAG.KEEP_DEADLINE)
-          return { operation: OPERATION.PUT, key, value, flags };
-        return { operation: OPERATION.PUT, key, value, flags, ...mayEnd };
+        return { operation: OPERATION.PUT, key, value };
       case 1:
-        return { operation: OPERATION.DELETE, key, flags: flags & COMMAND_FLAG.RETURN_OLD };
+        return { operation: OPERATION.DELETE, key };
       case 2:
-        return {
-          ...{ operation: OPERATION.COMPARE_AND_SWAP, key, ...mayEnd },
-          value: encodeSwap(expected, value),
-        };
+        return { operation: OPERATION.COMPARE_AND_SWAP, key, value: encodeSwap(expected, value) };
       case 3:
         return { operation: OPERATION.INCREMENT, key, value };
       case 4:
         return { operation: OPERATION.APPEND, key, value };
-      case 5:
-        return { operation: OPERATION.EXPIRE, key, deadline };
+      case 5: {
+        // The old value makes a large result.
+        const number = wall + stream.pick([-50, 0, 1, 20, 100, 1_000, 3_000]);
+        const set = { operation: TX.SET, key, value, expiry: EXPIRY.AT, number };
+        const payload = encodeTransaction([{ operation: TX.GET, key }, set]);
+        return { operation: OPERATION.TRANSACTION, value: payload };
+      }
       case 6:
-        return { operation: OPERATION.PERSIST, key };
-      case 7:
         return { operation: OPERATION.OPEN_SESSION };
-      case 8:
+      case 7:
         return { operation: OPERATION.TRANSACTION, value: this.#drawTransaction(wall) };
+      case 8:
+        return { operation: OPERATION.COMMANDS, value: this.#drawCommands(wall) };
       default:
         return { operation: OPERATION.SETTINGS, key: NO_KEY, value: this.#drawSettings() };
     }
@@ -188,11 +188,21 @@ export class EdgeCaseCommands {
   /** On the keys of the other commands. Now and then one byte of it is wrong. */
   #drawTransaction(wall: number): Uint8Array {
     const stream = this.#stream;
-    const setting = { prefix: 'u', wall, revisions: new Map(), cursor: 0n, mayFlush: false };
+    const setting = { prefix: 'u', wall, revisions: new Map(), cursor: 0n, mayFlush: null };
     const { commands, conditions } = drawTransaction(stream, setting, true);
     const payload = encodeTransaction(commands, conditions);
     // The counts, and the first condition, expiry and flags. Other bytes could select other keys.
     if (stream.permille(100)) payload[stream.pick([3, 7, 9, 10, 11])] = stream.below(8);
+    return payload;
+  }
+
+  /** The same for commands as words. */
+  #drawCommands(wall: number): Uint8Array {
+    const stream = this.#stream;
+    const setting = { prefix: 'u', wall, revisions: new Map(), mayFlush: false, isOneGroup: true };
+    const payload = encodeCall(drawCall(stream, setting, stream.permille(800)));
+    // The counts, the rights, and the first kind or protocol and its padding.
+    if (stream.permille(100)) payload[stream.pick([3, 7, 11, 13, 15])] = stream.below(5);
     return payload;
   }
 

@@ -6,14 +6,13 @@
  * because clients do not see log time. The replicas' hash chains check the result.
  */
 import { asciiBytes } from '../../src/base/text.ts';
-import { encodeCommand } from '../../src/core/command.ts';
-import { OPERATION } from '../../src/core/types.ts';
 import type { StoreCall } from '../check/linearizable/store.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { Cluster } from './cluster.ts';
 import type { History } from './history.ts';
 import { newestLeader } from './membership.ts';
+import { putUntil } from './raw-commands.ts';
 import { recur } from './recur.ts';
 
 const EXPIRING_EVENT = eventKind('expiring');
@@ -58,7 +57,7 @@ export class ExpiringKeys {
       const deadline = state.wall + ttlMs;
       this.#note(String.fromCharCode(...key), deadline);
       const value = asciiBytes(`e.${this.#serial}`);
-      const command = encodeCommand({ operation: OPERATION.PUT, key, value, deadline });
+      const command = putUntil(key, value, deadline);
       this.#cluster.admin(leader!, { kind: 'propose', group, commands: [command] });
       return;
     }

@@ -4,11 +4,13 @@ import type { NodeId } from '../../src/base/units.ts';
 import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
+import { COMMANDS_LEVEL } from '../../src/core/settings.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
 import { type Group, isLeading } from '../../src/node/group.ts';
 import { stampOf } from '../../src/node/replication/log-clock.ts';
 import type { NodeState } from '../../src/node/state.ts';
+import { isQuorum } from '../check/online/quorum.ts';
 import type { Cluster } from './cluster.ts';
 
 /**
@@ -19,13 +21,25 @@ const DUE_SOON_MS = 5_000;
 
 /**
  * Whether a leader holds a key that has expired by its own clock, or soon will. After a clock step,
- * log time may stall for a minute. Then only keys that have already expired count.
+ * log time may stall. Then only keys that have already expired count.
  */
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
   const stamp = stampOf(node, group);
   const soonMs = stamp > group.store.logTime ? DUE_SOON_MS : 0;
   return earliestDeadline(group.store) < stamp + soonMs;
+}
+
+/** At feature level 4, log time must not wait longer than this for the clocks of a quorum. */
+const STALL_MS_MAX = 5_000;
+
+function isTimeStalled(nodes: readonly NodeState[], group: Group): boolean {
+  const { settings, logTime, clockOffset } = group.store;
+  if (!isLeading(group) || (settings?.featureLevel ?? 0) < COMMANDS_LEVEL) return false;
+  const behind = nodes.filter(({ wall }) => wall + clockOffset < logTime - STALL_MS_MAX);
+  return isQuorum(currentConfiguration(group.raft), ({ id }) =>
+    behind.some(({ config }) => config.id === id),
+  );
 }
 
 /** Whether a replacement store in the core still waits for its vote. */
@@ -35,15 +49,17 @@ function awaitsPromotion({ voters, learners }: Configuration, core: readonly Nod
 
 /**
  * Every node of the core serves, and each group has one leader there. All have applied its whole
- * log, no state is being rebuilt, no key is due to expire, and replacement stores vote. Nodes
- * outside the core are ignored.
+ * log, no state is being rebuilt, no key is due to expire, log time runs, and replacement stores
+ * vote. Nodes outside the core are ignored.
  */
 export function hasConverged(cluster: Cluster, core: readonly NodeId[]): boolean {
   const nodes = core.flatMap((id) => cluster.node(id) ?? []);
   if (nodes.length < core.length) return false;
   if (!nodes.every(({ state }) => state.phase === 'serving')) return false;
   const isDue = nodes.some(({ state }) => state.groups.some((group) => isKeyDue(state, group)));
-  if (isDue) return false;
+  const states = nodes.map(({ state }) => state);
+  const isStalled = states.some(({ groups }) => groups.some((it) => isTimeStalled(states, it)));
+  if (isDue || isStalled) return false;
   for (let id = 0; id < cluster.config.node.settings.groupCount; id++) {
     const rafts = nodes.flatMap(({ state }) => {
       const group = state.groups.find((candidate) => candidate.id === id);

@@ -313,7 +313,10 @@ export class Nemesis {
     const { world } = this.#options;
     const node = this.#victim(stream);
     world.faults.count('clock-step', node);
-    world.clock(node).step(stream.pick([-60_000, -500, -20, 20, 500, 60_000]));
+    const stepMs = stream.pick([-60_000, -500, -20, 20, 500, 60_000]);
+    // A time server that is corrected moves all clocks together.
+    const nodes = stream.permille(300) ? world.nodes : [node];
+    for (const stepped of nodes) world.clock(stepped).step(stepMs);
   }
 
   #slowDisk(stream: Stream): void {

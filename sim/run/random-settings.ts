@@ -47,7 +47,7 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
     }
     case 'featureLevel':
       // The level only rises. The store refuses a lower one.
-      return { name, value: stream.pick([1, 2, 2, 3]) };
+      return { name, value: stream.pick([1, 2, 3, 3, 4]) };
   }
 }
 

@@ -3,6 +3,7 @@ import { asciiBytes } from '../../src/base/text.ts';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../src/core/transaction.ts';
 import type { TxCommand } from '../../src/core/transaction-objects.ts';
 import type { Stream } from '../world/streams.ts';
+import { ALL_DATABASES } from './raw-commands.ts';
 
 /** What a client knows when it draws a transaction. */
 export interface TransactionSetting {
@@ -14,8 +15,8 @@ export interface TransactionSetting {
   readonly revisions: ReadonlyMap<string, number>;
   /** Where its last scan ended. */
   readonly cursor: bigint;
-  /** FLUSH also removes the keys of other clients. */
-  readonly mayFlush: boolean;
+  /** What a FLUSH may empty. It also removes the keys of other clients. */
+  readonly mayFlush: 'database' | 'all' | null;
 }
 
 export interface DrawnTransaction {
@@ -53,7 +54,10 @@ export function drawTransaction(
   );
   const count = stream.pick([1, 1, 2, 3, 6]);
   const commands = Array.from({ length: count }, (_, position) => {
-    if (isWrite && setting.mayFlush && stream.permille(10)) return { operation: TX.FLUSH };
+    if (isWrite && setting.mayFlush !== null && stream.permille(10)) {
+      const isOfAll = setting.mayFlush === 'all' && stream.permille(500);
+      return { operation: TX.FLUSH, ...(isOfAll ? { key: ALL_DATABASES } : {}) };
+    }
     const operation = stream.pick(isWrite && stream.permille(750) ? WRITES : READS);
     return drawCommand(stream, setting, operation, count - position - 1);
   });

@@ -20,6 +20,7 @@ import { withPurityGuards } from '../world/purity.ts';
 import { type Stream, Streams } from '../world/streams.ts';
 import type { TraceRecorder } from '../world/trace.ts';
 import { Bursts } from './bursts.ts';
+import { CallClient } from './call-client.ts';
 import type { Chronicle } from './chronicle.ts';
 import type { SimulatedClient } from './client.ts';
 import type { Cluster, RaftTraceSink } from './cluster.ts';
@@ -30,6 +31,7 @@ import { EdgeCaseCommands } from './edge-case-commands.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
 import { IsolatedReader } from './isolated-reader.ts';
 import { snapshotMidChange, stopMidChange } from './joint-consensus.ts';
+import { startLevelRaises } from './level-raises.ts';
 import { hasConverged } from './liveness.ts';
 import { MalformedClients } from './malformed-requests.ts';
 import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
@@ -89,7 +91,8 @@ const LIMITS: Limits = { stepsMax: 1_000_000, configurationsMax: 500_000, expire
 
 /** Mean intervals between a client's transactions. 0: the run has none. */
 const TRANSACTION_INTERVALS_MS = [0, 40, 150, 400];
-/** The same for Redis clients. */
+/** The same for CALLs, and for Redis clients. */
+const CALL_INTERVALS_MS = [0, 60, 200, 500];
 const REDIS_INTERVALS_MS = [0, 15, 60, 200];
 
 const SLICE_US = 100_000;
@@ -122,6 +125,7 @@ class Run {
   readonly #bursts: Bursts;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
+  readonly #calls: CallClient;
   readonly #redis: readonly RedisClient[];
   #verdict: Verdict | null = null;
   #isUndecided = false;
@@ -148,7 +152,7 @@ class Run {
     this.#expiring = new ExpiringKeys(this.#cluster, this.#scenario.history);
     this.#removals = new Removals(this.#cluster);
     const mayOwn = (session: number) =>
-      this.#scenario.workload.some((client) => client.mayOwn(session));
+      [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     const { connectionsMax } = config.node.limits;
@@ -157,10 +161,9 @@ class Run {
       nodes: this.#scenario.reachable,
       connectionsMax,
     });
-    this.#transactions = ['x0', 'x1'].map((name) => {
-      const nodes = this.#scenario.reachable;
-      return new TransactionClient({ name, cluster: this.#cluster, nodes, mayFlush: false });
-    });
+    const checked = { cluster: this.#cluster, nodes: this.#scenario.reachable, mayFlush: false };
+    this.#transactions = ['x0', 'x1'].map((name) => new TransactionClient({ name, ...checked }));
+    this.#calls = new CallClient({ name: 'y0', ...checked });
     this.#redis = ['r0', 'r1'].map((name) => {
       const { reachable: nodes, history } = this.#scenario;
       const nextOrder = (): number => this.#scenario.nextOrder();
@@ -248,6 +251,8 @@ class Run {
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
+    this.#calls.start(world.streams.stream('calls').pick(CALL_INTERVALS_MS));
+    startLevelRaises(this.#cluster, () => this.#nemesis.isOver);
     const redisMs = world.streams.stream('redis').pick(REDIS_INTERVALS_MS);
     for (const client of this.#redis) client.start(redisMs);
     this.#nemesis.start();
@@ -288,7 +293,7 @@ class Run {
     this.#edgeCases.isOver = true;
     this.#bursts.end();
     this.#malformed.end();
-    for (const client of [...this.#transactions, ...this.#redis]) client.end();
+    for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
     world.calm();
     world.net.heal();
     for (const node of lost) this.#cluster.lost.add(node);
@@ -370,7 +375,7 @@ class Run {
       simulatedMs: world.elapsedMs(),
       safetyMs: this.#safetyMs ?? world.elapsedMs() + 1,
       events: world.scheduler.events(),
-      operations: [this.#bursts, ...this.#transactions].reduce(
+      operations: [this.#bursts, this.#calls, ...this.#transactions].reduce(
         (sum, { served }) => sum + served,
         this.#scenario.history.completed + this.#scenario.history.staleReads,
       ),

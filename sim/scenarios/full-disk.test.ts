@@ -1,11 +1,11 @@
 /** Nodes with full disks refuse writes early, keep running, and recover when space is freed. */
+
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { nodeId } from '../../src/base/units.ts';
-import { encodeCommand } from '../../src/core/command.ts';
 import { heldBytes } from '../../src/core/raft/testing/inspect.ts';
-import { OPERATION } from '../../src/core/types.ts';
 import { NOT_FOUND, OK } from '../check/linearizable/store.ts';
+import { putUntil } from '../run/raw-commands.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -131,9 +131,7 @@ test('a leader without space for its last entry transfers leadership, and reads 
   // Each expiring key adds a log entry, even while clients are refused.
   for (let n = 0; n < 300; n++) {
     const deadline = store.logTime + 3_000 + n * 50;
-    const key = asciiBytes(`k${n}`);
-    const command = { operation: OPERATION.PUT, key, value: asciiBytes('v'), deadline };
-    scenario.propose(leader, encodeCommand(command));
+    scenario.propose(leader, putUntil(asciiBytes(`k${n}`), asciiBytes('v'), deadline));
   }
   scenario.pass(1_000);
   const disk = scenario.world.disk(nodeId(leader));

@@ -1,10 +1,10 @@
 /** A leader's behaviour during a leadership transfer (thesis §3.10). */
+
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { groupId, type NodeId } from '../../src/base/units.ts';
-import { encodeCommand } from '../../src/core/command.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
-import { OPERATION } from '../../src/core/types.ts';
+import { putUntil } from '../run/raw-commands.ts';
 import { startScenario } from './directed.ts';
 
 test('a key that expires during a failing transfer does not wake the leader until the transfer ends', () => {
@@ -16,8 +16,7 @@ test('a key that expires during a failing transfer does not wake the leader unti
   const leader = scenario.awaitLeader();
   const deadline = scenario.state(leader).wall + TTL_MS;
   const key = asciiBytes('k');
-  const command = encodeCommand({ operation: OPERATION.PUT, key, value: key, deadline });
-  scenario.propose(leader, command);
+  scenario.propose(leader, putUntil(key, key, deadline));
   scenario.pass(TTL_MS - 20);
   expect(scenario.read('k')).toBe('k');
   const target = scenario.others(leader)[0]!;

@@ -3,13 +3,15 @@
  * Each scenario applies the bug's trigger to our cluster. index.tsv lists the bugs that
  * cannot exist here, and why.
  */
+
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import type { NodeId } from '../../src/base/units.ts';
-import { encodeCommand } from '../../src/core/command.ts';
 import type { DiskOperation } from '../../src/core/disk.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
-import { OPERATION, STATUS } from '../../src/core/types.ts';
+import { EXPIRY, TX } from '../../src/core/transaction.ts';
+import { STATUS } from '../../src/core/types.ts';
+import { encodeSteps } from '../run/raw-commands.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
@@ -178,16 +180,15 @@ test('etcd#15247: a leader whose disk hangs expires no key that is being refresh
   const scenario = startScenario(3, {}, NO_CLIENTS);
   const TTL_MS = 1_500;
   const propose = (id: number, operation: number, value: string): void => {
-    const deadline = scenario.state(id).wall + TTL_MS;
-    const key = asciiBytes('alive');
-    const command = encodeCommand({ operation, key, value: asciiBytes(value), deadline });
-    scenario.propose(id, command);
+    const time = { expiry: EXPIRY.AT, number: scenario.state(id).wall + TTL_MS };
+    const step = { operation, key: asciiBytes('alive'), value: asciiBytes(value), ...time };
+    scenario.propose(id, encodeSteps([step]));
   };
   // Log time needs every node's clock, which arrives with the first heartbeats.
   scenario.request((client) => client.put('other', 'x'));
   scenario.pass(100);
   const stuck = scenario.awaitLeader();
-  propose(stuck, OPERATION.PUT, 'x');
+  propose(stuck, TX.SET, 'x');
   scenario.pass(100);
   expect(scenario.read('alive')).toBe('x');
   scenario.stallDisk(stuck, 4_000);
@@ -195,7 +196,7 @@ test('etcd#15247: a leader whose disk hangs expires no key that is being refresh
     // The new leader, or the stalled one while there is no other.
     const leaders = scenario.leaders();
     const id = leaders.find((leader) => leader !== stuck) ?? leaders[0];
-    if (id !== undefined) propose(id, OPERATION.EXPIRE, '');
+    if (id !== undefined) propose(id, TX.EXPIRE, '');
     scenario.pass(200);
   }
   expect(scenario.read('alive')).toBe('x');

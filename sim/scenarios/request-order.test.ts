@@ -1,11 +1,11 @@
 /** The requests of one connection execute in the order in which they were sent. */
+
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../src/base/text.ts';
 import { type NodeId, nodeId } from '../../src/base/units.ts';
-import { encodeCommand } from '../../src/core/command.ts';
 import { NO_STATUS } from '../../src/core/protocol/replies.ts';
-import { OPERATION } from '../../src/core/types.ts';
 import { GROUP_ZERO } from '../run/config.ts';
+import { putUntil } from '../run/raw-commands.ts';
 import { startScenario } from './directed.ts';
 
 test('a read is no older than the previous one, which waits for another client’s write', () => {
@@ -137,13 +137,7 @@ test('a read does not show what its connection wrote after it, though a snapshot
   // Their expiry creates entries without any request.
   for (let n = 0; n < 300; n++) {
     const deadline = group.store.logTime + 3_000 + n * 50;
-    const command = {
-      operation: OPERATION.PUT,
-      key: asciiBytes(`x${n}`),
-      value: asciiBytes('v'),
-      deadline,
-    };
-    scenario.propose(leader, encodeCommand(command));
+    scenario.propose(leader, putUntil(asciiBytes(`x${n}`), asciiBytes('v'), deadline));
   }
   scenario.pass(1_000);
   const disk = scenario.world.disk(nodeId(leader));

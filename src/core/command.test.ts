@@ -25,21 +25,20 @@ function read(bytes: Uint8Array): CommandView | null {
 const safe = fc.nat(Number.MAX_SAFE_INTEGER);
 const anyCommand = fc.record({
   operation: fc.nat(255),
-  flags: fc.nat(0xff).map((flags) => flags & ~(COMMAND_FLAG.SESSION | COMMAND_FLAG.DEADLINE)),
+  flags: fc.nat(0xff).map((flags) => flags & ~COMMAND_FLAG.SESSION),
   session: fc.option(safe),
   sequence: safe,
   lowestUnacknowledged: safe,
-  deadline: fc.option(safe),
+  database: fc.nat(255),
   key: fc.uint8Array({ maxLength: 30 }),
   value: fc.uint8Array({ maxLength: 50 }),
 });
 type AnyCommand = typeof anyCommand extends fc.Arbitrary<infer Command> ? Command : never;
 
-function encode({ session, deadline, ...others }: AnyCommand): Uint8Array {
+function encode({ session, ...others }: AnyCommand): Uint8Array {
   return encodeCommand({
     ...others,
     ...(session === null ? {} : { session }),
-    ...(deadline === null ? {} : { deadline }),
   });
 }
 
@@ -73,22 +72,20 @@ describe('an encoded command', () => {
     );
   });
 
-  test('PUT if absent, in a session, with a deadline', () => {
+  test('PUT in database 5, in a session', () => {
     const bytes = encodeCommand({
       operation: OPERATION.PUT,
-      flags: COMMAND_FLAG.IF_ABSENT,
+      database: 5,
       session: 7,
       sequence: 3,
       lowestUnacknowledged: 2,
-      deadline: 0x18f_0000_0000,
       key: asciiBytes('k'),
       value: asciiBytes('v'),
     });
     expect(toHex(bytes)).toBe(
       hex(
-        '38000000 01 07 0000',
+        '30000000 01 01 0500',
         '0700000000000000 0300000000000000 0200000000000000',
-        '000000008f010000',
         '01000000 01000000 6b 76 000000000000',
       ),
     );
@@ -121,13 +118,12 @@ describe('an encoded command', () => {
           session: command.session ?? 0,
           sequence: inSession ? command.sequence : 0,
           lowestUnacknowledged: inSession ? command.lowestUnacknowledged : 0,
-          deadline: command.deadline ?? 0,
+          database: command.database,
         });
         const { keyAt, keyBytes, valueAt, valueBytes } = view;
         expect(toHex(bytes.subarray(keyAt, keyAt + keyBytes))).toBe(toHex(command.key));
         expect(toHex(bytes.subarray(valueAt, valueAt + valueBytes))).toBe(toHex(command.value));
         expect((view.flags & COMMAND_FLAG.SESSION) !== 0).toBe(inSession);
-        expect((view.flags & COMMAND_FLAG.DEADLINE) !== 0).toBe(command.deadline !== null);
       }),
       { seed: 1, numRuns: 500 },
     );
@@ -158,8 +154,8 @@ describe('an encoded command', () => {
     expect(view.size).toBe(commandSize(view.flags, view.keyBytes, view.valueBytes));
     expect(view.valueAt).toBe(view.keyAt + view.keyBytes);
     expect(view.valueAt + view.valueBytes).toBeLessThanOrEqual(view.size);
-    const { session, sequence, lowestUnacknowledged, deadline } = view;
-    for (const number of [session, sequence, lowestUnacknowledged, deadline]) {
+    const { session, sequence, lowestUnacknowledged } = view;
+    for (const number of [session, sequence, lowestUnacknowledged]) {
       expect(Number.isSafeInteger(number)).toBe(true);
     }
   }
@@ -191,7 +187,7 @@ describe('an encoded command', () => {
   });
 
   test('that is truncated anywhere is rejected', () => {
-    const bytes = encodeCommand({ operation: 1, session: 1, deadline: 5, key: asciiBytes('key') });
+    const bytes = encodeCommand({ operation: 1, session: 1, key: asciiBytes('key') });
     for (let end = 0; end < bytes.length; end++) expect(read(bytes.subarray(0, end))).toBeNull();
     expect(read(bytes)).not.toBeNull();
   });
@@ -200,9 +196,7 @@ describe('an encoded command', () => {
     ['a size that is not a multiple of 8', '11000000 01000000 00000000 00000000 00'],
     ['a size too small for itself', '08000000 01000000 00000000 00000000'],
     ['a session that does not fit', '10000000 01010000 00000000 00000000'],
-    ['a deadline that does not fit', '10000000 01020000 00000000 00000000'],
     ['a session of 2^53', hex('28000000 01010000', '0000000000002000', '00'.repeat(24))],
-    ['a deadline of 2^53', hex('18000000 01020000', '0000000000002000', '00'.repeat(8))],
     ['a key longer than the command', '18000000 01000000 09000000 00000000 0000000000000000'],
     ['lengths that wrap at 2^32', '10000000 01000000 00000080 00000080'],
     ['eight bytes too many', '18000000 01000000 00000000 00000000 0000000000000000'],
@@ -210,7 +204,7 @@ describe('an encoded command', () => {
     expect(read(fromHex(hex(text)))).toBeNull();
   });
 
-  test('without session, deadline and flags is the same on the fast path, in a dirty buffer', () => {
+  test('without a session is the same on the fast path, in a dirty buffer', () => {
     for (let keyBytes = 0; keyBytes < 20; keyBytes++) {
       const [key, value] = [new Uint8Array(keyBytes).fill(1), new Uint8Array(3 * keyBytes).fill(2)];
       const whole = encodeCommand({ operation: OPERATION.PUT, key, value });

@@ -6,7 +6,6 @@
  *   5  u8  flags
  *   6  u8  database, u8 zero
  *   8  only with SESSION:  u64 session, u64 sequence, u64 lowest unacknowledged sequence
- *   .  only with DEADLINE: u64 wall-clock milliseconds, compared with log time
  *   .  u32 key bytes, u32 value bytes, key, value, zero padding to 8
  *
  * What `value` means depends on the operation:
@@ -19,22 +18,14 @@
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
 
-export const COMMAND_FLAG = {
-  SESSION: 1,
-  DEADLINE: 2,
-  IF_ABSENT: 4,
-  IF_PRESENT: 8,
-  KEEP_DEADLINE: 16,
-  /** Return the key's previous value. */
-  RETURN_OLD: 32,
-} as const;
+export const COMMAND_FLAG = { SESSION: 1 } as const;
 
 /** The offset of the database in a command. */
 export const DATABASE_AT = 6;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Bytes before the key in a command without session and deadline. */
+/** Bytes before the key in a command without a session. */
 const PLAIN_HEAD_BYTES = 16;
 
 /** In COMPARE_AND_SWAP: expects that the key does not exist. */
@@ -49,7 +40,6 @@ export interface CommandView {
   session: number;
   sequence: number;
   lowestUnacknowledged: number;
-  deadline: number;
   keyAt: number;
   keyBytes: number;
   valueAt: number;
@@ -65,7 +55,6 @@ export function newCommandView(): CommandView {
     session: 0,
     sequence: 0,
     lowestUnacknowledged: 0,
-    deadline: 0,
     keyAt: 0,
     keyBytes: 0,
     valueAt: 0,
@@ -76,8 +65,7 @@ export function newCommandView(): CommandView {
 /** Bytes of a command with these parts, padding included. */
 export function commandSize(flags: number, keyBytes: number, valueBytes: number): number {
   const session = (flags & COMMAND_FLAG.SESSION) !== 0 ? 24 : 0;
-  const deadline = (flags & COMMAND_FLAG.DEADLINE) !== 0 ? 8 : 0;
-  return align8(8 + session + deadline + 8 + keyBytes + valueBytes);
+  return align8(8 + session + 8 + keyBytes + valueBytes);
 }
 
 /**
@@ -99,10 +87,6 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
     putU64(bytes, cursor + 16, view.lowestUnacknowledged);
     cursor += 24;
   }
-  if ((view.flags & COMMAND_FLAG.DEADLINE) !== 0) {
-    putU64(bytes, cursor, view.deadline);
-    cursor += 8;
-  }
   putU32(bytes, cursor, view.keyBytes);
   putU32(bytes, cursor + 4, view.valueBytes);
   view.keyAt = cursor + 8;
@@ -111,7 +95,7 @@ export function writeCommandHead(bytes: Uint8Array, at: number, view: CommandVie
 }
 
 /**
- * Like `writeCommandHead`, for a command of database 0 without session, deadline or flags. Returns
+ * Like `writeCommandHead`, for a command of database 0 without a session. Returns
  * the offset of the key. The value follows the key.
  */
 export function writePlainCommandHead(
@@ -146,14 +130,12 @@ export function readCommand(
   view.flags = bytes[at + 5]!;
   view.database = bytes[at + DATABASE_AT]!;
   const session = (view.flags & COMMAND_FLAG.SESSION) !== 0;
-  const deadline = (view.flags & COMMAND_FLAG.DEADLINE) !== 0;
-  const fixed = 16 + (session ? 24 : 0) + (deadline ? 8 : 0);
+  const fixed = 16 + (session ? 24 : 0);
   if (size < fixed) return false;
   let cursor = at + 8;
   view.session = 0;
   view.sequence = 0;
   view.lowestUnacknowledged = 0;
-  view.deadline = 0;
   if (session) {
     if (!isSafeU64(bytes, cursor)) return false;
     if (!isSafeU64(bytes, cursor + 8) || !isSafeU64(bytes, cursor + 16)) return false;
@@ -161,11 +143,6 @@ export function readCommand(
     view.sequence = getU64(bytes, cursor + 8);
     view.lowestUnacknowledged = getU64(bytes, cursor + 16);
     cursor += 24;
-  }
-  if (deadline) {
-    if (!isSafeU64(bytes, cursor)) return false;
-    view.deadline = getU64(bytes, cursor);
-    cursor += 8;
   }
   view.keyBytes = getU32(bytes, cursor);
   view.valueBytes = getU32(bytes, cursor + 4);
@@ -182,7 +159,6 @@ export function encodeCommand(command: {
   readonly session?: number;
   readonly sequence?: number;
   readonly lowestUnacknowledged?: number;
-  readonly deadline?: number;
   readonly key?: Uint8Array;
   readonly value?: Uint8Array;
 }): Uint8Array {
@@ -190,15 +166,11 @@ export function encodeCommand(command: {
   const value = command.value ?? NO_BYTES;
   const view = newCommandView();
   view.operation = command.operation;
-  view.flags =
-    (command.flags ?? 0) |
-    (command.session === undefined ? 0 : COMMAND_FLAG.SESSION) |
-    (command.deadline === undefined ? 0 : COMMAND_FLAG.DEADLINE);
+  view.flags = (command.flags ?? 0) | (command.session === undefined ? 0 : COMMAND_FLAG.SESSION);
   view.database = command.database ?? 0;
   view.session = command.session ?? 0;
   view.sequence = command.sequence ?? 0;
   view.lowestUnacknowledged = command.lowestUnacknowledged ?? 0;
-  view.deadline = command.deadline ?? 0;
   view.keyBytes = key.length;
   view.valueBytes = value.length;
   const bytes = new Uint8Array(commandSize(view.flags, key.length, value.length));

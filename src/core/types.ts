@@ -111,9 +111,6 @@ export const OPERATION = {
   COMPARE_AND_SWAP: 3,
   INCREMENT: 4,
   APPEND: 5,
-  EXPIRE: 6,
-  PERSIST: 7,
-  FLUSH_ALL: 8,
   TRANSACTION: 9,
   /** Redis' commands as their words (commands/list.ts). */
   COMMANDS: 10,

@@ -69,8 +69,11 @@ const NO_NOW = 0 as Millis;
 
 export function checkScrub(state: StoreState): void {
   if (!corruptLastValue(state)) return;
-  const { table, config } = state;
-  const passSlices = (table.keys + table.contentBytes / VALUE_BYTES) / BUDGET;
+  const { tables, config } = state;
+  let passSlices = 0;
+  for (const { keys, contentBytes } of tables) {
+    passSlices += 1 + (keys + contentBytes / VALUE_BYTES) / BUDGET;
+  }
   const out = newStoreOut();
   // Allow two passes, because the current one may already be past the value.
   for (let left = state.scrubPause + 2 * passSlices + REST_SLICES; left > 0; left--) {
@@ -85,13 +88,15 @@ export function checkScrub(state: StoreState): void {
 }
 
 /** Corrupts the last value in scrub order. Returns false if there is none. */
-function corruptLastValue({ table, slab }: StoreState): boolean {
+function corruptLastValue({ tables, slab }: StoreState): boolean {
   const record = newRecordView();
-  const walk = new TableIterator(table);
   let last = 0;
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
-    if (record.valueBytes > 0) last = walk.address;
+  for (const table of tables) {
+    const walk = new TableIterator(table);
+    for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+      readRecord(slab.bytesAt(walk.address), slab.offsetAt(walk.address), record);
+      if (record.valueBytes > 0) last = walk.address;
+    }
   }
   if (last === 0) return false;
   readRecord(slab.bytesAt(last), slab.offsetAt(last), record);

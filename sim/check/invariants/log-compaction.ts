@@ -10,6 +10,7 @@
 
 import { bytesBetween } from '../../../src/core/raft/log.ts';
 import type { RaftState } from '../../../src/core/raft/state.ts';
+import { logicalBytes } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -42,7 +43,7 @@ export class LogRetentionCheck {
     for (const group of groups) {
       const { raft, store } = group;
       const { snapshotIndex } = raft;
-      const contentBytes = store.table.logicalBytes;
+      const contentBytes = logicalBytes(store);
       const seen = this.#seen.get(raft);
       if (seen === undefined) {
         this.#seen.set(raft, { snapshotIndex, contentBytes });
@@ -60,7 +61,7 @@ function checkRetention(config: NodeState['config'], { raft, store }: Group, bef
   const { snapshotIndex, log } = raft;
   const entries = snapshotIndex - log.baseIndex;
   if (entries <= raft.config.trailingEntries || log.baseIndex >= before.snapshotIndex) return;
-  const contentBytes = Math.max(before.contentBytes, store.table.logicalBytes);
+  const contentBytes = Math.max(before.contentBytes, logicalBytes(store));
   const bytesMax = Math.max(config.logDiskBytesMax, contentBytes);
   const isShort = entries <= KEPT_ENTRIES * config.snapshotLogEntries;
   if (isShort && bytesBetween(log, log.baseIndex, snapshotIndex) <= bytesMax) return;

@@ -4,9 +4,12 @@
  * A timestamp is a median of the voters' clocks, so at least two clocks have reached it, unless
  * there is only one voter. A leader may still use an old reading of a silent node. So each clock
  * counts with its largest lead over simulated time.
+ *
+ * From feature level 4 on, log time may be ahead of that by an offset, once a leader has proposed one.
  */
 import type { NodeId } from '../../../src/base/units.ts';
 import { previousStamp } from '../../../src/core/raft/time.ts';
+import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import type { Configuration } from '../../../src/core/types.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { violate } from '../online/violate.ts';
@@ -21,6 +24,8 @@ export class LogTimeCheck {
   readonly #aheadMs = new Map<NodeId, number>();
   /** The latest checked timestamp of each group. */
   readonly #stamps = new Map<number, number>();
+  /** The largest offset of each group. */
+  readonly #offsets = new Map<number, number>();
 
   /** Records how far the wall clock of `node` is ahead of simulated time. */
   recordClock(node: NodeId, wallMs: number, worldMs: number): void {
@@ -31,14 +36,20 @@ export class LogTimeCheck {
   }
 
   afterTurn({ groups, config }: NodeState, worldMs: number): void {
-    for (const { id, raft } of groups) {
+    for (const { id, raft, store, logClock } of groups) {
       if (raft.leading === null) continue;
+      const hasOffset = logClock.offset > 0 || raft.leading.stampFloor > 0;
+      if (hasOffset && store.settings!.featureLevel < COMMANDS_LEVEL) {
+        violate('state-machine-safety', `node ${config.id} has an offset below its feature level`);
+      }
+      const offset = Math.max(logClock.offset, this.#offsets.get(id) ?? 0);
+      this.#offsets.set(id, offset);
       const stamp = previousStamp(raft);
       if (stamp <= (this.#stamps.get(id) ?? 0)) continue;
       this.#stamps.set(id, stamp);
       const aheadMs = stamp - worldMs;
       const isSole = raft.configurations.some(({ configuration }) => hasOneVoter(configuration));
-      if (isSole || aheadMs <= this.#secondMs() + SLACK_MS) continue;
+      if (isSole || aheadMs <= this.#secondMs() + offset + SLACK_MS) continue;
       const clocks = [...this.#aheadMs.values()].sort((left, right) => left - right);
       violate(
         'state-machine-safety',

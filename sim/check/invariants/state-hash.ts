@@ -7,7 +7,12 @@
  * periodically, and in full at the end of a run.
  */
 import { checkWholeStore } from '../../../src/core/store/check.ts';
-import type { StoreState } from '../../../src/core/store/state.ts';
+import {
+  liveKeys,
+  logicalBytes,
+  recordsDigest,
+  type StoreState,
+} from '../../../src/core/store/state.ts';
 import { store as machine } from '../../../src/core/store/step.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { GroupRecord, Replica } from '../online/records.ts';
@@ -25,6 +30,7 @@ export interface Content {
   readonly logicalBytes: number;
   readonly revision: number;
   readonly logTime: number;
+  readonly clockOffset: number;
   readonly sessionTime: number;
   readonly uses: number;
   readonly resultBytes: number;
@@ -33,17 +39,19 @@ export interface Content {
 /** Checking one shard costs as much as several turns. */
 const SHARD_CHECK_INDICES = 8;
 
-function contentOf({ table, sessions, revision, logTime }: StoreState): Content {
-  const { low, high } = table.digest();
+function contentOf(state: StoreState): Content {
+  const { sessions, revision, logTime, clockOffset } = state;
+  const { low, high } = recordsDigest(state);
   return {
     low,
     high,
     sessionsLow: sessions.digest.low,
     sessionsHigh: sessions.digest.high,
-    keys: table.keys,
-    logicalBytes: table.logicalBytes,
+    keys: liveKeys(state),
+    logicalBytes: logicalBytes(state),
     revision,
     logTime,
+    clockOffset,
     sessionTime: sessions.time,
     uses: sessions.useCount,
     resultBytes: sessions.resultBytes,

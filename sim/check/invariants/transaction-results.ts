@@ -1,19 +1,28 @@
 /**
- * linearizable: a client's transactions give the results of the reference store.
+ * linearizable: a client's transactions and calls give the results of the reference store.
  *
  * 1. The committed log is the order of all writes. A write's reply is what the reference answered
- *    at its place in the log. A write is in the log at most once, and never if it was refused.
+ *    at its place in the log. A write runs at most once, and never if it was refused.
  * 2. A read's reply is what the reference would have answered at some point since the read was sent.
  *
  * A payload identifies its request. The reference may learn of a commit after the client does, so a
  * reply without a match stays open until the run ends.
  */
-import { STATUS } from '../../../src/core/types.ts';
+import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
-import type { Answer, ReferenceStore } from '../reference/store.ts';
+import type { Answer } from '../reference/answer.ts';
+import { REPLIES_AT } from '../reference/command-list.ts';
+import type { TextCommand } from '../reference/commands.ts';
+import type { ReferenceStore } from '../reference/store.ts';
 
-interface Request {
+interface Sent {
   readonly name: string;
+  readonly isWrite: boolean;
+  /** Null for a CALL, whose commands name their databases. */
+  readonly database: number | null;
+}
+
+interface Request extends Sent {
   /** What the reference has answered, or for a read could have. */
   readonly answers: Answer[];
   reply: Answer | 'refused' | null;
@@ -22,14 +31,22 @@ interface Request {
 const isSame = (left: Answer, right: Answer): boolean =>
   left.status === right.status && left.revision === right.revision && left.value === right.value;
 
+/** A CALL's result has only the replies. */
+const repliesOf = (answer: Answer): Answer =>
+  answer.status === STATUS.VALUE ? { ...answer, value: answer.value!.slice(REPLIES_AT) } : answer;
+
+const readIn = (store: ReferenceStore, payload: string, { database }: Sent): Answer =>
+  database === null ? repliesOf(store.readCommands(payload)) : store.read(payload, { database });
+
 export class TransactionResults {
   readonly #writes = new Map<string, Request>();
   readonly #reads = new Map<string, Request>();
   #store: ReferenceStore | null = null;
 
-  sent(name: string, payload: string, isWrite: boolean): void {
-    const answers = isWrite || this.#store === null ? [] : [this.#store.read(payload)];
-    (isWrite ? this.#writes : this.#reads).set(payload, { name, answers, reply: null });
+  sent(payload: string, sent: Sent): void {
+    const { isWrite } = sent;
+    const answers = isWrite || this.#store === null ? [] : [readIn(this.#store, payload, sent)];
+    (isWrite ? this.#writes : this.#reads).set(payload, { ...sent, answers, reply: null });
   }
 
   /** 'refused': the node said that it was not applied. */
@@ -45,19 +62,24 @@ export class TransactionResults {
     this.#reads.delete(payload);
   }
 
-  /** The reference has applied a TRANSACTION. */
-  applied(payload: string, answer: Answer): void {
-    const write = this.#writes.get(payload);
+  /** The reference has run a command. */
+  applied({ operation, database, value }: TextCommand, answer: Answer): void {
+    const isCall = operation === OPERATION.COMMANDS;
+    if (!isCall && operation !== OPERATION.TRANSACTION) return;
+    const write = this.#writes.get(value);
     if (write === undefined) return;
-    write.answers.push(answer);
+    if (write.database !== (isCall ? null : database)) {
+      violate('linearizable', `transaction ${write.name} ran in database ${database}`);
+    }
+    write.answers.push(isCall ? repliesOf(answer) : answer);
     checkWrite(write);
   }
 
   /** The reference has started an entry or applied a command. */
   changed(store: ReferenceStore): void {
     this.#store = store;
-    for (const [payload, { answers }] of this.#reads) {
-      answers.push(store.read(payload));
+    for (const [payload, read] of this.#reads) {
+      read.answers.push(readIn(store, payload, read));
       this.#closeIfMatched(payload);
     }
   }
@@ -85,7 +107,7 @@ export class TransactionResults {
 function checkWrite({ name, answers, reply }: Request): void {
   const [answer] = answers;
   if (answer === undefined) return;
-  if (answers.length > 1) violate('linearizable', `transaction ${name} is in the log twice`);
+  if (answers.length > 1) violate('linearizable', `transaction ${name} ran twice`);
   if (answer.status === STATUS.MALFORMED) {
     violate('linearizable', `transaction ${name} was proposed below its feature level`);
   }
@@ -99,4 +121,6 @@ function checkWrite({ name, answers, reply }: Request): void {
 }
 
 const isDropped = (answer: Answer, reply: Answer): boolean =>
-  answer.status === STATUS.VALUE && reply.status === STATUS.APPLIED_RESULT_DROPPED;
+  (answer.status === STATUS.VALUE && reply.status === STATUS.APPLIED_RESULT_DROPPED) ||
+  (answer.status === STATUS.CONDITION_FAILED &&
+    reply.status === STATUS.CONDITION_FAILED_VALUE_DROPPED);

@@ -72,6 +72,7 @@ const CLUSTER = {
   'expiry-over-failover': 'A deadline set under one leader passed under another.',
   'transaction-condition-failed': 'A client’s transaction did not run, because a condition failed.',
   'transaction-across-groups': 'A client received CROSSSLOT.',
+  'call-retried': 'A CALL whose outcome was unknown got its result after a retry.',
   'scan-continued': 'A client continued a scan from the cursor of an earlier reply.',
   'read-refused-cut-off': 'A leader that had lost touch with a quorum refused its reads.',
   'read-over-leader-change': 'A leader saw a higher term while reads waited for confirmation.',
@@ -83,6 +84,8 @@ const CLUSTER = {
     'A client was disconnected because all clients together had too many unsent bytes.',
   'answer-short': 'A turn had no capacity left for the value of a read.',
   'settings-changed': 'The cluster settings changed.',
+  'level-raised': 'A group reached the highest feature level while it had keys with a deadline.',
+  'clock-offset': 'Log time got an offset, because the clocks were set back.',
   'record-moved': 'A record was moved in memory so that a page could be freed.',
   // network and failure detection
   'append-repeated': 'A frame between nodes was delivered twice.',

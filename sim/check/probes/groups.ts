@@ -13,6 +13,8 @@ import {
   type RaftState,
   type Role,
 } from '../../../src/core/raft/state.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
+import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import type { ForwardStream } from '../../../src/node/forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
@@ -125,7 +127,7 @@ function changedRole(group: Group, seen: GroupSeen, context: ProbeContext): void
   seen.term = currentTerm;
   if (raft.leading === null) return;
   probes.sometimes('inherited-uncommitted', raft.leading.noopIndex - 1 > raft.commitIndex);
-  seen.inheritedDeadline = group.store.table.earliestDeadline();
+  seen.inheritedDeadline = earliestDeadline(group.store);
   context.becameLeader(group);
 }
 
@@ -139,6 +141,7 @@ function observeLeader(group: Group, seen: GroupSeen, context: ProbeContext): vo
     probes.sometimes('expiry-over-failover', true);
     seen.inheritedDeadline = Number.POSITIVE_INFINITY;
   }
+  if (store.clockOffset > 0) probes.sometimes('clock-offset', true);
   if (transfer === null) return;
   const [self, target] = [raft.config.self.id, transfer.target.id];
   probes.sometimes('transfer-under-partition', isCut(self, target) || isCut(target, self));
@@ -209,6 +212,9 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   const { settings } = group.store;
   if (settings !== seen.settings) {
     probes.sometimes('settings-changed', seen.settings !== null && raft.commitIndex > 1);
+    const [before, after] = [seen.settings?.featureLevel, settings?.featureLevel];
+    const isRaised = after === FEATURE_LEVEL_MAX && (before ?? after) < after;
+    probes.sometimes('level-raised', isRaised && Number.isFinite(earliestDeadline(group.store)));
     seen.settings = settings;
   }
   const isRebuilding = rebuild !== null;

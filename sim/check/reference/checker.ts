@@ -10,20 +10,29 @@
  */
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
-import { ENTRY_HEADER_BYTES, ENTRY_KIND, readEntryHeader } from '../../../src/core/entry.ts';
+import {
+  ENTRY_HEADER_BYTES,
+  ENTRY_KIND,
+  type EntryHeader,
+  readEntryHeader,
+} from '../../../src/core/entry.ts';
 import { decodeFormation } from '../../../src/core/settings.ts';
 import { TableIterator } from '../../../src/core/store/iterator.ts';
 import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
 import type { Session } from '../../../src/core/store/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
-import { OPERATION, STATUS } from '../../../src/core/types.ts';
+import { STATUS } from '../../../src/core/types.ts';
 import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';
+import type { Answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
+import { LEVEL } from './operands.ts';
 import { checkReaders } from './readers.ts';
-import { type Answer, ReferenceStore, type StoredSession } from './store.ts';
+import type { StoredSession } from './sessions.ts';
+import { ReferenceStore } from './store.ts';
 
 const CHAIN_HEAD_BYTES = 40;
+const DIGEST_BYTES = 8;
 /** The minimum number of entries between two full comparisons of a replica. */
 const ENTRIES_PER_COMPARISON = 40;
 /** How many chain values are kept. A replica that lags further gets a snapshot. */
@@ -65,6 +74,7 @@ export class ReferenceChecker {
     if (header.kind === ENTRY_KIND.FORMATION) {
       const { settings } = decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length)!;
       this.#store = new ReferenceStore(settings, header.group, this.#expiredPerEntryMax);
+      this.#store.onExecuted = (command, answer) => this.transactions.applied(command, answer);
     }
     const store = this.#store;
     store?.atTime(header.stamp, () => this.transactions.changed(store));
@@ -75,15 +85,26 @@ export class ReferenceChecker {
     const statuses = commands.map((command) =>
       command === null ? STATUS.MALFORMED : this.#apply(store!, command).status,
     );
-    const bytes = new Uint8Array(CHAIN_HEAD_BYTES + statuses.length);
+    this.#advanceChain(header, statuses);
+  }
+
+  #advanceChain(header: EntryHeader, statuses: readonly number[]): void {
+    const store = this.#store;
+    const hasDigest = store !== null && store.settings.featureLevel >= LEVEL.COMMANDS;
+    const statusesAt = CHAIN_HEAD_BYTES + (hasDigest ? DIGEST_BYTES : 0);
+    const bytes = new Uint8Array(statusesAt + statuses.length);
     putU32(bytes, 0, this.#chain.low);
     putU32(bytes, 4, this.#chain.high);
     putU32(bytes, 8, header.headerCrc);
     putU32(bytes, 12, header.count);
     putU64(bytes, 16, store?.revision ?? 0);
     putU64(bytes, 24, store?.keys.size ?? 0);
-    putU64(bytes, 32, store?.logicalBytes ?? 0);
-    bytes.set(statuses, CHAIN_HEAD_BYTES);
+    putU64(bytes, 32, store?.keys.logicalBytes ?? 0);
+    if (hasDigest) {
+      putU32(bytes, CHAIN_HEAD_BYTES, store.keys.digest.low);
+      putU32(bytes, CHAIN_HEAD_BYTES + 4, store.keys.digest.high);
+    }
+    bytes.set(statuses, statusesAt);
     const hash = new Wyhash(0, 0);
     hash.hash(bytes, 0, bytes.length);
     this.#chain = { low: hash.low, high: hash.high };
@@ -93,8 +114,6 @@ export class ReferenceChecker {
 
   #apply(store: ReferenceStore, command: TextCommand): Answer {
     const answer = store.apply(command);
-    if (command.operation === OPERATION.TRANSACTION)
-      this.transactions.applied(command.value, answer);
     this.transactions.changed(store);
     return answer;
   }
@@ -122,34 +141,38 @@ export class ReferenceChecker {
     checkKeys(state, this.#store);
     checkSessions(state, this.#store);
     checkReaders(state, this.#store);
+    if (state.clockOffset === this.#store.clockOffset) return;
+    violate('state-machine-safety', 'the offset to the clocks differs from the reference');
   }
 }
 
 function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
   const record = newRecordView();
-  const walk = new TableIterator(state.table);
   let count = 0;
-  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
-    readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
-    const key = textIn(record.bytes, record.keyAt, record.keyBytes);
-    const value = textIn(record.bytes, record.valueAt, record.valueBytes);
-    const stored = keys.get(key);
-    const isSame =
-      stored?.value === value &&
-      stored.revision === record.revision &&
-      stored.deadline === record.deadline;
-    if (!isSame) violate('state-machine-safety', `key ${key} differs from the reference`);
-    count++;
+  for (const table of state.tables) {
+    const walk = new TableIterator(table);
+    for (walk.seek(0, 0); walk.address !== 0; walk.next(), count++) {
+      readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
+      const key = textIn(record.bytes, record.keyAt, record.keyBytes);
+      const stored = keys.databases[table.database]!.get(key);
+      const isSame =
+        stored?.value === textIn(record.bytes, record.valueAt, record.valueBytes) &&
+        stored.revision === record.revision &&
+        stored.deadline === record.deadline;
+      if (isSame) continue;
+      const name = `key ${key} of database ${table.database}`;
+      violate('state-machine-safety', `${name} differs from the reference`);
+    }
   }
   if (count !== keys.size) violate('state-machine-safety', `${keys.size - count} keys are missing`);
 }
 
 function checkSessions({ sessions }: StoreState, reference: ReferenceStore): void {
   const all = sessions.all();
-  const ids = [...reference.sessions.keys()];
+  const ids = [...reference.sessions.all.keys()];
   const isSame = all.length === ids.length && all.every(({ id }, at) => id === ids[at]);
   if (!isSame) violate('sessions', 'the open sessions differ from the reference');
-  for (const session of all) checkSession(session, reference.sessions.get(session.id)!);
+  for (const session of all) checkSession(session, reference.sessions.all.get(session.id)!);
 }
 
 function checkSession(session: Session, stored: StoredSession): void {

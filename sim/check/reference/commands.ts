@@ -8,8 +8,7 @@ export interface TextCommand {
   readonly flags: number;
   readonly key: string;
   readonly value: string;
-  /** Valid only with the DEADLINE flag. */
-  readonly deadline: number;
+  readonly database: number;
   /** This field and the next two are valid only with the SESSION flag. */
   readonly session: number;
   readonly sequence: number;

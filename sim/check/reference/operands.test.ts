@@ -1,7 +1,6 @@
 /** The reference store validates commands independently. It must agree with the real store. */
 import { expect, test } from 'vitest';
 import { asciiBytes, parseI64 } from '../../../src/base/text.ts';
-import type { ClusterId } from '../../../src/base/units.ts';
 import { newCommandView } from '../../../src/core/command.ts';
 import {
   changeSettings,
@@ -9,12 +8,14 @@ import {
   DEFAULT_SETTINGS,
   decodeChanges,
 } from '../../../src/core/settings.ts';
+import { SETTINGS } from '../../../src/core/store/fixture.ts';
 import { isWellFormed } from '../../../src/core/store/well-formed.ts';
 import type { Settings } from '../../../src/core/types.ts';
 import { drawSettings } from '../../run/random-settings.ts';
 import { Streams } from '../../world/streams.ts';
 import { textIn } from './commands.ts';
-import { integerOf, isValidCommand, settingsAfter } from './operands.ts';
+import { isValidCommand, settingsAfter } from './operands.ts';
+import { integerOf } from './values.ts';
 
 test('both stores accept the same flags and operands', () => {
   const differing: string[] = [];
@@ -29,7 +30,7 @@ test('both stores accept the same flags and operands', () => {
       ] as const) {
         const view = { ...newCommandView(), operation, flags, keyBytes, valueBytes };
         const command = { ...view, key: 'k'.repeat(keyBytes), value: 'v'.repeat(valueBytes) };
-        if (isValidCommand(command) === isWellFormed(view)) continue;
+        if (isValidCommand(command, SETTINGS) === isWellFormed(view)) continue;
         differing.push(`${operation} ${flags} ${keyBytes} ${valueBytes}`);
       }
     }
@@ -50,8 +51,7 @@ test('both stores accept only canonical integers in the i64 range', () => {
 
 test('both stores accept the same settings changes', () => {
   const stream = new Streams('1').stream('settings');
-  const clusterId = '0'.repeat(32) as ClusterId;
-  let settings: Settings = { ...DEFAULT_SETTINGS, clusterId, tableSeed: '0'.repeat(16) };
+  let settings: Settings = { ...SETTINGS, featureLevel: 1 };
   let refused = 0;
   for (let n = 0; n < 1_000; n++) {
     const bytes = drawSettings(stream, DEFAULT_SETTINGS);

@@ -1,63 +1,60 @@
 /**
- * Validates flags, operands, integers and settings, following docs/formats/entry.md. It does not
+ * Validates flags, operands and settings, following docs/formats/entry.md. It does not
  * call the real store's validation, because a shared bug would go unnoticed.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
 import { OPERATION, type Settings } from '../../../src/core/types.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
+import { DATABASES } from './key-space.ts';
 
-const { SESSION, DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
+/** The feature levels that change how the log is applied. */
+export const LEVEL = { SESSIONS: 2, TRANSACTIONS: 3, COMMANDS: 4 } as const;
 const KEY_BYTES_MAX = 65_536;
 
 interface Rule {
-  readonly flags: readonly number[];
   readonly hasKey: boolean;
   readonly hasValue: boolean;
+  readonly hasDatabase: boolean;
+  readonly mayHaveSession: boolean;
+  readonly level: number;
 }
 
-const both = { hasKey: true, hasValue: true };
-const key = { hasKey: true, hasValue: false };
-const none = { hasKey: false, hasValue: false };
+const NONE: Rule = {
+  hasKey: false,
+  hasValue: false,
+  hasDatabase: false,
+  mayHaveSession: true,
+  level: 0,
+};
+const VALUE: Rule = { ...NONE, hasValue: true };
+const BOTH: Rule = { ...VALUE, hasKey: true, hasDatabase: true };
 
 const RULES = new Map<number, Rule>([
-  [
-    OPERATION.PUT,
-    { flags: [SESSION, DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD], ...both },
-  ],
-  [OPERATION.DELETE, { flags: [SESSION, RETURN_OLD], ...key }],
-  [OPERATION.COMPARE_AND_SWAP, { flags: [SESSION, DEADLINE, KEEP_DEADLINE], ...both }],
-  [OPERATION.INCREMENT, { flags: [SESSION], ...both }],
-  [OPERATION.APPEND, { flags: [SESSION], ...both }],
-  [OPERATION.EXPIRE, { flags: [SESSION, DEADLINE], ...key }],
-  [OPERATION.PERSIST, { flags: [SESSION], ...key }],
-  [OPERATION.FLUSH_ALL, { flags: [SESSION], ...none }],
-  [OPERATION.OPEN_SESSION, { flags: [], ...none }],
-  [OPERATION.CLOSE_SESSION, { flags: [SESSION], ...none }],
-  [OPERATION.TRANSACTION, { flags: [SESSION], hasKey: false, hasValue: true }],
-  [OPERATION.SETTINGS, { flags: [SESSION], hasKey: false, hasValue: true }],
+  [OPERATION.PUT, BOTH],
+  [OPERATION.DELETE, { ...BOTH, hasValue: false }],
+  [OPERATION.COMPARE_AND_SWAP, BOTH],
+  [OPERATION.INCREMENT, BOTH],
+  [OPERATION.APPEND, BOTH],
+  [OPERATION.TRANSACTION, { ...VALUE, hasDatabase: true, level: LEVEL.TRANSACTIONS }],
+  [OPERATION.COMMANDS, { ...VALUE, level: LEVEL.COMMANDS }],
+  [OPERATION.OPEN_SESSION, { ...NONE, mayHaveSession: false }],
+  [OPERATION.CLOSE_SESSION, NONE],
+  [OPERATION.SETTINGS, VALUE],
+  [OPERATION.CLOCK, { ...VALUE, mayHaveSession: false, level: LEVEL.COMMANDS }],
 ]);
 
-/** A command may set at most one flag of each pair. */
-const EXCLUSIVE_FLAGS = [DEADLINE | KEEP_DEADLINE, IF_ABSENT | IF_PRESENT];
-
-export function isValidCommand(command: TextCommand): boolean {
-  const { operation, flags } = command;
-  const keyBytes = command.key.length;
-  const valueBytes = command.value.length;
+export function isValidCommand(command: TextCommand, settings: Settings): boolean {
+  const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
-  if (rule === undefined || keyBytes > KEY_BYTES_MAX) return false;
-  if ((!rule.hasKey && keyBytes > 0) || (!rule.hasValue && valueBytes > 0)) return false;
-  if (EXCLUSIVE_FLAGS.some((pair) => (flags & pair) === pair)) return false;
-  if (operation === OPERATION.EXPIRE && (flags & DEADLINE) === 0) return false;
-  return flags === rule.flags.reduce((known, flag) => known | (flags & flag), 0);
+  if (rule === undefined || settings.featureLevel < rule.level) return false;
+  if (key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
+  if ((!rule.hasValue && value !== '') || databaseOf(command, settings) >= DATABASES) return false;
+  return flags === 0 || (flags === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }
 
-/** Parses a canonical decimal i64. Returns null for any other text. */
-export function integerOf(text: string): bigint | null {
-  if (text.length > 20 || !/^(0|-?[1-9][0-9]*)$/.test(text)) return null;
-  const value = BigInt(text);
-  return BigInt.asIntN(64, value) === value ? value : null;
-}
+/** The field is ignored below level 4, and by operations that have no database. */
+export const databaseOf = ({ operation, database }: TextCommand, settings: Settings): number =>
+  settings.featureLevel >= LEVEL.COMMANDS && RULES.get(operation)!.hasDatabase ? database : 0;
 
 const DURABILITIES = ['unsafe', 'durable', 'strict'] as const;
 const LARGEST = Number.MAX_SAFE_INTEGER;

@@ -22,7 +22,8 @@ import {
 import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { bytesOf, textIn } from './commands.ts';
-import type { ReferenceStore, StoredKey } from './store.ts';
+import type { StoredKey } from './key-space.ts';
+import type { ReferenceStore } from './store.ts';
 
 /** These limits keep the check cheaper than the run. */
 const KEYS_MAX = 100;
@@ -34,20 +35,28 @@ const ABSENT = 'nobody wrote this';
 const OUT = newStoreOut();
 const EVERY_KEY = bytesOf('*');
 
+/** Checks one database that has keys. The applied index selects it. */
 export function checkReaders(state: StoreState, reference: ReferenceStore): void {
-  const { keys, time } = reference;
+  const { databases } = reference.keys;
+  const used = [...databases.keys()].filter((database) => databases[database]!.size > 0);
+  const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;
+  const keys = databases[database]!;
+  const { time } = reference;
   const isPresent = ({ deadline }: StoredKey): boolean => deadline >= time;
   const asked = [...keys.keys()].slice(0, KEYS_MAX);
-  const gets = [...asked, ABSENT].map((key) => ({ operation: OPERATION.GET, key: bytesOf(key) }));
-  const lane = readOf(state, gets.map(encodeCommand));
+  const gets = [...asked, ABSENT].map((key) =>
+    encodeCommand({ operation: OPERATION.GET, database, key: bytesOf(key) }),
+  );
+  const lane = readOf(state, gets);
   asked.forEach((key, row) => {
     const stored = keys.get(key)!;
     checkGet(key, isPresent(stored) ? stored : null, lane, row);
   });
   checkGet(ABSENT, null, lane, asked.length);
-  checkTtlsAndCount(state, reference, asked);
+  checkTtlsAndCount(state, reference, database, asked);
   checkScan(
     state,
+    database,
     [...keys].filter(([, stored]) => isPresent(stored)).map(([key]) => key),
   );
 }
@@ -82,27 +91,34 @@ function checkGet(key: string, stored: StoredKey | null, lane: ResultLane, row: 
   violate('linearizable', `GET returns the wrong result for key ${key}`);
 }
 
-const readCommandOf = (value: Uint8Array) => encodeCommand({ operation: OPERATION.READ, value });
+const readCommandOf = (database: number, value: Uint8Array) =>
+  encodeCommand({ operation: OPERATION.READ, database, value });
 
 /** Reads at the last entry's time or later. No key expires between entries. */
-function checkTtlsAndCount(state: StoreState, reference: ReferenceStore, asked: string[]): void {
+function checkTtlsAndCount(
+  state: StoreState,
+  reference: ReferenceStore,
+  database: number,
+  asked: string[],
+): void {
   const stampNow = state.appliedIndex % 2 === 0 ? 0 : reference.time + LATER_MS;
   const ttls = asked.map((key) => ({ operation: TX.TTL, key: bytesOf(key) }));
   const payload = encodeTransaction([...ttls, { operation: TX.COUNT }]);
   const now = Math.max(reference.time, stampNow);
-  const expected = reference.read(textIn(payload, 0, payload.length), now);
-  if (valueIn(readOf(state, [readCommandOf(payload)], stampNow), 0) === expected.value) return;
+  const expected = reference.read(textIn(payload, 0, payload.length), { database, now });
+  if (valueIn(readOf(state, [readCommandOf(database, payload)], stampNow), 0) === expected.value)
+    return;
   violate('linearizable', 'the TTLs or the number of keys differ from the reference');
 }
 
 /** Scans with page sizes 1, 2, 3, … to vary the page boundaries. */
-function checkScan(state: StoreState, present: readonly string[]): void {
+function checkScan(state: StoreState, database: number, present: readonly string[]): void {
   const seen = new Set<string>();
   let cursor = 0n;
   for (let count = 1; count === 1 || cursor !== 0n; count++) {
     if (count > PAGES_MAX) return;
     const scan = { operation: TX.SCAN, number: cursor, second: count, value: EVERY_KEY };
-    const lane = readOf(state, [readCommandOf(encodeTransaction([scan]))]);
+    const lane = readOf(state, [readCommandOf(database, encodeTransaction([scan]))]);
     const page = decodePage(decodeRows(lane.value(0))[0]!.value);
     for (const key of page.keys.map((bytes) => textIn(bytes, 0, bytes.length))) {
       if (seen.has(key)) violate('linearizable', `a scan returns ${key} twice`);

@@ -3,7 +3,8 @@
  *
  * ../invariants/log-time.ts catches timestamps that run ahead. This file catches those that lag:
  * keys would not expire, and correct clocks would look skewed. Once all other voters have replied
- * in this term, a new entry gets the lower median of the clocks, but at least the previous stamp.
+ * in this term, a new entry gets the lower median of the clocks, but at least the previous stamp and
+ * the floor that the node sets after the clocks were set back.
  */
 import { entryStamp } from '../../../src/core/entry.ts';
 import { sameMember } from '../../../src/core/members.ts';
@@ -31,7 +32,7 @@ export class TimestampCheck {
     if (out.proposal.kind !== 'accepted') return;
     const { self } = raft.config;
     const offsets = hasVote(before.configuration, self) ? [wall - now] : [];
-    const { progress } = raft.leading!;
+    const { progress, stampFloor } = raft.leading!;
     const rowOf = (voter: Member): Progress | undefined =>
       progress.find(({ member }) => sameMember(member, voter));
     // A voter in both halves of a joint configuration counts once.
@@ -46,7 +47,7 @@ export class TimestampCheck {
     const earlier = entries.at(-2);
     const previous = earlier === undefined ? raft.baseStamp : entryStamp(earlier);
     const stamp = entryStamp(entries.at(-1)!);
-    if (stamp === Math.max(previous, time)) return;
+    if (stamp === Math.max(previous, time, stampFloor)) return;
     violate('liveness', `node ${self.id} stamps ${stamp} at ${time}, after ${previous}`);
   }
 }

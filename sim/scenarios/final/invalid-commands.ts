@@ -1,28 +1,26 @@
 /**
- * Commands with contradictory flags, unsupported operands or unknown operations have no effect,
+ * Commands with unknown flags, unsupported operands or unknown operations have no effect,
  * and the commands around them run. The comparison with the reference store checks this. No client
  * library sends such commands, but a log entry can hold any bytes.
  */
 
 import { asciiBytes } from '../../../src/base/text.ts';
-import { COMMAND_FLAG, encodeCommand } from '../../../src/core/command.ts';
+import { encodeCommand } from '../../../src/core/command.ts';
 import { OPERATION } from '../../../src/core/types.ts';
 import type { Scenario } from '../scenario.ts';
 
-const { IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const KEY = 'nonsense';
-const LATER = Number.MAX_SAFE_INTEGER;
 
 /** Each gets a key and a value, whether or not its operation takes them. */
 const INVALID: readonly Parameters<typeof encodeCommand>[0][] = [
-  { operation: OPERATION.PUT, flags: IF_ABSENT | IF_PRESENT },
-  { operation: OPERATION.PUT, flags: KEEP_DEADLINE, deadline: LATER },
-  { operation: OPERATION.COMPARE_AND_SWAP, flags: IF_ABSENT },
-  { operation: OPERATION.INCREMENT, flags: RETURN_OLD },
-  { operation: OPERATION.APPEND, deadline: LATER },
+  { operation: OPERATION.PUT, flags: 2 },
+  { operation: OPERATION.COMPARE_AND_SWAP, flags: 4 },
+  { operation: OPERATION.INCREMENT, flags: 32 },
+  { operation: OPERATION.APPEND, flags: 128 },
   { operation: OPERATION.DELETE },
-  { operation: OPERATION.EXPIRE, deadline: LATER },
-  { operation: OPERATION.FLUSH_ALL },
+  { operation: 6 },
+  { operation: OPERATION.COMMANDS },
+  { operation: OPERATION.CLOCK },
   { operation: OPERATION.OPEN_SESSION },
   { operation: OPERATION.SETTINGS },
   { operation: OPERATION.GET },

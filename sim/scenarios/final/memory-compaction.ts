@@ -12,6 +12,7 @@ import { encodeCommand } from '../../../src/core/command.ts';
 import { lastIndex } from '../../../src/core/raft/log.ts';
 import { DEFAULT_SETTINGS, encodeChanges } from '../../../src/core/settings.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../../../src/core/types.ts';
+import { putUntil } from '../../run/raw-commands.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -71,6 +72,6 @@ function drawCommands(stream: Stream, wall: number): Uint8Array[] {
 
 function put(key: Uint8Array, valueBytes: number, deadline: number | null = null): Uint8Array {
   const value = new Uint8Array(valueBytes).fill(66);
-  const expiry = deadline === null ? {} : { deadline };
-  return encodeCommand({ operation: OPERATION.PUT, key, value, ...expiry });
+  if (deadline !== null) return putUntil(key, value, deadline);
+  return encodeCommand({ operation: OPERATION.PUT, key, value });
 }

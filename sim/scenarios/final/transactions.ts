@@ -1,9 +1,9 @@
 /**
- * Clients send transactions while a leader loses power. These include FLUSH, which the random
- * phase cannot have: it would remove the keys of the recorded clients.
+ * Clients send transactions and calls while a leader loses power. These flush database 0, which the
+ * random phase cannot: it would remove the keys of the recorded clients.
  */
-import { encodeCommand } from '../../../src/core/command.ts';
-import { OPERATION } from '../../../src/core/types.ts';
+import { CallClient } from '../../run/call-client.ts';
+import { flushAll } from '../../run/raw-commands.ts';
 import { TransactionClient } from '../../run/transaction-client.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
@@ -15,12 +15,12 @@ const INTERVAL_MS = 40;
 export function transactionsWithFlush(scenario: Scenario, stream: Stream): void {
   const { cluster, reachable: nodes } = scenario;
   // An earlier scenario leaves keys of 64 KiB. One scan of them is more than the run's budgets allow.
-  const flush = encodeCommand({ operation: OPERATION.FLUSH_ALL });
-  for (const group of scenario.groups) scenario.proposeAtLeader([flush], group);
+  for (const group of scenario.groups) scenario.proposeAtLeader([flushAll()], group);
   scenario.pass(APPLY_MS);
-  const clients = ['f0', 'f1'].map(
-    (name) => new TransactionClient({ name, cluster, nodes, mayFlush: true }),
-  );
+  const clients = [
+    new TransactionClient({ name: 'f0', cluster, nodes, mayFlush: true }),
+    new CallClient({ name: 'f1', cluster, nodes, mayFlush: true }),
+  ];
   for (const client of clients) client.start(INTERVAL_MS);
   scenario.pass(stream.between(300, 1_000));
   const leader = scenario.leader(stream.pick(scenario.groups));

@@ -1,12 +1,21 @@
 /** What single commands do and refuse, by the rules at the head of commands.ts. */
 import { describe, expect, test } from 'vitest';
-import { COMMAND_FLAG } from '../command.ts';
 import { encodeChanges } from '../settings.ts';
 import { KEY_BYTES_MAX, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
-import { bytesOf, type Command, digits, keyed, put, Replica, SETTINGS } from './fixture.ts';
+import {
+  bytesOf,
+  type Command,
+  digits,
+  FLUSH,
+  keyed,
+  put,
+  putUntil,
+  Replica,
+  SETTINGS,
+} from './fixture.ts';
 import { swap } from './plan.ts';
 
-const { PUT, DELETE, COMPARE_AND_SWAP, INCREMENT, APPEND, EXPIRE, PERSIST } = OPERATION;
+const { PUT, DELETE, COMPARE_AND_SWAP, INCREMENT, APPEND } = OPERATION;
 
 describe('PUT', () => {
   test('answers the revision that the key then carries', () => {
@@ -16,39 +25,11 @@ describe('PUT', () => {
     expect(replica.get('k')).toEqual({ status: STATUS.VALUE, revision: 1, value: 'v' });
   });
 
-  test('under IF_ABSENT and IF_PRESENT answers the present value when it refuses', () => {
+  test('drops the deadline', () => {
     const replica = Replica.formed();
-    const ifPresent = { flags: COMMAND_FLAG.IF_PRESENT };
-    expect(replica.one(put('k', 'v', ifPresent))).toEqual({
-      status: STATUS.CONDITION_FAILED,
-      revision: 0,
-      value: '',
-    });
-    replica.one(put('k', 'v'));
-    expect(replica.one(put('k', 'w', { flags: COMMAND_FLAG.IF_ABSENT }))).toEqual({
-      status: STATUS.CONDITION_FAILED,
-      revision: 1,
-      value: 'v',
-    });
-    expect(replica.one(put('k', 'w', ifPresent)).status).toBe(STATUS.OK);
-  });
-
-  test('drops the deadline unless told to keep it', () => {
-    const replica = Replica.formed();
-    replica.one(put('k', 'v', { deadline: 100 }));
-    replica.one(put('k', 'w', { flags: COMMAND_FLAG.KEEP_DEADLINE }));
-    expect(replica.ttl('k')).toBe('100');
+    replica.one(putUntil('k', 'v', 100));
     replica.one(put('k', 'x'));
     expect(replica.ttl('k')).toBe('-1');
-  });
-
-  test('with a deadline that has passed removes the key', () => {
-    const replica = Replica.formed();
-    replica.one(put('k', 'v'), 50);
-    const row = replica.one(put('k', 'w', { deadline: 49, flags: COMMAND_FLAG.RETURN_OLD }));
-    expect(row).toEqual({ status: STATUS.VALUE, revision: 2, value: 'v' });
-    expect(replica.state.table.keys).toBe(0);
-    expect(replica.one(put('k', 'w', { deadline: 49 })).revision).toBe(0);
   });
 
   test('refuses a value that is too large, and takes the largest', () => {
@@ -91,7 +72,7 @@ describe('INCREMENT', () => {
   test('counts an absent key as 0 and keeps the deadline', () => {
     const replica = Replica.formed();
     expect(increment(replica, '-5').value).toBe('-5');
-    replica.one(keyed(EXPIRE, 'n', { deadline: 70 }));
+    replica.one(putUntil('n', '-5', 70));
     expect(increment(replica, '7').value).toBe('2');
     expect(replica.ttl('n')).toBe('70');
   });
@@ -117,47 +98,30 @@ describe('INCREMENT', () => {
   });
 });
 
-describe('APPEND, EXPIRE, PERSIST and DELETE', () => {
+describe('APPEND, DELETE and a flush', () => {
   test('APPEND answers the new length and keeps the deadline', () => {
     const replica = Replica.formed();
     const append = keyed(APPEND, 'k', { value: bytesOf('abc') });
     expect(replica.one(append).value).toBe('3');
-    replica.one(keyed(EXPIRE, 'k', { deadline: 9 }));
+    replica.one(putUntil('k', 'abc', 9));
     expect(replica.one(append)).toEqual({ status: STATUS.VALUE, revision: 3, value: '6' });
     expect(replica.get('k').value).toBe('abcabc');
     expect(replica.state.table.earliestDeadline()).toBe(9);
   });
 
-  test('EXPIRE with a deadline that has passed removes the key', () => {
-    const replica = Replica.formed();
-    replica.one(put('k', 'v'), 10);
-    const expire = keyed(EXPIRE, 'k', { deadline: 9 });
-    expect(replica.one(expire)).toEqual({ status: STATUS.OK, revision: 2, value: '' });
-    expect(replica.one(expire).status).toBe(STATUS.NOT_FOUND);
-  });
-
-  test('PERSIST tells a key without deadline from an absent one', () => {
-    const replica = Replica.formed();
-    expect(replica.one(keyed(PERSIST, 'k')).status).toBe(STATUS.NOT_FOUND);
-    replica.one(put('k', 'v', { deadline: 9 }));
-    expect(replica.one(keyed(PERSIST, 'k')).status).toBe(STATUS.OK);
-    expect(replica.one(keyed(PERSIST, 'k')).status).toBe(STATUS.CONDITION_FAILED);
-    expect(replica.state.table.earliestDeadline()).toBe(Number.POSITIVE_INFINITY);
-  });
-
-  test('DELETE answers the old value when asked', () => {
+  test('DELETE takes a revision only if the key exists', () => {
     const replica = Replica.formed();
     replica.one(put('k', 'v'));
-    const remove = keyed(DELETE, 'k', { flags: COMMAND_FLAG.RETURN_OLD });
-    expect(replica.one(remove)).toEqual({ status: STATUS.VALUE, revision: 2, value: 'v' });
+    const remove = keyed(DELETE, 'k');
+    expect(replica.one(remove)).toEqual({ status: STATUS.OK, revision: 2, value: '' });
     expect(replica.one(remove)).toEqual({ status: STATUS.NOT_FOUND, revision: 0, value: '' });
   });
 
-  test('FLUSH_ALL empties the table, its deadlines and its logical bytes', () => {
+  test('a flush empties the table, its deadlines and its logical bytes', () => {
     const replica = Replica.formed();
-    replica.run([put('a', '1', { deadline: 5 }), put('b', '2')]);
-    expect(replica.one({ operation: OPERATION.FLUSH_ALL }).revision).toBe(3);
-    expect(replica.one({ operation: OPERATION.FLUSH_ALL }).revision).toBe(0);
+    replica.run([putUntil('a', '1', 5), put('b', '2')]);
+    expect(replica.one(FLUSH).revision).toBe(3);
+    expect(replica.one(FLUSH).revision).toBe(0);
     expect(replica.state.table.logicalBytes).toBe(0);
     expect(replica.state.table.earliestDeadline()).toBe(Number.POSITIVE_INFINITY);
   });
@@ -180,7 +144,7 @@ describe('the quota', () => {
   test('does not count what was flushed, however much of it still waits to be freed', () => {
     const replica = Replica.formed({ quotaBytes: 200_000 });
     replica.run(Array.from({ length: 1_000 }, (_, n) => put(`k${n}`, 'x'.repeat(100))));
-    replica.one({ operation: OPERATION.FLUSH_ALL });
+    replica.one(FLUSH);
     expect(replica.state.retired).toHaveLength(1);
     expect(replica.one(put('a', 'x'.repeat(199_935))).status).toBe(0);
   });
@@ -192,13 +156,11 @@ describe('the quota', () => {
       { operation: OPERATION.SETTINGS, value: lower },
       { operation: OPERATION.OPEN_SESSION },
       put('a', 'y'.repeat(135)),
-      keyed(EXPIRE, 'a', { deadline: 1000 }),
-      keyed(PERSIST, 'a'),
       put('a', 'z'),
       keyed(APPEND, 'a', { value: bytesOf('') }),
       keyed(DELETE, 'a'),
     ]);
-    expect(rows.map(({ status }) => status)).toEqual([0, 0, 0, 0, 0, 0, STATUS.VALUE, 0]);
+    expect(rows.map(({ status }) => status)).toEqual([0, 0, 0, 0, STATUS.VALUE, 0]);
     expect(replica.one(put('a', '')).status).toBe(STATUS.QUOTA_EXCEEDED);
   });
 });
@@ -207,20 +169,16 @@ describe('an invalid command', () => {
   const refused = (command: Command): number => Replica.formed().one(command).status;
 
   test('is malformed: reads, unknown operations, flags and operands that do not belong', () => {
-    const { IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
     const bad: Command[] = [
       keyed(OPERATION.GET, 'k'),
       { operation: 0 },
       { operation: 9 },
       { operation: 255 },
-      put('k', 'v', { flags: IF_ABSENT | IF_PRESENT }),
-      put('k', 'v', { flags: KEEP_DEADLINE, deadline: 5 }),
-      put('k', 'v', { flags: 64 }),
+      ...[2, 4, 8, 16, 32, 64, 128].map((flags) => put('k', 'v', { flags })),
       keyed(DELETE, 'k', { value: bytesOf('v') }),
-      keyed(DELETE, 'k', { flags: IF_PRESENT }),
-      keyed(INCREMENT, 'k', { value: digits(1), flags: RETURN_OLD }),
-      keyed(EXPIRE, 'k'),
-      { operation: OPERATION.FLUSH_ALL, key: bytesOf('k') },
+      keyed(DELETE, 'k', { flags: 8 }),
+      keyed(INCREMENT, 'k', { value: digits(1), flags: 32 }),
+      ...[6, 7, 8].map((operation) => ({ operation })),
       { operation: OPERATION.OPEN_SESSION, value: bytesOf('v') },
       { operation: OPERATION.CLOSE_SESSION },
       { operation: OPERATION.SETTINGS, value: bytesOf('nonsense') },

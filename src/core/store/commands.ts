@@ -3,27 +3,24 @@
  *
  * 1. A result depends only on the entry and the state, so all replicas return the same, even for
  *    errors. An unsupported flag is MALFORMED, never ignored.
- * 2. A key that has expired in log time counts as absent, and a write to it removes it first. A
- *    write with a deadline in the past removes the key.
+ * 2. A key that has expired in log time counts as absent, and a write to it removes it first.
  * 3. A row's revision is the new revision if the command changed state, the current record's if a
  *    condition failed, the id for a new session, and otherwise 0.
- * 4. A row's value is the old value for RETURN_OLD (status OK if there was none), or the current
- *    value if a condition failed. INCREMENT returns the new number and APPEND the new length, both
- *    in decimal ASCII.
+ * 4. A row's value is the current value if a condition failed. INCREMENT returns the new number and
+ *    APPEND the new length, both in decimal ASCII.
  * 5. The quota rejects only writes that would raise the logical bytes above it.
  *
- * INCREMENT and APPEND keep the deadline. EXPIRE and PERSIST keep the value. PUT and
- * COMPARE_AND_SWAP clear the deadline unless DEADLINE or KEEP_DEADLINE is set.
+ * INCREMENT and APPEND keep the deadline. PUT and COMPARE_AND_SWAP clear it.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
-import { ABSENT, COMMAND_FLAG, type CommandView } from '../command.ts';
+import { ABSENT, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { CHANGE } from './change-lane.ts';
-import { endSession, flushTable, nextRevision, removeRecord, storeRecord } from './changes.ts';
+import { endSession, nextRevision, removeRecord, storeRecord } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
 import { newSessionId } from './session-ids.ts';
@@ -33,7 +30,6 @@ import { runTransaction } from './transactions/run.ts';
 import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
 
-const { DEADLINE, IF_ABSENT, IF_PRESENT, KEEP_DEADLINE, RETURN_OLD } = COMMAND_FLAG;
 const NONE = new Uint8Array(0);
 
 /** Executes the command that `view` describes in `bytes`. The caller handles sessions. */
@@ -76,15 +72,6 @@ function executeSelected(
     case OPERATION.APPEND:
       append(state, bytes, view, lane);
       return;
-    case OPERATION.EXPIRE:
-      expire(state, bytes, view, lane);
-      return;
-    case OPERATION.PERSIST:
-      persist(state, bytes, view, lane);
-      return;
-    case OPERATION.FLUSH_ALL:
-      flushAll(state, lane);
-      return;
     case OPERATION.TRANSACTION:
       transact(state, bytes, view, lane);
       return;
@@ -119,14 +106,10 @@ export function pushStatus(lane: ResultLane, status: number): void {
 }
 
 function put(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  const exists = findLiveRecord(state, bytes, view);
-  if ((view.flags & (exists ? IF_ABSENT : IF_PRESENT)) !== 0) {
-    pushCurrent(state, lane, STATUS.CONDITION_FAILED);
-    return;
-  }
+  findLiveRecord(state, bytes, view);
   setTail(state, NONE, 0, 0);
   setHead(state, bytes, view.valueAt, view.valueBytes);
-  writeValue(state, view, lane);
+  writeValue(state, lane);
 }
 
 /** The operand is a u32 (expected length, or ABSENT), the expected value, then the new value. */
@@ -153,7 +136,7 @@ function compareAndSwap(
   }
   setTail(state, NONE, 0, 0);
   setHead(state, bytes, view.valueAt + headBytes, view.valueBytes - headBytes);
-  writeValue(state, view, lane);
+  writeValue(state, lane);
 }
 
 function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
@@ -161,7 +144,7 @@ function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
     pushStatus(lane, STATUS.NOT_FOUND);
     return;
   }
-  pushChanged(state, view, lane);
+  lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
   removeRecord(state);
 }
 
@@ -200,39 +183,6 @@ function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
   else setHead(state, NONE, 0, 0);
   setTail(state, bytes, view.valueAt, view.valueBytes);
   rewriteValue(state, exists, lane, asciiBytes(`${length}`));
-}
-
-function expire(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!findLiveRecord(state, bytes, view)) {
-    pushStatus(lane, STATUS.NOT_FOUND);
-    return;
-  }
-  lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
-  if (hasPassed(view.deadline, state.logTime)) removeRecord(state);
-  else rewriteDeadline(state, view.deadline);
-}
-
-function persist(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
-  if (!findLiveRecord(state, bytes, view)) {
-    pushStatus(lane, STATUS.NOT_FOUND);
-    return;
-  }
-  const { record } = state.scratch;
-  if (record.deadline === NO_DEADLINE) {
-    lane.push(STATUS.CONDITION_FAILED, record.revision, NONE, 0, 0);
-    return;
-  }
-  lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
-  rewriteDeadline(state, NO_DEADLINE);
-}
-
-function flushAll(state: StoreState, lane: ResultLane): void {
-  if (state.table.keys === 0) {
-    pushStatus(lane, STATUS.OK);
-    return;
-  }
-  lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
-  flushTable(state);
 }
 
 /** Below its level the operation is unknown, as it is to the versions that run at that level. */
@@ -302,29 +252,17 @@ function equalsValue(state: StoreState, bytes: Uint8Array, at: number, count: nu
   return true;
 }
 
-/** Writes head and tail for PUT and COMPARE_AND_SWAP. The flags decide the deadline. */
-function writeValue(state: StoreState, view: CommandView, lane: ResultLane): void {
-  const { record, write } = state.scratch;
-  const exists = state.table.address !== 0;
-  const keepsDeadline = exists && (view.flags & KEEP_DEADLINE) !== 0;
-  const deadline = (view.flags & DEADLINE) !== 0 ? view.deadline : NO_DEADLINE;
-  write.deadline = keepsDeadline ? record.deadline : deadline;
-  if (hasPassed(write.deadline, state.logTime)) {
-    if (exists) {
-      pushChanged(state, view, lane);
-      removeRecord(state);
-    } else {
-      pushStatus(lane, STATUS.OK);
-    }
-    return;
-  }
+/** Writes head and tail for PUT and COMPARE_AND_SWAP. */
+function writeValue(state: StoreState, lane: ResultLane): void {
+  const { write } = state.scratch;
+  write.deadline = NO_DEADLINE;
   const status = checkLimits(state);
   if (status !== STATUS.OK) {
     pushStatus(lane, status);
     return;
   }
-  pushChanged(state, view, lane);
-  write.revision = state.revision;
+  write.revision = nextRevision(state);
+  lane.push(STATUS.OK, write.revision, NONE, 0, 0);
   storeRecord(state);
 }
 
@@ -347,16 +285,6 @@ function rewriteValue(
   storeRecord(state);
 }
 
-/** Rewrites the located record with a new deadline and the current revision. */
-function rewriteDeadline(state: StoreState, deadline: number): void {
-  const { record, write } = state.scratch;
-  setHead(state, record.bytes, record.valueAt, record.valueBytes);
-  setTail(state, NONE, 0, 0);
-  write.deadline = deadline;
-  write.revision = state.revision;
-  storeRecord(state);
-}
-
 /** Checks the pending write against the size limit and the quota. Returns a status. */
 function checkLimits(state: StoreState): number {
   const { record, write } = state.scratch;
@@ -369,17 +297,6 @@ function checkLimits(state: StoreState): number {
       : valueBytes - record.valueBytes;
   const isOverQuota = logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
-}
-
-/** Advances the revision and pushes OK, or VALUE with the old value for RETURN_OLD. */
-function pushChanged(state: StoreState, view: CommandView, lane: ResultLane): void {
-  const { record } = state.scratch;
-  const revision = nextRevision(state);
-  if ((view.flags & RETURN_OLD) !== 0 && state.table.address !== 0) {
-    lane.push(STATUS.VALUE, revision, record.bytes, record.valueAt, record.valueBytes);
-  } else {
-    lane.push(STATUS.OK, revision, NONE, 0, 0);
-  }
 }
 
 /** Pushes `status` with the located record's value, or with no value if the key is absent. */

@@ -1,19 +1,19 @@
 /** Deadlines pass by log time, N keys an entry, in the order (deadline, h). */
 import { expect, test } from 'vitest';
 import { fromHex } from '../../base/bytes.ts';
-import { COMMAND_FLAG } from '../command.ts';
 import { TX } from '../transaction.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { dump, keyed, put, Replica, textOf } from './fixture.ts';
+import { dump, keyed, onKey, put, putUntil, Replica, textOf } from './fixture.ts';
 import { compareHashes } from './fixture-hash.ts';
+import { swap } from './plan.ts';
 import { earliestDeadline } from './state.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
 
 test('a key is there at its deadline and gone when log time is past it', () => {
   const replica = Replica.formed();
-  replica.one(put('k', 'v', { deadline: 100 }));
+  replica.one(putUntil('k', 'v', 100));
   replica.run([], 100);
   expect(replica.get('k').status).toBe(STATUS.VALUE);
   replica.run([], 101);
@@ -25,7 +25,7 @@ test('an entry removes at most N keys, the earliest deadlines first, ties in the
   // Many enough that a shard has several keys with one deadline.
   const keys = Array.from({ length: 400 }, (_, n) => `key ${n}`);
   const replica = Replica.formed({}, { expiredPerEntryMax: 53 });
-  replica.run(keys.map((key, n) => put(key, 'v', { deadline: 50 + (n % 2) })));
+  replica.run(keys.map((key, n) => putUntil(key, 'v', 50 + (n % 2))));
   const order = keys
     .map((key, n) => ({ key, late: n % 2 }))
     .sort((left, right) => left.late - right.late || compareHashes(left.key, right.key))
@@ -45,7 +45,7 @@ function heldKeys(replica: Replica): Set<string> {
 test('a snapshot holds the keys that are due and not removed yet', () => {
   const config = { expiredPerEntryMax: 1 };
   const replica = Replica.formed({}, config);
-  replica.run(KEYS.map((key) => put(key, '5', { deadline: 50 })));
+  replica.run(KEYS.map((key) => putUntil(key, '5', 50)));
   replica.run([], 51);
   expect(replica.state.table.keys).toBe(KEYS.length - 1);
   expect(dump(replica.restored(config).state)).toEqual(dump(replica.state));
@@ -53,7 +53,7 @@ test('a snapshot holds the keys that are due and not removed yet', () => {
 
 test('a scan goes on behind a page on which all keys are due', () => {
   const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
-  replica.run(KEYS.map((key) => put(key, '5', { deadline: 50 })));
+  replica.run(KEYS.map((key) => putUntil(key, '5', 50)));
   const last = [...KEYS].sort(compareHashes).at(-1)!;
   replica.run([put(last, 'new')], 51);
   const found: string[] = [];
@@ -68,13 +68,13 @@ test('a scan goes on behind a page on which all keys are due', () => {
 
 test('a due key that is not removed yet counts as absent to every read and write', () => {
   const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
-  replica.run(KEYS.map((key) => put(key, '5', { deadline: 50 })));
+  replica.run(KEYS.map((key) => putUntil(key, '5', 50)));
   const last = [...KEYS].sort(compareHashes).at(-1)!;
   const rows = replica.run(
     [
-      put(last, 'w', { flags: COMMAND_FLAG.IF_PRESENT }),
+      keyed(OPERATION.COMPARE_AND_SWAP, last, { value: swap('5', 'w') }),
       keyed(OPERATION.DELETE, last),
-      put(last, 'w', { flags: COMMAND_FLAG.IF_ABSENT | COMMAND_FLAG.RETURN_OLD }),
+      keyed(OPERATION.COMPARE_AND_SWAP, last, { value: swap(null, 'w') }),
     ],
     51,
   );
@@ -87,7 +87,7 @@ test('a due key that is not removed yet counts as absent to every read and write
 
 test('a read of a due key changes nothing', () => {
   const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
-  replica.run(KEYS.map((key) => put(key, 'v', { deadline: 50 })));
+  replica.run(KEYS.map((key) => putUntil(key, 'v', 50)));
   replica.run([], 51);
   const before = dump(replica.state);
   for (const key of KEYS) expect(replica.get(key).status).toBe(STATUS.NOT_FOUND);
@@ -97,18 +97,20 @@ test('a read of a due key changes nothing', () => {
 
 test('renewing one deadline again and again leaves nothing behind', () => {
   const replica = Replica.formed();
-  for (let n = 0; n < 300; n++) replica.one(put('k', 'v', { deadline: 1000 + n }));
+  for (let n = 0; n < 300; n++) replica.one(putUntil('k', 'v', 1000 + n));
   const held = replica.state.table.shards.map((shard) => shard.expiry.count);
   expect(held.reduce((sum, count) => sum + count)).toBe(1);
   expect(earliestDeadline(replica.state)).toBe(1299);
-  replica.one(keyed(OPERATION.PERSIST, 'k'));
+  replica.transact([onKey(TX.PERSIST, 'k')]);
   expect(earliestDeadline(replica.state)).toBe(Number.POSITIVE_INFINITY);
 });
 
-test('what expires advances no revision and shows in live keys and logical bytes', () => {
-  const replica = Replica.formed();
-  replica.one(put('k', 'v', { deadline: 5 }));
-  const { revision } = replica.state;
+test.each([
+  [3, 2],
+  [4, 3],
+])('at level %d, two keys are set and expire by revision %d', (featureLevel, revision) => {
+  const replica = Replica.formed({ featureLevel });
+  replica.run([putUntil('a', 'v', 5), putUntil('b', 'v', 5)]);
   replica.run([], 6);
   expect(replica.state.revision).toBe(revision);
   expect(replica.state.table.logicalBytes).toBe(0);

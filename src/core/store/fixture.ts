@@ -18,7 +18,7 @@ import { encodeCommand } from '../command.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../entry.ts';
 import { encodeConfiguration } from '../members.ts';
 import { DEFAULT_SETTINGS, encodeFormation } from '../settings.ts';
-import { TX } from '../transaction.ts';
+import { EXPIRY, TX } from '../transaction.ts';
 import {
   decodePage,
   decodeRows,
@@ -260,6 +260,12 @@ export function onKey(
 ): TxCommand {
   return { operation, key: bytesOf(key), value: bytesOf(value), ...more };
 }
+
+/** A SET with a deadline. */
+export const putUntil = (key: string, value: string, deadline: number): Command =>
+  transaction([onKey(TX.SET, key, value, { expiry: EXPIRY.AT, number: deadline })]);
+
+export const FLUSH: Command = transaction([{ operation: TX.FLUSH }]);
 
 export const rowsIn = (result: Row): Row[] =>
   decodeRows(bytesOf(result.value)).map((row) => ({ ...row, value: textOf(row.value) }));

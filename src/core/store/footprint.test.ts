@@ -1,6 +1,6 @@
 /** The footprint counts content in bytes and memory in blocks. */
 import { expect, test } from 'vitest';
-import { type Command, Replica } from './fixture.ts';
+import { type Command, putUntil, Replica } from './fixture.ts';
 import { overheadPerKey, storeFootprint } from './footprint.ts';
 
 const REGION_BYTES = 64 * 1024;
@@ -59,6 +59,6 @@ test('deadlines use memory in the expiry index', () => {
   const replica = Replica.formed();
   replica.run([put(1, 10)]);
   const before = storeFootprint(replica.state).tableBytes;
-  replica.run([{ ...put(2, 10), deadline: 1_000 }]);
+  replica.run([putUntil('k', 'v', 1_000)]);
   expect(storeFootprint(replica.state).tableBytes).toBeGreaterThan(before);
 });

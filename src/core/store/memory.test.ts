@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
 import { OPERATION } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { type Command, Replica } from './fixture.ts';
+import { type Command, FLUSH, Replica } from './fixture.ts';
 import type { StoreState } from './state.ts';
 
 const KEYS = 60_000;
@@ -58,7 +58,7 @@ test('a loop of fills and flushes does not outrun the freeing of old tables', ()
   });
   let most = 0;
   for (let n = 0; n < 100; n++) {
-    replica.run([...fill, { operation: OPERATION.FLUSH_ALL }]);
+    replica.run([...fill, FLUSH]);
     most = Math.max(most, replica.state.retired.length);
   }
   expect(most).toBeLessThan(10);
@@ -88,7 +88,7 @@ function freeRetired(replica: Replica): number {
 test('compaction keeps track of the records of a flushed table while it is freed', () => {
   const replica = Replica.formed({}, { regionBytes: 65_536 });
   replica.run(MANY_RECORDS);
-  replica.one({ operation: OPERATION.FLUSH_ALL });
+  replica.one(FLUSH);
   expect(freeRetired(replica)).toBeGreaterThan(100);
   checkWholeStore(replica.state);
   expect(replica.state.slab.usedUnits).toBe(0);
@@ -100,7 +100,7 @@ test('compaction keeps track of the records of a snapshot while it loads', () =>
   const snapshot = source.snapshot();
   const replica = Replica.formed({}, { regionBytes: 65_536 });
   replica.run(MANY_RECORDS);
-  replica.one({ operation: OPERATION.FLUSH_ALL });
+  replica.one(FLUSH);
   const half = snapshot.length >> 1;
   replica.step({ kind: 'load-begin', rebuild: false });
   replica.step({ kind: 'load', bytes: snapshot.slice(0, half) });

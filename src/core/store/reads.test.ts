@@ -5,7 +5,7 @@ import { newPrng, nextBelow } from '../../base/prng.ts';
 import { TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, keyed, onKey, put, Replica, readBatch } from './fixture.ts';
+import { bytesOf, keyed, onKey, put, putUntil, Replica, readBatch } from './fixture.ts';
 import { compareHashes, hashOf } from './fixture-hash.ts';
 import { timesAt } from './state.ts';
 
@@ -13,7 +13,7 @@ const START = 0n;
 
 describe('TTL', () => {
   const replica = Replica.formed();
-  replica.one(put('k', 'v', { deadline: 1000 }), 400);
+  replica.one(putUntil('k', 'v', 1000), 400);
   const ttl = (stampNow: number, key = 'k', operation: number = TX.TTL) =>
     replica.query(onKey(operation, key), stampNow);
 
@@ -91,7 +91,7 @@ describe('SCAN', () => {
 
   test('leaves out what is due', () => {
     const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
-    replica.run([put('a', '1', { deadline: 5 }), put('b', '1', { deadline: 5 }), put('c', '1')]);
+    replica.run([putUntil('a', '1', 5), putUntil('b', '1', 5), put('c', '1')]);
     replica.run([], 6);
     expect(replica.scan(START, 100)).toEqual({ next: START, keys: ['c'] });
   });

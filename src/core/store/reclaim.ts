@@ -5,7 +5,7 @@
  * 1. A retired table is freed shard by shard, from the last slot to the first. A probe only passes
  *    earlier slots, so compaction can still find and move the remaining records.
  * 2. A table is not freed while a snapshot reads it.
- * 3. Each entry also frees some records, so FLUSH_ALL in a loop cannot outrun the background work.
+ * 3. Each entry also frees some records, so a flush in a loop cannot outrun the background work.
  * 4. The scrub checks values against their CRCs, and a mismatch stops the node. After a value that
  *    exceeds one slice's budget, it skips slices to make up for it.
  */

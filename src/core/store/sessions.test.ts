@@ -1,6 +1,6 @@
 /** Exactly-once semantics: one test per session rule. */
 import { describe, expect, test } from 'vitest';
-import { COMMAND_FLAG } from '../command.ts';
+import { encodeSwap } from '../command.ts';
 import { encodeChanges } from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
 import { bytesOf, type Command, digits, dump, keyed, put, Replica, type Row } from './fixture.ts';
@@ -154,9 +154,8 @@ describe('results', () => {
     const replica = Replica.formed();
     const id = opened(replica);
     replica.one(keyed(OPERATION.PUT, 'v', { value: bytesOf('x'.repeat(4097)) }));
-    const ifAbsent = keyed(OPERATION.PUT, 'v', {
-      value: bytesOf('y'),
-      flags: COMMAND_FLAG.IF_ABSENT,
+    const ifAbsent = keyed(OPERATION.COMPARE_AND_SWAP, 'v', {
+      value: encodeSwap(null, bytesOf('y')),
       session: id,
       sequence: 0,
       lowestUnacknowledged: 0,

@@ -5,7 +5,18 @@ import { concatBytes, putU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { OPERATION, type Settings } from '../types.ts';
 import { checkWholeStore } from './check.ts';
-import { bytesOf, commandsEntry, dump, GROUP, keyed, put, Replica, SETTINGS } from './fixture.ts';
+import {
+  bytesOf,
+  commandsEntry,
+  dump,
+  FLUSH,
+  GROUP,
+  keyed,
+  put,
+  putUntil,
+  Replica,
+  SETTINGS,
+} from './fixture.ts';
 import { PLAN_LIMIT, type PlanRow, planLog, plannedCommands } from './plan.ts';
 import { SHARDS } from './shard.ts';
 import { sealBlock } from './snapshot-format.ts';
@@ -97,14 +108,14 @@ describe('a snapshot begun at any point, sliced between the entries that follow'
     expect(contentDigest(copy.state)).toEqual(digest);
   });
 
-  test('keeps the whole of a table that FLUSH_ALL swapped out, and frees it afterwards', () => {
+  test('keeps the whole of a table that a flush swapped out, and frees it afterwards', () => {
     const replica = Replica.formed();
     replica.run(Array.from({ length: 200 }, (_, n) => put(`k${n}`, 'x'.repeat(n))));
     const before = dump(replica.state);
     replica.step({ kind: 'snapshot-begin', meta: replica.meta() });
-    replica.run([put('k7', 'changed'), { operation: OPERATION.FLUSH_ALL }, put('k8', 'again')]);
+    replica.run([put('k7', 'changed'), FLUSH, put('k8', 'again')]);
     for (let turn = 0; turn < 10; turn++) replica.step({ kind: 'background', budget: 100 });
-    replica.run([{ operation: OPERATION.FLUSH_ALL }, put('k9', 'and again')]);
+    replica.run([FLUSH, put('k9', 'and again')]);
     const copy = new Replica();
     copy.load(replica.restOfSnapshot(1000));
     expect(dump(copy.state)).toEqual(before);
@@ -155,7 +166,7 @@ describe('loading', () => {
   const session = source.one({ operation: OPERATION.OPEN_SESSION }).revision;
   source.run([
     put('a', '1'),
-    put('b', '2', { deadline: 500 }),
+    putUntil('b', '2', 500),
     put('c', 'three', { session, sequence: 0, lowestUnacknowledged: 0 }),
   ]);
   const whole = source.snapshot();
@@ -284,7 +295,7 @@ test('records of any shape survive: empty, large, with and without deadline', ()
   replica.run([
     put('', ''),
     put('k'.repeat(65_536), 'v'),
-    put('large', 'x'.repeat(1_000_000), { deadline: 2 ** 50 }),
+    putUntil('large', 'x'.repeat(1_000_000), 2 ** 50),
   ]);
   replica.one({ operation: OPERATION.APPEND, key: bytesOf('large'), value: bytesOf('tail') });
   const copy = new Replica({ regionBytes: 64 * 1024 });

@@ -18,13 +18,14 @@ import {
   textOf,
 } from './fixture.ts';
 import { PLAN_LIMIT, type PlannedEntry, planLog, plannedCommands } from './plan.ts';
+import { liveKeys, logicalBytes } from './state.ts';
 
 const TIGHT: Settings = {
   ...SETTINGS,
   quotaBytes: 12_000,
   sessionsMax: 4,
   sessionIdleMs: 300,
-  sessionResultBytesMax: 6000,
+  sessionResultBytesMax: 4096,
 };
 const REMOVED_PER_ENTRY = 2;
 const number = fc.nat(PLAN_LIMIT - 1);
@@ -38,13 +39,12 @@ const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 /** Bypasses the command codec, so that a codec bug cannot affect both stores alike. */
 function textCommandOf(command: Command): TextCommand {
   const sessionFlag = command.session === undefined ? 0 : COMMAND_FLAG.SESSION;
-  const deadlineFlag = command.deadline === undefined ? 0 : COMMAND_FLAG.DEADLINE;
   return {
     operation: command.operation,
-    flags: (command.flags ?? 0) | sessionFlag | deadlineFlag,
+    flags: (command.flags ?? 0) | sessionFlag,
     key: textOf(command.key ?? new Uint8Array(0)),
     value: textOf(command.value ?? new Uint8Array(0)),
-    deadline: command.deadline ?? 0,
+    database: command.database ?? 0,
     session: command.session ?? 0,
     sequence: command.sequence ?? 0,
     lowestUnacknowledged: command.lowestUnacknowledged ?? 0,
@@ -66,9 +66,9 @@ function compareWithReference(log: readonly PlannedEntry[], settings: Settings):
       if (operation === OPERATION.OPEN_SESSION) opened.unshift(actual[row]!.revision);
     });
     expect(replica.state.revision).toBe(reference.revision);
-    expect(replica.state.table.keys).toBe(reference.keys.size);
-    expect(replica.state.table.logicalBytes).toBe(reference.logicalBytes);
-    expect(replica.state.sessions.count).toBe(reference.sessions.size);
+    expect(liveKeys(replica.state)).toBe(reference.keys.size);
+    expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
+    expect(replica.state.sessions.count).toBe(reference.sessions.all.size);
     expect(replica.read(KEYS.map((key) => keyed(OPERATION.GET, key)))).toEqual(
       KEYS.map((key) => reference.get(key)),
     );
@@ -76,10 +76,10 @@ function compareWithReference(log: readonly PlannedEntry[], settings: Settings):
   }
 }
 
-test('any log gives the rows and the content that the rules say', () => {
+test.each([3, 4])('any log gives the rows and the content that level %d says', (featureLevel) => {
   fc.assert(
-    fc.property(rows, (plan) => compareWithReference(planLog(plan), TIGHT)),
-    { seed: 1, numRuns: 100 },
+    fc.property(rows, (plan) => compareWithReference(planLog(plan), { ...TIGHT, featureLevel })),
+    { seed: featureLevel, numRuns: 50 },
   );
 });
 

@@ -7,9 +7,9 @@
  */
 import { expect, test } from 'vitest';
 import { toHex } from '../../base/bytes.ts';
-import { COMMAND_FLAG } from '../command.ts';
+import { encodeChanges } from '../settings.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, type Command, digits, dump, keyed, put, Replica } from './fixture.ts';
+import { bytesOf, type Command, digits, dump, keyed, put, putUntil, Replica } from './fixture.ts';
 import { swap } from './plan.ts';
 import { contentDigest } from './state.ts';
 
@@ -24,7 +24,7 @@ const inSession = (sequence: number, lowestUnacknowledged: number): Partial<Comm
 });
 
 const LOG: readonly { readonly stamp: number; readonly commands: readonly Command[] }[] = [
-  { stamp: 1000, commands: [put('a', 'one'), put('b', '2', { deadline: 1500 }), put('c', '')] },
+  { stamp: 1000, commands: [put('a', 'one'), put('b', '2'), put('c', '')] },
   { stamp: 1000, commands: [{ operation: OPERATION.OPEN_SESSION }] },
   {
     stamp: 1100,
@@ -39,18 +39,26 @@ const LOG: readonly { readonly stamp: number; readonly commands: readonly Comman
     commands: [
       keyed(OPERATION.COMPARE_AND_SWAP, 'a', { value: swap('one', 'x') }),
       keyed(OPERATION.COMPARE_AND_SWAP, 'a', { value: swap('one two', 'three') }),
-      put('c', 'w', { flags: COMMAND_FLAG.IF_ABSENT }),
-      keyed(OPERATION.DELETE, 'c', { flags: COMMAND_FLAG.RETURN_OLD, ...inSession(2, 1) }),
+      keyed(OPERATION.COMPARE_AND_SWAP, 'c', { value: swap(null, 'w') }),
+      keyed(OPERATION.DELETE, 'c', inSession(2, 1)),
       keyed(OPERATION.INCREMENT, 'a', { value: digits(1), ...inSession(0, 1) }),
     ],
   },
-  { stamp: 1500, commands: [keyed(OPERATION.EXPIRE, 'a', { deadline: 9000 })] },
-  { stamp: 1501, commands: [keyed(OPERATION.PERSIST, 'b'), put('d', 'v', { flags: 64 })] },
+  { stamp: 1300, commands: [putUntil('a', 'early', 9000), put('d', 'v', { flags: 64 })] },
 ];
 
-function tell(replica: Replica): string {
+const TO_LEVEL_THREE = encodeChanges([{ name: 'featureLevel', value: 3 }]);
+
+const LOG_OF_LEVEL_THREE: typeof LOG = [
+  { stamp: 1400, commands: [{ operation: OPERATION.SETTINGS, value: TO_LEVEL_THREE }] },
+  { stamp: 1400, commands: [putUntil('a', 'three', 9000), putUntil('b', '42', 1500)] },
+  { stamp: 1500, commands: [keyed(OPERATION.INCREMENT, 'b', { value: digits(1) })] },
+  { stamp: 1501, commands: [keyed(OPERATION.DELETE, 'b')] },
+];
+
+function tell(replica: Replica, log: typeof LOG): string {
   let story = '';
-  for (const { stamp, commands } of LOG) {
+  for (const { stamp, commands } of log) {
     const rows = replica.run(commands, stamp);
     const { appliedIndex, chainHigh, chainLow, table, revision } = replica.state;
     story += `entry ${appliedIndex} at ${stamp}\n----\n`;
@@ -59,7 +67,8 @@ function tell(replica: Replica): string {
       const within = session === undefined ? '' : ` in ${session}/${sequence}`;
       const name = nameOf(OPERATION, operation);
       const of = key === undefined ? '' : ` ${String.fromCharCode(...key)}`;
-      const value = row.value === '' ? '' : ` "${row.value}"`;
+      const text = operation === OPERATION.TRANSACTION ? toHex(bytesOf(row.value)) : row.value;
+      const value = text === '' ? '' : ` "${text}"`;
       story += `${name}${of}${within} → ${nameOf(STATUS, row.status)} @${row.revision}${value}\n`;
     });
     const chain = [chainHigh, chainLow].map((word) => word.toString(16).padStart(8, '0')).join('');
@@ -72,11 +81,13 @@ function tell(replica: Replica): string {
 const ofLevelOne = (): Replica => Replica.formed({ featureLevel: 1 });
 
 test('a log is answered as it always was', async () => {
-  await expect(tell(ofLevelOne())).toMatchFileSnapshot('testdata/story.txt');
+  await expect(tell(ofLevelOne(), [...LOG, ...LOG_OF_LEVEL_THREE])).toMatchFileSnapshot(
+    'testdata/story.txt',
+  );
 });
 
 test('the head of a snapshot has a session time from feature level 2 on', () => {
-  const replica = Replica.formed({ sessionIdleMs: 40 });
+  const replica = Replica.formed({ sessionIdleMs: 40, featureLevel: 2 });
   replica.run([], 1000);
   const bytes = replica.snapshot();
   // Block header, head, settings; then the session time, and the configuration's first words.
@@ -85,13 +96,20 @@ test('the head of a snapshot has a session time from feature level 2 on', () => 
   );
 });
 
-test('a snapshot has the bytes it always had', async () => {
+test('a snapshot has the bytes it always had, at levels 1 and 3', async () => {
   const replica = ofLevelOne();
-  tell(replica);
+  const dumps = [LOG, LOG_OF_LEVEL_THREE].map((log) => {
+    tell(replica, log);
+    return hexDump(replica);
+  });
+  await expect(dumps.join('\n')).toMatchFileSnapshot('testdata/snapshot.txt');
+});
+
+function hexDump(replica: Replica): string {
   const lines = (toHex(replica.snapshot()).match(/.{1,32}/g) ?? []).map(
     (line, at) => `${(at * 16).toString(16).padStart(4, '0')}  ${line}`,
   );
   const { high, low } = contentDigest(replica.state);
   const digest = `digest ${high.toString(16).padStart(8, '0')} ${low.toString(16).padStart(8, '0')}`;
-  await expect(`${[...lines, digest].join('\n')}\n`).toMatchFileSnapshot('testdata/snapshot.txt');
-});
+  return `${[...lines, digest].join('\n')}\n`;
+}

@@ -214,8 +214,6 @@ export function noteLowSpace(
 /** Commands that never grow the state. */
 const FREEING: ReadonlySet<number> = new Set([
   OPERATION.DELETE,
-  OPERATION.FLUSH_ALL,
-  OPERATION.EXPIRE,
   OPERATION.CLOSE_SESSION,
   OPERATION.SETTINGS,
 ]);

@@ -1,7 +1,7 @@
 /**
  * Frees unused memory and checks stored values, one slice at a time.
  *
- *   a table is swapped out (FLUSH_ALL, snapshot load)  ─▶ a slice every turn until it is freed
+ *   a table is swapped out (a flush, a snapshot load)  ─▶ a slice every turn until it is freed
  *   otherwise, every `reclaimMs`                       ─▶ a slice: compact records, shrink a
  *                                                         shard, scrub values
  *

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { crc32c } from '../../base/crc32c.ts';
-import { keyed, put, Replica } from '../../core/store/fixture.ts';
+import { keyed, put, putUntil, Replica } from '../../core/store/fixture.ts';
 import { OPERATION, STATUS } from '../../core/types.ts';
 import type { Addon } from '../native/addon.ts';
 import { loadAddon } from '../native/load.ts';
@@ -49,8 +49,8 @@ describe.skipIf(addon === null)(`native regions (skipped without the helper: ${r
       for (const replica of pairs) {
         replica.run(
           keys.map((key, at) => {
-            const deadline = at % 3 === 0 ? { deadline: 1e12 + at } : {};
-            return put(key, `${round} ${at}`.repeat(at % 40), deadline);
+            const value = `${round} ${at}`.repeat(at % 40);
+            return at % 3 === 0 ? putUntil(key, value, 1e12 + at) : put(key, value);
           }),
         );
         replica.run(

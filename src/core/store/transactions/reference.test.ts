@@ -1,6 +1,10 @@
-/** Compares transactions with the reference store: valid ones, and ones with a wrong byte. */
+/** Compares transactions and commands with the reference store. Some have a wrong byte. */
 import { expect, test } from 'vitest';
+import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { ROWS } from '../../../../sim/check/reference/words/table.ts';
+import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
+import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
 import { drawTransaction } from '../../../../sim/run/random-transactions.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
 import { TX } from '../../transaction.ts';
@@ -8,11 +12,12 @@ import { encodeTransaction } from '../../transaction-objects.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../fixture.ts';
+import { logicalBytes } from '../state.ts';
 
 const NO_SESSION = {
   flags: 0,
   key: '',
-  deadline: 0,
+  database: 0,
   session: 0,
   sequence: 0,
   lowestUnacknowledged: 0,
@@ -27,23 +32,29 @@ test.each([1_000, 6_000, SETTINGS.quotaBytes])('under a quota of %d bytes', (quo
   const revisions = new Map<string, number>();
   const statuses = new Set<number>();
   let cursor = 0n;
-  for (let n = 0; n < 3_000; n++) {
+  for (let n = 0; n < 2_000; n++) {
     const stamp = reference.time + stream.pick([0, 0, 1, 10, 300]);
     const isWrite = stream.permille(800);
-    const setting = { prefix: '{k}', wall: stamp, revisions, cursor, mayFlush: true };
+    const setting = { prefix: '{k}', wall: stamp, revisions, cursor, mayFlush: 'all' } as const;
     const { commands, conditions } = drawTransaction(stream, setting, isWrite);
     const value = encodeTransaction(commands, conditions);
+    const database = drawDatabase(stream);
     const isChanged = stream.permille(200);
     if (isChanged) value[stream.below(value.length)] = stream.pick([0, 1, 2, 5, 17, 32, 255]);
     if (isWrite) reference.beginEntry({ term: 1, stamp });
     const expected = isWrite
-      ? reference.apply({ ...NO_SESSION, operation: OPERATION.TRANSACTION, value: textOf(value) })
-      : reference.read(textOf(value));
+      ? reference.apply({
+          ...NO_SESSION,
+          operation: OPERATION.TRANSACTION,
+          database,
+          value: textOf(value),
+        })
+      : reference.read(textOf(value), { database });
     const actual = isWrite
-      ? replica.one({ operation: OPERATION.TRANSACTION, value }, stamp)
-      : replica.read([{ operation: OPERATION.READ, value }])[0]!;
+      ? replica.one({ operation: OPERATION.TRANSACTION, database, value }, stamp)
+      : replica.read([{ operation: OPERATION.READ, database, value }])[0]!;
     expect(actual).toEqual(expected);
-    expect(replica.state.table.logicalBytes).toBe(reference.logicalBytes);
+    expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
     statuses.add(actual.status);
     if (actual.status !== STATUS.VALUE || isChanged) continue;
     for (const [position, row] of rowsIn(actual).entries()) {
@@ -60,4 +71,44 @@ test.each([1_000, 6_000, SETTINGS.quotaBytes])('under a quota of %d bytes', (quo
     expect.arrayContaining([MALFORMED, SKIPPED, NOT_A_FLOAT, OUT_OF_RANGE, VALUE_TOO_LARGE]),
   );
   expect(statuses.has(STATUS.QUOTA_EXCEEDED)).toBe(quotaBytes < SETTINGS.quotaBytes);
+});
+
+test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (quotaBytes) => {
+  const stream = new Streams(`${quotaBytes}`).stream('commands');
+  const settings = { ...SETTINGS, quotaBytes };
+  const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY });
+  const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
+  const statuses = new Set<number>();
+  for (let n = 0; n < 1_500; n++) {
+    const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
+    const isWrite = stream.permille(800);
+    const setting = { prefix: '{k}', wall, revisions: new Map(), mayFlush: true, isOneGroup: true };
+    const value = encodeCall(drawCall(stream, setting, isWrite));
+    if (stream.permille(100)) value[stream.below(value.length)] = stream.pick([0, 1, 2, 16, 255]);
+    const text = textOf(value);
+    if (isWrite) reference.beginEntry({ term: 1, stamp: wall });
+    const expected = isWrite
+      ? reference.apply({ ...NO_SESSION, operation: OPERATION.COMMANDS, value: text })
+      : reference.readCommands(text);
+    const actual = isWrite
+      ? replica.one({ operation: OPERATION.COMMANDS, value }, wall)
+      : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;
+    // The reference counts no hits and misses.
+    const from = !isWrite && actual.status === STATUS.VALUE ? REPLIES_AT - 4 : 0;
+    const compared = { ...expected, value: expected.value!.slice(from) };
+    expect({ ...actual, value: actual.value.slice(from) }, JSON.stringify(text)).toEqual(compared);
+    expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
+    statuses.add(actual.status);
+  }
+  checkWholeStore(replica.state);
+  expect(dump(replica.restored({ expiredPerEntryMax: 1 }).state)).toEqual(dump(replica.state));
+  expect([...statuses]).toEqual(
+    expect.arrayContaining([STATUS.MALFORMED, STATUS.CONDITION_FAILED]),
+  );
+  expect(statuses.has(STATUS.QUOTA_EXCEEDED)).toBe(quotaBytes < SETTINGS.quotaBytes);
+});
+
+test('the workload sends every command that the reference knows', () => {
+  const isSent = (name: string) => TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
+  expect([...ROWS.keys()].filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);
 });

@@ -1,0 +1,128 @@
+/**
+ * Decodes and runs the payload of COMMANDS and READ_COMMANDS, following docs/protocol/commands.md.
+ * It does not use the real reader, because a shared bug would go unnoticed.
+ */
+import { STATUS } from '../../../src/core/types.ts';
+import { type Answer, answer } from './answer.ts';
+import { bytesOf } from './commands.ts';
+import type { Draft } from './draft.ts';
+import { DATABASES, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import { bigEndian } from './values.ts';
+import { replyTo, rowOf } from './words/table.ts';
+
+const KEY_BYTES_MAX = 65_536;
+const OBSERVED = 1;
+/** Hits, misses and touched stand before the replies. */
+export const REPLIES_AT = 12;
+
+interface Condition extends Place {
+  readonly kind: number;
+  readonly revision: bigint;
+}
+
+interface Command {
+  readonly database: number;
+  readonly protocol: number;
+  readonly words: readonly string[];
+}
+
+export interface TextCommandList {
+  readonly conditions: readonly Condition[];
+  readonly commands: readonly Command[];
+}
+
+/** Reads numbers and strings in turn. Past the end it returns zeros. */
+class Reader {
+  at = 0;
+  readonly #text: string;
+  readonly #bytes: Uint8Array;
+
+  constructor(text: string) {
+    this.#text = text;
+    this.#bytes = bytesOf(text);
+  }
+
+  number(bytes: number): number {
+    let value = 0;
+    for (let left = bytes; left > 0; left--) value = value * 256 + (this.#bytes[this.at++] ?? 0);
+    return value;
+  }
+
+  text(): string {
+    const bytes = this.number(4);
+    this.at += bytes;
+    return this.#text.slice(this.at - bytes, this.at);
+  }
+
+  many<Item>(count: number, read: () => Item): Item[] {
+    const items: Item[] = [];
+    while (items.length < count && this.at <= this.#text.length) items.push(read());
+    return items;
+  }
+}
+
+/** Null: the payload is malformed. */
+export function commandListOf(payload: string): TextCommandList | null {
+  const reader = new Reader(payload);
+  const counts = [reader.number(4), reader.number(4)] as const;
+  const rights = reader.text();
+  let padding = 0;
+  const head = (): readonly [number, number] => {
+    const fields = [reader.number(1), reader.number(1)] as const;
+    padding += reader.number(2);
+    return fields;
+  };
+  const conditions = reader.many(counts[0], () => {
+    const [database, kind] = head();
+    const revision = (BigInt(reader.number(4)) << 32n) | BigInt(reader.number(4));
+    return { database, kind, revision, key: reader.text() };
+  });
+  const commands = reader.many(counts[1], () => {
+    const [database, protocol] = head();
+    return { database, protocol, words: reader.many(reader.number(4), () => reader.text()) };
+  });
+  const isValid =
+    reader.at === payload.length &&
+    rights === '' &&
+    padding === 0 &&
+    conditions.length + commands.length > 0 &&
+    conditions.every(isValidCondition) &&
+    commands.every(isValidCommand);
+  return isValid ? { conditions, commands } : null;
+}
+
+const isValidCondition = ({ database, kind, revision, key }: Condition): boolean =>
+  database < DATABASES &&
+  key.length <= KEY_BYTES_MAX &&
+  (kind === OBSERVED ? revision === 0n : kind === 0 && revision < 2n ** 53n);
+
+/** It does not know which words are keys. No workload sends one that is too long. */
+const isValidCommand = ({ database, protocol, words }: Command): boolean =>
+  database < DATABASES &&
+  (protocol === 2 || protocol === 3) &&
+  words.every(({ length }) => length <= VALUE_BYTES_MAX) &&
+  rowOf(words) !== null;
+
+export const mayWrite = (words: readonly string[]): boolean => rowOf(words)?.access === 'write';
+
+/**
+ * The caller still has to check the size of the result and the quota. Hits and misses are 0, as they
+ * are for COMMANDS. No client sees those of a read.
+ */
+export function runCommandList(draft: Draft, { conditions, commands }: TextCommandList): Answer {
+  const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);
+  const failed = conditions.findIndex(
+    ({ kind, revision }, at) => kind !== OBSERVED && revision !== BigInt(revisions[at]!),
+  );
+  if (failed >= 0) return answer(STATUS.CONDITION_FAILED, revisions[failed], bigEndian(failed, 4));
+  const replies = commands.map(({ database, protocol, words }) => {
+    draft.database = database;
+    return replyTo(draft, words, protocol);
+  });
+  const isTouched = conditions.some(
+    (condition, at) =>
+      condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasChanged(condition)),
+  );
+  const value = bigEndian(Number(isTouched), REPLIES_AT) + replies.join('');
+  return answer(STATUS.VALUE, draft.isChanged ? draft.revision : 0, value);
+}

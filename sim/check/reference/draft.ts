@@ -1,0 +1,162 @@
+/**
+ * The keys as one transaction or one list of commands sees them. It changes the key space at once,
+ * and can undo that. The real store works the other way round.
+ *
+ * It shares patterns with the real store. Their own tests compare them with Redis.
+ */
+import { matchesGlob } from '../../../src/base/glob.ts';
+import { bytesOf } from './commands.ts';
+import { type KeySpace, NEVER, type Place, type StoredKey } from './key-space.ts';
+
+const PAGE_KEYS_MAX = 65_536;
+const PAGE_BYTES_MAX = 1024 * 1024;
+
+/** The state before the commands run. */
+export interface Before {
+  readonly keys: KeySpace;
+  readonly time: number;
+  readonly revision: number;
+  readonly clockOffset: number;
+}
+
+export interface Page {
+  readonly cursor: bigint;
+  readonly keys: readonly string[];
+}
+
+export class Draft {
+  /** The database of the running command. */
+  database = 0;
+  /** The revision of every changed key. */
+  readonly revision: number;
+  readonly #before: Before;
+  readonly #now: number;
+  readonly #changes: (Place & { readonly old: StoredKey | null })[] = [];
+
+  /** `now`: the time that TTL counts from. */
+  constructor(before: Before, now = before.time) {
+    this.#before = before;
+    this.revision = before.revision + 1;
+    this.#now = now;
+  }
+
+  get isChanged(): boolean {
+    return this.#changes.length > 0;
+  }
+
+  wasChanged({ database, key }: Place): boolean {
+    return this.#changes.some((change) => change.database === database && change.key === key);
+  }
+
+  undo(): void {
+    for (const { database, key, old } of this.#changes.splice(0).reverse()) {
+      this.#before.keys.set(database, key, old);
+    }
+  }
+
+  /** Null if the key is missing or has expired. */
+  find(key: string, database = this.database): StoredKey | null {
+    const stored = this.#before.keys.databases[database]!.get(key);
+    return stored === undefined || stored.deadline < this.#before.time ? null : stored;
+  }
+
+  put(key: string, value: string, deadline: number, database = this.database): void {
+    this.#change(database, key, { value, revision: this.revision, deadline });
+  }
+
+  /** Writes a value and keeps the key's deadline. */
+  rewrite(key: string, value: string): void {
+    this.put(key, value, this.find(key)?.deadline ?? NEVER);
+  }
+
+  /** A deadline that is not in the future deletes the key. Returns whether anything changed. */
+  putUntil(key: string, value: string, deadline: number): boolean {
+    if (deadline <= this.#before.time) return this.remove(key);
+    this.put(key, value, deadline);
+    return true;
+  }
+
+  /** Returns whether the key existed. */
+  remove(key: string): boolean {
+    if (this.find(key) === null) return false;
+    this.#change(this.database, key, null);
+    return true;
+  }
+
+  /** Removing keys that have expired is a change too. */
+  flush(scope: 'database' | 'all'): void {
+    for (const [database, keys] of this.#before.keys.databases.entries()) {
+      if (scope === 'database' && database !== this.database) continue;
+      for (const key of [...keys.keys()]) this.#change(database, key, null);
+    }
+  }
+
+  /** The deadline in log time, for a duration or for a time by the clocks. */
+  deadline(ms: bigint, isAbsolute: boolean): number {
+    const { time, clockOffset } = this.#before;
+    return Math.min(Number(ms + BigInt(isAbsolute ? clockOffset : time)), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** In milliseconds; -1 without a deadline. */
+  timeToLive({ deadline }: StoredKey): number {
+    return deadline === NEVER ? -1 : Math.max(1, deadline - this.#now);
+  }
+
+  /** By the clocks, in milliseconds; -1 without a deadline. */
+  expiryTime({ deadline }: StoredKey): number {
+    return deadline === NEVER ? -1 : Math.max(0, deadline - this.#before.clockOffset);
+  }
+
+  /** The remaining time, as the options GT and LT compare it. */
+  remaining(deadline: number, isInSeconds: boolean): number {
+    const ms = deadline - this.#before.time;
+    if (ms <= 0) return -1;
+    return isInSeconds && ms !== NEVER ? Number((BigInt(ms) + 500n) / 1000n) : ms;
+  }
+
+  count(): number {
+    return this.#live([...this.#before.keys.databases[this.database]!.keys()]).length;
+  }
+
+  /** The first key at or after a hash, or else the first of all. */
+  keyAt(hash: bigint): string | null {
+    return this.#live([...this.#from(hash), ...this.#from(0n)])[0] ?? null;
+  }
+
+  /** Visits `count` keys, expired ones included, and returns those that exist and match. */
+  page(from: bigint, count: number, pattern: string): Page {
+    const { keys } = this.#before;
+    const visited: string[] = [];
+    let bytes = 0;
+    let cursor = 0n;
+    for (const key of this.#from(from)) {
+      const isFull = visited.length >= Math.min(count, PAGE_KEYS_MAX) || bytes >= PAGE_BYTES_MAX;
+      if (isFull && keys.hashOf(key) !== keys.hashOf(visited.at(-1)!)) {
+        cursor = keys.hashOf(key);
+        break;
+      }
+      visited.push(key);
+      bytes += key.length;
+    }
+    const glob = bytesOf(pattern);
+    const matches = (key: string): boolean => matchesGlob(glob, bytesOf(key), 0, key.length);
+    return { cursor, keys: this.#live(visited).filter(matches) };
+  }
+
+  #change(database: number, key: string, stored: StoredKey | null): void {
+    this.#changes.push({ database, key, old: this.#before.keys.set(database, key, stored) });
+  }
+
+  #live(keys: readonly string[]): string[] {
+    return keys.filter((key) => this.find(key) !== null);
+  }
+
+  /** The keys whose hash is at least `cursor`, by (hash, key). */
+  #from(cursor: bigint): string[] {
+    const { keys } = this.#before;
+    const first = BigInt.asUintN(64, cursor);
+    return [...keys.databases[this.database]!.keys()]
+      .filter((key) => keys.hashOf(key) >= first)
+      .sort((left, right) => keys.compare(left, right));
+  }
+}

@@ -1,0 +1,111 @@
+/** A group's databases as Maps, with the sums that the state hash covers. */
+import { crc32c } from '../../../src/base/crc32c.ts';
+import { Wyhash } from '../../../src/base/hash.ts';
+import { Element, Sum } from '../../../src/core/store/digest.ts';
+import { bytesOf } from './commands.ts';
+
+// Repeated here on purpose: a change to the real store's constants must fail the comparison.
+export const DATABASES = 16;
+export const KEY_OVERHEAD = 64;
+export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
+/** The deadline of a key that does not expire. */
+export const NEVER = Number.POSITIVE_INFINITY;
+
+export interface StoredKey {
+  readonly value: string;
+  readonly revision: number;
+  readonly deadline: number;
+}
+
+export interface Place {
+  readonly database: number;
+  readonly key: string;
+}
+
+export class KeySpace {
+  /** All fields include expired keys that are not yet removed. */
+  size = 0;
+  logicalBytes = 0;
+  readonly digest = new Sum();
+  readonly #databases = Array.from({ length: DATABASES }, () => new Map<string, StoredKey>());
+  readonly #elements = new Map<StoredKey, Element>();
+  readonly #hash: Wyhash;
+  /** Every scan sorts all keys by their hashes. */
+  readonly #hashes = new Map<string, bigint>();
+
+  constructor(seed: string) {
+    const high = Number.parseInt(seed.slice(0, 8), 16);
+    this.#hash = new Wyhash(high, Number.parseInt(seed.slice(8), 16));
+  }
+
+  get databases(): readonly ReadonlyMap<string, StoredKey>[] {
+    return this.#databases;
+  }
+
+  /** Null removes the key. Returns what it held before. */
+  set(database: number, key: string, stored: StoredKey | null): StoredKey | null {
+    const keys = this.#databases[database]!;
+    const old = keys.get(key) ?? null;
+    if (old !== null) {
+      keys.delete(key);
+      this.size--;
+      this.logicalBytes -= key.length + old.value.length + KEY_OVERHEAD;
+      this.digest.subtract(this.#elements.get(old)!);
+      this.#elements.delete(old);
+    }
+    if (stored !== null) {
+      const element = this.#elementOf(database, key, stored);
+      keys.set(key, stored);
+      this.size++;
+      this.logicalBytes += key.length + stored.value.length + KEY_OVERHEAD;
+      this.digest.add(element);
+      this.#elements.set(stored, element);
+    }
+    return old;
+  }
+
+  /** The keys that have expired at `time`, by (deadline, database, hash, key). */
+  expired(time: number): Place[] {
+    const due: (Place & { readonly deadline: number })[] = [];
+    this.#databases.forEach((keys, database) => {
+      keys.forEach(({ deadline }, key) => {
+        if (deadline < time) due.push({ deadline, database, key });
+      });
+    });
+    return due.sort(
+      (a, b) => a.deadline - b.deadline || a.database - b.database || this.compare(a.key, b.key),
+    );
+  }
+
+  /** The order of scans: by (hash, key). */
+  compare(left: string, right: string): number {
+    const [a, b] = [this.hashOf(left), this.hashOf(right)];
+    return a < b ? -1 : a > b ? 1 : left < right ? -1 : 1;
+  }
+
+  hashOf(key: string): bigint {
+    const hash = this.#hashes.get(key) ?? this.hashOfBytes(bytesOf(key));
+    this.#hashes.set(key, hash);
+    return hash;
+  }
+
+  hashOfBytes(bytes: Uint8Array): bigint {
+    this.#hash.hash(bytes, 0, bytes.length);
+    return (BigInt(this.#hash.high) << 32n) | BigInt(this.#hash.low);
+  }
+
+  #elementOf(database: number, key: string, { value, revision, deadline }: StoredKey): Element {
+    const hash = this.hashOf(key);
+    const element = new Element();
+    element.begin(1 + 256 * database);
+    element.word(Number(hash >> 32n));
+    element.word(Number(BigInt.asUintN(32, hash)));
+    element.number(revision);
+    if (deadline !== NEVER) element.number(deadline);
+    element.word(key.length);
+    element.word(value.length);
+    element.word(crc32c(bytesOf(value), 0, value.length));
+    element.end();
+    return element;
+  }
+}

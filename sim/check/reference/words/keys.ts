@@ -1,0 +1,133 @@
+/** The commands that find, list, delete, move and describe keys. */
+import type { Draft } from '../draft.ts';
+import { KEY_OVERHEAD, type Place } from '../key-space.ts';
+import { integerOf } from '../values.ts';
+import {
+  databaseIn,
+  fail,
+  integer,
+  OK,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+  valueAt,
+} from './row.ts';
+
+const PATTERN_BYTES_MAX = 1024;
+/** A client's cursor lacks this many low bits of the hash. */
+const CURSOR_SHIFT = 11n;
+
+const del: Run = (draft, ...keys) => keys.filter((key) => draft.remove(key)).length;
+const exists: Run = (draft, ...keys) => keys.filter((key) => draft.find(key) !== null).length;
+
+const rename: Run = (draft, key, target) => {
+  const { value, deadline } = draft.find(key) ?? fail('no such key');
+  if (key === target) return OK;
+  draft.put(target, value, deadline);
+  draft.remove(key);
+  return OK;
+};
+
+const renamenx: Run = (draft, key, target) => {
+  if (draft.find(key) !== null && draft.find(target) !== null) return 0;
+  rename(draft, key, target);
+  return 1;
+};
+
+function copyTo(draft: Draft, key: string, target: Place, mayReplace: boolean): boolean {
+  if (key === target.key && draft.database === target.database) {
+    fail('source and destination objects are the same');
+  }
+  const stored = draft.find(key);
+  const isFree = mayReplace || draft.find(target.key, target.database) === null;
+  if (stored === null || !isFree) return false;
+  draft.put(target.key, stored.value, stored.deadline, target.database);
+  return true;
+}
+
+const copy: Run = (draft, key, target, ...rest) => {
+  let { database } = draft;
+  let mayReplace = false;
+  while (rest.length > 0) {
+    const option = upper(rest.shift());
+    if (option === 'REPLACE') mayReplace = true;
+    else if (option === 'DB') database = databaseIn(rest.shift() ?? fail(SYNTAX));
+    else fail(SYNTAX);
+  }
+  return copyTo(draft, key, { database, key: target }, mayReplace);
+};
+
+const move: Run = (draft, key, word) =>
+  copyTo(draft, key, { database: databaseIn(word), key }, false) && draft.remove(key);
+
+const flush =
+  (scope: 'database' | 'all'): Run =>
+  (draft, mode = 'SYNC', ...rest) => {
+    if (rest.length > 0 || !['SYNC', 'ASYNC'].includes(upper(mode))) fail(SYNTAX);
+    draft.flush(scope);
+    return OK;
+  };
+
+const encoding: Run = (draft, key) => {
+  const value = valueAt(draft, key);
+  if (value === null) return null;
+  return integerOf(value) !== null ? 'int' : value.length <= 44 ? 'embstr' : 'raw';
+};
+
+const usage: Run = (draft, key, ...rest) => {
+  if (rest.length !== (upper(rest[0]) === 'SAMPLES' ? 2 : 0)) fail(SYNTAX);
+  if (rest.length > 0) integer(rest[1]!);
+  const value = valueAt(draft, key);
+  return value === null ? null : key.length + value.length + KEY_OVERHEAD;
+};
+
+function checkPattern(pattern: string): void {
+  if (pattern.length <= PATTERN_BYTES_MAX) return;
+  fail(`the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
+}
+
+const keys: Run = (draft, pattern) => {
+  checkPattern(pattern);
+  const page = draft.page(0n, Number.POSITIVE_INFINITY, pattern);
+  return page.cursor === 0n ? page.keys : fail('too many keys for KEYS. Use SCAN.');
+};
+
+const scan: Run = (draft, word, ...rest) => {
+  const from = /^([+-]?[0-9]+)?$/.test(word) ? BigInt(word.replace(/^[+-]/, '')) : 2n ** 64n;
+  if (from >= 2n ** 64n) fail('invalid cursor');
+  const options = new Map<string, string>();
+  while (rest.length > 0) {
+    const [name, operand] = [upper(rest.shift()), rest.shift() ?? fail(SYNTAX)];
+    if (name === 'COUNT' ? integer(operand) < 1n : name !== 'MATCH' && name !== 'TYPE')
+      fail(SYNTAX);
+    options.set(name, operand);
+  }
+  const pattern = options.get('MATCH') ?? '*';
+  checkPattern(pattern);
+  if (upper(options.get('TYPE') ?? 'string') !== 'STRING') return ['0', []];
+  const count = Math.max(2, Number(options.get('COUNT') ?? 10));
+  const { cursor, keys: found } = draft.page(from << CURSOR_SHIFT, count, pattern);
+  return [`${cursor === 0n ? 0 : cursor >> CURSOR_SHIFT || 1}`, found];
+};
+
+export const KEY_ROWS: Rows = {
+  DEL: [-2, 'write', del],
+  UNLINK: [-2, 'write', del],
+  EXISTS: [-2, 'read', exists],
+  TOUCH: [-2, 'read', exists],
+  TYPE: [2, 'read', (draft, key) => ({ simple: draft.find(key) === null ? 'none' : 'string' })],
+  RENAME: [3, 'write', rename],
+  RENAMENX: [3, 'write', renamenx],
+  COPY: [-3, 'write', copy],
+  MOVE: [3, 'write', move],
+  FLUSHDB: [-1, 'write', flush('database')],
+  FLUSHALL: [-1, 'write', flush('all')],
+  'OBJECT ENCODING': [3, 'read', encoding],
+  'MEMORY USAGE': [-3, 'read', usage],
+  DBSIZE: [1, 'read', (draft) => draft.count()],
+  KEYS: [2, 'read', keys],
+  SCAN: [-2, 'read', scan],
+  // The real store may choose any key, so no workload sends it.
+  RANDOMKEY: [1, 'read', (draft) => draft.keyAt(0n)],
+};

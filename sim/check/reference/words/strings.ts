@@ -1,0 +1,165 @@
+/** The commands that read and write values. */
+import { STATUS } from '../../../../src/core/types.ts';
+import type { Draft } from '../draft.ts';
+import { NEVER } from '../key-space.ts';
+import { type Calculated, floatSum, integerSum, overwritten, rangeOf } from '../values.ts';
+import { deadlineIn, persist, UNITS } from './expiry.ts';
+import {
+  fail,
+  integer,
+  NOT_AN_INTEGER,
+  OK,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+  valueAt,
+} from './row.ts';
+
+const CONDITIONS = ['NX', 'XX', 'IFEQ', 'IFNE'];
+const WITH_OPERAND = [...UNITS, 'IFEQ', 'IFNE'];
+
+interface Option {
+  readonly name: string;
+  readonly operand: string;
+}
+
+/** For each kind, the option that was given, or null. It may be repeated, but not mixed. */
+function optionsIn(words: string[], ...kinds: (readonly string[])[]): (Option | null)[] {
+  const options: (Option | null)[] = kinds.map(() => null);
+  while (words.length > 0) {
+    const name = upper(words.shift());
+    const kind = kinds.findIndex((names) => names.includes(name));
+    const operand = WITH_OPERAND.includes(name) ? words.shift() : '';
+    if (kind < 0 || operand === undefined || (options[kind]?.name ?? name) !== name) fail(SYNTAX);
+    options[kind] = { name, operand };
+  }
+  return options;
+}
+
+function holds({ name, operand }: Option, value: string | null): boolean {
+  if (name === 'NX' || name === 'XX') return (value === null) === (name === 'NX');
+  return (value === operand) === (name === 'IFEQ');
+}
+
+const set: Run = (draft, key, value, ...rest) => {
+  const [condition, expiry, get] = optionsIn(rest, CONDITIONS, [...UNITS, 'KEEPTTL'], ['GET']);
+  const keeps = expiry?.name === 'KEEPTTL';
+  const time = expiry && !keeps && { command: 'set', unit: expiry.name, word: expiry.operand };
+  const deadline = time ? deadlineIn(draft, time) : NEVER;
+  const old = valueAt(draft, key);
+  if (condition && !holds(condition, old)) return get ? old : null;
+  if (keeps) draft.rewrite(key, value);
+  else draft.putUntil(key, value, deadline);
+  return get ? old : OK;
+};
+
+const setex =
+  (command: string, unit: string): Run =>
+  (draft, key, word, value) => {
+    draft.putUntil(key, value, deadlineIn(draft, { command, unit, word }));
+    return OK;
+  };
+
+const getex: Run = (draft, key, ...rest) => {
+  const [expiry] = optionsIn(rest, [...UNITS, 'PERSIST']);
+  const value = valueAt(draft, key);
+  if (value === null || !expiry) return value;
+  const time = { command: 'getex', unit: expiry.name, word: expiry.operand };
+  if (expiry.name === 'PERSIST') persist(draft, key);
+  else draft.putUntil(key, value, deadlineIn(draft, time));
+  return value;
+};
+
+const getdel: Run = (draft, key) => {
+  const value = valueAt(draft, key);
+  draft.remove(key);
+  return value;
+};
+
+const mset: Run = (draft, ...words) => {
+  if (words.length % 2 === 1) fail("wrong number of arguments for 'mset' command");
+  for (let at = 0; at < words.length; at += 2) draft.put(words[at]!, words[at + 1]!, NEVER);
+  return OK;
+};
+
+const msetnx: Run = (draft, ...words) => {
+  if (words.length % 2 === 1) fail("wrong number of arguments for 'msetnx' command");
+  if (words.some((word, at) => at % 2 === 0 && draft.find(word) !== null)) return 0;
+  mset(draft, ...words);
+  return 1;
+};
+
+const delex: Run = (draft, key, ...rest) => {
+  if (rest.length > 2) fail(SYNTAX);
+  const [condition] = optionsIn(rest, ['IFEQ', 'IFNE']);
+  return (!condition || holds(condition, valueAt(draft, key))) && draft.remove(key);
+};
+
+const FAILURES = new Map<number, string>([
+  [STATUS.NOT_AN_INTEGER, NOT_AN_INTEGER],
+  [STATUS.NOT_A_FLOAT, 'value is not a valid float'],
+  [STATUS.OUT_OF_RANGE, 'increment or decrement would overflow'],
+  [STATUS.VALUE_TOO_LARGE, 'string exceeds maximum allowed size (proto-max-bulk-len)'],
+]);
+
+function rewrite(draft: Draft, key: string, value: Calculated): string {
+  if (typeof value === 'number') fail(FAILURES.get(value)!);
+  draft.rewrite(key, value);
+  return value;
+}
+
+const incrby: Run = (draft, key, by) =>
+  BigInt(rewrite(draft, key, integerSum(valueAt(draft, key) ?? '0', by)));
+
+const decrby: Run = (draft, key, by) => {
+  if (integer(by) === -(2n ** 63n)) fail('decrement would overflow');
+  return incrby(draft, key, `${-integer(by)}`);
+};
+
+const incrbyfloat: Run = (draft, key, by) => {
+  const sum = floatSum(valueAt(draft, key) ?? '0', by);
+  if (sum === STATUS.OUT_OF_RANGE) fail('increment would produce NaN or Infinity');
+  return rewrite(draft, key, sum);
+};
+
+const append: Run = (draft, key, part) => {
+  const value = valueAt(draft, key) ?? '';
+  return rewrite(draft, key, overwritten(value, value.length, part)).length;
+};
+
+const setrange: Run = (draft, key, offset, part) => {
+  if (integer(offset) < 0n) fail('offset is out of range');
+  const value = valueAt(draft, key) ?? '';
+  if (part === '') return value.length;
+  return rewrite(draft, key, overwritten(value, Number(offset), part)).length;
+};
+
+const getrange: Run = (draft, key, first, last) =>
+  rangeOf(valueAt(draft, key) ?? '', integer(first), integer(last));
+
+export const STRING_ROWS: Rows = {
+  GET: [2, 'read', valueAt],
+  MGET: [-2, 'read', (draft, ...keys) => keys.map((key) => valueAt(draft, key))],
+  STRLEN: [2, 'read', (draft, key) => valueAt(draft, key)?.length ?? 0],
+  GETRANGE: [4, 'read', getrange],
+  SUBSTR: [4, 'read', getrange],
+  SET: [-3, 'write', set],
+  SETNX: [3, 'write', msetnx],
+  SETEX: [4, 'write', setex('setex', 'EX')],
+  PSETEX: [4, 'write', setex('psetex', 'PX')],
+  GETSET: [3, 'write', (draft, key, value) => set(draft, key, value, 'GET')],
+  GETEX: [-2, 'write', getex],
+  GETDEL: [2, 'write', getdel],
+  MSET: [-3, 'write', mset],
+  MSETNX: [-3, 'write', msetnx],
+  SETRANGE: [4, 'write', setrange],
+  APPEND: [3, 'write', append],
+  INCR: [2, 'write', (draft, key) => incrby(draft, key, '1')],
+  DECR: [2, 'write', (draft, key) => incrby(draft, key, '-1')],
+  INCRBY: [3, 'write', incrby],
+  DECRBY: [3, 'write', decrby],
+  INCRBYFLOAT: [3, 'write', incrbyfloat],
+  DELIFEQ: [3, 'write', (draft, key, value) => delex(draft, key, 'IFEQ', value)],
+  DELEX: [-2, 'write', delex],
+};

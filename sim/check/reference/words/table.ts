@@ -1,0 +1,57 @@
+/**
+ * The reference's commands on keys, written from Redis' documentation and docs/redis.md. They do not
+ * use src/core/commands, because a shared bug would go unnoticed.
+ *
+ * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts.
+ */
+import type { Draft } from '../draft.ts';
+import { EXPIRY_ROWS } from './expiry.ts';
+import { KEY_ROWS } from './keys.ts';
+import { ErrorReply, type Reply, type Run, upper } from './row.ts';
+import { STRING_ROWS } from './strings.ts';
+
+interface Row {
+  readonly arity: number;
+  readonly access: 'read' | 'write';
+  readonly run: Run;
+  /** 2 for a subcommand. */
+  readonly nameWords: number;
+}
+
+export const ROWS: ReadonlyMap<string, Row> = new Map(
+  Object.entries({ ...STRING_ROWS, ...KEY_ROWS, ...EXPIRY_ROWS }).map(
+    ([name, [arity, access, run]]) => [
+      name,
+      { arity, access, run, nameWords: name.split(' ').length },
+    ],
+  ),
+);
+
+/** Null for an unknown command or a wrong number of words. */
+export function rowOf(words: readonly string[]): Row | null {
+  const name = upper(words[0]);
+  const row = ROWS.get(name) ?? ROWS.get(`${name} ${upper(words[1])}`);
+  if (row === undefined) return null;
+  return (row.arity < 0 ? words.length >= -row.arity : words.length === row.arity) ? row : null;
+}
+
+/** Runs a valid command. Returns its reply in that version of RESP. */
+export function replyTo(draft: Draft, words: readonly string[], protocol: number): string {
+  const { run, nameWords } = rowOf(words)!;
+  try {
+    return encode(run(draft, ...words.slice(nameWords)), protocol);
+  } catch (error) {
+    if (!(error instanceof ErrorReply)) throw error;
+    return `-${error.text.replace(/[\r\n]/g, ' ')}\r\n`;
+  }
+}
+
+function encode(reply: Reply, protocol: number): string {
+  if (reply === null) return protocol === 3 ? '_\r\n' : '$-1\r\n';
+  if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`;
+  if (typeof reply !== 'object') return `:${BigInt(reply)}\r\n`;
+  if ('simple' in reply) return `+${reply.simple}\r\n`;
+  const items = 'pairs' in reply ? reply.pairs.flat() : reply;
+  const head = items !== reply && protocol === 3 ? `%${items.length / 2}` : `*${items.length}`;
+  return `${head}\r\n${items.map((item) => encode(item, protocol)).join('')}`;
+}

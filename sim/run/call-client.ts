@@ -1,0 +1,170 @@
+/**
+ * A client that sends random CALLs to any node: several commands, databases and conditions.
+ *
+ * 1. It shares its keys with transaction-client.ts. transaction-results.ts checks each reply.
+ * 2. Most calls in the group of its session use the session, and it retries those that write.
+ * 3. It acknowledges results late, so that they pile up in the store.
+ */
+import { asciiBytes } from '../../src/base/text.ts';
+import { newRequestView, type RequestView } from '../../src/core/protocol/client.ts';
+import { REQUEST } from '../../src/core/protocol/wire.ts';
+import { COMMANDS_LEVEL } from '../../src/core/settings.ts';
+import { STATUS } from '../../src/core/types.ts';
+import type { TransactionResults } from '../check/invariants/transaction-results.ts';
+import { violate } from '../check/online/violate.ts';
+import type { Answer } from '../check/reference/answer.ts';
+import { textIn } from '../check/reference/commands.ts';
+import type { Stream } from '../world/streams.ts';
+import { CheckedKeys, checkRefusalOf } from './checked-keys.ts';
+import { ClientSession } from './client-session.ts';
+import { type Attempt, type ClientOptions, Pipeline, type Refusal } from './pipeline.ts';
+import { type DrawnCall, drawCall, encodeCall, nameOf } from './random-calls.ts';
+import { checkRefusal } from './reply-checks.ts';
+import { Retries } from './retries.ts';
+
+const NO_KEY = new Uint8Array(0);
+const SESSION_PERMILLE = 800;
+const ACKNOWLEDGING_PERMILLE = 100;
+
+interface Call {
+  readonly drawn: DrawnCall;
+  readonly view: RequestView;
+  readonly payload: string;
+  readonly results: TransactionResults;
+  readonly hasSeveralGroups: boolean;
+  /** Its place in the session. 0: it is not retried. */
+  readonly sequence: number;
+  tries: number;
+  /** Whether an earlier attempt may have run. */
+  isUncertain: boolean;
+}
+
+export class CallClient {
+  /** Calls that the store has answered. */
+  served = 0;
+  readonly #options: ClientOptions;
+  readonly #stream: Stream;
+  readonly #keys: CheckedKeys;
+  readonly #pipeline: Pipeline;
+  readonly #session = new ClientSession(false);
+  readonly #retries = new Retries<Call>();
+  readonly #due: Call[] = [];
+  /** The calls that it may still retry, oldest first. */
+  readonly #open = new Set<Call>();
+  readonly #revisions = new Map<string, number>();
+
+  constructor(options: ClientOptions) {
+    const { name, cluster } = options;
+    this.#options = options;
+    this.#stream = cluster.world.streams.stream(`calls:${name}`);
+    this.#keys = new CheckedKeys(name, cluster, this.#stream);
+    this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
+  }
+
+  /** Sends about every `meanMs`. 0: never. */
+  start(meanMs: number): void {
+    this.#pipeline.start(meanMs);
+  }
+
+  end(): void {
+    this.#pipeline.end();
+  }
+
+  /** Whether the session is this client's, or may be the one that it is opening. */
+  mayOwn(id: number): boolean {
+    return this.#session.mayBe(id);
+  }
+
+  #next(): Attempt {
+    if (this.#session.id === 0 && !this.#session.isOpening) return this.#opening();
+    if (this.#due.length === 0) this.#due.push(...this.#retries.take());
+    const call = this.#due.shift() ?? this.#draw();
+    if (call.sequence > 0 && (call.tries > 0 || this.#stream.permille(ACKNOWLEDGING_PERMILLE))) {
+      const oldest = [...this.#open].find(({ view }) => view.session === call.view.session)!;
+      call.view.lowestUnacknowledged = oldest.sequence;
+    }
+    return {
+      view: call.view,
+      answered: (answer) => this.#answered(call, answer),
+      refused: (refusal, answer) => this.#refused(call, refusal, answer),
+      lost: () => this.#failed(call, 'UNCERTAIN', true),
+    };
+  }
+
+  #opening(): Attempt {
+    const opened = (id: number): void => {
+      this.#session.answered(REQUEST.OPEN_SESSION, id !== 0, id);
+    };
+    return {
+      view: this.#session.open(),
+      answered: ({ revision }) => opened(revision),
+      refused: ({ code, outcome }) => {
+        checkRefusal(code, outcome);
+        opened(0);
+      },
+      lost: () => opened(0),
+    };
+  }
+
+  #draw(): Call {
+    const { cluster, mayFlush } = this.#options;
+    const stream = this.#stream;
+    const prefix = this.#keys.drawPrefix();
+    const isWrite = stream.permille(700);
+    const wall = cluster.known()[0]?.wall ?? 0;
+    const isOneGroup = !this.#keys.ring.isSplit;
+    const setting = { prefix, wall, revisions: this.#revisions, mayFlush, isOneGroup };
+    const drawn = drawCall(stream, setting, isWrite);
+    const name = this.#keys.drawUnique(prefix);
+    drawn.commands.push({ database: 0, protocol: 2, words: ['GET', name] });
+    const view = { ...newRequestView(), command: REQUEST.CALL, value: encodeCall(drawn) };
+    const payload = textIn(view.value, 0, view.value.length);
+    const group = this.#keys.groupOf(asciiBytes(prefix));
+    const results = cluster.transactionResults(group);
+    results.sent(payload, { name, isWrite, database: null });
+    const hasSeveralGroups = this.#keys.groupOf(asciiBytes(name)) !== group;
+    const hasSession = this.#session.id !== 0 && group === this.#keys.groupOf(NO_KEY);
+    const place = hasSession && stream.permille(SESSION_PERMILLE) ? this.#session.use(view) : 0;
+    const sequence = isWrite ? place : 0;
+    const state = { sequence, tries: 0, isUncertain: false };
+    const call = { drawn, view, payload, results, hasSeveralGroups, ...state };
+    if (sequence > 0) this.#open.add(call);
+    return call;
+  }
+
+  #answered(call: Call, answer: Answer): void {
+    if (call.hasSeveralGroups) violate('client-oracle', 'a call spans several groups');
+    this.#open.delete(call);
+    call.results.replied(call.payload, answer);
+    this.served++;
+    this.#options.cluster.probes.sometimes('call-retried', call.isUncertain);
+    const { conditions, commands } = call.drawn;
+    if (answer.status === STATUS.CONDITION_FAILED) {
+      const { database, key } = conditions[answer.value!.charCodeAt(3)]!;
+      this.#revisions.set(nameOf(database, key), answer.revision);
+    } else if (answer.revision > 0) {
+      // A guess, so that conditions often hold.
+      const { database, words } = commands[0]!;
+      this.#revisions.set(nameOf(database, words[1] ?? ''), answer.revision);
+    }
+  }
+
+  #refused(call: Call, refusal: Refusal, answer: Answer | null): void {
+    const { hasSeveralGroups } = call;
+    checkRefusalOf({ level: COMMANDS_LEVEL, hasSeveralGroups }, refusal, this.#options.cluster);
+    if (refusal.code === 'SESSION_EXPIRED') this.#session.expired(call.view.session);
+    if (answer === null) this.#failed(call, refusal.code, refusal.outcome !== 'not-applied');
+    else {
+      this.#open.delete(call);
+      call.results.replied(call.payload, answer);
+    }
+  }
+
+  #failed(call: Call, code: string, mayHaveRun: boolean): void {
+    call.isUncertain ||= mayHaveRun;
+    if (this.#retries.keep(call, this.#session.id, code)) return;
+    this.#open.delete(call);
+    if (call.isUncertain) call.results.abandoned(call.payload);
+    else call.results.replied(call.payload, 'refused');
+  }
+}

@@ -1,0 +1,182 @@
+/** Draws lists of commands as words, over a few keys in a few databases. */
+import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/list.ts';
+import { mayWrite } from '../check/reference/command-list.ts';
+import { bytesOf } from '../check/reference/commands.ts';
+import type { Stream } from '../world/streams.ts';
+import { drawDatabase } from './checked-keys.ts';
+import type { TransactionSetting } from './random-transactions.ts';
+
+/** One line for each command. A word in lower case stands for one of its CHOICES. */
+export const TEMPLATES = [
+  'GET key',
+  'MGET keys',
+  'STRLEN key',
+  'GETRANGE key index index',
+  'SUBSTR key index index',
+  'SET key value',
+  'SET key value condition get expiry',
+  'SET key value expiry condition condition',
+  'SETNX key value',
+  'SETEX key seconds value',
+  'PSETEX key ms value',
+  'GETSET key value',
+  'GETEX key expiry',
+  'GETDEL key',
+  'MSET key value pair',
+  'MSETNX key value pair',
+  'SETRANGE key offset value',
+  'APPEND key value',
+  'INCR key',
+  'DECR key',
+  'INCRBY key number',
+  'DECRBY key number',
+  'INCRBYFLOAT key number',
+  'DELIFEQ key value',
+  'DELEX key condition',
+  'DEL keys',
+  'UNLINK keys',
+  'EXISTS keys',
+  'TOUCH keys',
+  'TYPE key',
+  'RENAME key key',
+  'RENAMENX key key',
+  'COPY key key copying copying',
+  'MOVE key database',
+  'OBJECT ENCODING key',
+  'MEMORY USAGE key samples',
+  'EXPIRE key seconds when when',
+  'PEXPIRE key ms when',
+  'EXPIREAT key unix-seconds when',
+  'PEXPIREAT key unix-ms when',
+  'PERSIST key',
+  'TTL key',
+  'PTTL key',
+  'EXPIRETIME key',
+  'PEXPIRETIME key',
+  'DBSIZE',
+  'KEYS pattern',
+  'SCAN cursor scanning scanning',
+  'FLUSHDB flushing',
+  'FLUSHALL flushing',
+];
+
+const I64_MAX = '9223372036854775807';
+const I64_MIN = '-9223372036854775808';
+
+/** Each choice is a template too. Some are invalid. */
+const CHOICES: Readonly<Record<string, readonly string[]>> = {
+  keys: ['key', 'key key', 'key key key'],
+  pair: ['', 'key value', 'key value', 'key value', 'key'],
+  // Three of the long ones fill the smallest budget for results.
+  value: ['number', 'number', 'empty', 'b', 'bb', 'B\r\n\xff', 'c'.repeat(45), 'd'.repeat(1_400)],
+  number: ['0', '1', '7', '-3', '0.1', '2.5e3', 'inf', I64_MAX, I64_MIN],
+  index: ['0', '1', '2', '5', '-1', '-2', '-6', I64_MAX, '?'],
+  offset: ['0', '1', '4', '-1', '8388608000', '?'],
+  seconds: ['1', '1', '2', '3', '0', '-1', I64_MAX, '?'],
+  ms: ['1', '20', '100', '400', '1400', '3000', '0', '-5', '9007199254740993'],
+  expiry: ['', 'EX seconds', 'PX ms', 'Px ms', 'EXAT unix-seconds', 'PXAT unix-ms', 'keeping'],
+  keeping: ['KEEPTTL', 'PERSIST'],
+  condition: ['', '', '', 'NX', 'XX', 'IFEQ value', 'IFNE value'],
+  get: ['', 'GET'],
+  when: ['', '', '', '', 'NX', 'XX', 'GT', 'LT', 'Lt', '?'],
+  database: ['0', '0', '1', '1', '15', '16', '-1', '?'],
+  copying: ['', 'REPLACE', 'DB database'],
+  samples: ['', '', 'SAMPLES number', '?'],
+  pattern: ['*1', '*[0-2]', '{*}?'],
+  cursor: ['0', '0', '4503599627370496', '?'],
+  scanning: ['', 'COUNT number', 'MATCH pattern', 'TYPE STRING', 'TYPE LIST'],
+  flushing: ['', '', 'ASYNC', '?'],
+};
+
+const KEYS = 5;
+const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
+/** Between entries these count from a time that no checker knows. So only writes have them. */
+const TIMED = /^P?TTL /;
+const FLUSH_PERMILLE = 250;
+
+export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'> {
+  /** The revisions that the client has last seen, by `nameOf`. */
+  readonly revisions: ReadonlyMap<string, number>;
+  /** Whether it may flush database 0, which holds the keys of other clients. */
+  readonly mayFlush: boolean;
+  /** With several groups, a node refuses the commands on all keys. */
+  readonly isOneGroup: boolean;
+}
+
+interface Condition {
+  readonly database: number;
+  readonly key: string;
+  /** Null: the key is only observed. */
+  readonly revision: number | null;
+}
+
+interface Command {
+  readonly database: number;
+  readonly protocol: 2 | 3;
+  readonly words: readonly string[];
+}
+
+export interface DrawnCall {
+  readonly conditions: Condition[];
+  readonly commands: Command[];
+}
+
+export const nameOf = (database: number, key: string): string => `${database} ${key}`;
+
+const READS = TEMPLATES.filter((template) => {
+  const words = template.split(' ');
+  const isWrite = [1, 2, 3, 4, 5, 6].some((count) => mayWrite([...words, '', ''].slice(0, count)));
+  return !isWrite && !TIMED.test(template);
+});
+
+export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean): DrawnCall {
+  const usual = drawDatabase(stream);
+  const conditions = Array.from({ length: stream.pick([0, 0, 0, 1, 2]) }, () => {
+    const [key] = expand(stream, setting, 'key') as [string];
+    const revision = stream.permille(300) ? null : (setting.revisions.get(nameOf(usual, key)) ?? 0);
+    return { database: usual, key, revision };
+  });
+  const commands = Array.from({ length: stream.pick([1, 1, 2, 3, 6]) }, (): Command => {
+    const database = stream.permille(750) ? usual : drawDatabase(stream);
+    let template: string;
+    do template = stream.pick(isWrite ? TEMPLATES : READS);
+    while (!isAllowed(stream, setting, template, database));
+    return { database, protocol: stream.pick([2, 3]), words: expand(stream, setting, template) };
+  });
+  if (isWrite && !commands.some(({ words }) => mayWrite(words))) {
+    commands.push({
+      database: usual,
+      protocol: 2,
+      words: expand(stream, setting, 'SET key value'),
+    });
+  }
+  return { conditions, commands };
+}
+
+function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
+  if (template.includes(' key')) return true;
+  if (!setting.isOneGroup || !template.startsWith('FLUSH')) return setting.isOneGroup;
+  const sparesOthers = template.startsWith('FLUSHDB') && database > 0;
+  return (setting.mayFlush || sparesOthers) && stream.permille(FLUSH_PERMILLE);
+}
+
+function expand(stream: Stream, setting: CallSetting, template: string): string[] {
+  return template.split(' ').flatMap((word) => {
+    if (word === '') return [];
+    if (word === 'empty') return [''];
+    if (word === 'key') return [`${setting.prefix}${stream.below(KEYS)}`];
+    if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];
+    if (word === 'unix-seconds') return [`${Math.floor(setting.wall / 1_000) + stream.below(4)}`];
+    const choices = CHOICES[word];
+    return choices === undefined ? [word] : expand(stream, setting, stream.pick(choices));
+  });
+}
+
+export const encodeCall = ({ commands, conditions }: DrawnCall): Uint8Array =>
+  encodeCommandList(
+    commands,
+    conditions.map(({ database, key, revision }) => {
+      const kind = revision === null ? CONDITION_KIND.OBSERVED : CONDITION_KIND.REVISION;
+      return { database, kind, revision: revision ?? 0, key: bytesOf(key) };
+    }),
+  );

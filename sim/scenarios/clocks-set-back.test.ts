@@ -38,7 +38,8 @@ test.each([
     if (restarts) for (const id of all) scenario.kill(id);
     step(wrong, -DAY_MS);
     if (restarts) for (const id of all) scenario.start(id);
-    scenario.converge();
+    scenario.request((native) => native.get('k'));
+    scenario.pass(100);
     const end = wall() + HOUR_MS;
     expect(ask('SET lock v PX 1000', `SET token v PXAT ${end}`, 'PEXPIRETIME token')).toEqual([
       ...['+OK', '+OK'],

@@ -14,7 +14,7 @@ export interface Core<Config, State, Event, Out> {
   step(state: State, event: Event, now: Millis, out: Out): void;
   /** When the machine next wants a tick; `NEVER` if it does not. */
   deadline(state: State): Millis;
-  /** Invariants: every step in the simulator, sampled in production. Throws InvariantViolation. */
+  /** Invariants, which the simulator checks after every step. Throws InvariantViolation. */
   check(state: State): void;
 }
 

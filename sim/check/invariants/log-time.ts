@@ -39,7 +39,9 @@ export class LogTimeCheck {
     for (const { id, raft, store, logClock } of groups) {
       if (raft.leading === null) continue;
       const hasOffset = logClock.offset > 0 || raft.leading.stampFloor > 0;
-      if (hasOffset && store.settings!.featureLevel < COMMANDS_LEVEL) {
+      // A new leader finds the offset in its log before it has applied the level.
+      const hasApplied = store.appliedIndex >= raft.leading.noopIndex;
+      if (hasOffset && hasApplied && store.settings!.featureLevel < COMMANDS_LEVEL) {
         violate('state-machine-safety', `node ${config.id} has an offset below its feature level`);
       }
       const offset = Math.max(logClock.offset, this.#offsets.get(id) ?? 0);

@@ -121,7 +121,7 @@ export function runCommandList(draft: Draft, { conditions, commands }: TextComma
   });
   const isTouched = conditions.some(
     (condition, at) =>
-      condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasChanged(condition)),
+      condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasWritten(condition)),
   );
   const value = bigEndian(Number(isTouched), REPLIES_AT) + replies.join('');
   return answer(STATUS.VALUE, draft.isChanged ? draft.revision : 0, value);

@@ -34,6 +34,9 @@ export class Draft {
   readonly #changes: (Place & { readonly old: StoredKey | null })[] = [];
 
   /** `now`: the time that TTL counts from. */
+  /** Also the keys that got an expiry in the past. */
+  readonly #written: Place[] = [];
+
   constructor(before: Before, now = before.time) {
     this.#before = before;
     this.revision = before.revision + 1;
@@ -44,8 +47,8 @@ export class Draft {
     return this.#changes.length > 0;
   }
 
-  wasChanged({ database, key }: Place): boolean {
-    return this.#changes.some((change) => change.database === database && change.key === key);
+  wasWritten({ database, key }: Place): boolean {
+    return this.#written.some((place) => place.database === database && place.key === key);
   }
 
   undo(): void {
@@ -61,6 +64,7 @@ export class Draft {
   }
 
   put(key: string, value: string, deadline: number, database = this.database): void {
+    this.#written.push({ database, key });
     this.#change(database, key, { value, revision: this.revision, deadline });
   }
 
@@ -71,6 +75,7 @@ export class Draft {
 
   /** A deadline that is not in the future deletes the key. Returns whether anything changed. */
   putUntil(key: string, value: string, deadline: number): boolean {
+    this.#written.push({ database: this.database, key });
     if (deadline <= this.#before.time) return this.remove(key);
     this.put(key, value, deadline);
     return true;

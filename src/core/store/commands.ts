@@ -194,9 +194,10 @@ function transact(state: StoreState, bytes: Uint8Array, view: CommandView, lane:
   runTransaction(state, bytes, view, lane);
 }
 
-function setClockOffset(state: StoreState, bytes: Uint8Array, { valueAt }: CommandView): number {
-  if (!isAtCommandsLevel(state) || !isSafeU64(bytes, valueAt)) return STATUS.MALFORMED;
-  state.clockOffset = getU64(bytes, valueAt);
+function setClockOffset(state: StoreState, bytes: Uint8Array, view: CommandView): number {
+  const isOffset = view.valueBytes === 8 && isSafeU64(bytes, view.valueAt);
+  if (!isAtCommandsLevel(state) || !isOffset) return STATUS.MALFORMED;
+  state.clockOffset = getU64(bytes, view.valueAt);
   return STATUS.OK;
 }
 

@@ -1,9 +1,22 @@
 /** Exactly-once semantics: one test per session rule. */
+
 import { describe, expect, test } from 'vitest';
 import { encodeSwap } from '../command.ts';
 import { encodeChanges } from '../settings.ts';
+import { TX, TX_ROW_BYTES } from '../transaction.ts';
 import { OPERATION, STATUS } from '../types.ts';
-import { bytesOf, type Command, digits, dump, keyed, put, Replica, type Row } from './fixture.ts';
+import {
+  bytesOf,
+  type Command,
+  digits,
+  dump,
+  keyed,
+  onKey,
+  put,
+  Replica,
+  type Row,
+  transaction,
+} from './fixture.ts';
 
 const OTHER = '0123456789abcdee';
 const OPEN: Command = { operation: OPERATION.OPEN_SESSION };
@@ -130,28 +143,29 @@ describe('a session', () => {
   });
 });
 
-describe('results', () => {
-  const append = (session: number, sequence: number, bytes: number): Command =>
-    keyed(OPERATION.PUT, 'v', {
-      value: bytesOf('x'.repeat(bytes)),
-      flags: 32,
-      session,
-      sequence,
-      lowestUnacknowledged: 0,
-    });
+describe('below feature level 4, results', () => {
+  /** A write whose result has `bytes` bytes: two rows, and the value that it reads back. */
+  const write = (session: number, sequence: number, bytes: number): Command => ({
+    ...transaction([onKey(TX.SET, 'v', 'x'.repeat(bytes - 2 * TX_ROW_BYTES)), onKey(TX.GET, 'v')]),
+    session,
+    sequence,
+    lowestUnacknowledged: 0,
+  });
 
   test('above 4 KiB answer APPLIED_RESULT_DROPPED on a retry, with the revision', () => {
-    const replica = Replica.formed();
+    const replica = Replica.formed({ featureLevel: 3 });
     const id = opened(replica);
-    replica.run([append(id, 0, 4096), append(id, 1, 4097), append(id, 2, 1)]);
-    const rows = replica.run([append(id, 1, 4097), append(id, 2, 1)]);
-    expect(rows[0]).toEqual({ status: STATUS.VALUE, revision: 3, value: 'x'.repeat(4096) });
-    expect(rows[1]).toEqual({ status: STATUS.APPLIED_RESULT_DROPPED, revision: 4, value: '' });
+    const writes = [write(id, 0, 4096), write(id, 1, 4097)];
+    const [first] = replica.run(writes);
+    const rows = replica.run(writes);
+    expect(first!.value).toHaveLength(4096);
+    expect(rows[0]).toEqual(first);
+    expect(rows[1]).toEqual({ status: STATUS.APPLIED_RESULT_DROPPED, revision: 3, value: '' });
     expect(dump(replica.restored().state)).toEqual(dump(replica.state));
   });
 
   test('above 4 KiB never report a failed swap as applied', () => {
-    const replica = Replica.formed();
+    const replica = Replica.formed({ featureLevel: 3 });
     const id = opened(replica);
     replica.one(keyed(OPERATION.PUT, 'v', { value: bytesOf('x'.repeat(4097)) }));
     const ifAbsent = keyed(OPERATION.COMPARE_AND_SWAP, 'v', {
@@ -170,12 +184,12 @@ describe('results', () => {
   });
 
   test('have a byte budget, which frees up as floors rise', () => {
-    const replica = Replica.formed({ sessionResultBytesMax: 4096 });
+    const replica = Replica.formed({ sessionResultBytesMax: 4096, featureLevel: 3 });
     const id = opened(replica);
-    replica.run([append(id, 0, 3000), append(id, 1, 3000), append(id, 2, 3000)]);
+    replica.run([write(id, 0, 3000), write(id, 1, 3000), write(id, 2, 3000)]);
     expect(replica.state.sessions.resultBytes).toBe(3000);
-    expect(status(replica.one(append(id, 2, 1)))).toBe(STATUS.APPLIED_RESULT_DROPPED);
-    replica.one({ ...append(id, 3, 3000), lowestUnacknowledged: 3 });
+    expect(status(replica.one(write(id, 2, 3000)))).toBe(STATUS.APPLIED_RESULT_DROPPED);
+    replica.one({ ...write(id, 3, 3000), lowestUnacknowledged: 3 });
     expect(replica.state.sessions.resultBytes).toBe(3000);
   });
 });

@@ -42,7 +42,6 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
     case OPERATION.CLOCK:
-      return keyBytes === 0 && valueBytes === 8;
     case OPERATION.TRANSACTION:
     case OPERATION.COMMANDS:
     case OPERATION.SETTINGS:

@@ -5,6 +5,7 @@
  * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts.
  */
 import type { Draft } from '../draft.ts';
+import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { KEY_ROWS } from './keys.ts';
 import { ErrorReply, type Reply, type Run, upper } from './row.ts';
@@ -19,7 +20,7 @@ interface Row {
 }
 
 export const ROWS: ReadonlyMap<string, Row> = new Map(
-  Object.entries({ ...STRING_ROWS, ...KEY_ROWS, ...EXPIRY_ROWS }).map(
+  Object.entries({ ...STRING_ROWS, ...KEY_ROWS, ...EXPIRY_ROWS, ...BITMAP_ROWS }).map(
     ([name, [arity, access, run]]) => [
       name,
       { arity, access, run, nameWords: name.split(' ').length },

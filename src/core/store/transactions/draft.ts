@@ -41,10 +41,10 @@ export class DraftKey {
   isChanged = false;
   /** Its record has expired, but is still in the table. */
   wasExpired = false;
-  /** A SET reached it, even if that changed nothing because its expiry had passed. */
-  wasSet = false;
-  /** Its database was flushed since. */
-  isForgotten = false;
+  /** It existed or was written. A SET counts even if its expiry had passed. */
+  wasTouched = false;
+  /** The request reports `wasTouched`, so the key stays in the draft when its database is flushed. */
+  isObserved = false;
   nextInBucket: DraftKey | null = null;
 }
 
@@ -176,13 +176,7 @@ export class Draft {
     const table = tableOf(this.#state!, database);
     if (!this.isChanged && table.keys === 0) return;
     if (!this.isFlushed(database)) this.addedBytes -= table.logicalBytes;
-    for (let row = 0; row < this.#count; row++) {
-      const key = this.#keys[row]!;
-      if (key.database !== database || key.isForgotten) continue;
-      this.addedBytes -= key.logicalBytes - key.storedBytes;
-      key.isForgotten = true;
-    }
-    this.#dropForgotten();
+    this.#forgetKeys(database);
     this.isChanged = true;
     this.flushed |= 1 << database;
     this.#addedKeys[database] = 0;
@@ -221,6 +215,7 @@ export class Draft {
     if (!key.isChanged) this.changed[this.changedCount++] = key;
     this.isChanged = true;
     key.isChanged = true;
+    key.wasTouched = true;
     key.exists = exists;
     key.logicalBytes = logicalBytes;
     key.revision = exists ? this.revision : 0;
@@ -237,13 +232,9 @@ export class Draft {
     key.keyBytes = keyBytes;
     key.hashHigh = table.hashHigh;
     key.hashLow = table.hashLow;
-    key.exists = false;
-    key.revision = 0;
-    key.logicalBytes = 0;
-    key.storedBytes = 0;
-    key.isChanged = false;
-    key.wasExpired = false;
-    key.wasSet = false;
+    key.wasTouched = false;
+    key.isObserved = false;
+    makeMissing(key);
     this.#link(key);
     return key;
   }
@@ -258,6 +249,7 @@ export class Draft {
     if (key.wasExpired) return;
     this.noteDeadline(record.deadline);
     key.exists = true;
+    key.wasTouched = true;
     key.value = record.bytes;
     key.valueAt = record.valueAt;
     key.valueBytes = record.valueBytes;
@@ -266,12 +258,17 @@ export class Draft {
     key.revision = record.revision;
   }
 
-  /** Takes the keys of a flushed database out of the draft. Their objects are not reused. */
-  #dropForgotten(): void {
+  /** Takes the keys of a flushed database out of the draft. */
+  #forgetKeys(database: number): void {
     const keys = this.#keys.slice(0, this.#count);
-    for (const key of keys) this.#buckets[this.#bucketOf(key.hashLow)] = null;
-    const kept = keys.filter(({ isForgotten }) => !isForgotten);
-    const changed = this.changed.slice(0, this.changedCount).filter((key) => !key.isForgotten);
+    for (const key of keys) {
+      this.#buckets[this.#bucketOf(key.hashLow)] = null;
+      if (key.database !== database) continue;
+      this.addedBytes -= key.logicalBytes - key.storedBytes;
+      makeMissing(key);
+    }
+    const kept = keys.filter((key) => key.database !== database || key.isObserved);
+    const changed = this.changed.slice(0, this.changedCount).filter(({ isChanged }) => isChanged);
     this.workBytes += KEY_OVERHEAD_BYTES * kept.length;
     this.#keys.length = 0;
     this.#count = 0;
@@ -301,6 +298,15 @@ export class Draft {
 }
 
 const newBuckets = (count: number): (DraftKey | null)[] => new Array(count).fill(null);
+
+function makeMissing(key: DraftKey): void {
+  key.exists = false;
+  key.revision = 0;
+  key.logicalBytes = 0;
+  key.storedBytes = 0;
+  key.isChanged = false;
+  key.wasExpired = false;
+}
 
 function isNamed({ key, keyAt, keyBytes }: DraftKey, bytes: Uint8Array, at: number): boolean {
   for (let offset = 0; offset < keyBytes; offset++) {

@@ -60,7 +60,7 @@ const lengthOf = (key: DraftKey): number => (key.exists ? key.valueBytes : 0);
 
 function set(context: TxContext, key: DraftKey): void {
   const { command, draft, rows } = context;
-  key.wasSet = true;
+  key.wasTouched = true;
   const isKept = command.expiry === EXPIRY.KEEP;
   const deadline = isKept ? NO_DEADLINE : deadlineOf(context);
   if (deadline > draft.logTime) {

@@ -50,8 +50,10 @@ function checkConditions(context: TxContext, observed: DraftKey[], lane: ResultL
   for (let position = 0; position < list.conditions; position++) {
     list.nextCondition();
     const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database);
-    if (list.kind === CONDITION_KIND.OBSERVED) observed.push(key);
-    else if (key.revision !== list.revision)
+    if (list.kind === CONDITION_KIND.OBSERVED) {
+      key.isObserved = true;
+      observed.push(key);
+    } else if (key.revision !== list.revision)
       return pushFailedCondition(context, position, key, lane);
   }
   return true;
@@ -81,12 +83,10 @@ function runAndCommit(state: StoreState, { isRead, observed }: Request, lane: Re
     const { bytes, start, pendingBytes } = arena;
     putU32BE(bytes, start, isRead ? draft.hits : 0);
     putU32BE(bytes, start + 4, isRead ? draft.misses : 0);
-    putU32BE(bytes, start + 8, Number(observed.some(isTouched)));
+    putU32BE(bytes, start + 8, Number(observed.some(({ wasTouched }) => wasTouched)));
     lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, bytes, start, pendingBytes);
   }
 }
-
-const isTouched = (key: DraftKey): boolean => key.exists || key.isChanged || key.wasSet;
 
 /**
  * Runs the command in `call.args` on the draft, and appends its reply to `call.out`. Returns false if

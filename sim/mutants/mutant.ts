@@ -16,7 +16,7 @@ export interface Edit {
   readonly replace: string;
 }
 
-/** 1: CI hunts it. 2: hunted on demand. directed: a test of docs/scenarios.md fails under it. */
+/** 1: CI hunts it. 2: hunted on demand. directed: a test in scenarios/index.tsv fails under it. */
 type Tier = 1 | 2 | 'directed';
 
 export interface Mutant {

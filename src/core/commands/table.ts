@@ -5,6 +5,7 @@ import { BITFIELD_COMMANDS } from './bitfield.ts';
 import { BITMAP_COMMANDS } from './bitmaps.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
+import { LCS_COMMANDS } from './lcs.ts';
 import { LISTING_COMMANDS } from './listing.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { type Command, someKey } from './row.ts';
@@ -14,6 +15,7 @@ import { STRING_COMMANDS } from './strings.ts';
 export const STORE_COMMANDS: readonly Command[] = [
   ...STRING_COMMANDS,
   ...SET_COMMANDS,
+  ...LCS_COMMANDS,
   ...KEY_COMMANDS,
   ...DATABASE_COMMANDS,
   ...EXPIRY_COMMANDS,

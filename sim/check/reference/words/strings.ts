@@ -138,7 +138,57 @@ const setrange: Run = (draft, key, offset, part) => {
 const getrange: Run = (draft, key, first, last) =>
   rangeOf(valueAt(draft, key) ?? '', integer(first), integer(last));
 
+/** The places in both texts of a longest common subsequence. A tie drops a byte of `right`. */
+function commonPlaces(left: string, right: string): [number, number][] {
+  const rows = [new Uint16Array(right.length + 1)];
+  for (let i = 0; i < left.length; i++) {
+    const [above, row] = [rows[i]!, new Uint16Array(right.length + 1)];
+    for (let j = 0; j < right.length; j++) {
+      row[j + 1] = left[i] === right[j] ? above[j]! + 1 : Math.max(above[j + 1]!, row[j]!);
+    }
+    rows.push(row);
+  }
+  const places: [number, number][] = [];
+  for (let [i, j] = [left.length, right.length]; i > 0 && j > 0; ) {
+    if (left[i - 1] === right[j - 1]) places.push([--i, --j]);
+    else if (rows[i - 1]![j]! > rows[i]![j - 1]!) i--;
+    else j--;
+  }
+  return places;
+}
+
+const lcs: Run = (draft, first, second, ...words) => {
+  const options = new Set<string>();
+  let least = 0n;
+  while (words.length > 0) {
+    const name = upper(words.shift());
+    if (name === 'MINMATCHLEN') least = integer(words.shift() ?? fail(SYNTAX));
+    else options.add(['LEN', 'IDX', 'WITHMATCHLEN'].includes(name) ? name : fail(SYNTAX));
+  }
+  if (options.has('LEN') && options.has('IDX')) {
+    fail('If you want both the length and indexes, please just use IDX.');
+  }
+  const [left, right] = [valueAt(draft, first) ?? '', valueAt(draft, second) ?? ''];
+  if ((left.length + 1) * (right.length + 1) > 2 ** 24) {
+    fail('Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len');
+  }
+  const places = commonPlaces(left, right);
+  if (options.has('LEN')) return places.length;
+  if (!options.has('IDX')) return places.reduce((text, [at]) => left[at] + text, '');
+  const matches = [];
+  for (let from = 0, to = 0; from < places.length; from = ++to) {
+    const [i, j] = places[from]!;
+    while (`${places[to + 1]}` === `${[i - (to + 1 - from), j - (to + 1 - from)]}`) to++;
+    const ranges = [i, j].map((end) => [end - (to - from), end]);
+    const length = to - from + 1;
+    if (length >= least) matches.push(options.has('WITHMATCHLEN') ? [...ranges, length] : ranges);
+  }
+  const pairs = [['matches', matches] as const, ['len', places.length] as const];
+  return { pairs };
+};
+
 export const STRING_ROWS: Rows = {
+  LCS: [-3, 'read', lcs],
   GET: [2, 'read', valueAt],
   MGET: [-2, 'read', (draft, ...keys) => keys.map((key) => valueAt(draft, key))],
   STRLEN: [2, 'read', (draft, key) => valueAt(draft, key)?.length ?? 0],

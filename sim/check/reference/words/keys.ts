@@ -93,9 +93,9 @@ const keys: Run = (draft, pattern) => {
   return page.cursor === 0n ? page.keys : fail('too many keys for KEYS. Use SCAN.');
 };
 
-const scan: Run = (draft, cursor, ...rest) => {
+const scan: Run = (draft, typed, ...rest) => {
   // Redis reads the cursor as a C string.
-  const word = cursor.split('\0')[0]!;
+  const word = typed.split('\0')[0]!;
   const from = /^([+-]?[0-9]+)?$/.test(word) ? BigInt(word.replace(/^[+-]/, '')) : 2n ** 64n;
   if (from >= 2n ** 64n) fail('invalid cursor');
   const options = new Map<string, string>();

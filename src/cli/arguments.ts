@@ -1,6 +1,7 @@
 /** Argument parsers that commands share. Each throws commander's `InvalidArgumentError`. */
 import { InvalidArgumentError, Option } from 'commander';
 import { type Address, parseAddresses } from '../client/address.ts';
+import { DATABASES } from '../core/types.ts';
 import { parseInteger } from './quantities.ts';
 
 export type OutputForm = 'table' | 'json' | 'jsonl' | 'raw';
@@ -36,6 +37,8 @@ export const integerWithin =
       throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
     return value;
   };
+
+export const databaseNumber = integerWithin(0, DATABASES - 1);
 
 export function outputOption(otherwise: string): Option {
   const option = new Option('-o, --output <form>', `output format (default: ${otherwise})`);

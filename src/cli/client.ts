@@ -10,6 +10,7 @@ import { type Address, addressText } from '../client/address.ts';
 import { allEndpointsOf } from '../client/endpoints.ts';
 import {
   addresses,
+  databaseNumber,
   OUTPUT_FORMS,
   type OutputForm,
   outputOption,
@@ -33,6 +34,7 @@ const TIMEOUT_MS = 15_000;
 const ENDED_BY_SIGPIPE = 128 + 13;
 
 interface ClientFlags {
+  readonly db?: number;
   readonly timeout: number;
   readonly output?: OutputForm | 'text';
   readonly files?: boolean;
@@ -44,6 +46,7 @@ export function register(program: Command): void {
     .description('talk to a cluster: a prompt, one command, or a script on standard input')
     .argument('<addresses>', 'HOST:PORT, or several with commas to try in turn', addresses)
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
+    .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
     .option('--files', 'a value @name of PUT or SET is always a file, also in a script')
@@ -61,7 +64,7 @@ export function register(program: Command): void {
 async function talk(
   to: readonly Address[],
   words: readonly string[],
-  { timeout: timeoutMs, output = 'text', files }: ClientFlags,
+  { db, timeout: timeoutMs, output = 'text', files }: ClientFlags,
 ): Promise<ExitStatus> {
   const { stdout, stderr } = process;
   const isOneShot = words.length > 0;
@@ -72,7 +75,7 @@ async function talk(
   const printer = new Printer({ form, stdout, stderr, isOneShot });
   const note = (line: string) => printer.note(line);
   const shell: Shell = {
-    interpreter: new Interpreter(client),
+    interpreter: new Interpreter(client, db),
     printer,
     source: valueSource({ input, hasFiles: files ?? null, note }),
   };
@@ -92,6 +95,9 @@ async function runOne(words: readonly string[], shell: Shell): Promise<void> {
   if (parsed.action.kind === 'multi' || parsed.action.kind === 'watch') {
     const advice = 'type them at the prompt, or pipe them to standard input';
     parsed = malformed(`${parsed.name} needs further commands on the same client; ${advice}`);
+  }
+  if (parsed.action.kind === 'select') {
+    parsed = malformed('SELECT ends with its client; pass --db with each command');
   }
   printer.print(parsed, await interpreter.run(parsed, printer.sink));
 }

@@ -11,8 +11,8 @@ export type ValueSource = (text: ByteString) => Uint8Array | null;
 export const TEXT_ONLY: ValueSource = () => null;
 
 export const I64_MAX = 2n ** 63n - 1n;
-export const I64_MIN = -(2n ** 63n);
-const INTEGER = /^-?\d{1,20}$/;
+const I64_MIN = -(2n ** 63n);
+export const INTEGER = /^-?\d{1,20}$/;
 const SHOWN_BYTES_MAX = 40;
 
 /** A user's word, short and safe enough for a message. */

@@ -9,7 +9,9 @@ export type {
   Condition,
   KeyCondition,
   PutExpiry,
+  RawReply,
   SingleRequest,
+  Word,
 } from '../../../clients/js/apex_kv.mjs';
 
 /** `timeoutMs` bounds silence, not a call: a large value on a slow link may take any time. */

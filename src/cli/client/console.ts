@@ -4,8 +4,8 @@ import type { Client } from './connect.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
 import { toByteString } from './quoting.ts';
-import { EMPTY_TEXT, exitOf, remedyOf, shownLines } from './render.ts';
-import type { Reply } from './reply.ts';
+import { exitOf, remedyOf, shownLines } from './render.ts';
+import { EMPTY_TEXT, type Reply } from './reply.ts';
 
 const LINES_MAX = 1000;
 const CHARACTERS_MAX = 256 * 1024;

@@ -5,7 +5,7 @@
  */
 import { Arguments, BadArguments, TEXT_ONLY, type ValueSource } from './arguments.ts';
 import type { Action } from './commands/command.ts';
-import { commandNamed } from './commands/table.ts';
+import { commandNamed, subcommandsOf } from './commands/table.ts';
 import { unknownCommand, usageOf } from './help.ts';
 import { type ByteString, toByteString } from './quoting.ts';
 import { type Label, type Mistake, mistake } from './reply.ts';
@@ -47,8 +47,11 @@ function parseCommand(words: Words, source: ValueSource): Parsed {
   const first = words.next();
   if (first === null) return { name: '', key: null, action: { kind: 'empty' } };
   if (typeof first === 'string') return malformed(first);
-  const command = commandNamed(first.text);
-  if (command === null) return { name: '', key: null, action: unknownCommand(first.text) };
+  const second = subcommandsOf(first.text).length > 0 ? words.next() : null;
+  if (typeof second === 'string') return malformed(second);
+  const name = second === null ? first.text : `${first.text} ${second.text}`;
+  const command = commandNamed(name);
+  if (command === null) return { name: '', key: null, action: unknownCommand(name) };
   try {
     const args = new Arguments(words, source);
     const action = command.parse(args);

@@ -2,13 +2,14 @@
 import { suggestion } from '../suggestion.ts';
 import { quoted } from './arguments.ts';
 import type { Command } from './commands/command.ts';
-import { COMMANDS, commandNamed } from './commands/table.ts';
+import { COMMANDS, commandNamed, needsRedisConnection, subcommandsOf } from './commands/table.ts';
 import { type ByteString, toByteString } from './quoting.ts';
 import { type Mistake, mistake, type Reply } from './reply.ts';
 
 export { COMMANDS };
 
 const NAMES = COMMANDS.map(({ name }) => name);
+const FIRST_WORDS = [...new Set(NAMES.map((name) => name.split(' ')[0]!))];
 /** The list shortens a longer usage. */
 const USAGE_WIDTH = 30;
 
@@ -23,7 +24,6 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['BEGIN', 'MULTI'],
   ['COMMIT', 'EXEC'],
   ['ROLLBACK', 'DISCARD'],
-  ['INFO', 'METRICS'],
   ['STATS', 'METRICS'],
 ]);
 
@@ -36,17 +36,22 @@ export function unknownCommand(text: ByteString): Mistake {
   if (text.includes(NO_BREAK_SPACE)) {
     return mistake('UNKNOWN_COMMAND', `${quoted(text)} has a no-break space; use a plain space`);
   }
-  const name = text.toUpperCase();
-  const near = SYNONYMS.get(name) ?? suggestion(name, NAMES);
-  const hint = near === null ? 'HELP lists the commands' : `did you mean ${near}?`;
-  return mistake('UNKNOWN_COMMAND', `${quoted(text)}; ${hint}`);
+  return mistake('UNKNOWN_COMMAND', `${quoted(text)}; ${hintFor(text.toUpperCase())}`);
+}
+
+function hintFor(name: string): string {
+  if (needsRedisConnection(name)) return 'it needs a Redis connection, so use redis-cli';
+  if (subcommandsOf(name).length > 0) return `HELP ${name} lists its subcommands`;
+  const near = SYNONYMS.get(name) ?? suggestion(name, name.includes(' ') ? NAMES : FIRST_WORDS);
+  return near === null ? 'HELP lists the commands' : `did you mean ${near}?`;
 }
 
 export function helpOn(topic: ByteString | null): Reply {
   if (topic === null) return { kind: 'help', text: overview() };
-  const command = commandNamed(topic);
-  if (command === null) return unknownCommand(topic);
-  return { kind: 'help', text: `${usageOf(command)}\n  ${command.does}` };
+  const commands = [commandNamed(topic) ?? [], subcommandsOf(topic)].flat();
+  if (commands.length === 0) return unknownCommand(topic);
+  const text = commands.map((command) => `${usageOf(command)}\n  ${command.does}`).join('\n');
+  return { kind: 'help', text };
 }
 
 function overview(): string {
@@ -59,7 +64,8 @@ function overview(): string {
 
 function shortUsageOf(command: Command): string {
   const usage = usageOf(command);
-  return usage.length <= USAGE_WIDTH ? usage : usage.replace(/ \[?[A-Z]{2}.*/, ' […]');
+  if (usage.length <= USAGE_WIDTH) return usage;
+  return command.name + ` ${command.words}`.replace(/ (\[|<?[A-Z]{2}).*/, ' […]');
 }
 
 /** Completes the last word: a command's name, or one of its options. Returns it, too. */
@@ -73,10 +79,15 @@ export function complete(line: string): [string[], string] {
 }
 
 function candidatesAfter([name, ...given]: readonly string[]): readonly string[] {
-  if (name === undefined) return NAMES;
+  if (name === undefined) return FIRST_WORDS;
+  const subcommands = subcommandsOf(name);
+  if (subcommands.length > 0) {
+    if (given.length === 0) return subcommands.map((each) => each.name.split(' ')[1]!);
+    return candidatesAfter([`${name} ${given[0]}`, ...given.slice(1)]);
+  }
   const command = commandNamed(name);
   if (command === null) return [];
-  if (command.name === 'HELP') return given.length === 0 ? NAMES : [];
+  if (command.name === 'HELP') return given.length === 0 ? FIRST_WORDS : [];
   const required = command.words.split(' ').findIndex((word) => /[A-Z]/.test(word));
-  return given.length < required ? [] : (command.words.match(/[A-Z]+/g) ?? []);
+  return given.length < required ? [] : [...new Set(command.words.match(/[A-Z][A-Z\d_-]*/g))];
 }

@@ -6,36 +6,47 @@
  *    The exceptions are those that `runsAlone` names.
  * 2. After MULTI nothing is sent until EXEC. A transaction never runs without one of its parts: after
  *    an invalid command or a failed WATCH, EXEC sends nothing.
+ * 3. Commands go as steps if they can, because only steps return statuses and revisions, and work
+ *    at feature level 3. A transaction goes as words if one of its commands must.
  */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import type { Listing, Steps } from './commands/command.ts';
+import { countKeys } from '../../client/databases.ts';
+import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { Client, KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { helpOn } from './help.ts';
 import { printable } from './quoting.ts';
-import { conditionFailed, mistake, OK, type Reply, replyOf } from './reply.ts';
-import { Transaction } from './transaction.ts';
+import { conditionFailed, mistake, OK, type Reply, refusalOf, refused, replyOf } from './reply.ts';
+import { MIXED, Transaction } from './transaction.ts';
 
 /** Takes the keys of KEYS page by page, instead of the reply. Returns false to stop the listing. */
 export type KeySink = (keys: readonly Uint8Array[]) => boolean;
 
-/** Whether the commands before and after this one must wait: it takes several steps. */
-export const runsAlone = ({ name }: Parsed): boolean => name === 'KEYS' || name === 'WATCH';
-
 const KEYS_PER_PAGE = 4096;
+/** How often EXEC checks its conditions anew, if their keys keep changing. */
+const CHECKS_MAX = 16;
 const NOTHING_RAN = { succeeded: true, failedCondition: null, revision: 0, results: [] };
 
 export class Interpreter {
   readonly #client: Client;
   #transaction = new Transaction();
+  #database: number;
 
-  constructor(client: Client) {
+  constructor(client: Client, database = 0) {
     this.#client = client;
+    this.#database = database;
   }
 
   get prompt(): string {
-    return this.#transaction.isOpen ? 'apex(tx)> ' : 'apex> ';
+    const database = this.#database === 0 ? '' : `[${this.#database}]`;
+    return `apex${database}${this.#transaction.isOpen ? '(tx)' : ''}> `;
+  }
+
+  /** Whether the commands before and after this one must wait: it takes several requests. */
+  runsAlone({ name }: Parsed): boolean {
+    if (name === 'EXEC') return this.#transaction.takesRounds;
+    return name === 'KEYS' || name === 'WATCH' || name === 'FLUSHALL';
   }
 
   /** Null: the command has no answer. */
@@ -45,7 +56,7 @@ export class Interpreter {
     if (action.kind === 'help') return helpOn(action.topic);
     const transaction = this.#transaction;
     const running = transaction.isOpen ? this.#runInMulti(parsed) : this.#runNow(parsed, sink);
-    const reply = await running.catch(refusalOf);
+    const reply = await running.catch(refusalOfError);
     if (parsed.name === 'WATCH' && reply !== OK) transaction.abort('a WATCH failed');
     return reply;
   }
@@ -61,7 +72,14 @@ export class Interpreter {
       case 'mistake':
         return action;
       case 'steps':
+        if (name === 'FLUSHALL' && (await this.#hasKeysElsewhere())) {
+          return await this.#call(action.call!);
+        }
         return await this.#steps(action);
+      case 'call':
+        return await this.#call(action);
+      case 'select':
+        return this.#select(action.database);
       case 'check': {
         const { condition } = action;
         return await this.#steps(conditional({ op: 'check', key: condition.key, if: condition }));
@@ -109,12 +127,59 @@ export class Interpreter {
     if (abortedBecause !== null) {
       return mistake('MALFORMED', `EXEC sent nothing, because ${abortedBecause}`);
     }
-    if (steps.length + conditions.length === 0) return transaction.replyOf(NOTHING_RAN);
-    return transaction.replyOf(await this.#client.transaction(conditions, steps));
+    if (transaction.needsWords || (transaction.flushesAll && (await this.#hasKeysElsewhere()))) {
+      return transaction.canBeWords ? await this.#execWords(transaction) : MIXED;
+    }
+    const result =
+      steps.length + conditions.length === 0
+        ? NOTHING_RAN
+        : await this.#client.transaction(conditions, steps, { db: this.#database });
+    if (!result.succeeded) return transaction.failureOf(result);
+    return await transaction.replyOfRows(result, (call) => this.#call(call));
+  }
+
+  /** Words can only depend on revisions. So it tests the conditions, and then pins their keys. */
+  async #execWords(transaction: Transaction): Promise<Reply> {
+    const db = this.#database;
+    const { conditions: checks } = transaction;
+    const reads = checks.map(({ key }) => ({ op: 'length', key }) as const);
+    const commands = transaction.calls.map(({ words }) => words);
+    for (let attempt = 0; attempt < CHECKS_MAX; attempt++) {
+      const test =
+        checks.length === 0 ? NOTHING_RAN : await this.#client.transaction(checks, reads, { db });
+      if (!test.succeeded) return transaction.failureOf(test);
+      const conditions = test.results.map(({ revision }, at) => ({
+        key: reads[at]!.key,
+        revision,
+      }));
+      const raws = await this.#client.callAll(commands, { db, conditions, raw: true });
+      if (raws !== null) return await transaction.replyOfCalls(raws, (call) => this.#call(call));
+    }
+    return refused('OVERLOADED', 'the keys of CHECK kept changing; no command ran');
+  }
+
+  /** If not, the step that empties the selected database is all that FLUSHALL needs. */
+  async #hasKeysElsewhere(): Promise<boolean> {
+    const counts = await countKeys(this.#client);
+    return counts.some((count, database) => count > 0 && database !== this.#database);
+  }
+
+  /** It asks no node: if SELECT could fail, a script would go on in the wrong database. */
+  #select(database: number): Reply {
+    if (this.#transaction.conditions.length > 0 && database !== this.#database) {
+      this.#transaction.abort('SELECT came after WATCH; a transaction has one database');
+    }
+    this.#database = database;
+    return OK;
+  }
+
+  #call({ words, reply, isStale }: Call): Promise<Reply> {
+    const options = { db: this.#database, stale: isStale, raw: true } as const;
+    return this.#client.call(words, options).then(reply, refusalOfError);
   }
 
   async #steps({ steps, reply, request, isStale }: Steps): Promise<Reply> {
-    const options = { stale: isStale };
+    const options = { db: this.#database, stale: isStale };
     if (request === null)
       return reply((await this.#client.transaction([], steps, options)).results);
     const result = await this.#client.send(request, options);
@@ -128,7 +193,7 @@ export class Interpreter {
 
   async #watch(keys: readonly Uint8Array[]): Promise<Reply> {
     const reads = keys.map((key) => ({ op: 'length', key }) as const);
-    const { results } = await this.#client.transaction([], reads);
+    const { results } = await this.#client.transaction([], reads, { db: this.#database });
     const checks = results.map(
       ({ revision }, at): KeyCondition => ({ key: keys[at]!, is: 'revision', revision }),
     );
@@ -137,7 +202,7 @@ export class Interpreter {
 
   async #keys({ pattern, isStale }: Listing, sink: KeySink | null): Promise<Reply> {
     const keys: Uint8Array[] = [];
-    const options = { pattern, count: KEYS_PER_PAGE, stale: isStale };
+    const options = { pattern, count: KEYS_PER_PAGE, db: this.#database, stale: isStale };
     let cursor = 0n;
     do {
       const page = await this.#client.scanPage(cursor, options);
@@ -149,8 +214,7 @@ export class Interpreter {
   }
 }
 
-function refusalOf(error: unknown): Reply {
+function refusalOfError(error: unknown): Reply {
   if (!(error instanceof ApexError)) throw error;
-  const { code, detail, outcome, retryAfterMs } = error;
-  return { kind: 'refused', code, message: detail, outcome, retryAfterMs };
+  return refusalOf(error);
 }

@@ -7,7 +7,7 @@
  * A CR inside a line is data. So a script whose lines end in CR alone would be one command with a long
  * value. It is refused and not split, because splitting would run a part of a real value as a command.
  */
-import { commandNamed } from './commands/table.ts';
+import { isBasicCommand } from './commands/table.ts';
 import { type ByteString, toByteString } from './quoting.ts';
 
 /** The rest of the script cannot be read. */
@@ -41,7 +41,7 @@ export async function* linesOf(
 export function hasCommandAfterCr(line: ByteString): boolean {
   if (!line.includes('\r')) return false;
   for (const [, word] of line.matchAll(/\r[ \t]*([a-z]+)(?![^ \t\r])/gi)) {
-    if (commandNamed(word!) !== null) return true;
+    if (isBasicCommand(word!)) return true;
   }
   return false;
 }

@@ -12,7 +12,6 @@ import { EXIT, type ExitStatus } from '../../base/errors.ts';
 import type { KeySink } from './interpreter.ts';
 import { printableJson } from './quoting.ts';
 import {
-  EMPTY_TEXT,
   errorLine,
   errorsOf,
   exitOf,
@@ -22,7 +21,7 @@ import {
   replyObject,
   shownLines,
 } from './render.ts';
-import type { Label, Reply } from './reply.ts';
+import { EMPTY_TEXT, type Label, type Reply } from './reply.ts';
 
 export type Form = 'text' | 'raw' | 'json' | 'jsonl';
 

@@ -5,23 +5,27 @@
  *    characters are escaped and items are numbered. Elsewhere values are written unchanged.
  * 2. The raw format is the value alone, without a newline. Only items of a list end with one.
  */
-import type { Metrics } from '../../../clients/js/apex_kv.mjs';
+import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, isUtf8 } from '../../base/text.ts';
+import { hanging, leavesOf, nestedJson, nestedLines } from './nested.ts';
 import { escapeControls, printable } from './quoting.ts';
 import {
   ABSENT_TEXT,
+  EMPTY_TEXT,
   type Keys,
   type Label,
   type List,
+  linesOfText,
   type Mistake,
   type Refused,
   type Reply,
+  refusalOf,
+  replyOfCall,
 } from './reply.ts';
 
-type Single = Exclude<Reply, List | Keys>;
+type Single = Exclude<Reply, List | Keys | { kind: 'nested' | 'text' }>;
 
-export const EMPTY_TEXT = '(empty)';
 const LINE_END = Uint8Array.of(0x0a);
 const NOTHING = new Uint8Array(0);
 
@@ -34,18 +38,16 @@ export function shownLines(reply: Reply): string[] {
     const keys = reply.keys.map(printable);
     return reply.cursor === null ? keys : [`next cursor: ${reply.cursor}`, ...keys];
   }
+  if (reply.kind === 'nested') return nestedLines(reply.raw);
+  if (reply.kind === 'text') return nestedLines(reply.text);
   if (reply.kind !== 'list') return [lineOf(reply)];
   if (reply.items.length === 0) return [EMPTY_TEXT];
-  return reply.items.flatMap((item, at) => {
-    const number = `${at + 1}) `;
-    const indent = ' '.repeat(number.length);
-    return shownLines(item.reply).map((line, row) => (row === 0 ? number : indent) + line);
-  });
+  return reply.items.flatMap((item, at) => hanging(`${at + 1}) `, shownLines(item.reply)));
 }
 
 /** The text or raw form for a pipe or a file. */
 export function pipedBytes(reply: Reply, form: 'text' | 'raw'): Uint8Array {
-  const isOneValue = form === 'raw' && reply.kind !== 'list' && reply.kind !== 'keys';
+  const isOneValue = form === 'raw' && !['list', 'keys', 'nested'].includes(reply.kind);
   const lines = pipedLines(reply, form);
   return Buffer.concat(isOneValue ? lines : lines.flatMap((line) => [line, LINE_END]));
 }
@@ -56,6 +58,10 @@ function pipedLines(reply: Reply, form: 'text' | 'raw'): readonly Uint8Array[] {
       return reply.items.flatMap((item) => pipedLines(item.reply, form));
     case 'keys':
       return reply.cursor === null ? reply.keys : [Buffer.from(`${reply.cursor}`), ...reply.keys];
+    case 'nested':
+      return leavesOf(reply.raw).flatMap((leaf) => pipedLines(replyOfCall(leaf), form));
+    case 'text':
+      return [Buffer.from(form === 'raw' ? reply.text : linesOfText(reply.text).join('\n'))];
     default: {
       if (reply.kind === 'result' && reply.line === null && reply.value !== null) {
         return [reply.value];
@@ -97,6 +103,11 @@ export function errorLine({ code, message }: Refused | Mistake): string {
 /** The reply's own error, or those of its items. */
 export function errorsOf(reply: Reply): (Refused | Mistake)[] {
   if (reply.kind === 'list') return reply.items.flatMap((item) => errorsOf(item.reply));
+  if (reply.kind === 'nested') {
+    return leavesOf(reply.raw).flatMap((leaf) =>
+      leaf instanceof ApexError ? refusalOf(leaf) : [],
+    );
+  }
   return isError(reply) ? [reply] : [];
 }
 
@@ -118,6 +129,8 @@ export function exitOf(reply: Reply, isMissFailure: boolean): ExitStatus {
       const exits = reply.items.map((item) => exitOf(item.reply, false));
       return exits.find((exit) => exit !== EXIT.OK) ?? exitOfStatus(reply.status, isMissFailure);
     }
+    case 'nested':
+      return errorsOf(reply).length > 0 ? EXIT.ERROR : EXIT.OK;
     case 'refused':
       if (reply.outcome === 'unknown') return EXIT.OUTCOME_UNKNOWN;
       return isErrorCode(reply.code) ? errorRow(reply.code).exit : EXIT.ERROR;
@@ -141,12 +154,12 @@ export function replyObject({ name, key }: Label, reply: Reply): object {
       const { status, value, line, revision } = reply;
       const isExplained = status === 'CONDITION_FAILED' && value === null && line !== null;
       const fields = isExplained ? { message: line } : textOf('value', value);
-      return { ...head, status, ...fields, revision };
+      return { ...head, status, ...fields, ...revisionOf(revision) };
     }
     case 'list': {
       const results = reply.items.map((item) => replyObject(item.label, item.reply));
       const { status, revision } = reply;
-      return { command: name, status, results, revision };
+      return { command: name, status, results, ...revisionOf(revision) };
     }
     case 'keys':
       return { ...head, status: 'VALUE', ...keysOf(reply) };
@@ -158,12 +171,17 @@ export function replyObject({ name, key }: Label, reply: Reply): object {
       return { error: { code: reply.code, message: reply.message } };
     case 'word':
       return { ...head, status: reply.word };
+    case 'nested':
+      return { ...head, status: 'VALUE', values: nestedJson(reply.raw) };
+    case 'text':
     case 'help':
       return { ...head, status: 'VALUE', value: reply.text };
     case 'metrics':
       return { ...head, status: 'OK', ...metricsOf(reply.metrics) };
   }
 }
+
+const revisionOf = (revision: number | null) => (revision === null ? {} : { revision });
 
 const metricsOf = (metrics: Metrics) => ({
   opsGet: metrics.ops_get,

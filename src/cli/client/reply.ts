@@ -1,10 +1,11 @@
 /** What a command answers, before it is rendered. */
-import type { Metrics } from '../../../clients/js/apex_kv.mjs';
+import { ApexError, type Metrics } from '../../../clients/js/apex_kv.mjs';
 import { type ErrorCode, errorRow, isErrorCode, type Outcome } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
-import type { Row } from './connect.ts';
+import type { RawReply, Row } from './connect.ts';
 
 export const ABSENT_TEXT = '(nil)';
+export const EMPTY_TEXT = '(empty)';
 
 export interface Result {
   readonly kind: 'result';
@@ -13,12 +14,13 @@ export interface Result {
   readonly value: Uint8Array | null;
   /** What the text form prints instead of the value or the status. */
   readonly line: string | null;
-  readonly revision: number;
+  /** Null: the command was sent as words, whose replies have none. */
+  readonly revision: number | null;
 }
 
 export interface Refused {
   readonly kind: 'refused';
-  /** A code from the error table, unless the server is newer than this client. */
+  /** A code from the error table, the first word of a Redis error, or a newer server's. */
   readonly code: string;
   readonly message: string;
   readonly outcome: Outcome;
@@ -44,7 +46,7 @@ export interface List {
   /** NOT_FOUND if all of its keys are missing. */
   readonly status: 'VALUE' | 'NOT_FOUND';
   readonly items: readonly { readonly label: Label; readonly reply: Reply }[];
-  readonly revision: number;
+  readonly revision: number | null;
 }
 
 export interface Keys {
@@ -60,6 +62,10 @@ export type Reply =
   | Mistake
   | List
   | Keys
+  /** A call's array, set or map. */
+  | { readonly kind: 'nested'; readonly raw: RawReply }
+  /** A call's status, or its report of several lines. */
+  | { readonly kind: 'text'; readonly text: string }
   | { readonly kind: 'word'; readonly word: 'OK' | 'QUEUED' | 'PONG' }
   | { readonly kind: 'metrics'; readonly metrics: Metrics }
   | { readonly kind: 'help'; readonly text: string };
@@ -89,7 +95,37 @@ export function showing(row: Row, shown: string | number): Result {
   return { kind: 'result', status, value, line: null, revision: row.revision };
 }
 
-export function conditionFailed(why: string, revision: number): Result {
+export function conditionFailed(why: string, revision: number | null): Result {
   const status = 'CONDITION_FAILED';
   return { kind: 'result', status, value: null, line: `CONDITION_FAILED ${why}`, revision };
+}
+
+type Aggregate = RawReply[] | Set<RawReply> | Map<RawReply, RawReply>;
+export type Leaf = Exclude<RawReply, Aggregate>;
+
+export const isAggregate = (raw: RawReply): raw is Aggregate =>
+  Array.isArray(raw) || raw instanceof Set || raw instanceof Map;
+
+export function replyOfCall(raw: RawReply): Reply {
+  if (isAggregate(raw)) return { kind: 'nested', raw };
+  if (raw instanceof ApexError) return refusalOf(raw);
+  const result = { kind: 'result', value: null, line: null, revision: null } as const;
+  if (raw === null) return { ...result, status: 'NOT_FOUND' };
+  if (raw === 'OK') return { ...result, status: 'OK' };
+  if (typeof raw === 'string') return { kind: 'text', text: raw };
+  const value = raw instanceof Uint8Array ? raw : encodeUtf8(textOfLeaf(raw));
+  return { ...result, status: 'VALUE', value };
+}
+
+export function textOfLeaf(leaf: Exclude<Leaf, Uint8Array | null>): string {
+  if (leaf instanceof ApexError) return leaf.detail;
+  return typeof leaf === 'number' ? `${leaf}`.replace('Infinity', 'inf') : `${leaf}`;
+}
+
+export const linesOfText = (text: string): string[] => text.replace(/\r?\n$/, '').split(/\r?\n/);
+
+/** A Redis error has its code as its first word. */
+export function refusalOf({ code, detail, outcome, retryAfterMs }: ApexError): Refused {
+  const [word, ...rest] = code === 'COMMAND_FAILED' ? detail.split(' ') : [code, detail];
+  return { kind: 'refused', code: word!, message: rest.join(' '), outcome, retryAfterMs };
 }

@@ -7,7 +7,6 @@
  */
 import type { Readable } from 'node:stream';
 import { malformed, parseLine } from './grammar.ts';
-import { runsAlone } from './interpreter.ts';
 import { hasCommandAfterCr, linesOf } from './lines.ts';
 import type { Shell } from './shell.ts';
 
@@ -25,7 +24,7 @@ export async function runScript(input: Readable, shell: Shell): Promise<void> {
     }
     const parsed = typeof line === 'string' ? parseLine(line, source) : malformed(line.reason);
     if (parsed.action.kind === 'quit') break;
-    const isAlone = runsAlone(parsed);
+    const isAlone = interpreter.runsAlone(parsed);
     if (isAlone) await order.drained();
     const answered = interpreter.run(parsed, printer.sink);
     await order.push(answered.then((reply) => () => printer.print(parsed, reply)));

@@ -6,6 +6,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { stageOfAll } from '../../runtime/testing/stage.ts';
 import { TEXT_ONLY } from './arguments.ts';
+import { isBasicCommand } from './commands/table.ts';
 import { type Client, openClient } from './connect.ts';
 import { Console } from './console.ts';
 import { COMMANDS } from './help.ts';
@@ -31,7 +32,7 @@ beforeEach(async () => {
     60_000,
   );
   toClose.push(() => client.close());
-  await client.transaction([], [{ op: 'flush' }]);
+  await client.call(['FLUSHALL']);
 });
 
 function shellOf(stdout: PassThrough, form: Form = 'text'): Shell {
@@ -223,12 +224,14 @@ describe('the prompt', () => {
 });
 
 describe('the commands', () => {
-  test('answer as in the transcript, which has all of them', async () => {
+  test('answer as in the transcript, which has all with answers of their own', async () => {
     const { lines } = await run(TRANSCRIPT_COMMANDS.join('\n'));
     expect(firstDifference(lines.join('\n'))).toBeNull();
     const used = new Set(TRANSCRIPT_COMMANDS.map((command) => command.split(' ')[0]));
-    const unused = COMMANDS.map(({ name }) => name).filter((name) => !used.has(name));
-    expect(unused).toEqual(['METRICS', 'HELP', 'QUIT', 'EXIT']);
+    const unused = COMMANDS.map(({ name }) => name).filter(
+      (name) => isBasicCommand(name) && !used.has(name),
+    );
+    expect(unused).toEqual(['SELECT', 'METRICS', 'HELP', 'QUIT', 'EXIT']);
   });
 
   test('each print one JSON object', async () => {
@@ -271,6 +274,9 @@ describe('the commands', () => {
   test.each([
     ['a mistyped command', 'MULTI\nPUT k v\nPTU j v\nEXEC\n'],
     ['a command that cannot be queued', 'MULTI\nPUT k v\nKEYS *\nEXEC\n'],
+    ['SELECT in it', 'MULTI\nSELECT 1\nPUT k v\nEXEC\n'],
+    ['SELECT since WATCH', 'SELECT 1\nWATCH k\nSELECT 0\nMULTI\nPUT k v\nEXEC\n'],
+    ['REVISION beside a call', 'MULTI\nPUT k v\nREVISION k\nMOVE j 1\nEXEC\n'],
     ['a nested MULTI', 'MULTI\nMULTI\nPUT k v\nEXEC\n'],
     ['an invalid WATCH', 'WATCH "k\nMULTI\nPUT k v\nEXEC\n'],
     ['a refused WATCH', `WATCH ${'k'.repeat(70_000)}\nMULTI\nPUT k v\nEXEC\n`],
@@ -280,6 +286,58 @@ describe('the commands', () => {
     const { lines, exit } = await run(script);
     expect(lines.at(-1)).toMatch(/^MALFORMED (EXEC sent nothing|MULTI without EXEC)/);
     expect([exit === 0, await client.count()]).toEqual([false, 0]);
+  });
+});
+
+describe('a row of the table', () => {
+  const printed = async (script: string) =>
+    (await run(script.replaceAll('; ', '\n'))).lines.join('|');
+
+  test.each([
+    ['PUT k 1; OBJECT ENCODING k; object encoding j; ECHO "a b"; PING c', 'OK|int|(nil)|a b|c'],
+    ['CONFIG GET databases; MODULE LIST; MOVE k 16', 'databases|16|ERR DB index is out of range'],
+    ['PUT k v; MOVE k 3; GET k; SELECT 3; GET k; KEYS *; DBSIZE', 'OK|1|(nil)|OK|v|k|1'],
+    ['PUT k v; COPY k j DB 2; FLUSHDB; SELECT 2; SCAN 0 TYPE string', 'OK|1|OK|OK|0|j'],
+    ['SELECT 1; PUT k v; SELECT 0; FLUSHALL; SELECT 1; DBSIZE', 'OK|OK|OK|OK|OK|0'],
+    [
+      'SELECT 1; PUT k v; SELECT 0; MULTI; FLUSHALL; EXEC; SELECT 1; DBSIZE',
+      'OK|OK|OK|OK|QUEUED|OK|OK|0',
+    ],
+    ['SETEX k 0100 007; GETRANGE k 00 -01; PEXPIRE k 9223372036854775807', 'OK|007|1'],
+    ['MULTI; DEL k; ECHO a; EXEC', 'OK|QUEUED|QUEUED|(nil)|a'],
+  ])('%s', async (script, expected) => {
+    expect(await printed(script)).toBe(expected);
+  });
+
+  test("shares a transaction with the prompt's own commands", async () => {
+    const queue =
+      'CHECK c IFEQ 1; PUT k a b; CAS k x y; INCR n 2; SET e v EX 90; ECHO hi; MOVE k 1; TTL e';
+    const script = `SELECT 2; PUT c 1; WATCH w; MULTI; ${queue}; EXEC; PUT n 0; SELECT 1; GET k`;
+    expect((await printed(script)).split('QUEUED|').at(-1)).toBe(
+      'OK|OK|CONDITION_FAILED the key was not set|2|OK|hi|1|90|OK|OK|a b',
+    );
+  });
+
+  test.each([
+    ['WATCH k; PUT k w; MULTI', 'changed after WATCH'],
+    ['PUT k w; MULTI; CHECK k IFEQ v', 'holds another value'],
+  ])('does not run after %s', async (start, why) => {
+    expect(await printed(`${start}; MOVE k 1; EXEC; GET k`)).toContain(`${why}; no command ran|w`);
+  });
+
+  test('prints nested replies in every form', async () => {
+    const script = ['CONFIG GET databases\nCOMMAND INFO get nothing\nINFO cluster'];
+    expect((await runAs('raw', ['CONFIG GET databases'])).lines).toEqual(['databases', '16']);
+    const [map, array, text] = (await runAs('jsonl', script)).lines.map((line) => JSON.parse(line));
+    expect(map).toEqual({ command: 'CONFIG GET', status: 'VALUE', values: { databases: '16' } });
+    expect([array.values[0].slice(0, 2), array.values[1]]).toEqual([['get', 2], null]);
+    expect(text.value).toBe('# Cluster\r\ncluster_enabled:0\r\n');
+    const console = new Console(client);
+    const shown = async (line: string) => (await console.run(line)).text;
+    expect(await shown('CONFIG GET databases save')).toBe('1# databases => 16\n2# save => ""');
+    expect(await shown('COMMAND INFO get')).toMatch(/^1\) {2}1\) get\n {4}2\) 2\n {4}3\) 1\) /);
+    expect(await shown('INFO cluster')).toBe('# Cluster\ncluster_enabled:0');
+    expect(await console.run('SELECT 5')).toMatchObject({ prompt: 'apex[5]> ' });
   });
 });
 

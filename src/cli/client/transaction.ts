@@ -1,9 +1,9 @@
 /** The watches and queued commands of the next EXEC. They fit one request. */
 import type { TransactionResult } from '../../../clients/js/apex_kv.mjs';
 import { TX_BYTES_MAX, TX_COMMAND_BYTES, TX_HEAD_BYTES } from '../../core/transaction.ts';
-import { type Steps, steps } from './commands/command.ts';
+import { type Call, type Steps, steps } from './commands/command.ts';
 import { whyFailed } from './commands/options.ts';
-import type { KeyCondition, Step } from './connect.ts';
+import type { KeyCondition, RawReply, Step } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { printable } from './quoting.ts';
 import {
@@ -16,18 +16,56 @@ import {
   refused,
 } from './reply.ts';
 
+type Queued = { readonly label: Label; readonly action: Steps | Call };
+
+/** A CHECK is a condition, so it has no steps and no words. */
+const CHECKED = steps([], () => OK);
+
+export const MIXED = mistake(
+  'MALFORMED',
+  'REVISION, SET or DELEX with IFREV, and SCAN with PREFIX cannot share a transaction with ' +
+    'a command of feature level 4; use CHECK key IFREV, or SCAN with MATCH',
+);
+
+type Ask = (call: Call) => Promise<Reply>;
+
 export class Transaction {
   /** Whether MULTI has come. */
   isOpen = false;
   abortedBecause: string | null = null;
   /** The watches, then the CHECKs. */
   readonly conditions: KeyCondition[] = [];
-  readonly #queued: { readonly label: Label; readonly action: Steps }[] = [];
+  readonly #queued: Queued[] = [];
+  #hasCall = false;
+  #hasStepsOnly = false;
   #watches = 0;
   #bytes = TX_HEAD_BYTES;
 
   get steps(): Step[] {
-    return this.#queued.flatMap(({ action }) => action.steps);
+    return this.#queued.flatMap(({ action }) => (action.kind === 'steps' ? action.steps : []));
+  }
+
+  /** The same commands as words. */
+  get calls(): Call[] {
+    return this.#queued.flatMap(({ action }) => storeCallOf(action) ?? []);
+  }
+
+  /** Whether steps cannot express a command. */
+  get needsWords(): boolean {
+    return this.#hasCall;
+  }
+
+  get canBeWords(): boolean {
+    return !this.#hasStepsOnly;
+  }
+
+  get flushesAll(): boolean {
+    return this.#queued.some(({ label }) => label.name === 'FLUSHALL');
+  }
+
+  /** Whether EXEC takes more than one request. */
+  get takesRounds(): boolean {
+    return this.flushesAll || this.#queued.some(({ action }) => action.kind === 'call');
   }
 
   abort(because: string): void {
@@ -48,18 +86,38 @@ export class Transaction {
     return failure;
   }
 
-  replyOf({ succeeded, failedCondition, results, revision }: TransactionResult): Reply {
-    if (!succeeded) return this.#failureOf(failedCondition!, revision);
+  /** What EXEC prints for the steps' rows. `ask` runs a command that the node answers. */
+  replyOfRows({ results, revision }: TransactionResult, ask: Ask): Promise<Reply> {
     let at = 0;
-    const items = this.#queued.map(({ label, action }) => {
-      const from = at;
+    return this.#list(revision, (action) => {
+      if (action.kind === 'call') return ask(action);
       at += action.steps.length;
-      return { label, reply: action.reply(results.slice(from, at)) };
+      return action.reply(results.slice(at - action.steps.length, at));
     });
+  }
+
+  /** What EXEC prints for the replies of `calls`. */
+  replyOfCalls(raws: readonly RawReply[], ask: Ask): Promise<Reply> {
+    let at = 0;
+    return this.#list(null, (action) => {
+      const call = storeCallOf(action);
+      if (call !== null) return call.reply(raws[at++]!);
+      return action.kind === 'call' ? ask(action) : OK;
+    });
+  }
+
+  async #list(
+    revision: number | null,
+    answer: (action: Steps | Call) => Reply | Promise<Reply>,
+  ): Promise<Reply> {
+    const items = [];
+    for (const { label, action } of this.#queued)
+      items.push({ label, reply: await answer(action) });
     return { kind: 'list', status: 'VALUE', items, revision };
   }
 
-  #failureOf(at: number, revision: number): Reply {
+  failureOf({ failedCondition, revision }: TransactionResult): Reply {
+    const at = failedCondition!;
     const check = this.conditions[at]!;
     const why = at < this.#watches ? 'changed after WATCH' : whyFailed(check, revision);
     const key = printable(Buffer.from(check.key));
@@ -69,22 +127,34 @@ export class Transaction {
   #add(parsed: Parsed): Reply | null {
     const { name, action } = parsed;
     if (action.kind === 'mistake') return action;
-    if (action.kind !== 'steps' && action.kind !== 'check') {
+    if (action.kind === 'check') {
+      const failure = this.#reserve([action.condition]);
+      if (failure !== null) return failure;
+      this.conditions.push(action.condition);
+      this.#queued.push({ label: parsed, action: CHECKED });
+      return null;
+    }
+    if (action.kind !== 'steps' && action.kind !== 'call') {
       return mistake('MALFORMED', `${name} cannot be used between MULTI and EXEC`);
     }
-    const failure = this.#reserve(action.kind === 'check' ? [action.condition] : action.steps);
-    if (failure !== null) return failure;
-    if (action.kind === 'check') this.conditions.push(action.condition);
-    const queued = action.kind === 'check' ? steps([], () => OK) : action;
-    this.#queued.push({ label: parsed, action: queued });
-    return null;
+    if (action.kind === 'call') this.#hasCall ||= !action.isLocal;
+    else this.#hasStepsOnly ||= action.call === null;
+    if (this.#hasCall && this.#hasStepsOnly) return MIXED;
+    const failure = this.#reserve(action.kind === 'call' ? [action.words] : action.steps);
+    if (failure === null) this.#queued.push({ label: parsed, action });
+    return failure;
   }
 
-  #reserve(parts: readonly (Step | KeyCondition)[]): Refused | null {
+  #reserve(parts: readonly (Step | KeyCondition | Call['words'])[]): Refused | null {
     for (const part of parts) this.#bytes += TX_COMMAND_BYTES + bytesIn(part);
     if (this.#bytes <= TX_BYTES_MAX) return null;
     return refused('TRANSACTION_TOO_LARGE', 'the watches and queued commands exceed 16 MiB');
   }
+}
+
+function storeCallOf(action: Steps | Call): Call | null {
+  if (action.kind === 'steps') return action.call;
+  return action.isLocal ? null : action;
 }
 
 /** The length of all keys and values in a step or a condition. */

@@ -1,7 +1,17 @@
-/** A row of the command table, and what its arguments turn into. */
+/** A command of the prompt, and what its arguments turn into. */
 import type { Arguments } from '../arguments.ts';
-import type { KeyCondition, Row, SingleRequest, Step } from '../connect.ts';
-import { type Reply, replyOf } from '../reply.ts';
+import type { KeyCondition, RawReply, Row, SingleRequest, Step, Word } from '../connect.ts';
+import { type Reply, replyOf, replyOfCall } from '../reply.ts';
+
+/** Goes to the node as its words. It needs feature level 4, unless the node answers it. */
+export interface Call {
+  readonly kind: 'call';
+  readonly words: readonly Word[];
+  readonly reply: (raw: RawReply) => Reply;
+  /** The node answers it, so it cannot be a part of a transaction. */
+  readonly isLocal: boolean;
+  readonly isStale: boolean;
+}
 
 /** Runs as a transaction of its own, or as a part of one between MULTI and EXEC. */
 export interface Steps {
@@ -11,6 +21,8 @@ export interface Steps {
   readonly reply: (rows: readonly Row[]) => Reply;
   /** Does the same outside of MULTI, and needs no feature level. */
   readonly request: SingleRequest | null;
+  /** Does the same in a transaction that has other calls. Null: Redis has no words for it. */
+  readonly call: Call | null;
   readonly isStale: boolean;
 }
 
@@ -22,13 +34,16 @@ export interface Listing {
 
 export type Action =
   | Steps
+  | Call
   | { readonly kind: 'check'; readonly condition: KeyCondition }
   | Listing
   | { readonly kind: 'watch'; readonly keys: readonly Uint8Array[] }
+  | { readonly kind: 'select'; readonly database: number }
   | { readonly kind: 'help'; readonly topic: string | null }
   | { readonly kind: 'multi' | 'exec' | 'discard' | 'unwatch' | 'ping' | 'metrics' | 'quit' };
 
 export interface Command {
+  /** In upper case. A subcommand has two words. */
   readonly name: string;
   /** Upper-case words are options, which the prompt completes. */
   readonly words: string;
@@ -36,13 +51,19 @@ export interface Command {
   readonly parse: (args: Arguments) => Action;
 }
 
+export function call(words: Call['words'], reply: Call['reply'] = replyOfCall): Call {
+  return { kind: 'call', words, reply, isLocal: false, isStale: false };
+}
+
 export function steps(all: readonly Step[], reply: Steps['reply']): Steps {
-  return { kind: 'steps', steps: all, reply, request: null, isStale: false };
+  return { kind: 'steps', steps: all, reply, request: null, call: null, isStale: false };
 }
 
 export function step(one: Step, reply: (row: Row) => Reply = replyOf): Steps {
   return steps([one], ([row]) => reply(row!));
 }
 
-/** A step that also has a frame of its own. */
-export const single = (request: Step & SingleRequest): Steps => ({ ...step(request), request });
+/** A step that also has a frame of its own, and these words. */
+export function single(request: Step & SingleRequest, words: Call['words']): Steps {
+  return { ...step(request), request, call: call(words) };
+}

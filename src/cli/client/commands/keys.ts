@@ -1,13 +1,16 @@
-/** The commands that find, move and remove keys. */
+/** The commands on keys whose arguments or answers differ from Redis'. */
 import { PATTERN_BYTES_MAX } from '../../../core/transaction.ts';
 import { type Arguments, BadArguments } from '../arguments.ts';
-import type { Condition, Row, Step } from '../connect.ts';
-import { type Reply, refused, replyOf, showing } from '../reply.ts';
-import { type Command, type Steps, single, step, steps } from './command.ts';
-import { COMPARISON_WORDS, COMPARISONS, oneOrZero, readCondition } from './options.ts';
+import type { Condition, RawReply, Step, Word } from '../connect.ts';
+import { type Reply, replyOfCall } from '../reply.ts';
+import { counted, oneOrZero } from './answers.ts';
+import { type Action, type Command, call, single, step, steps } from './command.ts';
+import { COMPARISON_WORDS, COMPARISONS, callWith, readCondition, readDatabase } from './options.ts';
 
 const CURSOR_MAX = 2n ** 64n - 1n;
 const SCAN_COUNT = 100;
+/** A cursor in Redis' words lacks these low bits of the store's. */
+const CURSOR_SHIFT = 11n;
 
 export const KEY_COMMANDS: readonly Command[] = [
   {
@@ -16,17 +19,10 @@ export const KEY_COMMANDS: readonly Command[] = [
     does: 'removes one key (OK or (nil)), or several together (prints how many existed)',
     parse: (args) => {
       const keys = args.keys();
-      return keys.length > 1 ? counting('delete', keys) : single({ op: 'delete', key: keys[0]! });
-    },
-  },
-  counter('UNLINK', 'delete', 'removes the keys and prints how many existed'),
-  {
-    name: 'DELIFEQ',
-    words: 'key value',
-    does: 'removes the key if it holds the value; prints 1 or 0',
-    parse: (args) => {
-      const key = args.key();
-      return step({ op: 'delete', key, if: { is: 'value', value: args.word('value') } }, oneOrZero);
+      const words = ['DEL', ...keys];
+      if (keys.length === 1) return single({ op: 'delete', key: keys[0]! }, words);
+      const deletes = keys.map((key): Step => ({ op: 'delete', key }));
+      return { ...steps(deletes, counted), call: call(words) };
     },
   },
   {
@@ -37,41 +33,15 @@ export const KEY_COMMANDS: readonly Command[] = [
       const key = args.key();
       let condition: Condition | undefined;
       for (const option of args.options(COMPARISONS)) condition = readCondition(option, args);
-      return step({ op: 'delete', key, if: condition }, oneOrZero);
+      const remove = { op: 'delete', key, if: condition } as const;
+      return { ...step(remove, oneOrZero), call: callWith(['DELEX', key], remove) };
     },
-  },
-  counter('EXISTS', 'length', 'prints how many of the keys exist'),
-  counter('TOUCH', 'length', 'the same as EXISTS'),
-  {
-    name: 'TYPE',
-    words: 'key',
-    does: 'prints string, or none for a missing key',
-    parse: (args) =>
-      step({ op: 'length', key: args.key() }, (row) =>
-        showing(row, row.status === 'NOT_FOUND' ? 'none' : 'string'),
-      ),
-  },
-  {
-    name: 'RENAME',
-    words: 'key target',
-    does: 'moves the value and its expiry to the target, and replaces what is there',
-    parse: (args) => step({ op: 'rename', ...keyAndTarget(args) }, renamed(replyOf)),
-  },
-  {
-    name: 'RENAMENX',
-    words: 'key target',
-    does: 'renames the key if the target does not exist; prints 1 or 0',
-    parse: (args) => step({ op: 'rename', ifNew: true, ...keyAndTarget(args) }, renamed(oneOrZero)),
   },
   {
     name: 'COPY',
-    words: 'key target [REPLACE]',
+    words: 'key target [DB database] [REPLACE]',
     does: 'copies the value and its expiry; only REPLACE overwrites; prints 1 or 0',
-    parse: (args) => {
-      const fields = keyAndTarget(args);
-      const ifNew = [...args.options(['REPLACE'])].length === 0;
-      return step({ op: 'copy', ifNew, ...fields }, oneOrZero);
-    },
+    parse: parseCopy,
   },
   {
     name: 'KEYS',
@@ -81,50 +51,24 @@ export const KEY_COMMANDS: readonly Command[] = [
   },
   {
     name: 'SCAN',
-    words: 'cursor [MATCH pattern] [PREFIX prefix] [COUNT count] [STALE]',
+    words: 'cursor [MATCH pattern] [PREFIX prefix] [COUNT count] [TYPE type] [STALE]',
     does: 'prints the next cursor and a page of keys; a scan starts and ends with cursor 0',
     parse: parseScan,
   },
-  {
-    name: 'RANDOMKEY',
-    words: '',
-    does: 'prints a random key, or (nil)',
-    parse: () => step({ op: 'randomKey' }),
-  },
-  {
-    name: 'DBSIZE',
-    words: '[STALE]',
-    does: 'prints the number of keys',
-    parse: (args) => ({ ...step({ op: 'count' }), isStale: args.stale() }),
-  },
-  flush('FLUSHALL', 'removes all keys'),
-  flush('FLUSHDB', 'the same as FLUSHALL'),
 ];
 
-function counter(name: string, op: 'delete' | 'length', does: string): Command {
-  return { name, words: 'key …', does, parse: (args) => counting(op, args.keys()) };
+/** Unlike Redis, it lets a key be its own target. */
+function parseCopy(args: Arguments): Action {
+  const [key, to] = [args.key(), args.word('target')];
+  const words: Word[] = ['COPY', key, to];
+  for (const option of args.options(['DB'], ['REPLACE'])) {
+    words.push(option);
+    if (option === 'DB') words.push(readDatabase(args));
+  }
+  if (words.includes('DB')) return call(words);
+  const ifNew = !words.includes('REPLACE');
+  return { ...step({ op: 'copy', key, to, ifNew }, oneOrZero), call: call(words) };
 }
-
-function counting(op: 'delete' | 'length', keys: readonly Uint8Array[]): Steps {
-  return steps(
-    keys.map((key) => ({ op, key })),
-    (rows) => {
-      const found = rows.filter(({ status }) => status !== 'NOT_FOUND');
-      return showing(found[0] ?? rows[0]!, found.length);
-    },
-  );
-}
-
-const keyAndTarget = (args: Arguments) => ({
-  key: args.key(),
-  to: args.word('target'),
-});
-
-/** As in Redis, renaming a missing key is an error. */
-const renamed =
-  (reply: (row: Row) => Reply) =>
-  (row: Row): Reply =>
-    row.status === 'NOT_FOUND' ? refused('NOT_FOUND', 'the key does not exist') : reply(row);
 
 function patternOf(args: Arguments): Uint8Array {
   const pattern = args.word('pattern');
@@ -132,31 +76,27 @@ function patternOf(args: Arguments): Uint8Array {
   throw new BadArguments(`the pattern has over ${PATTERN_BYTES_MAX} bytes`);
 }
 
-function parseScan(args: Arguments): Steps {
-  const scan: Step = {
-    op: 'scan',
-    cursor: args.integer('cursor', 0n, CURSOR_MAX),
-    count: SCAN_COUNT,
-  };
+function parseScan(args: Arguments): Action {
+  const cursor = args.integer('cursor', 0n, CURSOR_MAX);
+  const scan: Step = { op: 'scan', cursor, count: SCAN_COUNT };
   let isStale = false;
-  for (const option of args.options(['MATCH'], ['PREFIX'], ['COUNT'], ['STALE'])) {
+  let type: Word[] = [];
+  for (const option of args.options(['MATCH'], ['PREFIX', 'TYPE'], ['COUNT'], ['STALE'])) {
     if (option === 'STALE') isStale = true;
     else if (option === 'MATCH') scan.pattern = patternOf(args);
     else if (option === 'PREFIX') scan.prefix = args.word('prefix');
+    else if (option === 'TYPE') type = [option, args.word('type')];
     else scan.count = Number(args.integer('count', 1n, BigInt(Number.MAX_SAFE_INTEGER)));
   }
-  return { ...step(scan, ({ page }) => ({ kind: 'keys', ...page! })), isStale };
+  const filter = ['MATCH', scan.pattern ?? '*', 'COUNT', scan.count!, ...type];
+  const asCall = call(['SCAN', cursor >> CURSOR_SHIFT, ...filter], pageOf);
+  if (type.length > 0) return { ...asCall, isStale };
+  const action = step(scan, ({ page }) => ({ kind: 'keys', ...page! }));
+  return { ...action, call: scan.prefix === undefined ? asCall : null, isStale };
 }
 
-/** Redis' two modes are the same here: a flush takes no time. */
-function flush(name: string, does: string): Command {
-  return {
-    name,
-    words: '[ASYNC|SYNC]',
-    does,
-    parse: (args) => {
-      Array.from(args.options(['ASYNC', 'SYNC']));
-      return step({ op: 'flush' });
-    },
-  };
+function pageOf(raw: RawReply): Reply {
+  if (!Array.isArray(raw)) return replyOfCall(raw);
+  const [cursor, keys] = raw as [Buffer, Buffer[]];
+  return { kind: 'keys', keys, cursor: BigInt(`${cursor}`) << CURSOR_SHIFT };
 }

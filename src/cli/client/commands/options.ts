@@ -1,8 +1,9 @@
 /** The conditions and times that several commands take. */
-import { type Arguments, I64_MAX, I64_MIN } from '../arguments.ts';
-import type { Condition, PutExpiry, Row, Step } from '../connect.ts';
-import { conditionFailed, type Reply, replyOf, showing } from '../reply.ts';
-import { type Steps, step } from './command.ts';
+import { DATABASES } from '../../../core/types.ts';
+import { type Arguments, I64_MAX } from '../arguments.ts';
+import type { Condition, PutExpiry, RawReply, Step, Word } from '../connect.ts';
+import { conditionFailed, type Reply, replyOf, replyOfCall } from '../reply.ts';
+import { type Call, call, type Steps, step } from './command.ts';
 
 export const COMPARISONS = ['IFEQ', 'IFNE', 'IFREV'];
 export const COMPARISON_WORDS = 'IFEQ value|IFNE value|IFREV revision';
@@ -28,12 +29,15 @@ export function readCondition(option: string, args: Arguments): Condition {
   }
 }
 
-/** `option` is one of TIMES. As in Redis, only EXPIRE and its relatives take a time below 1. */
-export function readTime(option: string, args: Arguments, range: 'positive' | 'any'): PutExpiry {
+/** `option` is one of TIMES. */
+export function readTime(option: string, args: Arguments): PutExpiry {
   const unitMs = option.startsWith('E') ? 1000n : 1n;
-  const time = args.integer('time', range === 'any' ? I64_MIN / unitMs : 1n, I64_MAX / unitMs);
+  const time = args.integer('time', 1n, I64_MAX / unitMs);
   return option.endsWith('AT') ? { expiresAtMs: time * unitMs } : { ttlMs: time * unitMs };
 }
+
+export const readDatabase = (args: Arguments): number =>
+  Number(args.integer('database', 0n, BigInt(DATABASES - 1)));
 
 /** Why the condition failed on a key that has this revision. */
 export function whyFailed({ is }: Condition, revision: number): string {
@@ -59,4 +63,25 @@ export function conditional(command: Step & { readonly if: Condition }): Steps {
   );
 }
 
-export const oneOrZero = (row: Row): Reply => showing(row, row.status === 'OK' ? 1 : 0);
+/** A command with a condition and an expiry, in Redis' words. Null: they have no IFREV. */
+export function callWith(
+  words: readonly Word[],
+  options: PutExpiry & { readonly if?: Condition | undefined },
+  reply?: Call['reply'],
+): Call | null {
+  const { if: condition, ttlMs, expiresAtMs, keepTtl } = options;
+  const all = [...words];
+  if (condition?.is === 'revision') return null;
+  if (condition !== undefined) all.push(CONDITION_WORDS[condition.is]);
+  if (condition !== undefined && 'value' in condition) all.push(condition.value);
+  if (ttlMs !== undefined) all.push('PX', ttlMs);
+  if (expiresAtMs !== undefined) all.push('PXAT', expiresAtMs);
+  if (keepTtl) all.push('KEEPTTL');
+  return call(all, reply);
+}
+
+const CONDITION_WORDS = { absent: 'NX', present: 'XX', value: 'IFEQ', notValue: 'IFNE' };
+
+/** Redis' SET answers null if its condition failed. */
+export const okIfSet = (raw: RawReply): Reply =>
+  raw === null ? conditionFailed('the key was not set', null) : replyOfCall(raw);

@@ -1,12 +1,17 @@
-/** All commands, in the groups and the order of HELP. */
+/** All commands: the rows of the server's table, and the prompt's own, which replace their rows. */
+import { COMMAND, hasFlag } from '../../../core/commands/row.ts';
+import { helpCommands } from '../../../core/protocol/resp/help.ts';
+import { COMMANDS as ROWS } from '../../../core/protocol/resp/table.ts';
 import { BadArguments } from '../arguments.ts';
 import type { Condition } from '../connect.ts';
+import { toBytes } from '../quoting.ts';
 import { showing } from '../reply.ts';
-import { type Action, type Command, step } from './command.ts';
-import { EDIT_COMMANDS } from './edits.ts';
-import { EXPIRY_COMMANDS } from './expiry.ts';
+import { ANSWERS } from './answers.ts';
+import { type Action, type Command, call, step } from './command.ts';
+import { COUNTER_COMMANDS } from './counters.ts';
 import { KEY_COMMANDS } from './keys.ts';
-import { COMPARISON_WORDS, CONDITIONS, readCondition } from './options.ts';
+import { COMPARISON_WORDS, CONDITIONS, readCondition, readDatabase } from './options.ts';
+import { commandOfRow, nameOf } from './rows.ts';
 import { VALUE_COMMANDS } from './values.ts';
 
 const bare = (name: string, does: string, action: Action): Command => ({
@@ -48,29 +53,85 @@ const TRANSACTION_COMMANDS: readonly Command[] = [
 ];
 
 const OTHER_COMMANDS: readonly Command[] = [
-  bare('PING', 'PONG', { kind: 'ping' }),
+  {
+    name: 'SELECT',
+    words: 'database',
+    does: 'the following commands use this database, 0 to 15',
+    parse: (args) => ({ kind: 'select', database: readDatabase(args) }),
+  },
+  {
+    name: 'PING',
+    words: '[message]',
+    does: 'prints PONG, or the message',
+    parse: (args) => {
+      const message = args.optional();
+      if (message === null) return { kind: 'ping' };
+      return { ...call(['PING', toBytes(message)]), isLocal: true };
+    },
+  },
   bare('METRICS', "prints this node's request counts and latencies", { kind: 'metrics' }),
   {
     name: 'HELP',
     words: '[command]',
     does: 'lists the commands, or explains one',
-    parse: (args) => ({ kind: 'help', topic: args.optional() }),
+    parse: (args) => {
+      const [name, subcommand] = [args.optional(), args.optional()];
+      return { kind: 'help', topic: subcommand === null ? name : `${name} ${subcommand}` };
+    },
   },
   bare('QUIT', 'quits, like Ctrl-D', { kind: 'quit' }),
   bare('EXIT', 'the same as QUIT', { kind: 'quit' }),
 ];
 
-export const COMMANDS: readonly (Command & { readonly group: string })[] = Object.entries({
-  Values: VALUE_COMMANDS,
-  'Counters and parts of values': EDIT_COMMANDS,
-  Keys: KEY_COMMANDS,
-  Expiry: EXPIRY_COMMANDS,
-  Transactions: TRANSACTION_COMMANDS,
-  Other: OTHER_COMMANDS,
+export interface Listed extends Command {
+  readonly group: string;
+}
+
+/** By Redis' names for the groups. */
+const OWN: readonly Listed[] = Object.entries({
+  string: [...VALUE_COMMANDS, ...COUNTER_COMMANDS],
+  generic: KEY_COMMANDS,
+  transactions: TRANSACTION_COMMANDS,
+  connection: OTHER_COMMANDS,
 }).flatMap(([group, commands]) => commands.map((command) => ({ ...command, group })));
 
-const BY_NAME = new Map(COMMANDS.map((command) => [command.name, command]));
+const OWN_NAMES = new Set(OWN.map(({ name }) => name));
+const SENDABLE = ROWS.filter(
+  (row) => !hasFlag(row, COMMAND.CONNECTION) && !OWN_NAMES.has(nameOf(row)),
+);
+
+const TITLES: Readonly<Record<string, string>> = { string: 'Strings', generic: 'Keys' };
+const titleOf = (group: string): string =>
+  TITLES[group] ?? group.charAt(0).toUpperCase() + group.slice(1);
+
+const ALL = [...OWN, ...SENDABLE.map((row) => ({ ...commandOfRow(row), group: row.group }))];
+
+/** In the order of HELP, which has the groups in the order of the server's table. */
+export const COMMANDS: readonly Listed[] = [
+  ...new Set([...ROWS, ...OWN].map(({ group }) => group)),
+].flatMap((group) =>
+  ALL.filter((each) => each.group === group).map((each) => ({ ...each, group: titleOf(group) })),
+);
+
+const BY_NAME = new Map(
+  [...helpCommands(SENDABLE).map(commandOfRow), ...COMMANDS].map((each) => [each.name, each]),
+);
 
 /** Names are case-insensitive. */
 export const commandNamed = (name: string): Command | null =>
   BY_NAME.get(name.toUpperCase()) ?? null;
+
+const SUBCOMMANDS = Map.groupBy(
+  COMMANDS.filter(({ name }) => name.includes(' ')),
+  ({ name }) => name.split(' ')[0]!,
+);
+
+export const subcommandsOf = (name: string): readonly Command[] =>
+  SUBCOMMANDS.get(name.toUpperCase()) ?? [];
+
+export const needsRedisConnection = (name: string): boolean =>
+  commandNamed(name) === null && ROWS.some((row) => nameOf(row) === name.toUpperCase());
+
+/** A closed set of names, for rules that a new row must not change. */
+export const isBasicCommand = (name: string): boolean =>
+  OWN_NAMES.has(name.toUpperCase()) || ANSWERS.has(name.toUpperCase());

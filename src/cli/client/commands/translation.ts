@@ -1,0 +1,98 @@
+/** Runs a row's `translate`, and hands its steps to the JavaScript client. */
+import { assert } from '../../../base/assert.ts';
+import type { Arguments } from '../../../core/commands/arguments.ts';
+import type { Reply } from '../../../core/commands/replies.ts';
+import type { Translate } from '../../../core/commands/row.ts';
+import { Rows } from '../../../core/commands/rows.ts';
+import { Payload } from '../../../core/commands/steps.ts';
+import { RespWriter } from '../../../core/commands/writer.ts';
+import { CONDITION, EXPIRY, TX, TX_FLAG, TxReader } from '../../../core/transaction.ts';
+import { BadArguments } from '../arguments.ts';
+import type { Condition, PutExpiry, Step } from '../connect.ts';
+
+/** Throws BadArguments with the row's error. */
+export function translateToSteps(translate: Translate, args: Arguments): Step[] {
+  const payload = new Payload();
+  // The client draws the number of RANDOMKEY itself, and adds the database.
+  const place = { database: 0, targetDatabase: 0, needsRows: true, random: () => 0 };
+  const reply = translate({ args, payload, ...place });
+  if (payload.count === 0) throw badArguments(reply);
+  payload.finish(0);
+  const reader = new TxReader();
+  reader.begin(payload.bytes, 0, payload.used);
+  const steps: Step[] = [];
+  while (reader.next()) steps.push(stepOf(reader));
+  return steps;
+}
+
+/** `error` is an error reply. */
+export function badArguments(error: Reply): BadArguments {
+  const out = new RespWriter();
+  error(out, new Rows());
+  const [line] = Buffer.from(out.arena.bytes).toString().split('\r\n');
+  return new BadArguments(line!.replace(/^-(ERR )?|\.$/g, ''));
+}
+
+function stepOf(reader: TxReader): Step {
+  const { bytes, keyAt, valueAt, number, second } = reader;
+  const key = bytes.subarray(keyAt, keyAt + reader.keyBytes);
+  const value = bytes.subarray(valueAt, valueAt + reader.valueBytes);
+  const has = (flag: number): boolean => (reader.flags & flag) !== 0;
+  switch (reader.operation) {
+    case TX.CHECK:
+      return { op: 'check', key, if: conditionOf(reader)!, skip: number };
+    case TX.GET:
+      return { op: 'get', key };
+    case TX.LENGTH:
+      return { op: 'length', key };
+    case TX.GET_RANGE:
+      return { op: 'getRange', key, start: number, end: second };
+    case TX.TTL:
+      return { op: 'ttl', key };
+    case TX.EXPIRE_TIME:
+      return { op: 'expireTime', key };
+    case TX.COUNT:
+      return { op: 'count' };
+    case TX.RANDOM_KEY:
+      return { op: 'randomKey' };
+    case TX.SET:
+      return { op: 'put', key, value, if: conditionOf(reader), ...expiryOf(reader) };
+    case TX.DELETE:
+      return { op: 'delete', key, if: conditionOf(reader) };
+    case TX.INCREMENT_FLOAT:
+      return { op: 'incrementFloat', key, by: value };
+    case TX.SET_RANGE:
+      return { op: 'setRange', key, offset: number, value };
+    case TX.EXPIRE:
+      return {
+        op: 'expire',
+        key,
+        ...expiryOf(reader),
+        ifNoExpiry: has(TX_FLAG.IF_NO_EXPIRY),
+        ifExpiry: has(TX_FLAG.IF_EXPIRY),
+        ifLater: has(TX_FLAG.IF_LATER),
+        ifEarlier: has(TX_FLAG.IF_EARLIER),
+        inSeconds: has(TX_FLAG.IN_SECONDS),
+      };
+    case TX.PERSIST:
+      return { op: 'persist', key };
+    case TX.RENAME:
+      return { op: 'rename', key, to: value, ifNew: has(TX_FLAG.IF_NEW) };
+    default:
+      assert(reader.operation === TX.FLUSH, 'internal', 'a step that the prompt cannot send');
+      return { op: 'flush' };
+  }
+}
+
+function conditionOf(reader: TxReader): Condition | undefined {
+  const { condition, bytes, expectedAt, expectedBytes } = reader;
+  if (condition === CONDITION.NONE) return undefined;
+  if (condition === CONDITION.ABSENT) return { is: 'absent' };
+  assert(condition === CONDITION.EQUALS, 'internal', 'a condition that the prompt cannot send');
+  return { is: 'value', value: bytes.subarray(expectedAt, expectedAt + expectedBytes) };
+}
+
+function expiryOf({ expiry, number }: TxReader): PutExpiry {
+  if (expiry === EXPIRY.NONE) return {};
+  return expiry === EXPIRY.AT ? { expiresAtMs: number } : { ttlMs: number };
+}

@@ -7,11 +7,12 @@
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
-import { addresses, timeoutOption } from './arguments.ts';
+import { addresses, databaseNumber, timeoutOption } from './arguments.ts';
 import { escapeControls, printable } from './client/quoting.ts';
 import { aheadMs, differenceText } from './import/clocks.ts';
+import { planOf } from './import/databases.ts';
 import { ImportFailure } from './import/failure.ts';
-import { type Item, Source } from './import/source.ts';
+import { type Item, type Skipped, Source } from './import/source.ts';
 import { Target } from './import/target.ts';
 import { addTlsFlags, type TlsFlags, tlsOptionsOf } from './import/tls.ts';
 import { parseRedisUrl, URL_FORM } from './import/url.ts';
@@ -24,6 +25,7 @@ const PROGRESS_MS = { terminal: 100, log: 2000 };
 
 interface ImportFlags extends TlsFlags {
   readonly to: readonly Address[];
+  readonly db?: number;
   readonly match: string;
   readonly timeout: number;
 }
@@ -38,6 +40,7 @@ export function register(program: Command): void {
         .argParser(addresses)
         .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
     )
+    .option('--db <number>', "copy only the URL's database, or 0, into this one", databaseNumber)
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
     .addOption(timeoutOption(TIMEOUT_MS));
   addTlsFlags(command).action(async (url: string, flags: ImportFlags) => {
@@ -63,24 +66,27 @@ async function copy(text: string, flags: ImportFlags, progress: Progress): Promi
   const target = new Target(flags.to, flags.timeout);
   try {
     const { REDISCLI_AUTH = '' } = process.env;
-    const { keys, notes } = await source.open(REDISCLI_AUTH);
+    const survey = await source.open(REDISCLI_AUTH);
     await target.open();
-    for (const note of notes) progress.say(`note: ${note}`);
-    progress.start(keys);
+    const wish = { source: url.database, target: flags.db ?? null };
+    const { copies, notes } = await planOf(survey, wish, () => target.hasDatabases());
+    for (const note of [...notes, ...survey.notes]) progress.say(`note: ${note}`);
+    progress.start(copies.reduce((total, { keys }) => total + keys, 0));
     let ahead: number | null = null;
-    for await (const { items, skipped } of source.batches(flags.match)) {
-      if (ahead === null) {
-        ahead = await compareClocks(items, source, target);
-        if (ahead !== null && ahead !== 0) progress.say(`note: ${differenceText(ahead)}`);
+    for (const [at, { index, keys, target: into }] of copies.entries()) {
+      if (copies.length > 1) progress.say(`database ${index}: ${keysText(keys)}`);
+      await source.select(index);
+      target.database = into;
+      for await (const { items, skipped } of source.batches(flags.match)) {
+        if (ahead === null) {
+          ahead = await compareClocks(items, source, target);
+          if (ahead !== null && ahead !== 0) progress.say(`note: ${differenceText(ahead)}`);
+        }
+        await target.write(items, ahead === 0);
+        progress.copied += items.length;
+        progress.skip(skipped, at === 0 ? null : index);
+        progress.show();
       }
-      await target.write(items, ahead === 0);
-      progress.copied += items.length;
-      progress.skipped += skipped.length;
-      if (skipped.length > 0) progress.erase();
-      for (const { key, type, reason } of skipped) {
-        process.stdout.write(`${printable(key)}\t${printable(Buffer.from(type))}\t${reason}\n`);
-      }
-      progress.show();
     }
   } finally {
     source.close();
@@ -117,6 +123,17 @@ class Progress {
   start(total: number): void {
     this.#total = total;
     this.say(`Redis has ${keysText(total)}`);
+  }
+
+  /** `database` is null for the first one that is copied. */
+  skip(keys: readonly Skipped[], database: number | null): void {
+    this.skipped += keys.length;
+    if (keys.length > 0) this.erase();
+    for (const { key, type, reason } of keys) {
+      const cells = [printable(key), printable(Buffer.from(type)), reason];
+      if (database !== null) cells.push(`database ${database}`);
+      process.stdout.write(`${cells.join('\t')}\n`);
+    }
   }
 
   show(): void {

@@ -7,10 +7,13 @@ import { type RespReply, textOf, type Word } from '../../core/protocol/resp/clie
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { lossOf, refusalOf } from './advice.ts';
 import { clockByKey, clockByTime, type Reading } from './clocks.ts';
-import { notesOf } from './notes.ts';
+import type { Database, Survey } from './databases.ts';
+import { databasesIn, notesOf } from './survey.ts';
 import type { RedisUrl } from './url.ts';
 
 const PAGE_KEYS = 1000;
+/** Without INFO, each database costs a round trip. */
+const PROBED_DATABASES_MAX = 256;
 /** Bounds the values in memory, and in flight to the cluster. */
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -44,6 +47,7 @@ export class Source {
   readonly #connection: RespConnection;
   readonly #usesTls: boolean;
   #hasAnswered = false;
+  #database = 0;
   /** Redis 7 also tells the exact expiry. A user may have the right to only one of the two. */
   #tells = { remaining: true, exact: false };
 
@@ -53,11 +57,10 @@ export class Source {
     this.#connection = new RespConnection(url.address, { timeoutMs, tls });
   }
 
-  /** Returns the number of keys, and notes on what is not imported or could not be checked. */
-  async open(fallbackPassword: string): Promise<{ keys: number; notes: string[] }> {
+  async open(fallbackPassword: string): Promise<Survey> {
     const { database } = this.#url;
     const notes = await this.#logIn(encodeUtf8(fallbackPassword));
-    if (database > 0) await this.#ask([['SELECT', `${database}`]]);
+    await this.select(database ?? 0);
     const [size] = await this.#ask([['DBSIZE']]);
     const probes = [['PEXPIRETIME', ''], ['PTTL', ''], ['INFO'], ['HELLO', '2']];
     const [exact, remaining, info, hello] = await this.#send(probes);
@@ -65,8 +68,18 @@ export class Source {
     if (!this.#tells.remaining) {
       notes.push("could not check Redis' clock, and assumed this machine's: the user lacks +pttl");
     }
-    notes.push(...notesOf({ info: info!, hello: hello! }, database));
-    return { keys: Number(textOf(size!)), notes };
+    const first = { index: this.#database, keys: Number(textOf(size!)) };
+    let all = info!.kind === '-' ? null : databasesIn(info!);
+    if (database === null) all ??= await this.#probeDatabases();
+    notes.push(...notesOf({ info: info!, hello: hello! }, all !== null));
+    const others = (all ?? []).filter(({ index }) => index !== first.index);
+    const maySelect = others.length === 0 || (await this.#trySelect(others[0]!.index)) === null;
+    return { first, others, maySelect, notes };
+  }
+
+  async select(database: number): Promise<void> {
+    const error = database === this.#database ? null : await this.#trySelect(database);
+    if (error !== null) throw refusalOf(this.#name, 'SELECT', error);
   }
 
   /** `key` has an expiry. Null: Redis does not tell. */
@@ -88,6 +101,27 @@ export class Source {
 
   close(): void {
     this.#connection.close();
+  }
+
+  /** Returns Redis' error, or null. */
+  async #trySelect(database: number): Promise<string | null> {
+    const [reply] = await this.#send([['SELECT', `${database}`]]);
+    if (reply!.kind === '-') return textOf(reply!)!;
+    this.#database = database;
+    return null;
+  }
+
+  /** The databases after 0 that have keys. Null: Redis refuses SELECT. */
+  async #probeDatabases(): Promise<Database[] | null> {
+    const found: Database[] = [];
+    for (let index = 1; index < PROBED_DATABASES_MAX; index++) {
+      const error = await this.#trySelect(index);
+      if (error !== null) return index > 1 || /out of range/.test(error) ? found : null;
+      const [size] = await this.#ask([['DBSIZE']]);
+      const keys = Number(textOf(size!));
+      if (keys > 0) found.push({ index, keys });
+    }
+    return found;
   }
 
   /** Returns a note if Redis refuses the URL's only word, but needs no login. */

@@ -14,11 +14,16 @@ import type { Item } from './source.ts';
 
 const RETRY_PAUSE_MS = 200;
 const PASSING = /^(CLUSTERDOWN|TRYAGAIN|REFUSED|UNCERTAIN) /;
+const NO_DATABASES = /DB index is out of range|FEATURE_LEVEL_TOO_LOW/;
 const FULL = 'the quota is used up. Raise it with `kv config set quota`.';
 
 type Commands = readonly (readonly Word[])[];
 
 export class Target {
+  /** The database of the following writes. */
+  database = 0;
+  /** The connection's database. */
+  #selected = 0;
   #addresses: readonly Address[];
   readonly #timeoutMs: number;
   #failovers = 0;
@@ -42,6 +47,19 @@ export class Target {
     throw new ImportFailure(EXIT.UNAVAILABLE, message);
   }
 
+  /** Whether the cluster is at feature level 4. */
+  async hasDatabases(): Promise<boolean> {
+    // After a read, the node knows the level.
+    const probe = [['DBSIZE'], ['SELECT', '1'], ['SELECT', `${this.database}`]];
+    try {
+      await this.#persist(() => probe);
+      return true;
+    } catch (error) {
+      if (error instanceof ImportFailure && NO_DATABASES.test(error.message)) return false;
+      throw error;
+    }
+  }
+
   /** `clocksAgree`: keys keep the exact time of their expiry, and otherwise their remaining time. */
   async write(items: readonly Item[], clocksAgree: boolean): Promise<void> {
     await this.#persist(() => items.map((item) => commandOf(item, clocksAgree)));
@@ -56,6 +74,7 @@ export class Target {
   close(): void {
     this.#connection?.close();
     this.#connection = null;
+    this.#selected = 0;
   }
 
   /** Builds the commands anew for each attempt, since less time remains. */
@@ -76,7 +95,7 @@ export class Target {
     this.#connection ??= new RespConnection(address, { timeoutMs: this.#timeoutMs });
     let fault: string;
     try {
-      const replies = await this.#connection.pipeline(commands);
+      const replies = await this.#send(this.#connection, commands);
       const refused = replies.find(({ kind }) => kind === '-');
       if (refused === undefined) return replies;
       fault = textOf(refused)!;
@@ -88,6 +107,16 @@ export class Target {
     this.close();
     this.#failovers++;
     return `${addressText(address)}: ${fault}`;
+  }
+
+  /** It waits for SELECT: if that fails, the writes would go to another database. */
+  async #send(connection: RespConnection, commands: Commands): Promise<RespReply[]> {
+    if (this.#selected !== this.database) {
+      const reply = await connection.call('SELECT', `${this.database}`);
+      if (reply.kind === '-') return [reply];
+      this.#selected = this.database;
+    }
+    return await connection.pipeline(commands);
   }
 }
 

@@ -9,7 +9,8 @@ export interface RedisUrl {
   /** Null: there is no colon before the `@`. This and the password have one character a byte. */
   readonly user: string | null;
   readonly password: string;
-  readonly database: number;
+  /** Null: the URL names none. */
+  readonly database: number | null;
 }
 
 /** Null: it does not have the form `URL_FORM`. */
@@ -24,7 +25,7 @@ export function parseRedisUrl(text: string): RedisUrl | null {
     usesTls: url.protocol === 'rediss:',
     user: hasUser ? unescaped(url.username) : null,
     password: unescaped(hasUser ? url.password : url.username),
-    database: Number(url.pathname.slice(1)),
+    database: url.pathname.length > 1 ? Number(url.pathname.slice(1)) : null,
   };
 }
 

@@ -26,7 +26,7 @@ interface Place {
 export async function importFromSetups(cluster: Cluster): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), 'apex-kv-import-'));
   const place = { to: cluster.address(1), folder: folder.path };
-  const checks = [otherClocks, logins, certificates, redisCluster];
+  const checks = [otherClocks, logins, databases, certificates, redisCluster];
   const ends = await Promise.allSettled(checks.map((check) => check(place)));
   await ask(place.to, ['FLUSHALL']);
   return ends
@@ -116,6 +116,21 @@ function logins(place: Place): Promise<string> {
     ]);
     assert.ok(Number((await ask(place.to, ['TTL', 'login']))[0]) > 1800);
     return 'logins';
+  });
+}
+
+function databases(place: Place): Promise<string> {
+  const users = [...user('fixed', '~* +@read +info'), ...user('blind', '~* +@read +select')];
+  return withRedis(['--databases', '32', ...users], async (redis) => {
+    for (const index of ['0', '3', '20']) await ask(redis, ['SELECT', index], ['SET', 'db', index]);
+    const at = addressText(redis);
+    await expectAll(place, [
+      [`import redis://fixed:secret@${at}`, EXIT.OK, /database 3 has.*\+select.*copied 1 key/s],
+      [`import redis://blind:secret@${at}`, EXIT.OK, /^note: database 20 .*--db\nRedis has 2 keys/],
+    ]);
+    const got = await ask(place.to, ['GET', 'db'], ['SELECT', '3'], ['GET', 'db']);
+    assert.deepEqual(got, ['0', 'OK', '3']);
+    return 'databases';
   });
 }
 

@@ -30,6 +30,7 @@ const SKIPPED = [
   '"a\\thash"\thash\tnot a string',
   'huge\tstring\tvalue over 8 MiB',
   'queue\tlist\tnot a string',
+  'tags\tset\tnot a string\tdatabase 2',
 ];
 
 export const importFromRedis = (cluster: Cluster): Promise<string> =>
@@ -42,6 +43,7 @@ export const importFromRedis = (cluster: Cluster): Promise<string> =>
         ['AUTH', PASSWORD],
         ['SELECT', '2'],
         ['SET', 'other', '2'],
+        ['SADD', 'tags', 'a'],
         ['SELECT', '0'],
       ]);
       await redis.pipeline([...STRINGS.map((words) => ['SET', ...words]), ...OTHERS]);
@@ -56,6 +58,13 @@ export const importFromRedis = (cluster: Cluster): Promise<string> =>
       );
       assert.equal(differing, -1, `${reads[differing]} differs`);
       assert.equal(textOf(await ours.call('DBSIZE')), `${STRINGS.length + 1}`);
+      for (const database of ['0', '2', '9']) {
+        const [, other] = await ours.pipeline([
+          ['SELECT', database],
+          ['GET', 'other'],
+        ]);
+        assert.equal(textOf(other!), '2', `database ${database}`);
+      }
       await ours.call('FLUSHALL');
     } finally {
       redis.close();
@@ -73,12 +82,13 @@ async function checkRuns(cluster: Cluster, address: Address): Promise<void> {
   for (const _ of ['first', 'repeated']) {
     const { status, stdout, stderr } = await kvImport(url);
     assert.deepEqual(stdout.trimEnd().split('\n').sort(), SKIPPED, stderr);
-    assert.match(stderr, /database 2 has 1 keys/);
-    assert.match(stderr, new RegExp(`copied ${STRINGS.length} keys, skipped 3\n$`));
+    assert.match(stderr, /^database 2: 2 keys$/m);
+    assert.match(stderr, new RegExp(`copied ${STRINGS.length + 1} keys, skipped 4\n$`));
     assert.equal(status, EXIT.ERROR);
   }
   const outcomes: [args: string[], status: number, message: RegExp][] = [
-    [[`${url}/2`], EXIT.OK, /copied 1 key, skipped 0/],
+    [[`${url}/2`], EXIT.ERROR, /database 0 has \d+ keys.*copied 1 key, skipped 1/s],
+    [[`${url}/2`, '--db', '9', '--match', 'o*'], EXIT.OK, /copied 1 key, skipped 0/],
     [[url, '--match', 'key:1?'], EXIT.OK, /copied 10 keys, skipped 0/],
     [[`redis://${addressText(address)}`], EXIT.NOT_AUTHORISED, /NOAUTH.*REDISCLI_AUTH/],
     [[`redis://${closed}`], EXIT.UNAVAILABLE, /cannot read from Redis at .*ECONNREFUSED/],

@@ -49,7 +49,7 @@ export function register(program: Command): void {
     .description('change one setting')
     .argument(
       '<setting>',
-      'quota (a size, like 2GiB), durability (unsafe, durable, strict) or feature-level (a number; it cannot go back)',
+      `quota (a size, like 2GiB), durability (unsafe, durable, strict) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back)`,
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');

@@ -3,11 +3,12 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
+import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import * as healthcheck from './healthcheck.ts';
 import { httpGet, readinessOf, readMetric, readReadiness } from './http-client.ts';
 import { coloured, tableText } from './output.ts';
 import { newProgram, runProgram } from './program.ts';
-import { type NodeStatus, statusText } from './status.ts';
+import { levelNote, type NodeStatus, statusText } from './status.ts';
 
 const servers: http.Server[] = [];
 afterEach(() => {
@@ -91,6 +92,7 @@ const UP: NodeStatus = {
   appliedIndex: 9,
   keys: 3,
   bytes: 400,
+  featureLevel: FEATURE_LEVEL_MAX,
   notes: [],
 };
 const DOWN: NodeStatus = {
@@ -102,6 +104,7 @@ const DOWN: NodeStatus = {
   appliedIndex: null,
   keys: null,
   bytes: null,
+  featureLevel: null,
   notes: ['connect ECONNREFUSED'],
 };
 
@@ -116,6 +119,11 @@ test('a client port whose HTTP port is out of range is refused', async () => {
   write.mockRestore();
   expect(said).toContain('127.0.0.1:64000 is not a valid client port');
   expect(status).toBe(EXIT.USAGE);
+});
+
+test('only a cluster below the newest feature level gets advice', () => {
+  expect(levelNote([{ ...UP, featureLevel: 3 }, DOWN])).toMatch(/is 3\..*set feature-level \d/);
+  expect([levelNote([UP, { ...UP, featureLevel: 3 }]), levelNote([DOWN])]).toEqual([null, null]);
 });
 
 describe('printing', () => {

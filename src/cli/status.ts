@@ -1,11 +1,12 @@
 /**
  * `kv status`: prints one line per node. Exits with 9 unless all are ready.
  *
- * All data comes from two public routes of each node: /readyz?verbose and /metrics.
+ * All data comes from public routes of each node: /readyz?verbose, /metrics and /api/v1/config.
  */
 import type { Command } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { escapeControls, printableJson } from './client/quoting.ts';
 import { HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
@@ -30,6 +31,7 @@ export interface NodeStatus {
   readonly appliedIndex: number | null;
   readonly keys: number | null;
   readonly bytes: number | null;
+  readonly featureLevel: number | null;
   readonly notes: readonly string[];
 }
 
@@ -46,15 +48,18 @@ export function register(program: Command): void {
       process.stdout.write(statusText(nodes, form, process.stdout));
       if (nodes.every(({ state }) => state === 'unreachable'))
         process.stderr.write(`${HTTP_HINT}\n`);
+      const note = levelNote(nodes);
+      if (note !== null) process.stderr.write(`note: ${note}\n`);
       const allReady = nodes.every(({ state }) => state === 'ready');
       process.exitCode = allReady ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
     });
 }
 
 async function statusOf(address: Address, timeoutMs: number): Promise<NodeStatus> {
-  const [readiness, metrics] = await Promise.all([
+  const [readiness, metrics, config] = await Promise.all([
     readinessOf(address, timeoutMs),
     httpGet(address, '/metrics', timeoutMs),
+    httpGet(address, '/api/v1/config', timeoutMs),
   ]);
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
@@ -67,8 +72,22 @@ async function statusOf(address: Address, timeoutMs: number): Promise<NodeStatus
     appliedIndex: reading(text, 'apex_raft_applied_index'),
     keys: reading(text, 'apex_store_keys'),
     bytes: reading(text, 'apex_store_bytes'),
+    featureLevel: typeof config === 'string' ? null : levelIn(config.body),
     notes: isReached ? readiness.notes : [readiness],
   };
+}
+
+function levelIn(settings: string): number | null {
+  const level = /"featureLevel": ?(\d+)/.exec(settings)?.[1];
+  return level === undefined ? null : Number(level);
+}
+
+/** Advice for a cluster that stays below the level of this version. */
+export function levelNote(nodes: readonly NodeStatus[]): string | null {
+  const level = Math.max(0, ...nodes.map(({ featureLevel }) => featureLevel ?? 0));
+  if (level === 0 || level >= FEATURE_LEVEL_MAX) return null;
+  const raise = `kv config set feature-level ${FEATURE_LEVEL_MAX}`;
+  return `the feature level is ${level}. When all nodes run this version, raise it: ${raise}`;
 }
 
 function reading(text: string, name: string): number | null {

@@ -2,13 +2,11 @@
 import { type ApexClient, ApexError } from '../../clients/js/apex_kv.mjs';
 import { DATABASES } from '../core/types.ts';
 
-/** Below feature level 4 the list has only database 0. The counts are not of one moment. */
-export async function countKeys(client: ApexClient): Promise<number[]> {
-  const length = (await hasDatabases(client)) ? DATABASES : 1;
-  return await Promise.all(Array.from({ length }, (_, db) => client.count({ db })));
-}
+/** The counts are not of one moment. */
+export const countKeys = (client: ApexClient, length = DATABASES): Promise<number[]> =>
+  Promise.all(Array.from({ length }, (_, db) => client.count({ db })));
 
-/** It asks with a call, because an earlier version calls a request with a database malformed. */
+/** Whether the level is 4. It asks with a call, because an earlier version calls a request with a database malformed. */
 export async function hasDatabases(client: ApexClient): Promise<boolean> {
   try {
     await client.call(['DBSIZE'], { db: 1 });

@@ -17,7 +17,7 @@ export function keyTests(site: Site): void {
     site.visit(async (page) => {
       await client.transaction([], [{ op: 'flush' }]);
       await page.goto(site.url(2, 'keys'));
-      await see(page, 'The store is empty');
+      await see(page, 'Database 0 is empty');
       await checkView(page, 'keys-empty');
       await link(page, 'New key').click();
       await page
@@ -41,8 +41,30 @@ export function keyTests(site: Site): void {
       await button(page, 'Delete').click();
       await checkView(page, 'keys-delete');
       await button(page, 'Delete the key').click();
-      await see(page, 'The store is empty');
+      await see(page, 'Database 0 is empty');
       assert.equal(await client.count(), 0);
+    }));
+
+  test('the chooser counts the keys of each database, and an edit stays in its own', () =>
+    site.visit(async (page) => {
+      await client.put('twin', 'zero');
+      await page.goto(site.url(2, 'console'));
+      for (const line of ['SELECT 3', 'PUT twin three']) {
+        await page.getByRole('textbox', { name: 'Command' }).fill(line);
+        await page.keyboard.press('Enter');
+      }
+      await see(page, 'apex[3]> PUT twin three');
+      await link(page, 'Keys').click();
+      await page.getByLabel('Database', { exact: true }).selectOption('Database 3 · 1 key');
+      await until(async () => page.url().includes('db=3'));
+      await link(page, 'twin').click();
+      await until(async () => (await text(page).inputValue()) === 'three');
+      await text(page).fill('edited');
+      await button(page, 'Save').click();
+      await see(page, '· saved');
+      await checkView(page, 'keys-database');
+      assert.equal(await site.kv('--db', '3', 'GETDEL', 'twin'), 'edited\n');
+      assert.equal(await site.kv('GETDEL', 'twin'), 'zero\n');
     }));
 
   test('an edit of a key that was changed meanwhile is not saved, and shows both values', () =>

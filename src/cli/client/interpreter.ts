@@ -10,7 +10,7 @@
  *    at feature level 3. A transaction goes as words if one of its commands must.
  */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import { countKeys } from '../../client/databases.ts';
+import { countKeys, hasDatabases } from '../../client/databases.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { Client, KeyCondition } from './connect.ts';
@@ -160,6 +160,7 @@ export class Interpreter {
 
   /** If not, the step that empties the selected database is all that FLUSHALL needs. */
   async #hasKeysElsewhere(): Promise<boolean> {
+    if (!(await hasDatabases(this.#client))) return false;
     const counts = await countKeys(this.#client);
     return counts.some((count, database) => count > 0 && database !== this.#database);
   }

@@ -272,3 +272,15 @@ describe('pages of other origins', () => {
     expect((await ask('PUT /api/v1/kv/x', { ...CHANGE, origin })).status).toBe(403);
   });
 });
+
+test('each database has its own keys, and its count', async () => {
+  expect((await ask('PUT /api/v1/kv/apart?db=15', CHANGE, 'v')).status).toBe(200);
+  expect((await ask('GET /api/v1/kv/apart?db=15')).text).toBe('v');
+  expect((await ask('GET /api/v1/kv/apart')).status).toBe(404);
+  expect(JSON.parse((await ask('GET /api/v1/keys?db=15')).text).keys).toEqual(['apart']);
+  expect(JSON.parse((await ask('GET /api/v1/databases')).text).keys.slice(14)).toEqual([0, 1]);
+  for (const db of ['16', '-1', '', 'x']) {
+    expect((await ask(`DELETE /api/v1/kv/apart?db=${db}`, CHANGE)).status).toBe(400);
+  }
+  expect((await ask('DELETE /api/v1/kv/apart?db=15', CHANGE)).status).toBe(200);
+});

@@ -71,6 +71,7 @@ export class Api {
     const { grammar, history } = sources;
     const page = new Page(members.all);
     const logs = { self: sources.node.config.id, lines: sources.lines };
+    const featureLevel = (): number => sources.node.groups[0]?.store.settings?.featureLevel ?? 0;
     const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
     this.#routes = [
       { ...PUBLIC, path: '/', answer: toPage },
@@ -90,7 +91,7 @@ export class Api {
         path: '/api/v1/cluster/logs',
         answer: async ({ query }) => json(200, await clusterLogs(logs, members, query)),
       },
-      ...keyRoutes(new Keys(this.#client)),
+      ...keyRoutes(new Keys(this.#client, featureLevel)),
       consoleRoute(grammar && new Consoles(grammar, this.#client)),
     ];
   }
@@ -165,6 +166,7 @@ function historyRoutes(history: History, members: Members): Route[] {
 function keyRoutes(keys: Keys): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
   return [
+    { ...DATA, path: '/api/v1/databases', answer: () => keys.count() },
     { ...DATA, path: '/api/v1/keys', answer: (each) => keys.list(each) },
     { ...DATA, path: '/api/v1/kv/*', methods, answer: (each) => keys.one(each) },
   ];

@@ -1,7 +1,7 @@
 /**
  * /api/v1/console: runs the lines of `kv client`.
  *
- * A session holds an open MULTI or WATCH. Only the most recently used ones are kept. A line for a
+ * A session holds its database, and an open MULTI or WATCH. Only the most recently used ones are kept. A line for a
  * lost session is refused: it might be part of a transaction, and must not run alone.
  */
 import { isUtf8 } from 'node:buffer';
@@ -71,5 +71,5 @@ export class Consoles {
 const LOST = {
   code: 'SESSION_EXPIRED',
   detail: 'the node no longer knows this console, or it is busy; the line was not run',
-  remedy: 'Enter it again. If a MULTI or WATCH was open, begin it again.',
+  remedy: 'Enter it again. First repeat any SELECT, and any open MULTI or WATCH.',
 };

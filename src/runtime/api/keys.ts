@@ -1,5 +1,5 @@
 /**
- * /api/v1/kv/KEY and /api/v1/keys: the store over HTTP.
+ * /api/v1/kv/KEY, /api/v1/keys and /api/v1/databases: the store over HTTP.
  *
  * 1. Requests go through the JavaScript client to this node's client port. So they are
  *    linearizable, forwarded and limited like all others.
@@ -15,12 +15,14 @@ import {
   type PutExpiry,
 } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
-import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { countKeys } from '../../client/databases.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
 import { type Answer, json, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
 import { decodeKey, encodeKey } from './key-text.ts';
 import type { BodyLimit } from './transfer.ts';
-import type { KeyPage } from './types.ts';
+import type { DatabaseCounts, KeyPage } from './types.ts';
 
 /** Each may hold a value of 8 MiB. */
 export const REQUESTS_MAX = 32;
@@ -39,9 +41,11 @@ const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
 
 export class Keys {
   readonly #client: ApexClient;
+  readonly #featureLevel: () => number;
   #requests = 0;
 
-  constructor(client: ApexClient) {
+  constructor(client: ApexClient, featureLevel: () => number) {
+    this.#featureLevel = featureLevel;
     this.#client = client;
   }
 
@@ -49,33 +53,42 @@ export class Keys {
     const { request, rest, search } = exchange;
     // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
     const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
-    return this.#guarded(async () => {
+    return this.#inDatabase(exchange, async (db) => {
       if (key === null)
         return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
       const isReading = request.method === 'GET' || request.method === 'HEAD';
-      return isReading ? this.#read(key) : this.#change(key, exchange);
+      return isReading ? this.#read(db, key) : this.#change(db, key, exchange);
     });
   }
 
-  list({ query, search }: Exchange): Promise<Answer> {
-    return this.#guarded(async () => {
+  list(exchange: Exchange): Promise<Answer> {
+    const { query, search } = exchange;
+    return this.#inDatabase(exchange, async (db) => {
       const cursor = query.get('cursor') ?? '0';
       if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
       const prefix = bytesParameter(search, 'prefix') ?? '';
       const count = Number(query.get('count') ?? VISITS_DEFAULT);
-      const page = await this.#client.scanPage(BigInt(cursor), { prefix, count });
+      const page = await this.#client.scanPage(BigInt(cursor), { prefix, count, db });
       const next = page.cursor === 0n ? null : `${page.cursor}`;
       return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
     });
   }
 
-  async #read(key: Uint8Array): Promise<Answer> {
+  count(): Promise<Answer> {
+    return this.#guarded(async () => {
+      const databases = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
+      return json(200, { keys: await countKeys(this.#client, databases) } satisfies DatabaseCounts);
+    });
+  }
+
+  async #read(db: number, key: Uint8Array): Promise<Answer> {
     const { results } = await this.#client.transaction(
       [],
       [
         { op: 'get', key },
         { op: 'ttl', key },
       ],
+      { db },
     );
     const [entry, ttl] = results;
     if (!entry?.value) return MISSING;
@@ -88,7 +101,11 @@ export class Keys {
     return { status: 200, type: 'application/octet-stream', body: entry.value, headers };
   }
 
-  async #change(key: Uint8Array, { request, transfer, query }: Exchange): Promise<Answer> {
+  async #change(
+    db: number,
+    key: Uint8Array,
+    { request, transfer, query }: Exchange,
+  ): Promise<Answer> {
     const value = await transfer.readBody(VALUE_LIMIT);
     if ('status' in value) return value;
     const condition = conditionOf(request.headers);
@@ -98,13 +115,22 @@ export class Keys {
     const command: Command =
       request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
     const conditions = condition === null ? [] : [{ key, ...condition }];
-    const { succeeded, revision, results } = await this.#client.transaction(conditions, [command]);
+    const { succeeded, revision, results } = await this.#client.transaction(conditions, [command], {
+      db,
+    });
     if (!succeeded) {
       const found = revision === 0 ? 'does not exist' : `has revision ${revision}`;
       return refusal(412, 'CONDITION_FAILED', `the key ${found}`);
     }
     if (results[0]?.status === 'NOT_FOUND') return MISSING;
     return withHeaders(json(200, { revision }), { etag: `"${revision}"` });
+  }
+
+  async #inDatabase({ query }: Exchange, work: (db: number) => Promise<Answer>): Promise<Answer> {
+    const text = query.get('db') ?? '0';
+    const db = /^\d{1,2}$/.test(text) ? Number(text) : DATABASES;
+    if (db >= DATABASES) return refusal(400, 'MALFORMED', 'db is a number from 0 to 15');
+    return await this.#guarded(() => work(db));
   }
 
   async #guarded(work: () => Promise<Answer>): Promise<Answer> {

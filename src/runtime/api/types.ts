@@ -159,6 +159,11 @@ export interface KeyPage {
   readonly cursor: string | null;
 }
 
+export interface DatabaseCounts {
+  /** By database. Below feature level 4 there is only database 0. */
+  readonly keys: readonly number[];
+}
+
 export interface CommandHelp {
   readonly name: string;
   readonly words: string;

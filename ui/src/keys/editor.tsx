@@ -27,26 +27,29 @@ const draftOf = (base: Entry): Draft => ({
 const isChanged = ({ base, value, ttl }: Draft): boolean =>
   value !== base.value || ttl !== draftOf(base).ttl;
 
-/** Edits that are not saved yet, by key. They survive a visit to another key or page. */
-const unsaved = new Map<string | null, Draft>();
+/** Edits that are not saved yet, by database and key. They survive a visit to another key or page. */
+const unsaved = new Map<string, Draft>();
 addEventListener('beforeunload', (event) => unsaved.size > 0 && event.preventDefault());
 
 interface EditorProps {
+  readonly db: number;
   /** Null: a new key, which the user names. */
   readonly name: string | null;
   readonly prefix: string;
   readonly onChange: (key: string, exists: boolean) => void;
 }
 
-function useEditing({ name, onChange }: EditorProps, key: string) {
-  const [draft, setDraft] = useState(unsaved.get(name) ?? (name === null ? draftOf(ABSENT) : null));
+function useEditing({ db, name, onChange }: EditorProps, key: string) {
+  const place = { db, key };
+  const slot = JSON.stringify([db, name]);
+  const [draft, setDraft] = useState(unsaved.get(slot) ?? (name === null ? draftOf(ABSENT) : null));
   /** The key as it is now, after a change was refused. */
   const [conflict, setConflict] = useState<Entry | null>(null);
   const [error, setError] = useState<ErrorBody | null>(null);
   const [state, setState] = useState<'idle' | 'busy' | 'saved'>('idle');
   const edit = (next: Draft): void => {
-    if (isChanged(next)) unsaved.set(name, next);
-    else unsaved.delete(name);
+    if (isChanged(next)) unsaved.set(slot, next);
+    else unsaved.delete(slot);
     setDraft(next);
     setConflict(null);
   };
@@ -56,13 +59,13 @@ function useEditing({ name, onChange }: EditorProps, key: string) {
     const result = await work().catch((failure) => setError(errorBodyOf(failure)));
     setState(result === 'saved' ? result : 'idle');
   };
-  const load = () => attempt(async () => edit(draftOf(name === null ? ABSENT : await read(key))));
+  const load = () => attempt(async () => edit(draftOf(name === null ? ABSENT : await read(place))));
   useEffect(() => void (draft === null && load()), []);
   const save = ({ revision, expiresAt: kept }: Entry) =>
     attempt(async () => {
       const { value, ttl } = draft!;
-      const saved = await write(key, revision, value, ttl);
-      if (saved === null) return setConflict(await read(key));
+      const saved = await write(place, revision, value, ttl);
+      if (saved === null) return setConflict(await read(place));
       const expiresAt = ttl === 'keep' ? kept : ttl && Date.now() + ttl;
       edit(draftOf({ value, revision: saved, expiresAt }));
       onChange(key, true);
@@ -71,8 +74,8 @@ function useEditing({ name, onChange }: EditorProps, key: string) {
     });
   const erase = () =>
     attempt(async () => {
-      if (!(await remove(key, draft!.base.revision))) return setConflict(await read(key));
-      unsaved.delete(name);
+      if (!(await remove(place, draft!.base.revision))) return setConflict(await read(place));
+      unsaved.delete(slot);
       onChange(key, false);
       replaceQuery({ key: null });
     });

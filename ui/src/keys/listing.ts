@@ -17,6 +17,7 @@ const VISITS_MAX = 16_000;
 const TYPING_MS = 150;
 
 export interface Listing {
+  readonly db: number;
   readonly prefix: string;
   readonly keys: readonly string[];
   /** Null: these are all. */
@@ -26,7 +27,8 @@ export interface Listing {
   readonly error: ErrorBody | null;
 }
 
-const started = (prefix: string): Listing => ({
+const started = (db: number, prefix: string): Listing => ({
+  db,
   prefix,
   keys: [],
   cursor: '0',
@@ -44,7 +46,7 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
   let characters = 0;
   try {
     while (listing.isBusy && listing.cursor !== null) {
-      const page = await scan(listing.prefix, listing.cursor, visits);
+      const page = await scan(listing, listing.cursor, visits);
       const keys =
         page.keys.length === 0
           ? listing.keys
@@ -67,13 +69,13 @@ async function* batch(from: Listing): AsyncGenerator<Listing> {
   }
 }
 
-export function useListing(prefix: string) {
-  const [listing, setListing] = useState(started(prefix));
+export function useListing(db: number, prefix: string) {
+  const [listing, setListing] = useState(started(db, prefix));
   /** A new value starts a batch. */
   const [order, setOrder] = useState({ isRestart: true });
   useEffect(() => {
-    const isRestart = order.isRestart || prefix !== listing.prefix;
-    const from = isRestart ? started(prefix) : { ...listing, isBusy: true, error: null };
+    const isRestart = order.isRestart || db !== listing.db || prefix !== listing.prefix;
+    const from = isRestart ? started(db, prefix) : { ...listing, isBusy: true, error: null };
     let isWanted = true;
     setListing(from);
     const timer = setTimeout(async () => {
@@ -86,10 +88,11 @@ export function useListing(prefix: string) {
       isWanted = false;
       clearTimeout(timer);
     };
-  }, [prefix, order]);
+  }, [db, prefix, order]);
   /** Records the page's own change, without a new scan. */
   const note = (key: string, exists: boolean): void =>
     setListing((old) => {
+      if (old.db !== db) return old;
       const others = old.keys.filter((each) => each !== key);
       return {
         ...old,

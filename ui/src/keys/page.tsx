@@ -1,10 +1,12 @@
 /** The prefix tree, the list of keys, and the editor of the chosen key. */
 import { useMemo, useState } from 'preact/hooks';
+import { DATABASES } from '../../../src/core/types.ts';
 import { compact, count, plural } from '../format.ts';
 import type { PageProps } from '../page-props.ts';
 import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
+import { DatabaseSelect, useKeyCounts } from './databases.tsx';
 import { Editor } from './editor.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
 import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
@@ -15,12 +17,15 @@ const PATH_ROWS = 20;
 const CHILD_ROWS = 70;
 
 export function KeysPage({ view, query }: PageProps) {
+  const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
   const prefix = query.get('prefix') ?? '';
   const key = query.get('key');
   const isEditing = key !== null || query.has('new');
-  const { listing, note, more, refresh } = useListing(prefix);
+  const { listing, note, more, refresh } = useListing(db, prefix);
   const isBlank = listing.error !== null && listing.keys.length === 0 && !isEditing;
-  const total = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
+  const stored = Math.max(...view.nodes.map(({ figures }) => figures?.keys ?? 0));
+  const counts = useKeyCounts([stored, listing.isBusy]);
+  const total = counts[db] ?? stored;
   const openExact = (event: Event): void => {
     event.preventDefault();
     location.hash = linkWith({ key: prefix, new: null });
@@ -28,6 +33,7 @@ export function KeysPage({ view, query }: PageProps) {
   return (
     <>
       <form class="toolbar" onSubmit={openExact}>
+        <DatabaseSelect db={db} counts={counts} />
         <input
           type="search"
           class="mono grow"
@@ -48,10 +54,22 @@ export function KeysPage({ view, query }: PageProps) {
       {listing.error !== null && <Failure error={listing.error} />}
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />
-        <List key={listing.prefix} listing={listing} total={total} current={key} onMore={more} />
+        <List
+          key={`${db} ${listing.prefix}`}
+          listing={listing}
+          total={total}
+          current={key}
+          onMore={more}
+        />
         <section class="card editor" aria-label="Value">
           {isEditing ? (
-            <Editor key={key ?? 0} name={key} prefix={prefix} onChange={note} />
+            <Editor
+              key={JSON.stringify([db, key])}
+              db={db}
+              name={key}
+              prefix={prefix}
+              onChange={note}
+            />
           ) : (
             <Empty title="No key is open">Choose one to see and edit its value.</Empty>
           )}
@@ -112,7 +130,9 @@ function List(props: {
       aside={<Pager first={first} size={LIST_ROWS} total={keys.length} onPage={setPage} />}
     >
       {keys.length === 0 && cursor === null && (
-        <Empty title={prefix === '' ? 'The store is empty' : 'No key has this prefix'} />
+        <Empty
+          title={prefix === '' ? `Database ${listing.db} is empty` : 'No key has this prefix'}
+        />
       )}
       <ul class="rows" key={first}>
         {keys.slice(first, first + LIST_ROWS).map((key) => (
@@ -127,7 +147,7 @@ function List(props: {
         <div class="toolbar partial" aria-busy={isBusy}>
           <small class="grow">
             {plural(keys.length, 'key')} found in {share < 1 ? 'under 1' : share.toFixed(0)} % of
-            the store.
+            the database.
             {keys.length >= KEYS_MAX && ' Type a longer prefix to find others.'}
           </small>
           <button type="button" disabled={isBusy || keys.length >= KEYS_MAX} onClick={onMore}>

@@ -14,7 +14,12 @@ export interface Entry {
 
 export const ABSENT: Entry = { value: new Uint8Array(0), revision: 0, expiresAt: null };
 
-const pathOf = (key: string): string => `kv/?key=${key}`;
+export interface Place {
+  readonly db: number;
+  readonly key: string;
+}
+
+const pathOf = ({ db, key }: Place): string => `kv/?key=${key}&db=${db}`;
 
 /** Turns one expected error into a value. */
 function unless<Value>(code: string, value: Value) {
@@ -24,8 +29,8 @@ function unless<Value>(code: string, value: Value) {
   };
 }
 
-export async function read(key: string): Promise<Entry> {
-  const response = await call(pathOf(key)).catch(unless('NOT_FOUND', null));
+export async function read(place: Place): Promise<Entry> {
+  const response = await call(pathOf(place)).catch(unless('NOT_FOUND', null));
   if (response === null) return ABSENT;
   const ttlMs = response.headers.get('x-apex-ttl-ms');
   return {
@@ -40,7 +45,7 @@ export type Ttl = number | 'keep' | null;
 
 /** Returns the new revision, or null if the key no longer has `revision`. */
 export async function write(
-  key: string,
+  place: Place,
   revision: number,
   value: Bytes,
   ttl: Ttl,
@@ -52,18 +57,22 @@ export async function write(
     query,
     body: value,
   } as const;
-  const answer = await callJson<{ revision: number }>(pathOf(key), request).catch(
+  const answer = await callJson<{ revision: number }>(pathOf(place), request).catch(
     unless('CONDITION_FAILED', null),
   );
   return answer?.revision ?? null;
 }
 
 /** False if the key no longer has `revision`. */
-export function remove(key: string, revision: number): Promise<boolean> {
+export function remove(place: Place, revision: number): Promise<boolean> {
   const request = { method: 'DELETE', headers: { 'if-match': `"${revision}"` } } as const;
-  return call(pathOf(key), request).then(() => true, unless('CONDITION_FAILED', false));
+  return call(pathOf(place), request).then(() => true, unless('CONDITION_FAILED', false));
 }
 
-export function scan(prefix: string, cursor: string, count: number): Promise<KeyPage> {
-  return callJson(`keys?prefix=${prefix}`, { query: { cursor, count: `${count}` } });
+export function scan(
+  { db, prefix }: { db: number; prefix: string },
+  cursor: string,
+  count: number,
+): Promise<KeyPage> {
+  return callJson(`keys?prefix=${prefix}&db=${db}`, { query: { cursor, count: `${count}` } });
 }

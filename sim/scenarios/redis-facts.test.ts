@@ -1,4 +1,4 @@
-/** Replies recorded from Redis 7.0.15. Each character of the file is one byte. */
+/** Replies that Redis 7.2.11 gives. Each character of the file is one byte. */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { startScenario } from './directed.ts';

@@ -1,9 +1,14 @@
 /** What a cluster serves and refuses at a feature level, and the raise to the highest one. */
-import { FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL } from '../../../src/core/settings.ts';
+import {
+  COMMANDS_LEVEL,
+  FEATURE_LEVEL_MAX,
+  TRANSACTIONS_LEVEL,
+} from '../../../src/core/settings.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { LAUNCHER } from '../harness/node-process.ts';
 import { type Ran, run } from '../harness/run.ts';
 import { demand } from '../harness/verdict.ts';
+import { demandLevel4Refused } from './level-4.ts';
 import { runScript } from './prompt.ts';
 
 const WITHIN_MS = 120_000;
@@ -17,7 +22,7 @@ interface Command {
 /** It would remove the load's keys, so it is sent only where it must be refused. */
 const FLUSH = 'FLUSHALL';
 
-/** Samples of the prompt's commands. A level that brings commands adds some here. */
+/** Samples of the prompt's commands. Those of level 4 are in level-4.ts. */
 const COMMANDS: readonly Command[] = [
   { text: 'SET a 1 EX 10', level: TRANSACTIONS_LEVEL },
   { text: 'SET a 2 XX', level: TRANSACTIONS_LEVEL },
@@ -32,6 +37,7 @@ const COMMANDS: readonly Command[] = [
 export async function demandLevel(cluster: Cluster, id: number, level: number): Promise<void> {
   const found = await levelOf(cluster, id);
   demand(found === level, `node ${id} is at feature level ${found}, not ${level}`);
+  if (level < COMMANDS_LEVEL) await demandLevel4Refused(cluster, id);
   const node = cluster.address(id);
   const refused = COMMANDS.filter((it) => it.level > level).map(({ text }) => text);
   if (refused.length > 0) {
@@ -68,7 +74,7 @@ export async function raiseLevel(cluster: Cluster, level: number): Promise<void>
   });
 }
 
-async function levelOf(cluster: Cluster, id: number): Promise<number | undefined> {
+export async function levelOf(cluster: Cluster, id: number): Promise<number | undefined> {
   const answer = await fetch(`http://${cluster.httpAddress(id)}/api/v1/config`, {
     signal: AbortSignal.timeout(WITHIN_MS),
   });

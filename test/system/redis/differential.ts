@@ -1,5 +1,5 @@
 /**
- * Sends the same random commands to redis-server and to a cluster, and compares the replies.
+ * Sends the same random commands to Redis 7.2 and to a cluster, and compares the replies.
  *
  * There is one pair of connections for each node. Only one pair is active at a time, so both
  * servers see the same order.
@@ -10,11 +10,14 @@ import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
+import { DATABASES } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
-import { connect, withRedis } from '../harness/redis-server.ts';
+import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
+import { levelOf } from '../integration/feature-levels.ts';
 import { Comparison, rawText } from './compare.ts';
-import { RandomCommands, type Words } from './random-commands.ts';
+import { KEYS, RandomCommands, type Words } from './random-commands.ts';
 
 const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
@@ -42,19 +45,30 @@ interface Pair {
 
 const shown = (value: unknown): string => JSON.stringify(value).slice(0, 200);
 
-export function differential(cluster: Cluster, seed: number, commands: number): Promise<string> {
-  return withRedis(['--databases', '1'], async (redis) => {
+export interface Plan {
+  readonly seed: number;
+  readonly commands: number;
+  /** The cluster's feature level. */
+  readonly level: number;
+}
+
+export function differential(cluster: Cluster, { seed, commands, level }: Plan): Promise<string> {
+  const compare = async (redis: Address): Promise<string> => {
     const nodes = cluster.ids.map((id) => cluster.address(id));
-    const run = new Run(new RandomCommands(seed), redis, nodes);
+    const run = new Run(new RandomCommands(seed, level), redis, nodes);
     try {
       await run.until(commands);
     } finally {
       run.close();
     }
+    const found = await levelOf(cluster, 1);
+    demand(found === level, `the cluster is at feature level ${found}, not ${level}`);
     const { sent, errors, malformed, failedWatches } = run;
     const parts = `${errors} errors, ${failedWatches} failed watches`;
-    return `seed ${seed}: ${sent} commands (${parts}) and ${malformed} damaged streams agree`;
-  });
+    return `level ${level}, seed ${seed}: ${sent} commands (${parts}) and ${malformed} damaged streams agree`;
+  };
+  const databases = level < COMMANDS_LEVEL ? 1 : DATABASES;
+  return withRedis(['--databases', `${databases}`], compare, referenceRedis());
 }
 
 class Run {
@@ -90,7 +104,7 @@ class Run {
       if (kind < 4) await this.#pipeline();
       else if (kind < 6) await this.#watchOther();
       else if (kind < 9) await this.#damagedStream();
-      else await this.#scanAll();
+      else await this.#compareAll();
     }
   }
 
@@ -100,8 +114,10 @@ class Run {
 
   async #pipeline(): Promise<void> {
     const draw = this.#draw;
-    const commands = draw.some(300, () => draw.any()).flat();
-    await this.#send(draw.pick(this.#pairs), [...commands, ['DISCARD'], ['UNWATCH']]);
+    const commands = draw.some(draw.pick([30, 300, 3000]), () => draw.any()).flat();
+    const pair = draw.pick(this.#pairs);
+    await this.#send(pair, [...commands, ['DISCARD'], ['UNWATCH']]);
+    await this.#send(pair, [draw.alone()]);
   }
 
   /** One command of another connection cannot both create and delete a key. */
@@ -109,8 +125,9 @@ class Run {
     const draw = this.#draw;
     const watcher = draw.pick(this.#pairs);
     const other = draw.pick(this.#pairs.filter((pair) => pair !== watcher));
-    const change = draw.data();
-    await this.#send(watcher, [['WATCH', ...draw.some(12, draw.key)]]);
+    const change = draw.change();
+    const watches = draw.some(3, () => [draw.select(), ['WATCH', ...draw.some(8, draw.key)]]);
+    await this.#send(watcher, watches.flat());
     if (change.length === 1) await this.#send(other, change);
     await this.#send(watcher, draw.transaction());
   }
@@ -131,8 +148,15 @@ class Run {
     this.sent += commands.length;
   }
 
-  async #scanAll(): Promise<void> {
-    const { redis, ours } = this.#draw.pick(this.#pairs);
+  /** Compares the values of every database, and a whole scan of one. */
+  async #compareAll(): Promise<void> {
+    const pair = this.#draw.pick(this.#pairs);
+    const { redis, ours } = pair;
+    const reads = this.#draw.databases.flatMap((database) => [
+      ['SELECT', database],
+      ['MGET', ...KEYS],
+    ]);
+    await this.#send(pair, [...reads, this.#draw.select()]);
     const count = `${1 + this.#draw.below(12)}`;
     const [wanted, got] = await Promise.all([scanAll(redis, count), scanAll(ours, count)]);
     demand(wanted === got, `a whole scan differs:\nRedis: ${wanted}\nours:  ${got}`);

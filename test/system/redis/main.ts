@@ -2,14 +2,18 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [import] [import-setups] [programs] [haproxy]
- *                              [exporter] [--seed N] [--commands N]
+ *                              [exporter] [--seed N] [--commands N] [--level 3|4]
+ *
+ * The differential test sends that many commands at each feature level, or only at the given one.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL } from '../../../src/core/settings.ts';
 import { Cluster } from '../harness/cluster.ts';
+import { RELEASES, unpackReleasedData } from '../integration/released.ts';
 import { differential } from './differential.ts';
 import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
@@ -21,20 +25,52 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     seed: { type: 'string', default: '1' },
-    commands: { type: 'string', default: '100000' },
+    commands: { type: 'string', default: '40000' },
+    level: { type: 'string' },
   },
 });
 
-const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
-  [
-    'differential',
-    (cluster) => differential(cluster, Number(values.seed), Number(values.commands)),
-  ],
-  ['import', importFromRedis],
-  ['import-setups', importFromSetups],
-  ['programs', programs],
-  ['haproxy', behindHaproxy],
-  ['exporter', exporter],
+const LEVELS = [FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL];
+const seed = Number(values.seed);
+const commands = Number(values.commands);
+const levels = values.level === undefined ? LEVELS : [Number(values.level)];
+
+let booted: Promise<Cluster> | undefined;
+
+/** The cluster at the highest level, which the parts use in turn. */
+function shared(): Promise<Cluster> {
+  booted ??= Cluster.boot({ name: 'redis', folder }, false);
+  return booted;
+}
+
+/** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
+async function bootAt(level: number): Promise<Cluster> {
+  const at = { name: 'redis', folder: join(folder, `level-${level}`) };
+  mkdirSync(at.folder);
+  await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, at.folder);
+  return await Cluster.boot(at, false);
+}
+
+async function differentials(): Promise<string> {
+  const outcomes: string[] = [];
+  for (const level of levels) {
+    const older = level === FEATURE_LEVEL_MAX ? null : await bootAt(level);
+    try {
+      outcomes.push(await differential(older ?? (await shared()), { seed, commands, level }));
+    } finally {
+      await older?.close();
+    }
+  }
+  return outcomes.join('; ');
+}
+
+const PARTS = new Map<string, () => Promise<string>>([
+  ['differential', differentials],
+  ['import', () => shared().then(importFromRedis)],
+  ['import-setups', () => shared().then(importFromSetups)],
+  ['programs', () => shared().then(programs)],
+  ['haproxy', () => shared().then(behindHaproxy)],
+  ['exporter', () => shared().then(exporter)],
 ]);
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];
@@ -42,23 +78,27 @@ if (!names.every((name) => PARTS.has(name))) {
   console.error(`The parts are: ${[...PARTS.keys()].join(', ')}.`);
   process.exit(2);
 }
-if (spawnSync('redis-server', ['--version']).status !== 0) {
+if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVELS.includes(it))) {
+  console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
+  process.exit(2);
+}
+const needsRedis = names.some((name) => name !== 'differential');
+if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');
   process.exit(1);
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-redis-'));
-const cluster = await Cluster.boot({ name: 'redis', folder }, false);
 let failed = 0;
 for (const name of names) {
   try {
-    console.log(`ok    ${name}: ${await PARTS.get(name)!(cluster)}`);
+    console.log(`ok    ${name}: ${await PARTS.get(name)!()}`);
   } catch (error) {
     failed++;
     console.log(`FAIL  ${name}: ${(error as Error).stack}`);
   }
 }
-await cluster.close();
+await (await booted)?.close();
 if (failed === 0) rmSync(folder, { recursive: true });
 else console.log(`The nodes' logs are in ${folder}.`);
 console.log(`${names.length - failed} passed, ${failed} failed`);

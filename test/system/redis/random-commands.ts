@@ -5,6 +5,8 @@
  * is past, or after ABSOLUTE_MS_MIN. The differences in docs/redis.md are avoided.
  */
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
+import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
+import { RandomBits } from './random-bits.ts';
 
 export type Words = string[];
 
@@ -13,7 +15,11 @@ const HOURS_PRIME = 100_003;
 const I64_MAX = '9223372036854775807';
 const I64_MIN = '-9223372036854775808';
 
-const KEYS = [
+/** Few, so that commands find keys. */
+const DATABASES = ['0', '1', '15'];
+const NOT_DATABASES = ['16', '-1', '2147483647', '2147483648', '-2147483649', '', 'x', '01'];
+
+export const KEYS = [
   ...['a', 'b', 'c', 'ab', 'abc', 'hello', 'hallo', 'h[a]llo', 'n1', 'n2', 'f', 'user:1', 'user:2'],
   ...['', ' ', '*', '\\', 'a\0b', '\r\n', '\xff\xfe', '\xa9\xec\xbd\x10', 'k'.repeat(300)],
 ];
@@ -52,7 +58,7 @@ const JUNK = ['', 'junk', 'NX', 'xx', 'GET', 'KEEPTTL', 'PERSIST', 'EX', 'GT', '
 const LOCAL = [
   ...['PING', 'PING hello', 'SELECT 0', 'SELECT 1', 'SELECT x', 'SELECT 99999999999', 'TIME'],
   ...['HELLO', 'HELLO 2', 'HELLO 3', 'HELLO 4', 'HELLO x', 'HELLO 3 AUTH default x SETNAME me'],
-  ...['HELLO 3 AUTH other x', 'HELLO 2 SETNAME', 'AUTH x', 'AUTH default x', 'AUTH other x'],
+  ...['HELLO 2 SETNAME', 'AUTH default x'],
   ...['CLIENT ID', 'CLIENT GETNAME', 'CLIENT SETNAME me', 'CLIENT SETNAME \xff', 'CLIENT nosuch'],
   ...['CLIENT NO-EVICT on', 'CLIENT NO-EVICT x', 'CLIENT', 'CONFIG GET maxmemory', 'CONFIG GET no'],
   ...['CONFIG GET TimeOut', 'CONFIG SET nosuch 1', 'CONFIG SET timeout 0', 'COMMAND INFO zz'],
@@ -61,12 +67,23 @@ const LOCAL = [
   ...['WAIT 0 x', 'OBJECT nosuch', 'UNWATCH'],
 ];
 
+/** Redis 7.2 drops the reply to a wrong password if earlier replies are unsent. */
+const ALONE = ['HELLO 3 AUTH other x', 'AUTH x', 'AUTH other x'];
+
 export class RandomCommands {
+  /** The databases that may get keys. */
+  readonly databases: readonly string[];
   readonly #prng: Prng;
+  readonly #kinds: readonly (() => Words)[];
   #hours = 0;
 
-  constructor(seed: number) {
+  /** Draws only what a cluster at feature level `level` has. */
+  constructor(seed: number, level: number) {
     this.#prng = newPrng([seed]);
+    const isLevel4 = level >= COMMANDS_LEVEL;
+    this.databases = isLevel4 ? DATABASES : ['0'];
+    const later = isLevel4 ? [...this.#databaseKinds, ...new RandomBits(this).kinds()] : [];
+    this.#kinds = [...this.#stringKinds, ...later];
   }
 
   below(bound: number): number {
@@ -93,7 +110,8 @@ export class RandomCommands {
 
   any(): Words[] {
     const kind = this.below(100);
-    if (kind < 82) return this.data();
+    if (kind < 80) return this.data();
+    if (kind < 82) return [this.#damage(this.select())];
     if (kind < 87) return [this.#damage(this.pick(LOCAL).split(' '))];
     if (kind < 88) return [[this.pick(['nosuch', 'GE', '', 'a\nb']), ...this.some(4, this.#value)]];
     if (kind < 89)
@@ -109,8 +127,34 @@ export class RandomCommands {
     return this.transaction();
   }
 
+  /** A command that must not be in a pipeline. */
+  alone(): Words {
+    return this.#damage(this.pick(ALONE).split(' '));
+  }
+
   transaction(): Words[] {
-    return [['MULTI'], ...this.some(6, () => this.data()).flat(), ['EXEC']];
+    return [['MULTI'], ...this.some(6, () => this.change()).flat(), ['EXEC']];
+  }
+
+  /** Like `data`, but it may also select another database or empty one. */
+  change(): Words[] {
+    const kind = this.below(40);
+    if (kind < 4) return [this.select()];
+    return kind === 4 ? [this.#flush()] : this.data();
+  }
+
+  select(): Words {
+    return ['SELECT', this.#database()];
+  }
+
+  #database(): string {
+    return this.pick(this.below(10) > 0 ? this.databases : NOT_DATABASES);
+  }
+
+  #copyTo(): Words {
+    const source = this.key();
+    const option = (): Words => (this.below(3) > 0 ? ['DB', this.#database()] : ['replace']);
+    return ['COPY', source, this.pick([source, this.key()]), ...this.some(3, option).flat()];
   }
 
   readonly #flush = (): Words => [
@@ -131,16 +175,17 @@ export class RandomCommands {
     const kind = this.below(10);
     if (kind < 3) return this.pick(INTEGERS);
     if (kind < 5) return this.pick([...FLOATS, ...NOT_INTEGERS]);
-    const length = this.below(kind < 9 ? 60 : 3000);
+    const length = this.below(kind < 9 ? 60 : 1500);
     return String.fromCharCode(...Array.from({ length }, () => this.below(256)));
   };
 
-  #integer(...usual: string[]): string {
+  /** Mostly one of `usual`, else no integer. */
+  integer(...usual: string[]): string {
     return this.pick(this.below(10) > 0 ? usual : NOT_INTEGERS);
   }
 
   #position(): string {
-    return this.#integer(
+    return this.integer(
       `${this.below(80) - 40}`,
       `${this.below(8) - 4}`,
       '0',
@@ -185,10 +230,15 @@ export class RandomCommands {
     const cursor = this.pick(['0', '0', '0', '0', '00', '', 'x', ' 0', '18446744073709551616']);
     const match = this.pick([[], ['MATCH', this.#pattern()]]);
     const type = this.pick([[], [], ['TYPE', this.pick(['string', 'STRING', 'list'])]]);
-    return ['SCAN', cursor, 'COUNT', this.#integer('1000', '1000', '0', '-1'), ...match, ...type];
+    return ['SCAN', cursor, 'COUNT', this.integer('1000', '1000', '0', '-1'), ...match, ...type];
   }
 
-  readonly #kinds: readonly (() => Words)[] = [
+  readonly #databaseKinds: readonly (() => Words)[] = [
+    () => ['MOVE', this.key(), this.#database()],
+    () => this.#copyTo(),
+  ];
+
+  readonly #stringKinds: readonly (() => Words)[] = [
     () => ['GET', this.key()],
     () => ['SET', this.key(), this.#value()],
     () => ['SET', this.key(), this.#value(), ...this.#options(3, ['NX', 'XX', 'get', 'KEEPTTL'])],
@@ -204,14 +254,14 @@ export class RandomCommands {
       this.pick(['MSET', 'MSETNX']),
       ...this.some(3, () => [this.key(), this.#value()]).flat(),
     ],
-    () => [this.pick(['INCRBY', 'DECRBY']), this.key(), this.#integer(...INTEGERS)],
+    () => [this.pick(['INCRBY', 'DECRBY']), this.key(), this.integer(...INTEGERS)],
     () => ['INCRBYFLOAT', this.key(), this.pick([...FLOATS, ...INTEGERS, ...NOT_INTEGERS])],
     () => [this.pick(['GETRANGE', 'SUBSTR']), this.key(), this.#position(), this.#position()],
-    () => ['SETRANGE', this.key(), this.#integer('0', '3', '70', '-1', '536870912'), this.#value()],
+    () => ['SETRANGE', this.key(), this.integer('0', '3', '70', '-1', '536870912'), this.#value()],
     () => this.#expire(),
     () => this.#expire(),
     () => [this.pick(['RENAME', 'RENAMENX', 'COPY']), this.key(), this.key()],
-    () => ['COPY', this.key(), this.key(), ...this.pick([['REPLACE'], ['DB', '0'], ['db', '1']])],
+    () => ['COPY', this.key(), this.key(), ...this.pick([['REPLACE'], ['DB', '0']])],
     () => this.pick([['KEYS', this.#pattern()], this.#scan(), ['DBSIZE'], ['RANDOMKEY']]),
   ];
 }

@@ -11,6 +11,7 @@ import { CURRENT } from '../../harness/node-process.ts';
 import { connect } from '../../harness/redis-server.ts';
 import { demand } from '../../harness/verdict.ts';
 import { demandLevel, demandRaiseRefused, raiseLevel } from '../feature-levels.ts';
+import { demandLevel4Written, writeLevel4 } from '../level-4.ts';
 import { runScript } from '../prompt.ts';
 import { type Release, releasedKeys, unpackRelease, unpackReleasedData } from '../released.ts';
 import type { Scenario, Stage } from '../scenario.ts';
@@ -34,7 +35,9 @@ export const releasedData = (release: Release): Scenario => ({
     const count = await demandReleasedKeys(cluster);
     await demandLevel(cluster, NEW_NODE, release.featureLevel);
     await raiseLevel(cluster, release.featureLevel);
+    await writeLevel4(cluster);
     await restartEach(stage, cluster.ids);
+    await demandLevel4Written(cluster);
     await demandReleasedKeys(cluster);
     await demandAllCommands(cluster);
     return [
@@ -52,7 +55,7 @@ export const upgrade = (release: Release): Scenario => ({
     return [CURRENT, released, released];
   },
   async run(stage) {
-    const { cluster } = stage;
+    const { cluster, load } = stage;
     const [second, third] = cluster.others(NEW_NODE) as [number, number];
     await demandMixedService(stage, release, [second, third]);
     const refusal = await demandMixedService(stage, release, [NEW_NODE]);
@@ -60,7 +63,11 @@ export const upgrade = (release: Release): Scenario => ({
     await demandMixedService(stage, release, [NEW_NODE, second]);
     await restartEach(stage, [third]);
     await demandLevel(cluster, third, release.featureLevel);
+    load.work();
     await raiseLevel(cluster, release.featureLevel);
+    await writeLevel4(cluster);
+    await load.restAndVerify();
+    await demandLevel4Written(cluster);
     await demandAllCommands(cluster);
     return refusal === null ? [] : [`with an old member the raise said: ${refusal}`];
   },

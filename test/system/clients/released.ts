@@ -6,7 +6,7 @@ import { call, get, put } from '../../../clients/conformance/runner/script.ts';
 import { sh } from '../../../clients/conformance/runner/shell.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { Cluster } from '../harness/cluster.ts';
-import { LAUNCHER, type Program } from '../harness/node-process.ts';
+import { CURRENT, LAUNCHER, type Program } from '../harness/node-process.ts';
 import { RELEASES, unpackRelease } from '../integration/released.ts';
 import type { Run } from './run.ts';
 
@@ -32,24 +32,35 @@ async function runReleasedCorpus({ options }: Run, sources: string): Promise<voi
 }
 
 async function useReleasedServer(run: Run, program: Program): Promise<void> {
-  const drivers = await run.drivers();
   const at = { name: 'released', folder: run.emptyFolder() };
   const cluster = await Cluster.boot(at, false, [program, program, program]);
-  const addresses = cluster.ids.map((id) => addressText(cluster.address(id)));
-  for (const driver of drivers) {
-    await run.check(
-      `${driver.name}: nodes of ${RELEASE.commit} serve, or say why not`,
-      async () => {
-        const client = await driver.open(addresses, {});
-        await client.expect(call('GET', 'key'), 'FEATURE_LEVEL_TOO_LOW not-applied');
-        await client.must(put('key', 'value'));
-        const other = await driver.open(addresses, { db: 1 });
-        for (const refused of [get('key'), put('key', 'other'), { op: 'count' }]) {
-          assert.match(`${(await other.start(refused)).error?.message}`, /feature level 4/);
-        }
-        await client.expect(get('key'), 'value');
-      },
-    );
+  await useLevelThree(run, cluster, `nodes of ${RELEASE.commit}`);
+  await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
+  for (const member of cluster.members) {
+    member.program = CURRENT;
+    cluster.start(member.id);
   }
+  await cluster.untilReady();
+  await useLevelThree(run, cluster, 'upgraded nodes at level 3');
   await cluster.close();
+}
+
+async function useLevelThree(run: Run, cluster: Cluster, nodes: string): Promise<void> {
+  const addresses = cluster.ids.map((id) => addressText(cluster.address(id)));
+  for (const driver of await run.drivers()) {
+    await run.check(`${driver.name}: ${nodes} serve, or say why not`, async () => {
+      const client = await driver.open(addresses, {});
+      await client.must(put('key', 'value'));
+      for (const refused of [call('GET', 'key'), call('DEL', 'key')]) {
+        await client.expect(refused, 'FEATURE_LEVEL_TOO_LOW not-applied');
+      }
+      const other = await driver.open(addresses, { db: 1 });
+      const stale = { ...get('key'), stale: true };
+      for (const refused of [get('key'), stale, put('key', 'other'), { op: 'count' }]) {
+        const answer = await other.start(refused);
+        assert.match(JSON.stringify(answer), /feature.level/i, JSON.stringify({ refused, answer }));
+      }
+      await client.expect(get('key'), 'value');
+    });
+  }
 }

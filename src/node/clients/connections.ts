@@ -319,7 +319,7 @@ export class Connections {
       requests.flags[row]!,
       this.micros,
     );
-    const at = slots.at(slot);
+    const at = slot & (slots.tag.length - 1);
     if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
     const isNative = connection.protocol.resp === null;
     const tag = isNative ? this.#native.describe(connection, row) : requests.tag[row]!;

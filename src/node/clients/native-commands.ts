@@ -36,12 +36,16 @@ export class NativeCommands {
 
   /** Returns the row's tag, and may give the row a trace. */
   describe(connection: Connection, row: number): number {
+    const number = this.#numbers[this.#requests.command[row]!]!;
+    if (number !== COUNTED.NONE && !this.#activity.wants(number, connection.id)) return number;
+    return this.#describeWords(connection, row, number);
+  }
+
+  #describeWords(connection: Connection, row: number, number: number): number {
     const requests = this.#requests;
     const command = requests.command[row]!;
-    const number = this.#numbers[command]!;
     if (requests.error[row] !== null) return number;
     if (number === COUNTED.NONE) return this.#describeCall(connection, row);
-    if (!this.#activity.wants(number, connection.id)) return number;
     const { fields, operation } = commandRow(command)!;
     const args = this.#args;
     const view = this.#view;

@@ -19,6 +19,7 @@ export class ReplyCounter {
   readonly #counts: Counts;
   readonly #server: Server;
   readonly #rows = new Rows();
+  #wall = { turnAt: -1, ms: 0 };
 
   constructor(activity: Activity, server: Server) {
     this.#activity = activity;
@@ -28,6 +29,20 @@ export class ReplyCounter {
 
   /** `error`: the first word of the reply if that is an error, else null. */
   count(connection: Connection, at: number, error: string | null): void {
+    const { slots } = connection;
+    const tag = slots.tag[at]!;
+    const command = slots.command[at]!;
+    const isPlain = command <= REQUEST.DEL && tag <= TAG.NUMBER && error === null;
+    if (isPlain && slots.state[at] === SLOT.RESULT) {
+      // The fast path: GET, PUT or DEL without a trace.
+      const counts = this.#counts.commands[tag]!;
+      counts.calls++;
+      counts.micros += this.stages.now - slots.since[at]!;
+      if (command === REQUEST.GET) this.#countLookup(slots.lane[at]!.status[slots.row[at]!]!);
+    } else this.#countAny(connection, at, error);
+  }
+
+  #countAny(connection: Connection, at: number, error: string | null): void {
     const { slots } = connection;
     const tag = slots.tag[at]!;
     const state = slots.state[at]!;
@@ -77,7 +92,7 @@ export class ReplyCounter {
       const isAnsweredRead =
         slots.state[at] === SLOT.RESULT && isRead(commandRow(slots.command[at]!)!.operation);
       slowLog.add({
-        wallMs: this.#server.status().wallMs,
+        wallMs: this.#wallMs(),
         micros: Math.round(micros),
         words: trace.excerpt.words(),
         address,
@@ -86,6 +101,13 @@ export class ReplyCounter {
       });
     }
     slowLog.recycle(trace);
+  }
+
+  /** Asks the node once in a turn, because a stall makes all requests slow at once. */
+  #wallMs(): number {
+    const { turnAt } = this.stages;
+    if (this.#wall.turnAt !== turnAt) this.#wall = { turnAt, ms: this.#server.status().wallMs };
+    return this.#wall.ms;
   }
 }
 

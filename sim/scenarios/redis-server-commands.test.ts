@@ -47,7 +47,7 @@ test('HELP lists every subcommand, with its arguments', () => {
   const client = new ScriptedRedisClient(start(1), 1);
   expect(client.ask('object help', 'OBJECT HELP me')).toEqual([
     '*5\r\n+OBJECT <subcommand> [<argument> ...]. The subcommands are:\r\n' +
-      '+ENCODING <key>\r\n+    Names the encoding that Redis would use.\r\n' +
+      '+ENCODING key\r\n+    Names the encoding that Redis would use.\r\n' +
       '+HELP\r\n+    Lists the subcommands.\r\n',
     "-ERR wrong number of arguments for 'object|help' command\r\n",
   ]);

@@ -55,7 +55,7 @@ test('without a leader, a client can connect, and EXEC does not follow a refused
   scenario.pass(scenario.timeouts(3));
   expect(client.ask('INFO')[0]).toContain('role:master');
   expect(client.ask('WATCH k', 'MULTI', 'SET k v', 'EXEC', 'KEYS *')).toEqual([
-    ...[error('CLUSTERDOWN NO_LEADER'), OK, QUEUED, NULL_ARRAY],
+    ...[error('REFUSED NO_LEADER'), OK, QUEUED, NULL_ARRAY],
     error('CLUSTERDOWN NO_LEADER'),
   ]);
 });
@@ -139,7 +139,7 @@ test('below feature level 3, plain commands work and the others name the remedy'
   const { client } = start(1, { settings: { ...DEFAULT_SETTINGS, featureLevel: 2 } });
   expect(client.ask('SET k 1', 'INCR k', 'APPEND k 0', 'GET k', 'DEL k', 'SET k v EX 9')).toEqual([
     ...[OK, ':2\r\n', ':2\r\n', bulk('20'), ':1\r\n'],
-    error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 3'),
+    error('ERR FEATURE_LEVEL_TOO_LOW .*kv config set feature-level 4'),
   ]);
 });
 

@@ -96,7 +96,8 @@ const bitcount: Run = (args, keys, out) => {
   const first = args.count > 2 ? args.integer(2) : 0;
   const last = args.count > 2 ? args.integer(3) : -1;
   if (first === null || last === null) return out.error(NOT_AN_INTEGER_TEXT);
-  if (first < 0 && last < first) return out.integer(0);
+  // `integer` clamps, so two far positions may look equal.
+  if (first < 0 && args.bigint(3)! < args.bigint(2)!) return out.integer(0);
   const unit = readUnit(args, 4);
   if (unit === null) return out.error(SYNTAX_ERROR_TEXT);
   const bytes = keys.bytes(key);

@@ -18,8 +18,8 @@ const REFERENCE_FOLDER = `build/redis-${REFERENCE_VERSION}`;
 /** The redis-server whose replies ours must equal. Other versions answer some commands otherwise. */
 export function referenceRedis(): string {
   const url = new URL(`../../../${REFERENCE_FOLDER}/bin/redis-server`, import.meta.url);
-  const program =
-    process.env.REFERENCE_REDIS || (existsSync(url) ? fileURLToPath(url) : 'redis-server');
+  const { REFERENCE_REDIS } = process.env;
+  const program = REFERENCE_REDIS || (existsSync(url) ? fileURLToPath(url) : 'redis-server');
   const { stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
   const version = /^Redis server v=(\S+)/.exec(stdout ?? '')?.[1];
   demand(

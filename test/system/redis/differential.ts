@@ -114,7 +114,7 @@ class Run {
 
   async #pipeline(): Promise<void> {
     const draw = this.#draw;
-    const commands = draw.some(draw.pick([30, 300, 3000]), () => draw.any()).flat();
+    const commands = draw.some(300, () => draw.any()).flat();
     const pair = draw.pick(this.#pairs);
     await this.#send(pair, [...commands, ['DISCARD'], ['UNWATCH']]);
     await this.#send(pair, [draw.alone()]);

@@ -101,7 +101,8 @@ export type Amount = number | bigint | Bytes;
 export type Command =
   | { op: 'get' | 'length' | 'ttl' | 'expireTime'; key: Bytes }
   | { op: 'getRange'; key: Bytes; start: number | bigint; end: number | bigint }
-  | { op: 'count' | 'randomKey' | 'flush' }
+  /** `flush` empties the call's database, and `flushAll` every database. */
+  | { op: 'count' | 'randomKey' | 'flush' | 'flushAll' }
   | ({ op: 'scan'; cursor?: bigint | undefined } & ScanFilter)
   /** If the condition fails, the next `skip` commands are skipped. */
   | { op: 'check'; key: Bytes; if: Condition; skip?: number | undefined }

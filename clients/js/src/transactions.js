@@ -54,7 +54,10 @@ const OPERATIONS = new Map([
   ['rename', [24, 'key', 'if', 'to', 'ifNew']],
   ['copy', [25, 'key', 'if', 'to', 'ifNew']],
   ['flush', [26]],
+  ['flushAll', [26]],
 ]);
+/** A flush with this key empties every database. */
+const ALL_DATABASES = '\0all';
 /** In the order of their numbers, from 1. */
 const CONDITIONS = ['absent', 'present', 'value', 'revision', 'notValue'];
 
@@ -124,6 +127,8 @@ function argumentsOf(command) {
         value: command.pattern ?? '*',
         expected: command.prefix ?? '',
       };
+    case 'flushAll':
+      return { key: ALL_DATABASES };
     case 'randomKey':
       return { number: randomBytes(8).readBigInt64BE() };
     case 'put':

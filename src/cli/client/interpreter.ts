@@ -10,7 +10,6 @@
  *    at feature level 3. A transaction goes as words if one of its commands must.
  */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
-import { countKeys, hasDatabases } from '../../client/databases.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { Client, KeyCondition } from './connect.ts';
@@ -46,7 +45,7 @@ export class Interpreter {
   /** Whether the commands before and after this one must wait: it takes several requests. */
   runsAlone({ name }: Parsed): boolean {
     if (name === 'EXEC') return this.#transaction.takesRounds;
-    return name === 'KEYS' || name === 'WATCH' || name === 'FLUSHALL';
+    return name === 'KEYS' || name === 'WATCH';
   }
 
   /** Null: the command has no answer. */
@@ -72,9 +71,6 @@ export class Interpreter {
       case 'mistake':
         return action;
       case 'steps':
-        if (name === 'FLUSHALL' && (await this.#hasKeysElsewhere())) {
-          return await this.#call(action.call!);
-        }
         return await this.#steps(action);
       case 'call':
         return await this.#call(action);
@@ -127,7 +123,7 @@ export class Interpreter {
     if (abortedBecause !== null) {
       return mistake('MALFORMED', `EXEC sent nothing, because ${abortedBecause}`);
     }
-    if (transaction.needsWords || (transaction.flushesAll && (await this.#hasKeysElsewhere()))) {
+    if (transaction.needsWords) {
       return transaction.canBeWords ? await this.#execWords(transaction) : MIXED;
     }
     const result =
@@ -156,13 +152,6 @@ export class Interpreter {
       if (raws !== null) return await transaction.replyOfCalls(raws, (call) => this.#call(call));
     }
     return refused('OVERLOADED', 'the keys of CHECK kept changing; no command ran');
-  }
-
-  /** If not, the step that empties the selected database is all that FLUSHALL needs. */
-  async #hasKeysElsewhere(): Promise<boolean> {
-    if (!(await hasDatabases(this.#client))) return false;
-    const counts = await countKeys(this.#client);
-    return counts.some((count, database) => count > 0 && database !== this.#database);
   }
 
   /** It asks no node: if SELECT could fail, a script would go on in the wrong database. */

@@ -59,13 +59,9 @@ export class Transaction {
     return !this.#hasStepsOnly;
   }
 
-  get flushesAll(): boolean {
-    return this.#queued.some(({ label }) => label.name === 'FLUSHALL');
-  }
-
   /** Whether EXEC takes more than one request. */
   get takesRounds(): boolean {
-    return this.flushesAll || this.#queued.some(({ action }) => action.kind === 'call');
+    return this.#queued.some(({ action }) => action.kind === 'call');
   }
 
   abort(because: string): void {

@@ -80,7 +80,7 @@ function stepOf(reader: TxReader): Step {
       return { op: 'rename', key, to: value, ifNew: has(TX_FLAG.IF_NEW) };
     default:
       assert(reader.operation === TX.FLUSH, 'internal', 'a step that the prompt cannot send');
-      return { op: 'flush' };
+      return { op: reader.keyBytes === 0 ? 'flush' : 'flushAll' };
   }
 }
 

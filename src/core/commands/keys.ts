@@ -59,7 +59,7 @@ const renamenx: Translate = ({ args, payload }) => {
 const SAME_OBJECT = error('ERR source and destination objects are the same');
 
 const move: Translate = (call) => {
-  const database = readDatabase(call.args, 2);
+  const database = readDatabase(call, 2);
   if (typeof database !== 'number') return database;
   if (database === call.database) return SAME_OBJECT;
   call.targetDatabase = database;
@@ -74,7 +74,7 @@ const copy: Translate = (call) => {
   for (let word = 3; word < args.count; word++) {
     if (args.is(word, 'REPLACE')) flags = 0;
     else if (args.is(word, 'DB') && ++word < args.count) {
-      const database = readDatabase(args, word);
+      const database = readDatabase(call, word);
       if (typeof database !== 'number') return database;
       target = database;
     } else return SYNTAX_ERROR;

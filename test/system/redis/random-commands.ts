@@ -261,7 +261,7 @@ export class RandomCommands {
     () => this.#expire(),
     () => this.#expire(),
     () => [this.pick(['RENAME', 'RENAMENX', 'COPY']), this.key(), this.key()],
-    () => ['COPY', this.key(), this.key(), ...this.pick([['REPLACE'], ['DB', '0']])],
+    () => ['COPY', this.key(), this.key(), ...this.pick([['REPLACE'], ['DB', '0'], ['db', '1']])],
     () => this.pick([['KEYS', this.#pattern()], this.#scan(), ['DBSIZE'], ['RANDOMKEY']]),
   ];
 }

@@ -14,7 +14,7 @@ import type { Condition, PutExpiry, Step } from '../connect.ts';
 export function translateToSteps(translate: Translate, args: Arguments): Step[] {
   const payload = new Payload();
   // The client draws the number of RANDOMKEY itself, and adds the database.
-  const place = { database: 0, targetDatabase: 0, needsRows: true, random: () => 0 };
+  const place = { database: 0, databases: 1, targetDatabase: 0, needsRows: true, random: () => 0 };
   const reply = translate({ args, payload, ...place });
   if (payload.count === 0) throw badArguments(reply);
   payload.finish(0);

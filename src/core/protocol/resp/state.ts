@@ -6,7 +6,9 @@ import { CommandList, ListReader } from '../../commands/list.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
 import { TxReader } from '../../transaction.ts';
+import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
@@ -167,6 +169,12 @@ export class Call implements Translation {
     this.blocks = false;
     this.closes = false;
     this.#random = random;
+  }
+
+  /** A node that does not know the level yet accepts any database. The leader checks each command. */
+  get databases(): number {
+    const level = this.server.level();
+    return level > 0 && level < COMMANDS_LEVEL ? 1 : DATABASES;
   }
 
   random(): number {

@@ -1,4 +1,5 @@
 /** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
+
 import type { Arguments } from '../../commands/arguments.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
 import type { Translation } from '../../commands/row.ts';
@@ -6,6 +7,7 @@ import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { DATABASES } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { Draft, DraftKey } from './draft.ts';
 
@@ -16,6 +18,7 @@ export class StoreCall implements Translation, KeySpace {
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();
+  readonly databases = DATABASES;
   targetDatabase = 0;
   needsRows = false;
   /** Counts reads, to seed their randomness. It is not replicated. */

@@ -1,7 +1,7 @@
 /** The commands about the connection itself. */
 
 import type { Arguments } from '../../../commands/arguments.ts';
-import { NO_SUCH_DATABASE, readDatabase } from '../../../commands/databases.ts';
+import { readDatabase } from '../../../commands/databases.ts';
 import {
   error,
   literal,
@@ -12,7 +12,6 @@ import {
   wrongArity,
 } from '../../../commands/replies.ts';
 import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { type Answer, inOrder, localCommands, SECRET } from '../local.ts';
 import type { RespState } from '../state.ts';
 
@@ -21,6 +20,7 @@ export const REDIS_VERSION = '7.2.0';
 const NAME_BYTES_MAX = 1024;
 
 const PONG = literal('+PONG\r\n');
+const BAD_NAME = error('ERR Client names cannot contain spaces, newlines or special characters.');
 const WRONG_USER = error('WRONGPASS invalid username-password pair or user is disabled.');
 
 const echo: Answer = ({ args }) => {
@@ -50,9 +50,7 @@ const isPrintable = (args: Arguments, word: number): boolean =>
   args.view(word).every((byte) => byte > 0x20 && byte < 0x7f);
 
 function setName(state: RespState, args: Arguments, word: number): Reply {
-  if (!isPrintable(args, word)) {
-    return error('ERR Client names cannot contain spaces, newlines or special characters.');
-  }
+  if (!isPrintable(args, word)) return BAD_NAME;
   if (args.bytes[word]! > NAME_BYTES_MAX) {
     return error(`ERR Client names cannot be longer than ${NAME_BYTES_MAX} bytes.`);
   }
@@ -64,16 +62,20 @@ const hello: Answer = ({ args }, state) => {
   const version = args.count > 1 ? args.integer(1) : 2 + Number(state.isResp3);
   if (version === null) return error('ERR Protocol version is not an integer or out of range');
   if (version !== 2 && version !== 3) return error('NOPROTO unsupported protocol version');
+  let userWord = 0;
+  let nameWord = 0;
   for (let word = 2; word < args.count; word++) {
-    let reply: Reply;
     if (args.is(word, 'AUTH') && word + 2 < args.count) {
-      reply = isDefaultUser(args, word + 1) ? OK : WRONG_USER;
+      userWord = word + 1;
       word += 2;
-    } else if (args.is(word, 'SETNAME') && word + 1 < args.count)
-      reply = setName(state, args, ++word);
-    else reply = error(`ERR Syntax error in HELLO option '${args.quoted(word)}'`);
-    if (reply !== OK) return reply;
+    } else if (args.is(word, 'SETNAME') && word + 1 < args.count) {
+      nameWord = ++word;
+      if (!isPrintable(args, nameWord)) return BAD_NAME;
+    } else return error(`ERR Syntax error in HELLO option '${args.quoted(word)}'`);
   }
+  if (userWord > 0 && !isDefaultUser(args, userWord)) return WRONG_USER;
+  const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
+  if (named !== OK) return named;
   state.isResp3 = version === 3;
   return welcome(version, state.connection);
 };
@@ -92,12 +94,9 @@ const welcome =
     out.array(0);
   };
 
-/** A node that does not know the level yet accepts any database. The leader checks each command. */
-const select: Answer = ({ args, server }, state) => {
-  const database = readDatabase(args, 1);
+const select: Answer = (call, state) => {
+  const database = readDatabase(call, 1);
   if (typeof database !== 'number') return database;
-  const level = server.level();
-  if (database > 0 && level > 0 && level < COMMANDS_LEVEL) return NO_SUCH_DATABASE;
   state.database = database;
   return OK;
 };

@@ -149,6 +149,7 @@ function trySteps(call: Call, { list, replies }: Queue, watched: Watch | null): 
     args: reader.args,
     payload,
     database,
+    databases: call.databases,
     targetDatabase: database,
     needsRows: true,
     random,

@@ -6,7 +6,7 @@
  * 2. After a `closed` event the node frees the connection.
  */
 import { isBacklogged } from '../../../src/core/protocol/resp/state.ts';
-import { unsentLimit } from '../../../src/node/clients/connections.ts';
+import { unsentLimit } from '../../../src/node/clients/connection.ts';
 import type { NodeEvent } from '../../../src/node/contract.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';

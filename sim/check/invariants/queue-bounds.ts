@@ -14,7 +14,7 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { largeBytes } from '../../../src/core/protocol/gather.ts';
 import { heldBytes } from '../../../src/core/protocol/resp/state.ts';
 import type { ResultLane } from '../../../src/core/results.ts';
-import { type Connection, unsentLimit } from '../../../src/node/clients/connections.ts';
+import { type Connection, unsentLimit } from '../../../src/node/clients/connection.ts';
 import { windowOf } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';

@@ -1,7 +1,7 @@
 /** A connection as CLIENT LIST shows it. */
 import type { Millis } from '../../base/units.ts';
 import type { ClientStatus } from '../../core/protocol/resp/server.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 
 /** `queuedBytes`: what the port has not sent yet. */
 export function clientStatus(

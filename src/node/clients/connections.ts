@@ -14,21 +14,13 @@
 
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
-import {
-  type GroupId,
-  type LogIndex,
-  type Millis,
-  type NodeId,
-  ZERO_INDEX,
-} from '../../base/units.ts';
+import type { Millis, NodeId } from '../../base/units.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { ProtocolOut } from '../../core/protocol/requests.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { Clients } from '../../core/protocol/resp/server.ts';
 import { isBacklogged, RESP_FLAG } from '../../core/protocol/resp/state.ts';
-import type { ProtocolState } from '../../core/protocol/state.ts';
-import { protocol } from '../../core/protocol/step.ts';
 import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -37,121 +29,27 @@ import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { SlowStages } from '../metrics/slow-stage.ts';
-import type { Requester } from '../requests/requester.ts';
+import { ClientRequester } from './client-requester.ts';
 import { clientStatus } from './client-status.ts';
+import {
+  type Connection,
+  isFinished,
+  newConnection,
+  noteHeard,
+  noteReplies,
+  unsentLimit,
+} from './connection.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
 import { type LocalAnswers, ReplyWriter } from './reply-writer.ts';
 import { hasUnseenInput, lastPossibleWrite, SILENCE_MS } from './retry-words.ts';
-import { SLOT, Slots } from './slots.ts';
+import { SLOT } from './slots.ts';
 
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
 
-/** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
-const COUNT_DELAY_MS = 100;
-const LARGE_REPLIES_BYTES = 64 * 1024;
-
 const MONITOR_UNSENT_BYTES_MAX = 32 * 1024 * 1024;
-
-export interface Connection {
-  readonly id: ConnectionId;
-  readonly address: string;
-  readonly openedAt: Millis;
-  readonly requester: Requester;
-  readonly protocol: ProtocolState;
-  readonly slots: Slots;
-  isPaused: boolean;
-  /** Reading is paused because the client writes faster than the log or the leader allows. */
-  isThrottled: boolean;
-  isClosing: boolean;
-  /** The client sends no more, and may still read. */
-  isHalfClosed: boolean;
-  /** From this time on, the port's count of unsent bytes includes the last large replies. */
-  countedAt: number;
-  isDirty: boolean;
-  /** The time of the last request bytes or reply. */
-  activeAt: Millis;
-  /** When bytes last arrived or reading resumed, and the next slot's number at that time. */
-  heardAt: Millis;
-  firstSlotHeard: number;
-  /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
-  stuckSince: number;
-  /** By group: the newest entry that a request of this connection runs with. */
-  readonly lastEntries: LogIndex[];
-  /** By group: the newest entry that holds a write of this connection. */
-  readonly lastWrites: LogIndex[];
-  unsentBefore: number;
-  /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
-  unsent: number;
-  /** Its part of the node's total of partial requests. */
-  heldBytes: number;
-  bytesIn: number;
-  bytesOut: number;
-  /** These two are for a native client. A Redis client has them in its protocol state. */
-  database: number;
-  lastCommand: number;
-}
-
-function newConnection(requester: Requester, now: Millis, address: string): Connection {
-  const { id } = requester;
-  return {
-    id,
-    address,
-    openedAt: now,
-    requester,
-    protocol: protocol.init({ connection: id, mode: 'unknown' }),
-    slots: new Slots(),
-    isPaused: false,
-    isThrottled: false,
-    isClosing: false,
-    isHalfClosed: false,
-    countedAt: 0,
-    isDirty: false,
-    activeAt: now,
-    heardAt: now,
-    firstSlotHeard: 0,
-    stuckSince: 0,
-    lastEntries: [],
-    lastWrites: [],
-    unsentBefore: 0,
-    unsent: 0,
-    heldBytes: 0,
-    bytesIn: 0,
-    bytesOut: 0,
-    database: 0,
-    lastCommand: 0,
-  };
-}
-
-function noteHeard(connection: Connection, now: Millis): void {
-  connection.heardAt = now;
-  connection.firstSlotHeard = connection.slots.tail;
-}
-
-function noteReplies(connection: Connection, bytes: number, now: Millis): void {
-  connection.activeAt = now;
-  connection.bytesOut += bytes;
-  if (bytes >= LARGE_REPLIES_BYTES) connection.countedAt = now + COUNT_DELAY_MS;
-}
-
-/**
- * Whether a half-closed client has taken all its replies. Closing earlier would cut off a slow but
- * steady reader, since a port flushes a closed connection for a few seconds only.
- */
-function isFinished(connection: Connection, now: Millis): boolean {
-  const { isHalfClosed, slots, unsent, countedAt } = connection;
-  return isHalfClosed && slots.pending === 0 && unsent === 0 && now >= countedAt;
-}
-
-/** With this many bytes unsent, a client must make progress or be closed. */
-export function unsentLimit(connection: Connection, limits: ConnectionLimits): number {
-  if (connection.isHalfClosed) return 1;
-  if (connection.protocol.resp === null) return limits.unsentBytesMax;
-  // Many Redis clients send a whole pipeline before they read its first reply.
-  return Math.max(limits.unsentBytesMax, Math.floor(limits.unsentTotalBytesMax / 4));
-}
 
 export class Connections {
   readonly out: ProtocolOut;
@@ -592,49 +490,5 @@ export class Connections {
       this.slowReadersClosed++;
       this.#abort(connection.id);
     }
-  }
-}
-
-class ClientRequester implements Requester {
-  readonly kind = 'client';
-  readonly id: ConnectionId;
-  readonly origin = null;
-  readonly #connections: Connections;
-
-  constructor(connections: Connections, id: ConnectionId) {
-    this.id = id;
-    this.#connections = connections;
-  }
-
-  isOpen(slot: number): boolean {
-    return this.#connections.find(this.id)?.slots.isOpen(slot) ?? false;
-  }
-
-  complete(slot: number, lane: ResultLane, row: number): void {
-    this.#connections.complete(this.id, slot, lane, row);
-  }
-
-  refuse(slot: number, code: ErrorCode): void {
-    this.#connections.refuse(this.id, slot, { code, detail: null });
-  }
-
-  endUnknown(slot: number): void {
-    this.#connections.endUnknown(this.id, slot);
-  }
-
-  noteEntry(group: GroupId, index: LogIndex): void {
-    const connection = this.#connections.find(this.id);
-    if (connection === null) return;
-    while (connection.lastEntries.length <= group) connection.lastEntries.push(ZERO_INDEX);
-    connection.lastEntries[group] = index;
-  }
-
-  noteWrite(group: GroupId, index: LogIndex): void {
-    const connection = this.#connections.find(this.id);
-    if (connection !== null) connection.lastWrites[group] = index;
-  }
-
-  lastEntry(group: GroupId): LogIndex {
-    return this.#connections.find(this.id)?.lastEntries[group] ?? ZERO_INDEX;
   }
 }

@@ -7,7 +7,7 @@ import { type Activity, type Shown, TAG } from '../../core/protocol/resp/activit
 import { COUNTED } from '../../core/protocol/resp/activity/counts.ts';
 import { findCommand } from '../../core/protocol/resp/table.ts';
 import { COMMAND_ROWS, commandRow, FIELD, isCall } from '../../core/protocol/wire.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 
 const REDIS_NAMES: Readonly<Record<string, string>> = { PUT: 'SET', INCREMENT: 'INCRBY' };
 

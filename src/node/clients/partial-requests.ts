@@ -13,7 +13,7 @@ import { heldBytes } from '../../core/protocol/resp/state.ts';
 import type { ProtocolEvent } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 
 export class PartialRequests {
   /** The current total of all connections. */

@@ -10,7 +10,7 @@ import { readsKeys } from '../../core/protocol/resp/table.ts';
 import { commandRow, isCall, REQUEST } from '../../core/protocol/wire.ts';
 import { isRead, STATUS } from '../../core/types.ts';
 import { SlowStages } from '../metrics/slow-stage.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 import { SLOT, type Slots } from './slots.ts';
 
 export class ReplyCounter {

@@ -30,7 +30,7 @@ import type { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import { Latencies } from '../metrics/latencies.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 import { type ReplyCounter, resultError } from './reply-counter.ts';
 import { SLOT, type Slots } from './slots.ts';
 

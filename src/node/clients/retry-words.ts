@@ -13,7 +13,7 @@ import { errorRow } from '../../base/errors.ts';
 import type { Millis } from '../../base/units.ts';
 import { commandRow } from '../../core/protocol/wire.ts';
 import { isRead } from '../../core/types.ts';
-import type { Connection } from './connections.ts';
+import type { Connection } from './connection.ts';
 import { SLOT, type Slots } from './slots.ts';
 
 /** Longer than TCP's shortest retransmission timeout, which is 200 ms on Linux. */

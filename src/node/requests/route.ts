@@ -10,7 +10,7 @@ import { NOBODY } from '../../base/units.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
 import { isCommandList, isRead, isTransaction } from '../../core/types.ts';
-import type { Connection } from '../clients/connections.ts';
+import type { Connection } from '../clients/connection.ts';
 import { endStaleStreams, forward } from '../forwarding/follower.ts';
 import { isAwaitingOutcomes, isRedisClient } from '../forwarding/outcomes.ts';
 import { type Group, isLeading, isTransferring } from '../group.ts';

@@ -1,0 +1,110 @@
+/** What a node keeps for one client connection. */
+import type { LogIndex, Millis } from '../../base/units.ts';
+import type { ProtocolState } from '../../core/protocol/state.ts';
+import { protocol } from '../../core/protocol/step.ts';
+import type { ConnectionId } from '../../ports/net.ts';
+import type { ConnectionLimits } from '../config.ts';
+import type { Requester } from '../requests/requester.ts';
+import { Slots } from './slots.ts';
+
+/** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
+const COUNT_DELAY_MS = 100;
+const LARGE_REPLIES_BYTES = 64 * 1024;
+
+export interface Connection {
+  readonly id: ConnectionId;
+  readonly address: string;
+  readonly openedAt: Millis;
+  readonly requester: Requester;
+  readonly protocol: ProtocolState;
+  readonly slots: Slots;
+  isPaused: boolean;
+  /** Reading is paused because the client writes faster than the log or the leader allows. */
+  isThrottled: boolean;
+  isClosing: boolean;
+  /** The client sends no more, and may still read. */
+  isHalfClosed: boolean;
+  /** From this time on, the port's count of unsent bytes includes the last large replies. */
+  countedAt: number;
+  isDirty: boolean;
+  /** The time of the last request bytes or reply. */
+  activeAt: Millis;
+  /** When bytes last arrived or reading resumed, and the next slot's number at that time. */
+  heardAt: Millis;
+  firstSlotHeard: number;
+  /** Since when the client has been at its unsent limit without progress. 0: it is below it. */
+  stuckSince: number;
+  /** By group: the newest entry that a request of this connection runs with. */
+  readonly lastEntries: LogIndex[];
+  /** By group: the newest entry that holds a write of this connection. */
+  readonly lastWrites: LogIndex[];
+  unsentBefore: number;
+  /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
+  unsent: number;
+  /** Its part of the node's total of partial requests. */
+  heldBytes: number;
+  bytesIn: number;
+  bytesOut: number;
+  /** These two are for a native client. A Redis client has them in its protocol state. */
+  database: number;
+  lastCommand: number;
+}
+
+export function newConnection(requester: Requester, now: Millis, address: string): Connection {
+  const { id } = requester;
+  return {
+    id,
+    address,
+    openedAt: now,
+    requester,
+    protocol: protocol.init({ connection: id, mode: 'unknown' }),
+    slots: new Slots(),
+    isPaused: false,
+    isThrottled: false,
+    isClosing: false,
+    isHalfClosed: false,
+    countedAt: 0,
+    isDirty: false,
+    activeAt: now,
+    heardAt: now,
+    firstSlotHeard: 0,
+    stuckSince: 0,
+    lastEntries: [],
+    lastWrites: [],
+    unsentBefore: 0,
+    unsent: 0,
+    heldBytes: 0,
+    bytesIn: 0,
+    bytesOut: 0,
+    database: 0,
+    lastCommand: 0,
+  };
+}
+
+export function noteHeard(connection: Connection, now: Millis): void {
+  connection.heardAt = now;
+  connection.firstSlotHeard = connection.slots.tail;
+}
+
+export function noteReplies(connection: Connection, bytes: number, now: Millis): void {
+  connection.activeAt = now;
+  connection.bytesOut += bytes;
+  if (bytes >= LARGE_REPLIES_BYTES) connection.countedAt = now + COUNT_DELAY_MS;
+}
+
+/**
+ * Whether a half-closed client has taken all its replies. Closing earlier would cut off a slow but
+ * steady reader, since a port flushes a closed connection for a few seconds only.
+ */
+export function isFinished(connection: Connection, now: Millis): boolean {
+  const { isHalfClosed, slots, unsent, countedAt } = connection;
+  return isHalfClosed && slots.pending === 0 && unsent === 0 && now >= countedAt;
+}
+
+/** With this many bytes unsent, a client must make progress or be closed. */
+export function unsentLimit(connection: Connection, limits: ConnectionLimits): number {
+  if (connection.isHalfClosed) return 1;
+  if (connection.protocol.resp === null) return limits.unsentBytesMax;
+  // Many Redis clients send a whole pipeline before they read its first reply.
+  return Math.max(limits.unsentBytesMax, Math.floor(limits.unsentTotalBytesMax / 4));
+}

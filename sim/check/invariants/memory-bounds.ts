@@ -28,8 +28,8 @@ const CONTENT: ReadonlySet<string> = new Set([
 ]);
 /** More request columns. Fields with these names are skipped only if they hold numbers. */
 const NUMBER_COLUMNS: ReadonlySet<string> = new Set(['connection', 'slot']);
-/** A request column, sized by the busiest turn. Only the replies that it still holds count. */
-const REPLY_COLUMN = '.connections.out.requests.reply';
+/** Request columns, sized by the busiest turn. Only the objects that they still hold count. */
+const OBJECT_COLUMN = /^\.connections\.out\.requests\.(reply|trace)$/;
 
 interface Collection {
   readonly path: string;
@@ -54,7 +54,7 @@ function largestCollection(node: object): Collection {
     const { value, path } = next;
     if (seen.has(value) || ArrayBuffer.isView(value)) continue;
     seen.add(value);
-    const size = sizeOf(path === REPLY_COLUMN ? (value as unknown[]).filter(Boolean) : value);
+    const size = sizeOf(OBJECT_COLUMN.test(path) ? (value as unknown[]).filter(Boolean) : value);
     if (size > largest.size) largest = { path, size };
     for (const [name, inner] of partsOf(value)) {
       if (typeof inner !== 'object' || inner === null || CONTENT.has(name)) continue;

@@ -103,6 +103,12 @@ export class RequestLane {
     return reply;
   }
 
+  takeTrace(row: number): Trace | null {
+    const trace = this.trace[row]!;
+    this.trace[row] = null;
+    return trace;
+  }
+
   #newRow(connection: number, frame: Frame): number {
     if (this.count === this.seq.length) this.#growRows();
     const index = this.count++;

@@ -223,7 +223,7 @@ export class Connections {
     const tag = isNative ? this.#native.describe(connection, row) : requests.tag[row]!;
     slots.tag[at] = tag;
     connection.lastCommand = tag & TAG.NUMBER;
-    if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.trace[row]!;
+    if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.takeTrace(row);
     if (slots.pending >= this.#limits.pipelineMax) this.#pause(connection);
     return slot;
   }

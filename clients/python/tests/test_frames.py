@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from apex_kv import Command, Condition, Status, _requests, _wire
+from apex_kv import Command, Condition, Status, _requests, _wire, _words
 
 CORPUS = Path(__file__).parents[2] / "conformance"
 Vector = dict[str, Any]
@@ -39,6 +39,10 @@ def encode(it: Vector) -> tuple[int, bytes]:
         case "TRANSACTION":
             put = Command.put("k", "v", ttl=1.5)
             request = _requests.transaction([put], {"lock": Condition.revision(7)}, False)
+        case "CALL":
+            request = _words.call(["SETBIT", "k", 7, 1], 3, False, True)
+        case "READ_CALL":
+            pytest.skip("a library sends CALL for reads too")
         case name:
             return getattr(_wire, name), bytes.fromhex(it.get("payload", ""))
     return request.command, request.payload

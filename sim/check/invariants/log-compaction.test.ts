@@ -26,7 +26,7 @@ describe('the log in memory', () => {
   function shorten(baseIndex: number, contentBytes = 0, snapshotLogEntries = 1_000): () => void {
     const log = { baseIndex: 0, entries: new Array(20).fill(ENTRY) };
     const raft = { snapshotIndex: 8, log, config: { trailingEntries: 2 } };
-    const store = { table: { logicalBytes: contentBytes } };
+    const store = { tables: [{ logicalBytes: contentBytes }] };
     const config = { logDiskBytesMax: 1_200, snapshotLogEntries };
     const node = { config, groups: [{ raft, store }] } as unknown as NodeState;
     const check = new LogRetentionCheck();
@@ -34,7 +34,7 @@ describe('the log in memory', () => {
     raft.snapshotIndex = 18;
     raft.log = { baseIndex, entries: log.entries.slice(baseIndex) };
     // Content that the turn removed still existed when the snapshot was taken.
-    store.table.logicalBytes = 0;
+    store.tables[0]!.logicalBytes = 0;
     return () => check.afterTurn(node);
   }
 

@@ -15,6 +15,8 @@ const PAGES = [
   '../../swim/world.ts',
   '../../run/run.ts',
   '../../run/transaction-client.ts',
+  '../../run/call-client.ts',
+  '../../run/checked-keys.ts',
 ];
 
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();

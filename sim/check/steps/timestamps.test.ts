@@ -14,7 +14,8 @@ function step(stamp: number): Step {
   const entries = [encodeEntry(head as never, new Uint8Array(0))];
   const progress = [FIRST, SELF, THIRD].map((member) => ({ member }));
   const configuration = { voters: [FIRST, SELF], outgoing: [FIRST, SELF, THIRD], learners: [] };
-  const raft = { config: { self: SELF }, leading: { progress }, log: { entries }, baseStamp: 0 };
+  const leading = { progress, stampFloor: 0 };
+  const raft = { config: { self: SELF }, leading, log: { entries }, baseStamp: 0 };
   const before = { role: 'leader', term: 3, configuration };
   return { raft, before, out: { proposal: { kind: 'accepted' } }, now: NOW } as never;
 }

@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest';
 import { fromHex, toHex } from '../../base/bytes.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { encodeUtf8 } from '../../base/text.ts';
+import { encodeCommandList } from '../commands/list.ts';
 import { CONDITION, EXPIRY, TX } from '../transaction.ts';
 import { encodeTransaction } from '../transaction-objects.ts';
 import { STATUS } from '../types.ts';
@@ -47,6 +48,9 @@ const GUARDED_SET = encodeTransaction(
 const SCAN = encodeTransaction([
   { operation: TX.SCAN, number: 2n ** 64n - 2n, second: 10, value: text('*'), expected: text('a') },
 ]);
+
+const SETBIT = encodeCommandList([{ words: ['SETBIT', 'k', '7', '1'], database: 3 }]);
+const GETBIT = encodeCommandList([{ words: ['GETBIT', 'k', '7'] }]);
 
 const REQUESTS: readonly [string, Partial<RequestView>][] = [
   ['GET', { command: REQUEST.GET, key: text('greeting') }],
@@ -107,6 +111,12 @@ const REQUESTS: readonly [string, Partial<RequestView>][] = [
     { command: REQUEST.TRANSACTION, flags: FLAG.SESSION, ...IN_SESSION, value: GUARDED_SET },
   ],
   ['READ, stale', { command: REQUEST.READ, flags: FLAG.STALE, value: SCAN }],
+  ['CALL, database 3', { command: REQUEST.CALL, value: SETBIT }],
+  [
+    'CALL, in a session',
+    { command: REQUEST.CALL, flags: FLAG.SESSION, ...IN_SESSION, value: SETBIT },
+  ],
+  ['READ_CALL', { command: REQUEST.READ_CALL, value: GETBIT }],
 ];
 
 function requestVector([name, parts]: readonly [string, Partial<RequestView>], n: number) {
@@ -127,7 +137,9 @@ function requestVector([name, parts]: readonly [string, Partial<RequestView>], n
       ? { expected: request.expected === null ? null : toHex(request.expected) }
       : {}),
     ...((row.fields & FIELD.VALUE) !== 0 ? { value: toHex(request.value) } : {}),
-    ...((row.fields & FIELD.TRANSACTION) !== 0 ? { payload: toHex(request.value) } : {}),
+    ...((row.fields & (FIELD.TRANSACTION | FIELD.COMMANDS)) !== 0
+      ? { payload: toHex(request.value) }
+      : {}),
     frame: toHex(writer.take()),
   };
 }

@@ -10,7 +10,7 @@ const MIB = 1024 * 1024;
 
 /** Whether a snapshot is due, given the bytes applied and the bytes in flight. */
 function isDue(newBytes: number, underWayBytes: number): boolean {
-  const store = { appliedIndex: 20, table: { logicalBytes: 0 } };
+  const store = { appliedIndex: 20, tables: [] };
   const log = newLog(logIndex(10), 1 as Term);
   log.entries = [new Uint8Array(newBytes + underWayBytes)];
   const raft = { snapshotIndex: 10, log };

@@ -43,8 +43,12 @@ function nodeOf({
   const words = heard.map(({ id, store, isEmpty, at }) => {
     return [id, { member: { id, store }, status: { isEmpty, ids: [1, 2, 3] }, at }] as const;
   });
-  const raft = { leader: 0, isClockSkewed: false, configurations: [{ index: 1, configuration }] };
+  const configurations = [{ index: 1, configuration }];
+  const config = { clockSkewMsMax: 1_000 };
+  const raft = { leader: 0, leading: null, isClockSkewed: false, configurations, config };
   const freshness = { goal: { index: 0, since: null } };
+  const store = { settings: null, clockOffset: 0 };
+  const group = { id: 0, raft, store, freshness, rebuild: null, hashes: { tiedIndex: 0 } };
   const node = {
     phase: 'serving',
     failure: null,
@@ -57,8 +61,7 @@ function nodeOf({
     foreign: new Map(),
     repair: null,
     space: { level: 'ample', freeBytes: 1 },
-    groups:
-      cluster === null ? [] : [{ id: 0, raft, freshness, rebuild: null, hashes: { tiedIndex: 0 } }],
+    groups: cluster === null ? [] : [group],
   };
   return node as unknown as NodeState;
 }
@@ -175,7 +178,7 @@ test('a formed cluster is not reported as unformed while its commit index is unk
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
   const formed = (): string => checksOf(node, around).find(({ name }) => name === 'formed')!.detail;
-  const log = { log: { baseIndex: 0 }, commitIndex: 0, appliedIndex: 0 };
+  const log = { log: { baseIndex: 0, entries: [] }, commitIndex: 0, appliedIndex: 0 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, ...log });
   expect(formed()).toMatch(/^STORES_MISSING: /);
   const { configuration } = raft.configurations[0]!;
@@ -188,7 +191,7 @@ test('a formed cluster is not reported as unformed while its commit index is unk
 test('a replacement store is not ready until it is a full voter', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
-  const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   const isReadyAs = (configuration: Configuration): boolean => {
     raft.configurations = [{ index: 1 as LogIndex, configuration }];
@@ -205,7 +208,7 @@ test('a replacement store is not ready until it is a full voter', () => {
 test('a node that reaches no majority is not ready, in either half of a change', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft } = node.groups[0]!;
-  const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   const isReadyWithout = (...ids: number[]): boolean =>
     isReady(checksOf(node, { ...around, linksDown: down(...ids) }));
@@ -224,7 +227,7 @@ test('a voter without a known address counts as unreachable', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   Object.assign(node.config, { ids: [1] });
   const { raft } = node.groups[0]!;
-  const log = { log: { baseIndex: 2 }, commitIndex: 2, appliedIndex: 2 };
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   expect(checksOf(node, around).find(({ name }) => name === 'peers')).toMatchObject({
     isGood: false,
@@ -236,7 +239,7 @@ test('a node that has just started waits for its live peers, and not for a dead 
   const node = nodeOf({ cluster: 'c', heard: [] });
   const peersWith = (state: string, linksDown: NodeId[]) => {
     Object.assign(node, { swim: { members: new Map([[3, { state }]]) } });
-    Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 2 } });
+    Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 2, entries: [] } });
     const awaited = down(3);
     const waiting = { ...around, linksDown, diagnosis: { ...diagnosis, awaited } };
     const { isGood, detail } = checksOf(node, waiting).find(({ name }) => name === 'peers')!;
@@ -250,7 +253,7 @@ test('a node that has just started waits for its live peers, and not for a dead 
 test('a node is not ready until it has caught up, or when it lags for too long', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const { raft, freshness } = node.groups[0]!;
-  const log = { log: { baseIndex: 2 }, commitIndex: 7, appliedIndex: 7 };
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 7, appliedIndex: 7 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   const isReadyWith = (index: number, since: number | null): boolean => {
     Object.assign(freshness.goal, { index, since });
@@ -267,7 +270,7 @@ test('a node without space for its log is not ready; one that is low on space wa
     Object.assign(node.space, { level });
     return checksOf(node, around).find(({ name }) => name === 'room');
   };
-  Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 1 } });
+  Object.assign(node.groups[0]!.raft, { leading: null, log: { baseIndex: 1, entries: [] } });
   expect(space('ample')).toMatchObject({ isGood: true, detail: 'ample' });
   expect(space('short')).toMatchObject({
     isGood: true,
@@ -280,7 +283,7 @@ test('a node without space for its log is not ready; one that is low on space wa
 test('a wrong clock is reported, but does not make a node unready', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
   const raft = { isClockSkewed: true, leading: null, lastLeaderContact: NOW, leader: 2 };
-  const log = { log: { baseIndex: 1 }, commitIndex: 1, appliedIndex: 1 };
+  const log = { log: { baseIndex: 1, entries: [] }, commitIndex: 1, appliedIndex: 1 };
   Object.assign(node.groups[0]!.raft, { ...raft, ...log });
   const clock = checksOf(node, around).find(({ name }) => name === 'clock');
   expect(clock).toMatchObject({ isGood: true, detail: expect.stringMatching(/^CLOCK_SKEW: /) });

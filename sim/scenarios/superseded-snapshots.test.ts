@@ -62,6 +62,12 @@ class Writing {
   }
 }
 
+test('a node sleeps between two slices of a snapshot', () => {
+  const { scenario } = new Writing({ snapshotLogBytes: 16 * KIB });
+  // Three nodes that poll for their next slice take more than a million events.
+  expect(scenario.world.scheduler.events()).toBeLessThan(50_000);
+});
+
 test('a new store is promoted while writes continue', () => {
   const writing = new Writing({
     snapshotLogBytes: 16 * KIB,

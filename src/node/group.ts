@@ -177,6 +177,8 @@ interface Pace {
   entryBytes: number;
   requests: number;
   slicedAt: Millis;
+  /** When the next slice is due, unless the log grows before. */
+  dueAt: number;
   /** When the node last had a request or wrote to its log. */
   busyAt: Millis;
 }

@@ -28,6 +28,7 @@ export function beginPace(node: NodeState, { saving }: Group, isUrgent: boolean)
     entryBytes: saving.newBytes,
     requests: requestsOf(node),
     slicedAt: node.now,
+    dueAt: node.now,
     busyAt: node.now,
   };
 }
@@ -50,7 +51,8 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
     const ratio = logicalBytes(store) / leftBytes;
     const owedBytes = Math.max(Math.ceil(ratio * grownBytes), ENTRY_RATIO * entryBytes);
     const smallBytes = Math.ceil(config.snapshotSliceBytes / SMALL_SLICES);
-    if (now - pace.slicedAt < SLICE_EVERY_MS && owedBytes < smallBytes) return 0;
+    pace.dueAt = pace.slicedAt + SLICE_EVERY_MS;
+    if (now < pace.dueAt && owedBytes < smallBytes) return 0;
     // What is owed beyond a small slice waits for the next, unless it would fill that too.
     if (owedBytes < 2 * smallBytes) {
       bytes = smallBytes;
@@ -61,6 +63,7 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   pace.entryBytes += Math.ceil(share * entryBytes);
   pace.requests = requestsOf(node);
   pace.slicedAt = now;
+  pace.dueAt = now;
   return bytes * saving.sliceFactor;
 }
 

@@ -357,7 +357,9 @@ export function snapshotsDeadline(node: NodeState): number {
     const { files } = group;
     deadline = Math.min(deadline, snapshots.deadline(files));
     if (awaitsConfirmation(group)) deadline = Math.min(deadline, confirmationDeadline(node, group));
-    else if (isSaving(files) && wantsBytes(files)) deadline = node.now;
+    else if (isSaving(files) && wantsBytes(files)) {
+      deadline = Math.min(deadline, group.saving.pace!.dueAt);
+    }
   }
   return deadline as Millis;
 }

@@ -23,7 +23,7 @@ import { MIXED, Transaction } from './transaction.ts';
 export type KeySink = (keys: readonly Uint8Array[]) => boolean;
 
 const KEYS_PER_PAGE = 4096;
-/** How often EXEC checks its conditions anew, if their keys keep changing. */
+/** How often EXEC checks its conditions again, if their keys keep changing. */
 const CHECKS_MAX = 16;
 const NOTHING_RAN = { succeeded: true, failedCondition: null, revision: 0, results: [] };
 

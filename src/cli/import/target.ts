@@ -77,7 +77,7 @@ export class Target {
     this.#selected = 0;
   }
 
-  /** Builds the commands anew for each attempt, since less time remains. */
+  /** Builds the commands again for each attempt, since less time remains. */
   async #persist(commands: () => Commands): Promise<RespReply[]> {
     let outcome = await this.#attempt(commands());
     for (const endAt = performance.now() + this.#timeoutMs; typeof outcome === 'string'; ) {

@@ -8,6 +8,7 @@
 import { Wyhash } from '../../base/hash.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
+import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
@@ -111,6 +112,8 @@ export interface StoreState {
   sessions: Sessions;
 
   readonly slab: Slab;
+  /** The stores of a node share it. */
+  readonly budget: Budget;
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
@@ -214,7 +217,7 @@ export function clearStoreOut(out: StoreOut): void {
 /** A placeholder until entry 1 sets the table seed. No key is stored under it. */
 const NO_SEED = '0000000000000000';
 
-export function initStore(config: StoreConfig): StoreState {
+export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   const table = new Table(slab, tableHash(NO_SEED));
   return {
@@ -232,6 +235,7 @@ export function initStore(config: StoreConfig): StoreState {
     table,
     sessions: new Sessions(),
     slab,
+    budget,
     retired: [],
     snapshot: null,
     changes: null,
@@ -243,11 +247,11 @@ export function initStore(config: StoreConfig): StoreState {
     scrubHigh: 0,
     scrubPause: 0,
     shrinkShard: 0,
-    scratch: newScratch(),
+    scratch: newScratch(budget),
   };
 }
 
-function newScratch(): Scratch {
+function newScratch(budget: Budget): Scratch {
   const none = new Uint8Array(0);
   return {
     command: newCommandView(),
@@ -269,7 +273,7 @@ function newScratch(): Scratch {
     chainHash: new Wyhash(0, 0),
     chainDigest: new Sum(),
     chainBytes: new Uint8Array(256),
-    transaction: newTxContext(),
+    transaction: newTxContext(budget),
   };
 }
 

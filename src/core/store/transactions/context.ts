@@ -1,5 +1,6 @@
 /** What the commands of a running transaction work with. One per store, reused. */
 
+import type { Budget } from '../../budget.ts';
 import { ListReader } from '../../commands/list.ts';
 import { TxReader } from '../../transaction.ts';
 import { StoreCall } from './call.ts';
@@ -7,6 +8,7 @@ import { Draft } from './draft.ts';
 import { TxRows } from './rows.ts';
 
 export interface TxContext {
+  readonly budget: Budget;
   /** Stands at the running command. */
   readonly command: TxReader;
   readonly draft: Draft;
@@ -23,10 +25,11 @@ export interface TxContext {
   sentAt: number;
 }
 
-export function newTxContext(): TxContext {
-  const draft = new Draft();
+export function newTxContext(budget: Budget): TxContext {
+  const draft = new Draft(budget);
   const list = new ListReader();
   return {
+    budget,
     command: new TxReader(),
     draft,
     rows: new TxRows(),

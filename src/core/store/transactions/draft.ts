@@ -7,6 +7,7 @@
  *    is copied until the commit.
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
+import type { Budget } from '../../budget.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import { hasPassed, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
@@ -80,6 +81,12 @@ export class Draft {
   #tableKeys = 0;
   #countedDatabase = -1;
   readonly #record = newRecordView();
+
+  readonly budget: Budget;
+
+  constructor(budget: Budget) {
+    this.budget = budget;
+  }
 
   get table(): Table {
     return tableOf(this.#state!, this.database);

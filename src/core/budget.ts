@@ -1,0 +1,26 @@
+/**
+ * Counts work in units that are the same on every machine. One unit is one byte copied or hashed.
+ *
+ * Whoever works adds to `spent`, and asks `isSpent` wherever it can stop. The work between two such
+ * places is a slice. A budget decides only when work is done, never its result.
+ */
+
+export const WORK = {
+  /** Finding, storing or removing one key. */
+  KEY: 512,
+  /** One step of an inner loop, as in matching a pattern. */
+  STEP: 4,
+} as const;
+
+export class Budget {
+  spent = 0;
+  limit: number;
+
+  constructor(limit = Number.POSITIVE_INFINITY) {
+    this.limit = limit;
+  }
+
+  get isSpent(): boolean {
+    return this.spent >= this.limit;
+  }
+}

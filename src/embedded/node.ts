@@ -110,8 +110,8 @@ async function untilReady(daemon: Daemon): Promise<void> {
 }
 
 function isLeading({ node }: Daemon): boolean {
-  const raft = node.state.groups[0]?.raft;
-  return raft?.role === 'leader' && isFormed(raft) && raft.appliedIndex === raft.commitIndex;
+  const { raft, store } = node.state.groups[0] ?? {};
+  return raft?.role === 'leader' && isFormed(raft) && store?.appliedIndex === raft.commitIndex;
 }
 
 function throwIfFailed(end: DaemonEnd): void {

@@ -15,6 +15,8 @@ export interface ConnectionLimits {
   readonly connectionsMax: number;
   /** Unanswered requests per connection. At this limit, reading pauses. */
   readonly pipelineMax: number;
+  /** Estimated work of a connection's unanswered requests. At this limit, its next one waits. */
+  readonly openWorkMax: number;
   /** Unsent reply bytes per connection. At this limit, reading pauses. */
   readonly unsentBytesMax: number;
   /** Unsent bytes of all connections. Above this limit, those with the most are closed. */
@@ -78,6 +80,8 @@ export interface NodeConfig extends RaftTuning {
   readonly forwardKeptBytesMax: number;
   /** Value bytes that all reads of one turn may return. Writes have a budget of the same size. */
   readonly turnValueBytesMax: number;
+  /** Work that a turn's stores may do (core/budget.ts). The turn accepts requests for as much. */
+  readonly turnWorkMax: number;
   /** Requests that may wait for a leader to be known. */
   readonly parkedMax: number;
   /** Request bytes per group that may wait for a leader, or for its replies. */
@@ -129,11 +133,13 @@ export const NODE_DEFAULTS = {
   forwardReplyBytesMax: PEER_FRAME_BYTES_MAX - PEER_HEADER_BYTES - MESSAGE_HEAD_BYTES,
   forwardKeptBytesMax: 256 * MIB,
   turnValueBytesMax: 256 * MIB,
+  turnWorkMax: 4 * MIB,
   parkedMax: 10_000,
   waitingBytesMax: 64 * MIB,
   limits: {
     connectionsMax: 10_000,
     pipelineMax: 4096,
+    openWorkMax: 2 * MIB,
     unsentBytesMax: 4 * MIB,
     unsentTotalBytesMax: 1024 * MIB,
     partialTotalBytesMax: 256 * MIB,

@@ -24,6 +24,7 @@ import type { PendingDiscard } from './repair/discard-requests.ts';
 import { HeldMessages } from './replication/held-messages.ts';
 import type { LogClock } from './replication/log-clock.ts';
 import { ReadBatchBuilder, type ReadRows, type Rows, WriteBatchBuilder } from './requests/batch.ts';
+import type { Retry } from './requests/expiring-reads.ts';
 import type { Freshness } from './requests/freshness.ts';
 import type { Requester } from './requests/requester.ts';
 
@@ -143,6 +144,11 @@ interface ReadRounds {
   /** Waiting for log time to pass a deadline, oldest first, and their senders (expiring-reads.ts). */
   expiring: SafeReads[];
   readonly delayed: Set<Requester | 'peer'>;
+  /** Where in the log they were last evaluated, and those whose turn it is again. */
+  triedAt: number;
+  retry: Retry | null;
+  /** Stale reads. They run after the entries that were waiting for the store when they arrived. */
+  readonly stale: { readonly index: LogIndex; readonly reads: ReadRows }[];
   /** The commit index when reads last timed out behind an entry (blocked-reads.ts). */
   blockedAt: LogIndex | null;
 }
@@ -258,6 +264,9 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
       safe: [],
       expiring: [],
       delayed: new Set(),
+      triedAt: 0,
+      retry: null,
+      stale: [],
       blockedAt: null,
     },
     routing: { parked: [], parkedBytes: 0, stream: null, advertised: null },

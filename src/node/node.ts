@@ -5,6 +5,8 @@
  */
 import type { Failure } from '../base/errors.ts';
 import { type Millis, ZERO_TICKET } from '../base/units.ts';
+import { Budget } from '../core/budget.ts';
+import { Estimator } from './requests/estimate.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';
 import { identity } from '../core/identity/step.ts';
@@ -42,6 +44,7 @@ export class Node implements NodeDriver {
     stopwatch: (() => number) | null = null,
     observer: StepObserver | null = null,
   ) {
+    const estimator = new Estimator();
     const state: NodeState = {
       config,
       ports,
@@ -77,6 +80,8 @@ export class Node implements NodeDriver {
         nodeId: config.id,
         net: ports.net,
         limits: config.limits,
+        turnWorkMax: config.turnWorkMax,
+        estimate: (requests, row) => estimator.estimate(state, requests, row),
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),
@@ -94,6 +99,9 @@ export class Node implements NodeDriver {
       groups: [],
       ring: null,
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
+      storeBudget: new Budget(config.turnWorkMax),
+      pausedJob: null,
+      firstGroup: 0,
       snapshotsOut: newSnapshotsOut(),
       stopping: null,
       records: [],
@@ -125,14 +133,15 @@ export class Node implements NodeDriver {
   }
 
   turn(now: Millis, wall: number, micros = now * 1000): void {
-    clearStoreOut(this.state.storeOut);
+    clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
+    this.state.storeBudget.spent = 0;
     this.state.forwarded.clear();
     turn(this.state, { now, wall, micros });
   }
 
   deadline(): Millis {
     const { connections, phase, now } = this.state;
-    const mustRoute = connections.hasRequests && phase !== 'failed' && phase !== 'stopped';
+    const mustRoute = connections.intake.hasQueue && phase !== 'failed' && phase !== 'stopped';
     return mustRoute ? now : nodeDeadline(this.state);
   }
 }

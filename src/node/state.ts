@@ -24,6 +24,8 @@ import type { Stopping } from './lifecycle/stopping.ts';
 import type { Timings } from './metrics/stages.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
+import type { Budget } from '../core/budget.ts';
+import type { PausedJob } from './requests/store-jobs.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
@@ -124,6 +126,10 @@ export interface NodeState {
   groups: Group[];
   ring: Ring | null;
   readonly storeOut: StoreOut;
+  /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
+  readonly storeBudget: Budget;
+  pausedJob: PausedJob | null;
+  firstGroup: number;
   readonly snapshotsOut: SnapshotsOut;
   /** Null until a stop is requested. */
   stopping: Stopping | null;

@@ -5,7 +5,7 @@ import { formation } from '../core/formation/step.ts';
 import { raft } from '../core/raft/step.ts';
 import { wal } from '../core/wal/step.ts';
 import { forwardDeadline } from './forwarding/follower.ts';
-import { type Group, isLeading } from './group.ts';
+import { isLeading } from './group.ts';
 import { stoppingDeadline } from './lifecycle/stopping.ts';
 import { stepFormation } from './membership/bootstrap.ts';
 import { gossipDeadline, tickGossip } from './membership/gossip.ts';
@@ -18,6 +18,7 @@ import { expiryDeadline, tickExpiry } from './replication/expiry.ts';
 import { followClocks } from './replication/log-clock.ts';
 import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
+import { hasStoreWork } from './requests/apply.ts';
 import { noteOwnCommit } from './requests/freshness.ts';
 import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
@@ -71,12 +72,7 @@ export function nodeDeadline(node: NodeState): Millis {
 }
 
 /** Records that were made after the turn's WAL append go to disk in the next turn. */
-const hasWorkLeft = (node: NodeState): boolean =>
-  node.records.length > 0 || node.groups.some(hasToApply);
-
-/** A settings change late in a turn may commit more entries. The next turn applies them. */
-const hasToApply = ({ store, applyThrough, rebuild }: Group): boolean =>
-  rebuild === null && store.appliedIndex < applyThrough;
+const hasWorkLeft = (node: NodeState): boolean => node.records.length > 0 || hasStoreWork(node);
 
 function tickFormation(node: NodeState): void {
   if (node.now >= formationDeadline(node)) stepFormation(node, { kind: 'tick' });

@@ -42,6 +42,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   node.now = time.now;
   node.wall = time.wall;
   node.connections.micros = time.micros;
+  node.connections.beginTurn(node.now); // parse what has waited for its turn
   takeInputs(node); // parse requests, deliver peer messages and disk completions
   continueBoot(node); // advance the boot until the node serves
   continueBootstrap(node); // bootstrap or join a cluster once its id is durable
@@ -53,7 +54,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
-  applyCommitted(node); // apply committed entries to the store, answer their requesters
+  applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   applySettings(node); // put changed settings into effect
   takeSnapshots(node); // save one slice of each running snapshot
   expireRequests(node); // time out requests, close slow readers

@@ -66,7 +66,9 @@ export class TurnLoop {
       driver.turn(now, Date.now(), micros);
       this.turns++;
       afterTurn(now);
-      this.#setAlarm(driver.deadline(), now);
+      const deadline = driver.deadline();
+      if (deadline <= now) this.#plan();
+      else this.#setAlarm(deadline, now);
     });
   }
 

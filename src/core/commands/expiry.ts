@@ -6,7 +6,7 @@ import { EXPIRY, TX, TX_FLAG } from '../transaction.ts';
 import { STATUS } from '../types.ts';
 import { type Arguments, clampSafe } from './arguments.ts';
 import { COUNT, error, NOT_AN_INTEGER, type Reply } from './replies.ts';
-import { CHANGES, FREES, ONE_KEY, READS, type Translate, translated } from './row.ts';
+import { SHALLOW, CHANGES, FREES, ONE_KEY, READS, type Translate, translated } from './row.ts';
 
 export interface TimeUnit {
   readonly expiry: number;
@@ -89,18 +89,18 @@ const persist: Translate = ({ args, payload }) => {
 
 // biome-ignore format: a table
 export const EXPIRY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
-  ['EXPIRE key seconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.EX),
+  ['EXPIRE key seconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.EX),
     'Sets the time to live in seconds'],
-  ['PEXPIRE key milliseconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.PX),
+  ['PEXPIRE key milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PX),
     'Sets the time to live in milliseconds'],
-  ['EXPIREAT key unix-seconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.EXAT),
+  ['EXPIREAT key unix-seconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.EXAT),
     'Sets the expiry in Unix seconds'],
-  ['PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]', -3, FREES, ONE_KEY, expire(UNITS.PXAT),
+  ['PEXPIREAT key unix-milliseconds [NX | XX | GT | LT]', -3, FREES | SHALLOW, ONE_KEY, expire(UNITS.PXAT),
     'Sets the expiry in Unix milliseconds'],
-  ['TTL key', 2, READS, ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
-  ['PTTL key', 2, READS, ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
-  ['EXPIRETIME key', 2, READS, ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
-  ['PEXPIRETIME key', 2, READS, ONE_KEY, time(UNITS.PXAT),
+  ['TTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EX), 'Returns the time to live in seconds'],
+  ['PTTL key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PX), 'Returns the time to live in milliseconds'],
+  ['EXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.EXAT), 'Returns the expiry in Unix seconds'],
+  ['PEXPIRETIME key', 2, READS | SHALLOW, ONE_KEY, time(UNITS.PXAT),
     'Returns the expiry in Unix milliseconds'],
-  ['PERSIST key', 2, CHANGES, ONE_KEY, persist, 'Removes the expiry'],
+  ['PERSIST key', 2, CHANGES | SHALLOW, ONE_KEY, persist, 'Removes the expiry'],
 ]);

@@ -18,7 +18,7 @@ import {
   type Reply,
   SYNTAX_ERROR,
 } from './replies.ts';
-import {
+import { SHALLOW,
   ALL_KEYS,
   CHANGES,
   EXPANDS,
@@ -119,16 +119,16 @@ const usage: Translate = ({ args, payload }) => {
 
 // biome-ignore format: a table
 export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
-  ['DEL key [key ...]', -2, FREES | NATIVE, ALL_KEYS, forEachKey(TX.DELETE, COUNT), 'Deletes keys'],
-  ['UNLINK key [key ...]', -2, FREES | NATIVE, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+  ['DEL key [key ...]', -2, FREES | NATIVE | SHALLOW, ALL_KEYS, forEachKey(TX.DELETE, COUNT), 'Deletes keys'],
+  ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
     'The same as DEL'],
-  ['EXISTS key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
+  ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
     'Counts the keys that exist'],
-  ['TOUCH key [key ...]', -2, READS, ALL_KEYS, forEachKey(TX.LENGTH, COUNT), 'The same as EXISTS'],
-  ['TYPE key', 2, READS, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Returns string or none'],
-  ['RENAME key newkey', 3, CHANGES, TWO_KEYS, rename,
+  ['TOUCH key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT), 'The same as EXISTS'],
+  ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Returns string or none'],
+  ['RENAME key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, rename,
     'Moves a value and its expiry to another key'],
-  ['RENAMENX key newkey', 3, CHANGES, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
+  ['RENAMENX key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
   ['COPY source destination [DB database] [REPLACE]', -3, GROWS | EXPANDS, TWO_KEYS, copy,
     'Copies a value and its expiry to another key'],
   ['FLUSHDB [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(),
@@ -137,10 +137,10 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
     'Deletes all keys of all databases'],
   ['OBJECT|ENCODING key', 3, READS, SECOND_WORD, encoding,
     'Names the encoding that Redis would use'],
-  ['MEMORY|USAGE key [SAMPLES count]', -3, READS, SECOND_WORD, usage,
+  ['MEMORY|USAGE key [SAMPLES count]', -3, READS | SHALLOW, SECOND_WORD, usage,
     'Returns the bytes that count for the quota'],
 ]);
 
 export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
-  ['MOVE key database', 3, CHANGES, ONE_KEY, move, 'Moves a key to another database'],
+  ['MOVE key database', 3, CHANGES | SHALLOW, ONE_KEY, move, 'Moves a key to another database'],
 ]);

@@ -27,9 +27,15 @@ export const COMMAND = {
   CONNECTION: 512,
   /** MULTI does not queue it. */
   CONTROL: 1024,
+  /** Its work does not grow with the stored values. Without this flag, they count in full. */
+  SHALLOW: 2048,
+  /** Words 2 and 3, if it has them, are the first and the last byte that it reads. */
+  RANGE: 4096,
+  /** Its work may be much more than its values' size. */
+  SLOW: 8192,
 } as const;
 
-export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL } = COMMAND;
+export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, RANGE, SLOW } = COMMAND;
 export const CHANGES = COMMAND.WRITES;
 export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
 export const FREES = COMMAND.WRITES | COMMAND.FREES;
@@ -120,14 +126,18 @@ export const commands = (
 
 export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (flags & flag) !== 0;
 
+export const lastKey = ({ keys }: Command<unknown>, args: Arguments): number =>
+  keys[1] < 0 ? args.count + keys[1] : keys[1];
+
 /** Whether `test` holds for the number of a word that is a key. */
 export function someKey(
-  { keys }: Command<unknown>,
+  command: Command<unknown>,
   args: Arguments,
   test: (args: Arguments, word: number) => boolean,
 ): boolean {
+  const { keys } = command;
   if (keys[0] === 0) return false;
-  const last = keys[1] < 0 ? args.count + keys[1] : keys[1];
+  const last = lastKey(command, args);
   for (let word = keys[0]; word <= last; word += keys[2]) if (test(args, word)) return true;
   return false;
 }

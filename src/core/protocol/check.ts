@@ -25,8 +25,7 @@ function checkResp(
   { mode, tail }: ProtocolState,
   { flow, queue, watch, listing }: RespState,
 ): void {
-  // A blocked connection also keeps what the node read before it paused.
-  const isBounded = flow !== 'open' || tail.used <= COMMAND_BYTES_MAX + LINE_BYTES_MAX + 1;
+  const isBounded = tail.used <= COMMAND_BYTES_MAX + LINE_BYTES_MAX + 1;
   assert(isBounded, 'memory-bound', 'a connection keeps more than one command');
   assert((queue?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a queue beyond its limit');
   assert((watch?.bytes ?? 0) <= COMMAND_BYTES_MAX, 'memory-bound', 'a watch beyond its limit');

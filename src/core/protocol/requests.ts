@@ -13,6 +13,7 @@ import { getU64BE, putU32 } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
+import { WORK } from '../budget.ts';
 import {
   COMMAND_FLAG,
   commandSize,
@@ -231,6 +232,8 @@ export interface Close {
   readonly reason: ErrorCode;
 }
 
+export type Estimate = (requests: RequestLane, row: number) => number;
+
 export class ProtocolOut {
   readonly requests = new RequestLane();
   readonly peerFrames: PeerFrame[] = [];
@@ -238,12 +241,25 @@ export class ProtocolOut {
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
   readonly call: Call;
+  /** Work that the connection may still ask for (core/budget.ts), and what a request costs. */
+  credit = Number.POSITIVE_INFINITY;
+  estimate: Estimate = () => 0;
+  #chargedRows = 0;
 
   constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
     this.call = new Call({ server, activity: new Activity(clients), ignoredSettings: new Map() });
   }
 
+  /** Call it after each request, and after other input that was consumed. */
+  charge(): void {
+    const { requests } = this;
+    const isRequest = requests.count > this.#chargedRows;
+    this.credit -= isRequest ? this.estimate(requests, requests.count - 1) : WORK.KEY;
+    this.#chargedRows = requests.count;
+  }
+
   clear(): void {
+    this.#chargedRows = 0;
     this.requests.clear();
     clearList(this.peerFrames);
     clearList(this.closes);

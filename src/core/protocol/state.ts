@@ -13,6 +13,8 @@ import { emptyGather, type Gather, newGather } from './gather.ts';
 import type { ProtocolOut } from './requests.ts';
 import type { RespState } from './resp/state.ts';
 
+export const NO_BYTES = new Uint8Array(0);
+
 export interface ProtocolConfig {
   /** The connection's number in the net port. Outbox rows carry it. */
   readonly connection: number;
@@ -33,7 +35,10 @@ export interface ProtocolState {
   flags: number;
   /** Bytes of a refused payload that are still to be skipped. */
   skipBytes: number;
+  /** The start of a request that is not complete yet. */
   readonly tail: Gather;
+  /** Later input, which waits for a `resume` event. */
+  backlog: Uint8Array;
   /** Not null: the client speaks Redis' protocol. */
   resp: RespState | null;
 }
@@ -43,7 +48,7 @@ export type ProtocolEvent =
   | { readonly kind: 'received'; readonly bytes: Uint8Array }
   /** The node cannot buffer the partial request. A frame's header must have arrived. */
   | { readonly kind: 'buffer-full' }
-  /** The node has written the reply to a blocking RESP request. */
+  /** There is credit again, or the node has written the reply to a blocking RESP request. */
   | { readonly kind: 'resume' };
 
 export function initProtocol(config: ProtocolConfig): ProtocolState {
@@ -55,13 +60,22 @@ export function initProtocol(config: ProtocolConfig): ProtocolState {
     flags: 0,
     skipBytes: 0,
     tail: newGather(),
+    backlog: NO_BYTES,
     resp: null,
   };
 }
+
+export const mayParse = ({ mode, resp }: ProtocolState, out: ProtocolOut): boolean =>
+  out.credit > 0 && mode !== 'closed' && (resp === null || resp.flow === 'open');
+
+/** Whether a `resume` event with credit would go on. */
+export const isResumable = ({ backlog, resp, mode }: ProtocolState): boolean =>
+  mode !== 'closed' && (resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked'));
 
 export function closeProtocol(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
   state.mode = 'closed';
   state.skipBytes = 0;
   emptyGather(state.tail);
+  state.backlog = NO_BYTES;
   out.closes.push({ connection: state.connection, reason });
 }

@@ -3,8 +3,11 @@
  *
  * Each connection has its own state, and all share the turn's outbox. The machine sends no replies.
  * The node writes them with writer.ts, or with resp/answer.ts if the client speaks Redis' protocol.
+ *
+ * Each request uses up some of the outbox's credit. Without credit, input waits in the backlog.
  */
 import { unreachable } from '../../base/assert.ts';
+import { concatBytes } from '../../base/bytes.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkProtocol } from './check.ts';
@@ -13,6 +16,8 @@ import { newRespState } from './resp/state.ts';
 import { receiveResp, refuseHeld, resumeResp } from './resp/stream.ts';
 import {
   initProtocol,
+  mayParse,
+  NO_BYTES,
   type ProtocolConfig,
   type ProtocolEvent,
   type ProtocolState,
@@ -26,15 +31,15 @@ export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, Protoc
     switch (event.kind) {
       case 'received':
         if (state.mode === 'unknown' && event.bytes.length > 0) detect(state, event.bytes[0]!, now);
-        if (state.mode === 'resp') receiveResp(state, event.bytes, out);
-        else receive(state, event.bytes, out);
+        receiveBytes(state, event.bytes, out);
         break;
       case 'buffer-full':
         if (state.mode === 'resp') refuseHeld(state, out);
         else refusePartialFrame(state, out);
         break;
       case 'resume':
-        resumeResp(state, out);
+        if (state.mode === 'resp') resumeResp(state, out);
+        if (state.backlog.length > 0) state.backlog = parse(state, state.backlog, out);
         break;
       default:
         unreachable(event);
@@ -43,6 +48,19 @@ export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, Protoc
   deadline: () => NEVER,
   check: checkProtocol,
 };
+
+function receiveBytes(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
+  const rest = state.backlog.length > 0 ? bytes : parse(state, bytes, out);
+  // The port takes its bytes back after the turn.
+  if (rest.length > 0) state.backlog = concatBytes([state.backlog, rest]);
+}
+
+/** Returns the bytes that must wait. */
+function parse(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
+  if (state.mode === 'closed') return NO_BYTES;
+  if (!mayParse(state, out)) return bytes;
+  return state.mode === 'resp' ? receiveResp(state, bytes, out) : receive(state, bytes, out);
+}
 
 function detect(state: ProtocolState, first: number, now: Millis): void {
   state.mode = first === FRAME_FIRST_BYTE ? 'frames' : 'resp';

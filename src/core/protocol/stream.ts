@@ -14,12 +14,14 @@ import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import type { ProtocolOut } from './requests.ts';
-import { closeProtocol, type ProtocolState } from './state.ts';
+import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from './state.ts';
 import { FRAME_HEADER_BYTES, isCall, REQUEST, ROLE } from './wire.ts';
 
-export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
+/** Returns the part of `bytes` that it may not parse yet. */
+export function receive(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
   let at = 0;
-  while (at < bytes.length && state.mode !== 'closed') at = advance(state, bytes, at, out);
+  while (at < bytes.length && mayParse(state, out)) at = advance(state, bytes, at, out);
+  return at === bytes.length || state.mode === 'closed' ? NO_BYTES : bytes.subarray(at);
 }
 
 /** Drops the partial frame and skips its rest. A peer takes no error replies, so it is closed. */
@@ -131,6 +133,7 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
   else if (isCall(frame.command)) pushCall(state.connection, out);
   else out.requests.push(state.connection, frame);
   state.greeted = true;
+  out.charge();
   return FRAME_HEADER_BYTES + frame.payloadBytes;
 }
 

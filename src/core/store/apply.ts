@@ -13,8 +13,10 @@
  *    entry are MALFORMED.
  * 4. The applied index advances last. A replica that stored the index before the entry's effects
  *    could skip the entry after a crash.
+ * 5. It pauses when the budget is spent, between commands or inside a transaction (step.ts).
  */
 import { assert } from '../../base/assert.ts';
+import { WORK } from '../budget.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
 import {
   ENTRY_HEADER_BYTES,
@@ -40,6 +42,8 @@ import { hasPassed } from './record.ts';
 import type { Session } from './sessions.ts';
 import type { ReadBatch, StoreOut, StoreState } from './state.ts';
 import { setEntryTime } from './transactions/context.ts';
+import { PHASE } from './transactions/progress.ts';
+import { resumeTransaction } from './transactions/words.ts';
 import { isWellFormed } from './well-formed.ts';
 import { NO_VALUE } from './window.ts';
 
@@ -50,36 +54,50 @@ const MOVES_PER_COMMAND = 2;
 /** One entry ages a session by at most the idle timeout divided by this number. */
 const ENTRIES_PER_IDLE_TIME = 4;
 
+/** An entry that is being applied. */
+export interface EntryRun {
+  readonly entry: Uint8Array;
+  readonly header: EntryHeader;
+  readonly reads: ReadCursor | null;
+  readonly firstRow: number;
+  /** The next command and its offset. */
+  ordinal: number;
+  at: number;
+  /** That command has begun. */
+  isInCommand: boolean;
+}
+
 export function applyEntry(
   state: StoreState,
   entry: Uint8Array,
-  reads: ReadBatch | null,
+  batch: ReadBatch | null,
   out: StoreOut,
 ): void {
   const header = validateEntry(state, entry);
-  const firstRow = out.writes.count;
+  state.budget.spent += WORK.KEY + entry.length;
   state.changes = out.changes;
-  state.appliedTerm = header.term;
   advanceTime(state, header.stamp);
   removeExpiredKeys(state);
   expireSessions(state);
   dropSilentValues(state);
-  switch (header.kind) {
-    case ENTRY_KIND.COMMANDS:
-      applyCommands(state, entry, header, { reads, out });
-      break;
-    case ENTRY_KIND.CONFIGURATION:
-      applyConfiguration(state, entry);
-      break;
-    case ENTRY_KIND.FORMATION:
-      applyFormation(state, entry);
-      break;
-  }
-  if (header.kind !== ENTRY_KIND.COMMANDS && reads !== null) {
-    new ReadCursor(reads).answerThrough(state, 0, out.reads);
-  }
-  advanceChain(state, header, out.writes, firstRow);
+  if (header.kind === ENTRY_KIND.CONFIGURATION) applyConfiguration(state, entry);
+  else if (header.kind === ENTRY_KIND.FORMATION) applyFormation(state, entry);
+  const reads = batch === null ? null : new ReadCursor(batch);
+  const firstRow = out.writes.count;
+  const at = ENTRY_HEADER_BYTES;
+  continueEntry(state, { entry, header, reads, firstRow, ordinal: 0, at, isInCommand: false }, out);
+}
+
+export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
+  const { header, reads } = run;
+  const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
+  state.table.ahead.reset();
+  const isDone = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
+  state.paused = isDone ? null : run;
+  if (!isDone) return;
+  advanceChain(state, header, out.writes, run.firstRow);
   state.changes = null;
+  state.appliedTerm = header.term;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);
 }
@@ -138,35 +156,55 @@ function applyConfiguration(state: StoreState, entry: Uint8Array): void {
   state.configuration = configuration;
 }
 
-function applyCommands(
-  state: StoreState,
-  entry: Uint8Array,
-  header: EntryHeader,
-  { reads, out }: { readonly reads: ReadBatch | null; readonly out: StoreOut },
-): void {
+/** Returns false if it has stopped at the budget. */
+function applyCommands(state: StoreState, run: EntryRun, out: StoreOut): boolean {
+  const { entry, header, reads } = run;
   assert(
     state.settings !== null || header.count === 0,
     'state-machine-safety',
     'a command before the formation',
   );
-  const { command } = state.scratch;
+  const { budget } = state;
+  const { command, transaction } = state.scratch;
   const end = ENTRY_HEADER_BYTES + header.bodyBytes;
-  const cursor = reads === null ? null : new ReadCursor(reads);
-  let at = ENTRY_HEADER_BYTES;
-  for (let ordinal = 0; ordinal < header.count; ordinal++) {
-    if (ordinal % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
-    cursor?.answerThrough(state, ordinal, out.reads);
+  if (run.isInCommand && !resumeCommand(state, run, out.writes)) return false;
+  for (const first = run.ordinal; run.ordinal < header.count; ) {
+    const { ordinal, at } = run;
+    if ((ordinal - first) % LOOK_AHEAD_KEYS === 0) lookAhead(state, entry, at, end);
+    if (reads?.answerThrough(state, ordinal, out.reads) === false || budget.isSpent) return false;
     if (at < end && readCommand(entry, at, end, command)) {
       applyCommand(state, entry, command, out.writes);
-      compactSome(state, MOVES_PER_COMMAND);
-      at += command.size;
+      run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
+      if (run.isInCommand) return false;
+      endCommand(state, run, out.writes);
     } else {
       pushStatus(out.writes, STATUS.MALFORMED);
-      at = end;
+      run.at = end;
+      run.ordinal++;
     }
   }
-  state.table.ahead.reset();
-  cursor?.answerThrough(state, header.count, out.reads);
+  return true;
+}
+
+/** Goes on with a transaction. Returns whether it has ended. */
+function resumeCommand(state: StoreState, run: EntryRun, lane: ResultLane): boolean {
+  const { command, transaction } = state.scratch;
+  resumeTransaction(state, lane);
+  run.isInCommand = transaction.progress.phase !== PHASE.IDLE;
+  if (run.isInCommand) return false;
+  readCommand(run.entry, run.at, run.entry.length, command);
+  if ((command.flags & COMMAND_FLAG.SESSION) !== 0) {
+    cacheResult(state, state.sessions.find(command.session)!, command.sequence, lane);
+  }
+  endCommand(state, run, lane);
+  return true;
+}
+
+function endCommand(state: StoreState, run: EntryRun, lane: ResultLane): void {
+  state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+  run.at += state.scratch.command.size;
+  run.ordinal++;
+  compactSome(state, MOVES_PER_COMMAND);
 }
 
 /** Prefetches the keys of the next commands, up to the first malformed one. */
@@ -221,7 +259,8 @@ function applyInSession(
     pushStatus(lane, STATUS.RESULTS_FULL);
   } else {
     execute(state, bytes, view, lane);
-    cacheResult(state, session, sequence, lane);
+    const hasEnded = state.scratch.transaction.progress.phase === PHASE.IDLE;
+    if (hasEnded) cacheResult(state, session, sequence, lane);
   }
 }
 
@@ -277,6 +316,7 @@ function removeExpiredKeys(state: StoreState): void {
     state.table = table;
     table.locateRecord(table.firstToExpire());
     removeRecord(state, CHANGE.EXPIRE);
+    state.budget.spent += WORK.KEY;
   }
   state.table = selected;
 }

@@ -9,6 +9,7 @@
  *
  * An invalid read is MALFORMED.
  */
+import { WORK } from '../budget.ts';
 import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
@@ -16,44 +17,51 @@ import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, readRecord } from './record.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { runTransaction } from './transactions/run.ts';
-import { runWords } from './transactions/words.ts';
+import { PHASE } from './transactions/progress.ts';
+import { resumeTransaction, runWords } from './transactions/words.ts';
 
 const NONE = new Uint8Array(0);
 
-/** Goes through a batch once, in order. */
+/** Goes through a batch once, in order. Its methods return false if they stop at the budget. */
 export class ReadCursor {
   readonly #batch: ReadBatch;
   #next = 0;
   #at = 0;
+  /** The read before `#next` is a transaction that has paused. */
+  #isInRead = false;
 
   constructor(batch: ReadBatch) {
     this.#batch = batch;
   }
 
   /** Answers, from the current state, the reads that follow at most `ordinal` commands. */
-  answerThrough(state: StoreState, ordinal: number, lane: ResultLane): void {
+  answerThrough(state: StoreState, ordinal: number, lane: ResultLane): boolean {
     const { count, ordinals } = this.#batch;
+    if (this.#isInRead && !this.#resume(state, lane)) return false;
     while (this.#next < count && ordinals[this.#next]! <= ordinal) {
-      this.#answerNext(state, lane);
+      if (state.budget.isSpent || !this.#answerNext(state, lane)) return false;
     }
+    return true;
   }
 
-  answerAll(state: StoreState, times: ReadTimes, lane: ResultLane): void {
-    const { table } = state;
-    const { transaction } = state.scratch;
-    transaction.logTime = Math.max(state.logTime, times.logTime);
-    transaction.now = Math.max(transaction.logTime, times.stampNow);
-    transaction.sentAt = times.sentAt;
-    while (this.#next < this.#batch.count) {
-      const found = this.#lookAhead(state);
-      for (let row = 0; row < found; row++) {
-        if (table.ahead.getCommandBytes[row] === 0) this.#answerNext(state, lane);
-        else this.#answerPrefetchedGet(state, row, lane);
-      }
-      // The next read is malformed, so those after it cannot be decoded either.
-      if (found === 0) this.#answerNext(state, lane);
+  answerAll(state: StoreState, lane: ResultLane): boolean {
+    if (this.#isInRead && !this.#resume(state, lane)) return false;
+    let isGoing = true;
+    while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
+    state.table.ahead.reset();
+    return isGoing;
+  }
+
+  #answerSome(state: StoreState, lane: ResultLane): boolean {
+    const { table, budget } = state;
+    const found = this.#lookAhead(state);
+    for (let row = 0; row < found; row++) {
+      if (budget.isSpent) return false;
+      if (table.ahead.getCommandBytes[row] !== 0) this.#answerPrefetchedGet(state, row, lane);
+      else if (!this.#answerNext(state, lane)) return false;
     }
-    table.ahead.reset();
+    // The next read is malformed, so those after it cannot be decoded either.
+    return found > 0 || this.#answerNext(state, lane);
   }
 
   /** Prefetches the keys of the next reads, up to the first undecodable one. Returns the count. */
@@ -79,20 +87,52 @@ export class ReadCursor {
     this.#next++;
     this.#at += table.ahead.getCommandBytes[row]!;
     pushRecord(state, table.findRow(this.#batch.bytes, row), lane);
+    state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
   }
 
-  #answerNext(state: StoreState, lane: ResultLane): void {
+  #answerNext(state: StoreState, lane: ResultLane): boolean {
     const { bytes, used } = this.#batch;
     const { read } = state.scratch;
     this.#next++;
     if (!readCommand(bytes, this.#at, used, read)) {
       this.#at = used;
       lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
-      return;
+      return true;
     }
     this.#at += read.size;
+    state.budget.spent += read.size;
     answer(state, bytes, lane);
+    return this.#hasEnded(state, lane);
   }
+
+  #resume(state: StoreState, lane: ResultLane): boolean {
+    resumeTransaction(state, lane);
+    return this.#hasEnded(state, lane);
+  }
+
+  #hasEnded({ scratch, budget }: StoreState, lane: ResultLane): boolean {
+    this.#isInRead = scratch.transaction.progress.phase !== PHASE.IDLE;
+    if (!this.#isInRead) budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+    return !this.#isInRead;
+  }
+}
+
+/** Starts reads between entries. */
+export function beginReads(
+  state: StoreState,
+  batch: ReadBatch,
+  times: ReadTimes,
+  lane: ResultLane,
+): void {
+  const { transaction } = state.scratch;
+  transaction.logTime = Math.max(state.logTime, times.logTime);
+  transaction.now = Math.max(transaction.logTime, times.stampNow);
+  transaction.sentAt = times.sentAt;
+  continueReads(state, new ReadCursor(batch), lane);
+}
+
+export function continueReads(state: StoreState, cursor: ReadCursor, lane: ResultLane): void {
+  state.paused = cursor.answerAll(state, lane) ? null : cursor;
 }
 
 /** Answers the read in `scratch.read`. */

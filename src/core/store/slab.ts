@@ -75,6 +75,8 @@ export class Slab {
   #searchAtUnits = 0;
   usedUnits = 0;
   freeUnits = 0;
+  /** Records of more than 2 KiB. */
+  largeRecords = 0;
   movedFrom = 0;
   movedTo = 0;
 
@@ -191,6 +193,7 @@ export class Slab {
     this.#class[block] = 0;
     this.#pageOffset[block] = 0;
     this.usedUnits += count * BLOCK_UNITS;
+    this.largeRecords++;
     return block * BLOCK_UNITS;
   }
 
@@ -198,6 +201,7 @@ export class Slab {
     const block = address >>> 8;
     assert(address % BLOCK_UNITS === 0, 'internal', 'freed the middle of a run');
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
+    this.largeRecords--;
     this.blocks.free(block);
   }
 
@@ -231,6 +235,7 @@ export class Slab {
       address = page * BLOCK_UNITS + this.#slotsEverUsed[page]! * units;
       this.#slotsEverUsed[page]!++;
     }
+    if (sizeClass > EXACT_UNITS_MAX) this.largeRecords++;
     this.#freeSlots[sizeClass]!--;
     this.usedUnits += units;
     this.freeUnits -= units;
@@ -246,6 +251,7 @@ export class Slab {
     putU32(bytes, offset, 0);
     putU32(bytes, offset + 4, this.#freeHead[page]!);
     this.#freeHead[page] = address;
+    if (sizeClass > EXACT_UNITS_MAX) this.largeRecords--;
     this.#freeSlots[sizeClass]!++;
     this.usedUnits -= units;
     this.freeUnits += units;

@@ -12,6 +12,8 @@ import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
+import type { EntryRun } from './apply.ts';
+import type { ReadCursor } from './reads.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Sum } from './digest.ts';
 import { newRecordView, type RecordView } from './record.ts';
@@ -74,6 +76,8 @@ export type StoreEvent =
   | { readonly kind: 'apply'; readonly entry: Uint8Array; readonly reads: ReadBatch | null }
   /** Reads between entries. */
   | { readonly kind: 'read'; readonly batch: ReadBatch; readonly times: ReadTimes }
+  /** Goes on with what has paused. */
+  | { readonly kind: 'resume' }
   /** Starts a snapshot of the current state and abandons any running one. */
   | { readonly kind: 'snapshot-begin'; readonly meta: SnapshotMeta }
   /** Requests at most `bytesMax` more bytes of the snapshot. */
@@ -114,6 +118,8 @@ export interface StoreState {
   readonly slab: Slab;
   /** The stores of a node share it. */
   readonly budget: Budget;
+  /** The entry or the reads that stopped at the budget (step.ts). */
+  paused: EntryRun | ReadCursor | null;
   /** Tables swapped out, waiting to be freed in slices; the oldest first. */
   retired: RetiredTable[];
   snapshot: SnapshotWriter | null;
@@ -203,10 +209,13 @@ export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   };
 }
 
-export function clearStoreOut(out: StoreOut): void {
-  out.writes.clear();
-  out.reads.clear();
-  out.changes?.clear();
+/** `keepsRows`: a store has paused, and will add to its rows. */
+export function clearStoreOut(out: StoreOut, keepsRows = false): void {
+  if (!keepsRows) {
+    out.writes.clear();
+    out.reads.clear();
+    out.changes?.clear();
+  }
   out.snapshot = null;
   out.snapshotDone = false;
   out.snapshotAbandoned = false;
@@ -236,6 +245,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     sessions: new Sessions(),
     slab,
     budget,
+    paused: null,
     retired: [],
     snapshot: null,
     changes: null,

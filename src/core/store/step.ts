@@ -4,14 +4,18 @@
  *   apply → writes, reads          snapshot-begin, snapshot-slice → snapshot bytes
  *   read  → reads                  load-begin, load, load-end → another state, or a fault
  *
+ * `apply` and `read` pause when the budget is spent, perhaps in the middle of a command, and `resume`
+ * goes on. Meanwhile the lanes must keep their rows, and nothing may see the state or move records.
+ * A snapshot that began earlier may go on, because it has the pre-images.
+ *
  * This file only dispatches. apply.ts is the place to begin reading.
  */
-import { unreachable } from '../../base/assert.ts';
+import { assert, unreachable } from '../../base/assert.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
-import { applyEntry } from './apply.ts';
+import { applyEntry, continueEntry } from './apply.ts';
 import { checkStore } from './check.ts';
-import { ReadCursor } from './reads.ts';
+import { beginReads, continueReads, ReadCursor } from './reads.ts';
 import { doBackground, hasReclaimable } from './reclaim.ts';
 import {
   abortLoad,
@@ -37,13 +41,27 @@ export const store: Core<StoreConfig, StoreState, StoreEvent, StoreOut> = {
   check: checkStore,
 };
 
+const EXCLUSIVE: ReadonlySet<StoreEvent['kind']> = new Set([
+  'apply',
+  'read',
+  'snapshot-begin',
+  'load-end',
+  'background',
+]);
+
 function step(state: StoreState, event: StoreEvent, _now: Millis, out: StoreOut): void {
+  const { paused } = state;
+  assert(paused === null || !EXCLUSIVE.has(event.kind), 'internal', 'half a command is exposed');
   switch (event.kind) {
     case 'apply':
       applyEntry(state, event.entry, event.reads, out);
       return;
     case 'read':
-      new ReadCursor(event.batch).answerAll(state, event.times, out.reads);
+      beginReads(state, event.batch, event.times, out.reads);
+      return;
+    case 'resume':
+      if (paused instanceof ReadCursor) continueReads(state, paused, out.reads);
+      else continueEntry(state, paused!, out);
       return;
     case 'snapshot-begin':
       beginSnapshot(state, event.meta);

@@ -1,6 +1,6 @@
 /** What a node keeps for one client connection. */
 import type { LogIndex, Millis } from '../../base/units.ts';
-import type { ProtocolState } from '../../core/protocol/state.ts';
+import { isResumable, type ProtocolState } from '../../core/protocol/state.ts';
 import { protocol } from '../../core/protocol/step.ts';
 import type { ConnectionId } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
@@ -10,6 +10,7 @@ import { Slots } from './slots.ts';
 /** A port may count unsent bytes only after the turn. Large replies wait this long for the count. */
 const COUNT_DELAY_MS = 100;
 const LARGE_REPLIES_BYTES = 64 * 1024;
+const BACKLOG_BYTES_MAX = 16 * 1024;
 
 export interface Connection {
   readonly id: ConnectionId;
@@ -41,6 +42,14 @@ export interface Connection {
   unsentBefore: number;
   /** Unsent bytes at the last measurement, including replies that wait for earlier ones. */
   unsent: number;
+  /** `unsent` when it was last found above the limit of unread replies. 0: it is below. */
+  unreadBefore: number;
+  /** The client has stopped reading, perhaps until it has written its whole pipeline. */
+  isWritingFirst: boolean;
+  /** The requests parsed so far, and the estimated work of the unanswered ones (intake.ts). */
+  requests: number;
+  openWork: number;
+  readonly charges: { readonly endSlot: number; readonly work: number }[];
   /** Its part of the node's total of partial requests. */
   heldBytes: number;
   bytesIn: number;
@@ -73,6 +82,11 @@ export function newConnection(requester: Requester, now: Millis, address: string
     lastWrites: [],
     unsentBefore: 0,
     unsent: 0,
+    unreadBefore: 0,
+    isWritingFirst: false,
+    requests: 0,
+    openWork: 0,
+    charges: [],
     heldBytes: 0,
     bytesIn: 0,
     bytesOut: 0,
@@ -98,13 +112,35 @@ export function noteReplies(connection: Connection, bytes: number, now: Millis):
  */
 export function isFinished(connection: Connection, now: Millis): boolean {
   const { isHalfClosed, slots, unsent, countedAt } = connection;
-  return isHalfClosed && slots.pending === 0 && unsent === 0 && now >= countedAt;
+  if (!isHalfClosed || isResumable(connection.protocol)) return false;
+  return slots.pending === 0 && unsent === 0 && now >= countedAt;
 }
+
+/** Whether the node should stop reading, because the input cannot be parsed now. */
+export const isBacklogged = ({ protocol }: Connection): boolean =>
+  protocol.backlog.length >= BACKLOG_BYTES_MAX;
+
+/** With this many bytes unsent, the connection's next request waits. */
+export function unreadLimit(connection: Connection, limits: ConnectionLimits): number {
+  if (connection.protocol.resp === null) return limits.unsentBytesMax;
+  const most = pipelineBytesMax(limits);
+  return connection.isWritingFirst ? most : Math.min(most, 4 * limits.unsentBytesMax);
+}
+
+/** Call it at intervals. It finds the clients that wait for the node to read on. */
+export function noteReading(connection: Connection, limits: ConnectionLimits): void {
+  const { unsent, unreadBefore } = connection;
+  const isWaiting = unsent >= unreadLimit(connection, limits);
+  if (isWaiting && unreadBefore > 0 && unsent >= unreadBefore) connection.isWritingFirst = true;
+  connection.unreadBefore = isWaiting ? unsent : 0;
+}
+
+/** Many Redis clients send a whole pipeline before they read its first reply. */
+const pipelineBytesMax = (limits: ConnectionLimits): number =>
+  Math.max(limits.unsentBytesMax, Math.floor(limits.unsentTotalBytesMax / 4));
 
 /** With this many bytes unsent, a client must make progress or be closed. */
 export function unsentLimit(connection: Connection, limits: ConnectionLimits): number {
   if (connection.isHalfClosed) return 1;
-  if (connection.protocol.resp === null) return limits.unsentBytesMax;
-  // Many Redis clients send a whole pipeline before they read its first reply.
-  return Math.max(limits.unsentBytesMax, Math.floor(limits.unsentTotalBytesMax / 4));
+  return connection.protocol.resp === null ? limits.unsentBytesMax : pipelineBytesMax(limits);
 }

@@ -5,7 +5,7 @@
  * 2. When a request ends as unknown, so do the connection's later writes that were already proposed
  *    or forwarded. Its other later requests are refused, so nothing overtakes a lost write.
  * 3. The number of connections is limited. Reading from one pauses at its limit of requests in
- *    flight or of unsent bytes. A client that reads nothing for too long is closed.
+ *    flight, of unparsed input (intake.ts) or of unsent bytes. A client that reads nothing for too long is closed.
  * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
  *    even if their clients are still reading.
  * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
@@ -17,10 +17,11 @@ import { clearList } from '../../base/lists.ts';
 import type { Millis, NodeId } from '../../base/units.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
-import { ProtocolOut } from '../../core/protocol/requests.ts';
+import { type Estimate, ProtocolOut } from '../../core/protocol/requests.ts';
 import { type Activity, TAG } from '../../core/protocol/resp/activity/activity.ts';
 import type { Clients } from '../../core/protocol/resp/server.ts';
-import { isBacklogged, RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { isResumable } from '../../core/protocol/state.ts';
 import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
@@ -33,12 +34,15 @@ import { ClientRequester } from './client-requester.ts';
 import { clientStatus } from './client-status.ts';
 import {
   type Connection,
+  isBacklogged,
   isFinished,
   newConnection,
+  noteReading,
   noteHeard,
   noteReplies,
   unsentLimit,
 } from './connection.ts';
+import { Intake } from './intake.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
@@ -54,6 +58,7 @@ const MONITOR_UNSENT_BYTES_MAX = 32 * 1024 * 1024;
 export class Connections {
   readonly out: ProtocolOut;
   readonly stages: SlowStages;
+  readonly intake: Intake;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -86,8 +91,11 @@ export class Connections {
     readonly net: NetPort;
     readonly limits: ConnectionLimits;
     readonly local: LocalAnswers;
+    readonly turnWorkMax: number;
+    readonly estimate: Estimate;
   }) {
     this.out = new ProtocolOut(options.local, this.#clients());
+    this.out.estimate = options.estimate;
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
@@ -96,6 +104,7 @@ export class Connections {
     this.#net = options.net;
     this.#limits = options.limits;
     this.#partial = new PartialRequests(this.#rows, this.out, options.limits.partialTotalBytesMax);
+    this.intake = new Intake(this.out, this.#partial, options.limits, options.turnWorkMax);
     this.#writer = new ReplyWriter(options.nodeId, options.net, options.local, counter);
   }
 
@@ -160,6 +169,7 @@ export class Connections {
     if (connection === undefined) return;
     this.#unsent -= connection.unsent;
     this.#partial.forget(connection);
+    this.intake.forget(connection);
     this.#activity.monitors.connections.delete(id);
     this.#rows.delete(id);
   }
@@ -187,14 +197,16 @@ export class Connections {
     connection.bytesIn += bytes.length;
     this.#activity.counts.bytesIn += bytes.length;
     noteHeard(connection, now);
-    this.#partial.step(connection, { kind: 'received', bytes }, now);
-    if (isBacklogged(connection.protocol.tail, connection.protocol.resp)) this.#pause(connection);
+    this.intake.receive(connection, bytes, now);
+    if (isBacklogged(connection)) this.#pause(connection);
   }
 
-  /** Whether `flush` has parsed requests that the next turn must route. */
-  get hasRequests(): boolean {
-    return this.out.requests.count > 0 || this.out.closes.length > 0;
+  beginTurn(now: Millis): void {
+    this.intake.beginTurn(now, this.#resumed);
   }
+
+  /** The flush decides whether it is read again, and whether it queues up again. */
+  readonly #resumed = (connection: Connection): void => this.#markDirty(connection);
 
   halfClosed(id: ConnectionId): void {
     const connection = this.find(id);
@@ -326,9 +338,9 @@ export class Connections {
       const sentBytes = this.#writer.takeSentBytes();
       this.#activity.counts.bytesOut += sentBytes;
       noteReplies(connection, sentBytes, now);
-      const hasResumed = this.#resume(connection, now);
+      this.intake.settle(connection);
       this.#applyBackPressure(connection, now);
-      if (!hasResumed && isFinished(connection, now)) connection.isClosing = true;
+      if (isFinished(connection, now)) connection.isClosing = true;
       if (connection.isClosing && connection.slots.pending === 0) {
         this.#delete(connection.id);
         this.#net.close(connection.id, false);
@@ -356,14 +368,6 @@ export class Connections {
       counts.bytesOut += bytes.length;
       this.#markDirty(connection);
     }
-  }
-
-  /** Parses what followed a blocking RESP request. Returns whether that made new requests. */
-  #resume(connection: Connection, now: Millis): boolean {
-    if (connection.protocol.resp?.flow !== 'answered' || connection.isClosing) return false;
-    const { count } = this.out.requests;
-    this.#partial.step(connection, { kind: 'resume' }, now);
-    return this.out.requests.count > count;
   }
 
   /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */
@@ -436,7 +440,7 @@ export class Connections {
     const unsentBytesMax = unsentLimit(connection, this.#limits);
     const isFull =
       connection.isThrottled ||
-      isBacklogged(connection.protocol.tail, connection.protocol.resp) ||
+      isBacklogged(connection) ||
       connection.slots.pending >= pipelineMax ||
       connection.unsent >= unsentBytesMax;
     if (isFull) this.#pause(connection);
@@ -447,6 +451,8 @@ export class Connections {
     }
     if (unsent < unsentBytesMax) connection.stuckSince = 0;
     else if (connection.stuckSince === 0) connection.stuckSince = now;
+    if (connection.unsent === 0) connection.isWritingFirst = false;
+    this.intake.offer(connection);
   }
 
   #pause(connection: Connection): void {
@@ -482,6 +488,11 @@ export class Connections {
   closeSlowReaders(now: Millis): void {
     for (const connection of this.#rows.values()) {
       if (connection.isHalfClosed) this.#markDirty(connection);
+      if (connection.unsent > 0 && isResumable(connection.protocol)) {
+        this.#measureUnsent(connection);
+        noteReading(connection, this.#limits);
+        this.#markDirty(connection);
+      }
       if (connection.stuckSince === 0) continue;
       const unsent = this.#measureUnsent(connection);
       if (unsent < connection.unsentBefore) connection.stuckSince = now;

@@ -32,14 +32,17 @@ export class PartialRequests {
     this.#bytesMax = bytesMax;
   }
 
-  /** Steps the connection's protocol machine, then enforces the limit. */
-  step(connection: Connection, event: ProtocolEvent, now: Millis): void {
+  /** Steps the connection's protocol machine, then enforces the limit. Returns its new requests. */
+  step(connection: Connection, event: ProtocolEvent, now: Millis): number {
     const { protocol: state } = connection;
+    const before = this.#out.requests.count;
     protocol.step(state, event, now, this.#out);
+    const requests = this.#out.requests.count - before;
     this.forget(connection);
     connection.heldBytes = heldBytes(state.tail, state.resp);
     this.bytes += connection.heldBytes;
     while (this.bytes > this.#bytesMax) this.#refuse(this.#longestSilent(), now);
+    return requests;
   }
 
   /** Stops counting the connection's partial request. */
@@ -51,6 +54,8 @@ export class PartialRequests {
   #refuse(connection: Connection, now: Millis): void {
     this.forget(connection);
     protocol.step(connection.protocol, { kind: 'buffer-full' }, now, this.#out);
+    // The refusal is a request too.
+    connection.requests++;
   }
 
   #longestSilent(): Connection {

@@ -38,7 +38,7 @@ export function hasUnseenInput(
   now: Millis,
 ): boolean | 'wait' {
   if (isClosing) return false;
-  if (protocol.tail.used > 0 || isPaused) return true;
+  if (protocol.tail.used + protocol.backlog.length > 0 || isPaused) return true;
   if (isHalfClosed || now - heardAt >= SILENCE_MS) return false;
   return slot < firstSlotHeard || 'wait';
 }

@@ -18,9 +18,9 @@
 import type { LogIndex } from '../../base/units.ts';
 import { entryCount, entryTerm } from '../../core/entry.ts';
 import { type Origin, readOrigins } from '../../core/forward/origins.ts';
-import { store } from '../../core/store/step.ts';
 import type { Group } from '../group.ts';
 import { isClosing } from '../lifecycle/stopping.ts';
+import type { Answering } from '../requests/apply.ts';
 import type { Rows } from '../requests/batch.ts';
 import { parkFirst } from '../requests/park.ts';
 import { endUnknown, type Requester, refuseOne } from '../requests/requester.ts';
@@ -41,32 +41,26 @@ export function hasRedisRequest(node: NodeState, { count, requester }: Rows): bo
   return false;
 }
 
-/** Call it before each entry is applied. */
+/** Call it before each entry is applied, and set `seenIndex` afterwards. */
 export function noteNextEntry(stream: ForwardStream, index: LogIndex): void {
   if (index !== stream.seenIndex + 1) endTracking(stream);
-  stream.seenIndex = index;
 }
 
-/** Applies another leader's entry. Answers our writes in it, and the reads that precede them. */
-export function applyAndAnswer(
+/** For another leader's entry: answers our writes in it, and the reads that precede them. */
+export function answeringForwarded(
   node: NodeState,
-  group: Group,
   stream: ForwardStream,
   entry: Uint8Array,
-): void {
-  const { storeOut } = node;
+): Answering {
   const writes = ownWrites(node, stream, entry);
   const reads = readsBefore(node, stream, writes);
-  const firstWrite = storeOut.writes.count;
-  const firstRead = storeOut.reads.count;
-  store.step(
-    group.store,
-    { kind: 'apply', entry, reads: reads?.batch ?? null },
-    node.now,
-    storeOut,
-  );
-  if (reads !== null) answerReads(node, stream, reads.rows, firstRead);
-  for (const { batch, origin } of writes) answerRows(node, batch, origin, firstWrite);
+  const firstWrite = node.storeOut.writes.count;
+  const firstRead = node.storeOut.reads.count;
+  const answer = (): void => {
+    if (reads !== null) answerReads(node, stream, reads.rows, firstRead);
+    for (const { batch, origin } of writes) answerRows(node, batch, origin, firstWrite);
+  };
+  return { reads: reads?.batch ?? null, answer };
 }
 
 const NO_WRITES: readonly OwnWrites[] = [];

@@ -65,14 +65,17 @@ function readFilter({ connections }: NodeState): (requester: Requester, slot: nu
   };
 }
 
-/** Answers the rows with the results from `first` on (rule 3). */
+/** Answers the rows with the results from `first` on. The leader may have replied meanwhile. */
 export function answerReads(
-  { storeOut: { reads } }: NodeState,
+  node: NodeState,
   stream: ForwardStream,
   { count, requester, slot }: Rows,
   first: number,
 ): void {
+  const { reads } = node.storeOut;
+  const mayRun = readFilter(node);
   for (let row = 0; row < count && stream.readsFromLog; row++) {
+    if (!mayRun(requester[row]!, slot[row]!)) continue;
     if (reads.isShort(first + row)) stream.readsFromLog = false;
     else requester[row]!.complete(slot[row]!, reads, first + row);
   }

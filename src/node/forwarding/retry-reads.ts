@@ -37,7 +37,10 @@ export function retryReads(
   refused: ReadonlySet<number>,
 ): void {
   if (refused.size === 0) return;
-  const { outstanding, nextSequence } = group.routing.stream!;
+  const stream = group.routing.stream!;
+  const { outstanding, nextSequence } = stream;
+  // A paused entry may hold older results for these reads (reads-from-log.ts).
+  if (group.store.paused !== null) stream.readsFromLog = false;
   const later = outstanding.filter(({ sequence }) => sequence > batch.sequence);
   if (later.length < nextSequence - 1 - batch.sequence) return;
   const parked = new Set(group.routing.parked.map(({ requester }) => requester));

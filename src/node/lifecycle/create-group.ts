@@ -5,8 +5,7 @@ import { raft } from '../../core/raft/step.ts';
 import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
-import type { StoreState } from '../../core/store/state.ts';
-import { store } from '../../core/store/step.ts';
+import { initStore, type StoreState } from '../../core/store/state.ts';
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
@@ -21,14 +20,8 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
   const { memory } = node.ports;
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
   const { keyLookup } = memory;
-  return store.init({
-    group,
-    allocate,
-    keyLookup,
-    regionBytes,
-    expiredPerEntryMax,
-    preimageBytesMax,
-  });
+  const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
+  return initStore(config, node.storeBudget);
 }
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */

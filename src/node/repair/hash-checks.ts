@@ -14,6 +14,7 @@ import type { StoreState } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
+import { finishJob } from '../requests/store-jobs.ts';
 import type { NodeState } from '../state.ts';
 import { beginRebuild } from './rebuild.ts';
 
@@ -40,7 +41,9 @@ function stepHashes(node: NodeState, group: Group, event: HashesEvent): void {
     node.peers!.send(to, head, [encodeChain(chain)]);
   }
   if (out.messages.some(({ type }) => type === HASH_TYPE.CHAIN)) broadcastCommit(node, group);
-  if (out.minority === null || group.rebuild !== null) return;
+  if (out.minority === null) return;
+  finishJob(node, group);
+  if (group.rebuild !== null) return;
   const { index } = out.minority;
   beginRebuild(node, group, 'STATE_DIVERGED', `at index ${index} most voters have another state`);
 }

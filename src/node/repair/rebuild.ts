@@ -13,7 +13,7 @@ import { newestInstalled } from '../../core/snapshots/state.ts';
 import type { Member } from '../../core/types.ts';
 import { type Group, isLeading, type Rebuild } from '../group.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuseExpiring } from '../requests/expiring-reads.ts';
+import { refuseUnrunReads } from '../requests/reads.ts';
 import { refuse } from '../requests/requester.ts';
 import type { NodeState } from '../state.ts';
 
@@ -28,7 +28,7 @@ export function beginRebuild(
   group.rebuild = { code, detail, requestAt: node.now, minIndex: logIndex(0) };
   for (const { reads } of group.readRounds.safe) refuse(node, reads.rows, 'UNAVAILABLE');
   group.readRounds.safe = [];
-  refuseExpiring(node, group, Number.POSITIVE_INFINITY);
+  refuseUnrunReads(node, group);
   stepRaft(node, group, { kind: 'quarantine' });
 }
 

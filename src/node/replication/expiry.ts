@@ -49,7 +49,7 @@ export function makeRoom(node: NodeState, group: Group, entry: Uint8Array): void
   if (countExpired(store, stamp, perEntry + 1) <= perEntry) return;
   const growth = growthOf(entry);
   const inFlight =
-    GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, raft.appliedIndex, lastIndex(raft.log));
+    GROWTH_PER_BYTE_MAX * bytesBetween(raft.log, store.appliedIndex, lastIndex(raft.log));
   if (logicalBytes(store) + inFlight + growth <= settings.quotaBytes) return;
   // Entries in flight take the first of the expired keys, and `entry` takes the last.
   const taken = perEntry * (lastIndex(raft.log) - store.appliedIndex + 1);
@@ -114,9 +114,8 @@ function isExpiryDue(node: NodeState, group: Group): boolean {
  * An entry in flight expires keys too, and a leader that cannot commit one must not add another.
  * During a leadership transfer Raft refuses proposals, so trying in each turn is pointless.
  */
-function mayExpire({ raft }: Group): boolean {
-  const { leading, appliedIndex, log } = raft;
-  return leading !== null && leading.transfer === null && appliedIndex === lastIndex(log);
+function mayExpire({ raft: { leading, log }, store }: Group): boolean {
+  return leading !== null && leading.transfer === null && store.appliedIndex === lastIndex(log);
 }
 
 function proposeEmpty(node: NodeState, group: Group, entries: number): void {

@@ -35,7 +35,8 @@ export function applySettings(node: NodeState): void {
 function requiredDurability({ config, now }: NodeState, zero: Group | null): Durability {
   const settings = zero?.store.settings ?? null;
   if (zero === null || settings === null) return strongerOf(config.settings.durability, 'durable');
-  const { leading, leader, lastLeaderContact, appliedIndex, demanded } = zero.raft;
+  const { leading, leader, lastLeaderContact, demanded } = zero.raft;
+  const { appliedIndex } = zero.store;
   const hasLeader = leader !== NOBODY && now - lastLeaderContact < 2 * config.electionTimeoutMs;
   const isCurrent = leading === null ? hasLeader : appliedIndex >= leading.noopIndex;
   return strongerOf(settings.durability, isCurrent ? demanded : 'durable');

@@ -1,73 +1,115 @@
 /**
- * Applies committed entries to the store in order, and answers their requesters.
+ * Gives the stores their work, until the turn's budget is spent: reads, and committed entries in
+ * order.
  *
- * Before each entry, the confirmed reads that must not see it are evaluated. If the entry at an
- * awaited index has another term, another leader wrote it. Our proposal for that index will then
- * never be applied.
+ * 1. Before each entry, the reads that must not see it are evaluated.
+ * 2. If the entry at an awaited index has another term, another leader wrote it. Our proposal for
+ *    that index will then never be applied.
+ * 3. A turn that resumes a job starts no other. So some turn ends between two jobs, where a snapshot
+ *    can begin and memory can be compacted.
+ * 4. After a turn that has spent its budget, the next group goes first.
  */
 import { assert } from '../../base/assert.ts';
-import { logIndex } from '../../base/units.ts';
+import { type LogIndex, logIndex } from '../../base/units.ts';
 import { entryTerm } from '../../core/entry.ts';
 import { entryAt } from '../../core/raft/log.ts';
-import { store } from '../../core/store/step.ts';
-import { applyAndAnswer, noteNextEntry } from '../forwarding/outcomes.ts';
+import type { ReadBatch } from '../../core/store/state.ts';
+import { answeringForwarded, noteNextEntry } from '../forwarding/outcomes.ts';
 import type { Group, WaitingEntry } from '../group.ts';
 import { notePart, noteStage, readStopwatch } from '../metrics/stages.ts';
 import { noteApplied } from '../repair/hash-checks.ts';
 import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
-import { retryExpiring } from './expiring-reads.ts';
-import { resolveReadRounds, runSafeReads } from './reads.ts';
+import { beginRetry, isRetryDue, retryNext } from './expiring-reads.ts';
+import { hasSafeReads, hasStaleReads, resolveReadRounds, runSafeReads, runStaleReads } from './reads.ts';
 import { answerAll, refuse } from './requester.ts';
+import { resumeJob, runJob } from './store-jobs.ts';
 
 export function applyCommitted(node: NodeState): void {
-  for (const group of node.groups) {
-    rebuildIfQuarantined(node, group);
+  const { groups, pausedJob, storeBudget } = node;
+  for (const group of groups) {
+    if (pausedJob?.group !== group) rebuildIfQuarantined(node, group);
     resolveReadRounds(node, group);
-    if (group.rebuild !== null) continue;
-    if (group.store.appliedIndex < group.applyThrough) applyAll(node, group);
-    if (group.rebuild !== null) continue;
-    runSafeReads(node, group);
   }
+  if (!hasStoreWork(node) || node.failure !== null) return;
+  const isApplying = groups.some(hasEntry);
+  const since = isApplying ? readStopwatch(node) : 0;
+  if (pausedJob !== null) resumeJob(node, pausedJob);
+  else {
+    const first = node.firstGroup;
+    for (let n = 0; n < groups.length; n++) runJobs(node, groups[(first + n) % groups.length]!);
+    if (storeBudget.isSpent) node.firstGroup = (first + 1) % groups.length;
+  }
+  if (isApplying) notePart(node, 'apply', since);
 }
 
-function applyAll(node: NodeState, group: Group): void {
-  const { store: state, raft } = group;
-  assert(
-    state.appliedIndex >= raft.log.baseIndex,
-    'state-machine-safety',
-    'the store is older than the start of its log',
-  );
-  const since = readStopwatch(node);
-  while (group.store.appliedIndex < group.applyThrough) {
-    applyNext(node, group);
-    noteApplied(node, group);
-    if (group.rebuild !== null || node.failure !== null) break;
+export const hasStoreWork = ({ pausedJob, groups }: NodeState): boolean =>
+  pausedJob !== null || groups.some(hasJob);
+
+const hasEntry = ({ store, applyThrough, rebuild }: Group): boolean =>
+  rebuild === null && store.appliedIndex < applyThrough;
+
+function hasJob(group: Group): boolean {
+  if (group.rebuild !== null) return false;
+  if (hasStaleReads(group) || group.readRounds.retry !== null || hasSafeReads(group)) return true;
+  return hasEntry(group) || isRetryDue(group, false);
+}
+
+function runJobs(node: NodeState, group: Group): void {
+  const { readRounds } = group;
+  while (node.pausedJob === null && node.failure === null && hasJob(group)) {
+    if (node.storeBudget.isSpent) return;
+    if (hasStaleReads(group)) runStaleReads(node, group);
+    else if (readRounds.retry !== null) retryNext(node, group, readRounds.retry);
+    else if (hasSafeReads(group)) runSafeReads(node, group);
+    else if (hasEntry(group)) applyNext(node, group);
+    else beginRetry(group, null);
   }
-  if (group.readRounds.expiring.length > 0) retryExpiring(node, group, null);
-  notePart(node, 'apply', since);
 }
 
 function applyNext(node: NodeState, group: Group): void {
-  runSafeReads(node, group);
-  const index = logIndex(group.store.appliedIndex + 1);
-  const entry = entryAt(group.raft.log, index);
-  if (isTooNew(entry)) {
-    failNode(node, TOO_NEW);
-    return;
-  }
-  if (group.readRounds.expiring.length > 0) retryExpiring(node, group, entry);
+  const { store, raft } = group;
+  assert(
+    store.appliedIndex >= raft.log.baseIndex,
+    'state-machine-safety',
+    'the store is older than the start of its log',
+  );
+  const index = logIndex(store.appliedIndex + 1);
+  const entry = entryAt(raft.log, index);
+  if (isTooNew(entry)) failNode(node, TOO_NEW);
+  else if (isRetryDue(group, true)) beginRetry(group, entry);
+  else applyEntry(node, group, index, entry);
+}
+
+function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8Array): void {
   group.saving.newBytes += entry.length;
   const waiting = takeWaiting(group, index);
   const ours = waiting.find(({ term }) => term === entryTerm(entry)) ?? null;
   const { stream } = group.routing;
   if (stream !== null) noteNextEntry(stream, index);
-  if (ours !== null) applyOurs(node, group, entry, ours);
-  else if (stream !== null) applyAndAnswer(node, group, stream, entry);
-  else store.step(group.store, { kind: 'apply', entry, reads: null }, node.now, node.storeOut);
-  for (const other of waiting) if (other !== ours) refuseWaiting(node, other);
+  const { reads, answer } =
+    ours !== null
+      ? answeringOurs(node, group, ours)
+      : stream !== null
+        ? answeringForwarded(node, stream, entry)
+        : NO_ANSWERS;
+  runJob(node, group, { kind: 'apply', entry, reads }, () => {
+    answer();
+    // A stream that began during the entry has nothing in it.
+    if (group.routing.stream !== null) group.routing.stream.seenIndex = index;
+    for (const other of waiting) if (other !== ours) refuseWaiting(node, other);
+    noteApplied(node, group);
+  });
 }
+
+/** The reads that run with an entry, and how its requests are answered once it is applied. */
+export interface Answering {
+  readonly reads: ReadBatch | null;
+  readonly answer: () => void;
+}
+
+const NO_ANSWERS: Answering = { reads: null, answer: () => {} };
 
 const NO_PROPOSALS: readonly WaitingEntry[] = [];
 
@@ -86,18 +128,19 @@ function takeWaiting(group: Group, index: number): readonly WaitingEntry[] {
   return waiting.filter((entry) => entry.index === index);
 }
 
-function applyOurs(node: NodeState, group: Group, entry: Uint8Array, waiting: WaitingEntry): void {
+function answeringOurs(node: NodeState, group: Group, waiting: WaitingEntry): Answering {
   noteStage(node, 'replicate', waiting.proposedAt);
   const { writes, reads } = node.storeOut;
   const firstWrite = writes.count;
   const firstRead = reads.count;
-  const batch = waiting.reads?.batch ?? null;
-  store.step(group.store, { kind: 'apply', entry, reads: batch }, node.now, node.storeOut);
-  answerAll(node, waiting.writes, writes, firstWrite);
-  group.batch.writes.recycle(waiting.writes);
-  if (waiting.reads === null) return;
-  answerAll(node, waiting.reads.rows, reads, firstRead);
-  group.batch.reads.recycle(waiting.reads);
+  const answer = (): void => {
+    answerAll(node, waiting.writes, writes, firstWrite);
+    group.batch.writes.recycle(waiting.writes);
+    if (waiting.reads === null) return;
+    answerAll(node, waiting.reads.rows, reads, firstRead);
+    group.batch.reads.recycle(waiting.reads);
+  };
+  return { reads: waiting.reads?.batch ?? null, answer };
 }
 
 function refuseWaiting(node: NodeState, waiting: WaitingEntry): void {

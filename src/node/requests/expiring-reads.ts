@@ -13,13 +13,13 @@
  */
 import { newCommandView, readCommand } from '../../core/command.ts';
 import { entryIndex, entryStamp, entryTerm } from '../../core/entry.ts';
-import { store } from '../../core/store/step.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, SafeReads } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import { ReadBatchBuilder } from './batch.ts';
 import { answerRow, type Requester, refuse } from './requester.ts';
+import { runJob } from './store-jobs.ts';
 
 const keyOf = (requester: Requester): Requester | 'peer' =>
   requester.kind === 'peer' ? 'peer' : requester;
@@ -45,34 +45,52 @@ export function answerOrDelay(
       waiting.rows.push(requester, rows.slot[row]!);
     } else answerRow(node, rows, row, { lane, first });
   }
-  if (waiting.rows.count > 0) expiring.push({ ...round, reads: waiting.take() });
+  if (waiting.rows.count === 0) return;
+  // Earlier reads may not have seen this state yet.
+  const place = placeOf(group, false);
+  const { triedAt } = group.readRounds;
+  group.readRounds.triedAt = expiring.length === 0 ? place : Math.min(triedAt, place);
+  expiring.push({ ...round, reads: waiting.take() });
 }
 
-/** Evaluates the waiting reads again. `next`: the entry that is about to be applied, or null. */
-export function retryExpiring(node: NodeState, group: Group, next: Uint8Array | null): void {
-  const { readRounds } = group;
-  const rounds = readRounds.expiring;
+/** Waiting reads that are being evaluated again. */
+export interface Retry {
+  readonly rounds: SafeReads[];
+  /** The entry that is about to be applied, or null. */
+  readonly next: Uint8Array | null;
+}
+
+/** Numbers the places of rule 2: after an entry, and before the next. */
+const placeOf = ({ store }: Group, isBeforeEntry: boolean): number =>
+  2 * store.appliedIndex + Number(isBeforeEntry);
+
+export const isRetryDue = (group: Group, isBeforeEntry: boolean): boolean =>
+  group.readRounds.expiring.length > 0 && group.readRounds.triedAt < placeOf(group, isBeforeEntry);
+
+export function beginRetry({ readRounds }: Group, next: Uint8Array | null): void {
+  readRounds.retry = { rounds: readRounds.expiring, next };
   readRounds.expiring = [];
   readRounds.delayed.clear();
-  for (const round of rounds) {
-    const isLast = next !== null && entryIndex(next) > round.arrival.lastIndex;
-    const first = node.storeOut.reads.count;
-    const stampNow = stampOf(node, group);
-    // If the clocks were set back meanwhile, no entry will reach the stamp of the arrival.
-    const isClockKnown = group.raft.leading !== null;
-    const sentAt = isClockKnown ? Math.min(round.arrival.stamp, stampNow) : round.arrival.stamp;
-    const isOurs = isLast && entryTerm(next) === round.arrival.term;
-    const logTime = next === null ? 0 : entryStamp(next);
-    const times = { stampNow, logTime, sentAt: isOurs ? 0 : sentAt };
-    store.step(
-      group.store,
-      { kind: 'read', batch: round.reads.batch, times },
-      node.now,
-      node.storeOut,
-    );
+}
+
+export function retryNext(node: NodeState, group: Group, { rounds, next }: Retry): void {
+  const round = rounds.shift()!;
+  const isLast = next !== null && entryIndex(next) > round.arrival.lastIndex;
+  const first = node.storeOut.reads.count;
+  const stampNow = stampOf(node, group);
+  // If the clocks were set back meanwhile, no entry will reach the stamp of the arrival.
+  const isClockKnown = group.raft.leading !== null;
+  const sentAt = isClockKnown ? Math.min(round.arrival.stamp, stampNow) : round.arrival.stamp;
+  const isOurs = isLast && entryTerm(next) === round.arrival.term;
+  const logTime = next === null ? 0 : entryStamp(next);
+  const times = { stampNow, logTime, sentAt: isOurs ? 0 : sentAt };
+  runJob(node, group, { kind: 'read', batch: round.reads.batch, times }, () => {
     answerOrDelay(node, group, round, first);
     if (isLast) refuseExpiring(node, group, Number.POSITIVE_INFINITY);
-  }
+    if (rounds.length > 0) return;
+    group.readRounds.retry = null;
+    group.readRounds.triedAt = placeOf(group, next !== null);
+  });
 }
 
 /** Refuses the waiting reads that arrived before `before`. */

@@ -53,8 +53,8 @@ export function noteCommitted(node: NodeState, group: Group, point: CommitPoint)
 }
 
 /** Keeps a goal until it is reached, so a lagging store is stuck with an old one. */
-function moveGoal({ raft, freshness: { goal } }: Group, index: LogIndex, now: Millis): void {
-  if (raft.appliedIndex >= goal.index) {
+function moveGoal({ store, freshness: { goal } }: Group, index: LogIndex, now: Millis): void {
+  if (store.appliedIndex >= goal.index) {
     goal.since = goal.index === ZERO_INDEX ? null : now;
     goal.index = index;
   } else if (index < goal.index) {

@@ -23,8 +23,7 @@ import { exceedsQuotaMax, hasDiskSpace, isRefusedForSpace } from '../storage/dis
 import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
-import { evaluate } from './reads.ts';
-import { answerAll, lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
+import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
 import { spaceOperation } from './transactions.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
@@ -64,15 +63,12 @@ function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCo
 
 export function proposeBatches(node: NodeState): void {
   for (const group of node.groups) {
+    const { batch, readRounds, applyThrough: index } = group;
+    if (batch.staleReads.rows.count > 0) {
+      readRounds.stale.push({ index, reads: batch.staleReads.take() });
+    }
     proposeGroup(node, group);
-    if (group.batch.staleReads.rows.count > 0) readStale(node, group);
   }
-}
-
-function readStale(node: NodeState, group: Group): void {
-  const reads = group.batch.staleReads.take();
-  answerAll(node, reads.rows, node.storeOut.reads, evaluate(node, group, reads));
-  group.batch.staleReads.recycle(reads);
 }
 
 /** Submits the batch so far. It is called early when an entry is full. */

@@ -1,13 +1,14 @@
 /** Linearizable reads: Raft confirms a read index, and the reads run once it is applied. */
 
 import { expiringKeys } from '../../core/store/databases.ts';
-import { store } from '../../core/store/step.ts';
+import type { StoreEvent } from '../../core/store/state.ts';
 import { STATUS } from '../../core/types.ts';
 import type { Group, WaitingRead } from '../group.ts';
 import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
-import { answerOrDelay } from './expiring-reads.ts';
+import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
+import { runJob } from './store-jobs.ts';
 import { answerAll, refuse } from './requester.ts';
 
 /** Processes the read rounds that Raft has confirmed or refused. */
@@ -32,27 +33,45 @@ function takeRequested(group: Group, id: number): WaitingRead | null {
   return at < 0 ? null : group.readRounds.requested.splice(at, 1)[0]!;
 }
 
-/** Evaluates every confirmed read whose index is applied. Call it before the next entry. */
+/** Whether confirmed reads have their index applied. They run before the next entry. */
+export const hasSafeReads = ({ readRounds: { safe }, store }: Group): boolean =>
+  safe.length > 0 && safe[0]!.index <= store.appliedIndex;
+
 export function runSafeReads(node: NodeState, group: Group): void {
-  while (
-    group.readRounds.safe.length > 0 &&
-    group.readRounds.safe[0]!.index <= group.store.appliedIndex
-  ) {
-    const round = group.readRounds.safe.shift()!;
-    const lane = node.storeOut.reads;
-    const first = evaluate(node, group, round.reads, round.arrival.stamp);
+  const round = group.readRounds.safe.shift()!;
+  const lane = node.storeOut.reads;
+  const first = lane.count;
+  runJob(node, group, reading(node, group, round.reads, round.arrival.stamp), () => {
     const mayBeDue = expiringKeys(group.store) > 0;
     const hasDue = mayBeDue && lane.hasStatus(STATUS.EXPIRY_PENDING, first);
     if (hasDue || group.readRounds.expiring.length > 0) answerOrDelay(node, group, round, first);
     else answerAll(node, round.reads.rows, lane, first);
     group.batch.reads.recycle(round.reads);
-  }
+  });
 }
 
-/** Runs reads on the applied state. Returns the row of the first result. */
-export function evaluate(node: NodeState, group: Group, { batch }: ReadRows, sentAt = 0): number {
-  const first = node.storeOut.reads.count;
-  const times = { stampNow: stampOf(node, group), logTime: 0, sentAt };
-  store.step(group.store, { kind: 'read', batch, times }, node.now, node.storeOut);
-  return first;
+export const hasStaleReads = ({ readRounds: { stale }, store }: Group): boolean =>
+  stale.length > 0 && stale[0]!.index <= store.appliedIndex;
+
+export function runStaleReads(node: NodeState, group: Group): void {
+  const { reads } = group.readRounds.stale.shift()!;
+  const lane = node.storeOut.reads;
+  const first = lane.count;
+  runJob(node, group, reading(node, group, reads, 0), () => {
+    answerAll(node, reads.rows, lane, first);
+    group.batch.staleReads.recycle(reads);
+  });
+}
+
+function reading(node: NodeState, group: Group, { batch }: ReadRows, sentAt: number): StoreEvent {
+  return { kind: 'read', batch, times: { stampNow: stampOf(node, group), logTime: 0, sentAt } };
+}
+
+/** Refuses the reads that have begun to wait for this state, because it is replaced. */
+export function refuseUnrunReads(node: NodeState, group: Group): void {
+  const { readRounds } = group;
+  for (const { reads } of readRounds.stale.splice(0)) refuse(node, reads.rows, 'UNAVAILABLE');
+  readRounds.expiring.push(...(readRounds.retry?.rounds ?? []));
+  readRounds.retry = null;
+  refuseExpiring(node, group, Number.POSITIVE_INFINITY);
 }

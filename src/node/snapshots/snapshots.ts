@@ -25,7 +25,8 @@ import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
-import { refuseExpiring } from '../requests/expiring-reads.ts';
+import { refuseUnrunReads } from '../requests/reads.ts';
+import { finishJob } from '../requests/store-jobs.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
@@ -169,6 +170,7 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   const installing = group.install.incoming;
   group.install.incoming = null;
   if (installing === null) return;
+  finishJob(node, group);
   const { meta, from } = installing;
   const isUseful = isNeeded(group, meta) && !isLoadSuperseded(group);
   const failure = isUseful ? (done.failure ?? endLoad(node, group.store)) : null;
@@ -216,7 +218,7 @@ const isLoadSuperseded = ({ rebuild, store }: Group): boolean =>
  */
 function endWaiting(node: NodeState, group: Group, meta: SnapshotMeta): void {
   const { waiting } = group.proposals;
-  refuseExpiring(node, group, Number.POSITIVE_INFINITY);
+  refuseUnrunReads(node, group);
   const { safe } = group.readRounds;
   group.readRounds.safe = safe.filter(({ index }) => index > meta.index);
   for (const { index, reads } of safe) {
@@ -277,6 +279,7 @@ function sendWanted(node: NodeState, group: Group): void {
 }
 
 function isDue(node: NodeState, group: Group): boolean {
+  if (group.store.paused !== null) return false;
   if (!maySnapshot(group) || node.now < group.saving.retryAt) return false;
   if (group.saving.isOutOfSpace && !hasSpaceAgain(node, group)) return false;
   return isLogLong(node, group) || group.saving.isDamaged || isWanted(group);

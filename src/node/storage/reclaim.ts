@@ -17,7 +17,7 @@ export function reclaimMemory(node: NodeState): void {
   const isDue = node.now >= node.nextReclaim;
   if (isDue) node.nextReclaim = millis(node.now + node.config.reclaimMs);
   for (const group of node.groups) {
-    if (isDue || isUrgent(node, group)) reclaimSlice(node, group);
+    if (group.store.paused === null && (isDue || isUrgent(node, group))) reclaimSlice(node, group);
   }
 }
 

@@ -264,11 +264,11 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
   const boundMs = QUIET_TIMEOUTS_MAX * node.config.electionTimeoutMs;
   let lag = 0;
   let isLate = false;
-  for (const { raft, freshness } of node.groups) {
-    lag = Math.max(lag, raft.commitIndex - raft.appliedIndex);
+  for (const { raft, store, freshness } of node.groups) {
+    lag = Math.max(lag, raft.commitIndex - store.appliedIndex);
     const { index, since } = freshness.goal;
-    if (raft.leading !== null || index <= raft.appliedIndex) continue;
-    lag = Math.max(lag, index - raft.appliedIndex);
+    if (raft.leading !== null || index <= store.appliedIndex) continue;
+    lag = Math.max(lag, index - store.appliedIndex);
     isLate ||= since === null || now - since > boundMs;
   }
   const last =

@@ -119,12 +119,13 @@ export class Watch {
   }
 
   #lookAtRaft(now: number): void {
-    const raft = this.#node.groups[0]?.raft;
-    if (raft === undefined) return;
+    const group = this.#node.groups[0];
+    if (group === undefined) return;
+    const { raft, store } = group;
     this.commits += raft.commitIndex - (this.#commitIndex ?? raft.commitIndex);
     this.#commitIndex = raft.commitIndex;
-    if (raft.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
-    this.#appliedIndex = raft.appliedIndex;
+    if (store.appliedIndex !== this.#appliedIndex) this.lastAppliedAt = now;
+    this.#appliedIndex = store.appliedIndex;
     const { role, leader, currentTerm: term, commitIndex: index } = raft;
     if (role === this.#role && leader === this.#leader && term === this.#term) return;
     const former = this.#leader;

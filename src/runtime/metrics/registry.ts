@@ -173,7 +173,7 @@ export class Metrics {
       ['apex_raft_has_leader', 'Whether this node knows a leader.', hasLeader],
       ['apex_raft_term', 'Current term.', () => raft()?.currentTerm ?? 0],
       ['apex_raft_commit_index', 'Highest committed index.', () => raft()?.commitIndex ?? 0],
-      ['apex_raft_applied_index', 'Highest applied index.', () => raft()?.appliedIndex ?? 0],
+      ['apex_raft_applied_index', 'Highest applied index.', () => node.groups[0]?.store.appliedIndex ?? 0],
       [
         'apex_raft_proposals_pending',
         'Entries proposed here that wait to be applied.',

@@ -28,7 +28,6 @@ export const RESP_FLAG = {
 
 /** A connection's queue, watch or listing counts towards the node's limit from this size on. */
 const SMALL_BYTES_MAX = 64 * 1024;
-const BACKLOG_BYTES_MAX = 16 * 1024;
 
 /** The commands between MULTI and EXEC. */
 export interface Queue {
@@ -124,10 +123,6 @@ export function heldBytes(tail: Gather, resp: RespState | null): number {
   const bytes = (resp.queue?.bytes ?? 0) + (resp.watch?.bytes ?? 0) + (resp.listing?.bytes ?? 0);
   return largeBytes(tail) + (bytes > SMALL_BYTES_MAX ? bytes : 0);
 }
-
-/** Whether the node should stop reading, because the input cannot be parsed now. */
-export const isBacklogged = (tail: Gather, resp: RespState | null): boolean =>
-  resp !== null && resp.flow !== 'open' && tail.used >= BACKLOG_BYTES_MAX;
 
 /** The command that is being dispatched: its words in, and steps or words for the store out. */
 export class Call implements Translation {

@@ -3,29 +3,33 @@
  *
  *   open ──a request with BLOCKS──► blocked ──its reply (answer.ts)──► answered ──resume──► open
  *
- * 1. Complete commands are parsed in place. What cannot be parsed yet waits in the connection's
- *    `tail`: a partial command, or anything that follows a blocking request.
+ * 1. Complete commands are parsed in place, and a partial one waits in the connection's `tail`. What
+ *    follows a blocking request is left unparsed.
  * 2. A protocol error gets one reply and closes the connection.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
 import { error, refusal } from '../../commands/replies.ts';
-import { appendGather, dropGathered } from '../gather.ts';
+import { appendGather, dropGathered, takeGathered } from '../gather.ts';
 import type { ProtocolOut } from '../requests.ts';
-import { closeProtocol, type ProtocolState } from '../state.ts';
+import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from '../state.ts';
 import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
 import { answer, dispatch, submit } from './dispatch.ts';
 
-export function receiveResp(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
+/** Returns the bytes that it may not parse yet. They are part of `bytes`, or nobody else has them. */
+export function receiveResp(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
   const { tail } = state;
-  if (tail.used > 0) {
-    appendGather(tail, bytes);
-    parseTail(state, out);
-    return;
+  const isInPlace = tail.used === 0;
+  if (!isInPlace) appendGather(tail, bytes);
+  const end = isInPlace ? bytes.length : tail.used;
+  const consumed = parse(state, isInPlace ? bytes : tail.bytes, end, out);
+  if (state.mode !== 'resp') return NO_BYTES;
+  if (consumed < end && !mayParse(state, out)) {
+    return (isInPlace ? bytes : takeGathered(tail)).subarray(consumed);
   }
-  const consumed = parse(state, bytes, bytes.length, out);
-  if (state.mode === 'resp' && consumed < bytes.length)
-    appendGather(tail, bytes.subarray(consumed));
+  if (!isInPlace) dropGathered(tail, consumed);
+  else if (consumed < end) appendGather(tail, bytes.subarray(consumed));
+  return NO_BYTES;
 }
 
 /** Continues after the reply to a blocking request. */
@@ -33,10 +37,10 @@ export function resumeResp(state: ProtocolState, out: ProtocolOut): void {
   const resp = state.resp!;
   if (state.mode !== 'resp' || resp.flow !== 'answered') return;
   resp.flow = 'open';
-  if (resp.listing !== null) {
-    out.call.begin(resp);
-    submit(resp, out, continueListing(out.call, resp, resp.listing));
-  } else parseTail(state, out);
+  if (resp.listing === null) return;
+  out.call.begin(resp);
+  submit(resp, out, continueListing(out.call, resp, resp.listing));
+  out.charge();
 }
 
 /** The node has no memory for what the connection holds. None of that has run. */
@@ -45,18 +49,12 @@ export function refuseHeld(state: ProtocolState, out: ProtocolOut): void {
   close(state, 'OVERLOADED', out);
 }
 
-function parseTail(state: ProtocolState, out: ProtocolOut): void {
-  const { tail } = state;
-  const consumed = parse(state, tail.bytes, tail.used, out);
-  if (state.mode === 'resp') dropGathered(tail, consumed);
-}
-
 /** Returns the number of bytes consumed. */
 function parse(state: ProtocolState, source: Uint8Array, end: number, out: ProtocolOut): number {
   const resp = state.resp!;
   const { parser } = resp;
   parser.at = 0;
-  while (parser.at < end && resp.flow === 'open' && state.mode === 'resp') {
+  while (parser.at < end && mayParse(state, out)) {
     const parsed = parser.parse(source, end, out.call.args);
     if (parsed === 'command') {
       if (!dispatch(resp, out)) close(state, 'BAD_FRAME', out);
@@ -68,6 +66,7 @@ function parse(state: ProtocolState, source: Uint8Array, end: number, out: Proto
       abortQueue(resp);
       answer(resp, out, refusal(parsed));
     }
+    out.charge();
   }
   return parser.at;
 }

@@ -5,12 +5,14 @@ import { ListReader } from '../../commands/list.ts';
 import { TxReader } from '../../transaction.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
+import { Progress } from './progress.ts';
 import { TxRows } from './rows.ts';
 
 export interface TxContext {
   readonly budget: Budget;
   /** Stands at the running command. */
   readonly command: TxReader;
+  readonly progress: Progress;
   readonly draft: Draft;
   readonly rows: TxRows;
   /** Only for commands that run from their words. */
@@ -31,6 +33,7 @@ export function newTxContext(budget: Budget): TxContext {
   return {
     budget,
     command: new TxReader(),
+    progress: new Progress(),
     draft,
     rows: new TxRows(),
     list,

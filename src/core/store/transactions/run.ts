@@ -6,6 +6,7 @@
  * The table changes only in the commit, which cannot fail. Every changed key gets one revision.
  */
 import { equalBytes, putU32BE } from '../../../base/bytes.ts';
+import { WORK } from '../../budget.ts';
 import type { CommandView } from '../../command.ts';
 import type { ResultLane } from '../../results.ts';
 import {
@@ -25,13 +26,14 @@ import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
-import { randomKey, scan } from './listing.ts';
+import { count, randomKey, scan } from './listing.ts';
+import { PHASE, RUN } from './progress.ts';
 
 const NONE = new Uint8Array(0);
 
 /**
- * Pushes the result of the TRANSACTION or READ that `view` describes. The caller sets the times in
- * `scratch.transaction`.
+ * Starts the TRANSACTION or READ that `view` describes. The caller sets the times in
+ * `scratch.transaction`. Unless it pauses, its result is pushed.
  */
 export function runTransaction(
   state: StoreState,
@@ -40,68 +42,91 @@ export function runTransaction(
   lane: ResultLane,
 ): void {
   const context = state.scratch.transaction;
-  const { command, draft } = context;
+  const { command, draft, progress } = context;
   const end = valueAt + valueBytes;
-  if (command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION) === null) {
-    command.begin(bytes, valueAt, end);
-    draft.begin(state, context.logTime);
-    context.hasDatabases = isAtCommandsLevel(state);
-    context.call.targetDatabase = draft.database;
-    if (checkConditions(context, lane)) runAndCommit(state, context, lane);
-    endDraft(context, lane);
-  } else {
+  if (command.validate(bytes, valueAt, end, operation === OPERATION.TRANSACTION) !== null) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
+    command.bytes = NONE;
+    return;
   }
-  command.bytes = NONE;
+  command.begin(bytes, valueAt, end);
+  draft.begin(state, context.logTime);
+  context.hasDatabases = isAtCommandsLevel(state);
+  context.call.targetDatabase = draft.database;
+  progress.begin(false);
+  progress.stepsLeft = command.commands;
+  continueTransaction(state, lane);
 }
 
-/** Returns false after pushing the position of the first condition that fails. */
-function checkConditions(context: TxContext, lane: ResultLane): boolean {
-  const { command, draft } = context;
-  for (let position = 0; position < command.conditions; position++) {
+export function continueTransaction(state: StoreState, lane: ResultLane): void {
+  const context = state.scratch.transaction;
+  if (!advance(state, context, lane)) return;
+  context.progress.phase = PHASE.IDLE;
+  endDraft(context, lane);
+}
+
+/** Returns true once the result is pushed. */
+function advance(state: StoreState, context: TxContext, lane: ResultLane): boolean {
+  const { command, draft, rows, progress, budget } = context;
+  for (; progress.conditions < command.conditions; progress.conditions++) {
+    if (budget.isSpent) return false;
     command.next();
+    budget.spent += WORK.KEY;
     const key = draft.find(command.bytes, command.keyAt, command.keyBytes, draft.database);
-    if (!holds(command, key)) return pushFailedCondition(context, position, key, lane);
+    if (!holds(command, key)) return pushFailedCondition(context, key, lane);
   }
+  if (progress.phase !== PHASE.COMMIT) {
+    const run = runSteps(context);
+    if (run === RUN.PAUSED) return false;
+    if (!mayCommit(state, run, lane)) return true;
+  }
+  if (draft.isChanged && !commit(state, draft)) return false;
+  lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, rows.bytes, 0, rows.used);
   return true;
 }
 
 export function pushFailedCondition(
-  { rows }: TxContext,
-  position: number,
+  { rows, progress }: TxContext,
   key: DraftKey,
   lane: ResultLane,
-): false {
-  putU32BE(rows.bytes, 0, position);
+): true {
+  putU32BE(rows.bytes, 0, progress.conditions);
   lane.push(STATUS.CONDITION_FAILED, key.revision, rows.bytes, 0, 4);
-  return false;
+  return true;
 }
 
-function runAndCommit(state: StoreState, context: TxContext, lane: ResultLane): void {
-  const { draft, rows } = context;
-  if (!runSteps(context, context.command.commands)) {
-    lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
-  } else if (exceedsQuota(state, draft)) {
-    lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
-  } else {
-    if (draft.isChanged) commit(state, draft);
-    lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, rows.bytes, 0, rows.used);
-  }
+/** Moves on to the commit, or pushes why the transaction does not fit. */
+export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
+  const { draft, progress } = state.scratch.transaction;
+  if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
+  else progress.phase = PHASE.COMMIT;
+  return progress.phase === PHASE.COMMIT;
 }
 
-/** Runs the next `count` steps. Returns false as soon as the result or the work exceeds its limit. */
-export function runSteps(context: TxContext, count: number): boolean {
-  const { command, draft, rows } = context;
-  let skipped = 0;
-  for (let position = 0; position < count; position++) {
-    command.next();
-    if (skipped > 0) {
-      skipped--;
-      rows.push(STATUS.SKIPPED, 0);
-    } else if (!usesKey(command.operation)) runOnGroup(context);
-    else if (!runOnKey(context) && command.operation === TX.CHECK) skipped = command.number;
-    if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return false;
+/** Runs the steps that are left. Stops as soon as the result or the work exceeds its limit. */
+export function runSteps(context: TxContext): number {
+  const { command, draft, rows, progress, budget } = context;
+  for (; progress.stepsLeft > 0; progress.stepsLeft--) {
+    if (budget.isSpent) return RUN.PAUSED;
+    if (!progress.isInStep) command.next();
+    const { used } = rows;
+    progress.isInStep = !runStep(context);
+    budget.spent += WORK.KEY + rows.used - used;
+    if (progress.isInStep) return RUN.PAUSED;
+    if (rows.isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
   }
+  return RUN.DONE;
+}
+
+/** Returns false if the step has paused. */
+function runStep(context: TxContext): boolean {
+  const { command, rows, progress } = context;
+  if (progress.skipped > 0) {
+    progress.skipped--;
+    rows.push(STATUS.SKIPPED, 0);
+  } else if (!usesKey(command.operation)) return runOnGroup(context);
+  else if (!runOnKey(context) && command.operation === TX.CHECK) progress.skipped = command.number;
   return true;
 }
 
@@ -119,22 +144,20 @@ function runOnKey(context: TxContext): boolean {
   return true;
 }
 
-function runOnGroup(context: TxContext): void {
+function runOnGroup(context: TxContext): boolean {
   const { command, draft, rows } = context;
   switch (command.operation) {
     case TX.COUNT:
-      rows.pushNumber(0, draft.count());
-      break;
+      return count(context);
     case TX.SCAN:
-      scan(context);
-      break;
+      return scan(context);
     case TX.RANDOM_KEY:
-      randomKey(context);
-      break;
+      return randomKey(context);
     default:
       if (context.hasDatabases && namesAllDatabases(command)) draft.flushAll();
       else draft.flush(draft.database);
       rows.push(STATUS.OK, draft.isChanged ? draft.revision : 0);
+      return true;
   }
 }
 

@@ -4,22 +4,25 @@
  *   validate → conditions → each command on a draft → limits and quota → commit → one result row
  */
 import { putU32BE } from '../../../base/bytes.ts';
+import { clearList } from '../../../base/lists.ts';
+import { WORK } from '../../budget.ts';
 import type { CommandView } from '../../command.ts';
 import { CONDITION_KIND } from '../../commands/list.ts';
-import { COMMAND, type Command } from '../../commands/row.ts';
+import { COMMAND } from '../../commands/row.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import type { StoreState } from '../state.ts';
-import { commit, endDraft, exceedsQuota } from './commit.ts';
+import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
-import { pushFailedCondition, runSteps } from './run.ts';
+import { PHASE, RUN } from './progress.ts';
+import { continueTransaction, mayCommit, pushFailedCondition, runSteps } from './run.ts';
 
 const NONE = new Uint8Array(0);
 
-/** Pushes the result of the COMMANDS or READ_COMMANDS that `view` describes. */
+/** Starts the COMMANDS or READ_COMMANDS that `view` describes. Unless it pauses, its result is pushed. */
 export function runWords(
   state: StoreState,
   bytes: Uint8Array,
@@ -27,86 +30,117 @@ export function runWords(
   lane: ResultLane,
 ): void {
   const context = state.scratch.transaction;
-  const { list, call } = context;
+  const { list, call, progress } = context;
   const isRead = operation === OPERATION.READ_COMMANDS;
   const isValid = list.validate(bytes, valueAt, valueAt + valueBytes) === null;
-  if (isValid && !(isRead && (list.flags & COMMAND.WRITES) !== 0)) {
-    list.begin(bytes, valueAt, valueAt + valueBytes);
-    context.draft.begin(state, context.logTime);
-    context.hasDatabases = true;
-    call.begin(isRead ? ++call.reads : state.revision + state.logTime);
-    const observed: DraftKey[] = [];
-    if (checkConditions(context, observed, lane)) runAndCommit(state, { isRead, observed }, lane);
-    endDraft(context, lane);
-    call.end();
-  } else {
+  if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
+    list.end();
+    return;
   }
-  list.end();
+  list.begin(bytes, valueAt, valueAt + valueBytes);
+  context.draft.begin(state, context.logTime);
+  context.hasDatabases = true;
+  call.begin(isRead ? ++call.reads : state.revision + state.logTime);
+  call.out.arena.reserve(RESULT_HEAD_BYTES);
+  progress.begin(true);
+  progress.isRead = isRead;
+  progress.commandsLeft = list.commands;
+  continueWords(state, lane);
 }
 
-function checkConditions(context: TxContext, observed: DraftKey[], lane: ResultLane): boolean {
-  const { list, draft } = context;
-  for (let position = 0; position < list.conditions; position++) {
+/** Goes on with the paused transaction, whichever its form. */
+export function resumeTransaction(state: StoreState, lane: ResultLane): void {
+  if (state.scratch.transaction.progress.isWords) continueWords(state, lane);
+  else continueTransaction(state, lane);
+}
+
+function continueWords(state: StoreState, lane: ResultLane): void {
+  const context = state.scratch.transaction;
+  const { progress } = context;
+  if (!advance(state, context, lane)) return;
+  progress.phase = PHASE.IDLE;
+  progress.reply = null;
+  clearList(progress.observed);
+  endDraft(context, lane);
+  context.call.end();
+  context.list.end();
+}
+
+/** Returns true once the result is pushed. */
+function advance(state: StoreState, context: TxContext, lane: ResultLane): boolean {
+  const { list, draft, progress, budget } = context;
+  for (; progress.conditions < list.conditions; progress.conditions++) {
+    if (budget.isSpent) return false;
     list.nextCondition();
+    budget.spent += WORK.KEY;
     const key = draft.find(list.bytes, list.keyAt, list.keyBytes, list.database);
     if (list.kind === CONDITION_KIND.OBSERVED) {
       key.isObserved = true;
-      observed.push(key);
-    } else if (key.revision !== list.revision)
-      return pushFailedCondition(context, position, key, lane);
+      progress.observed.push(key);
+    } else if (key.revision !== list.revision) return pushFailedCondition(context, key, lane);
   }
+  if (progress.phase !== PHASE.COMMIT) {
+    const run = runCommands(context);
+    if (run === RUN.PAUSED) return false;
+    if (!mayCommit(state, run, lane)) return true;
+  }
+  if (draft.isChanged && !commit(state, draft)) return false;
+  pushReplies(context, lane);
   return true;
 }
 
-interface Request {
-  readonly isRead: boolean;
-  readonly observed: readonly DraftKey[];
+const isTouched = ({ wasTouched }: DraftKey): boolean => wasTouched;
+
+function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): void {
+  const { bytes, start, pendingBytes } = call.out.arena;
+  putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
+  putU32BE(bytes, start + 4, progress.isRead ? draft.misses : 0);
+  putU32BE(bytes, start + 8, Number(progress.observed.some(isTouched)));
+  lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, bytes, start, pendingBytes);
 }
 
-function runAndCommit(state: StoreState, { isRead, observed }: Request, lane: ResultLane): void {
-  const context = state.scratch.transaction;
-  const { list, draft, call } = context;
-  const { arena } = call.out;
-  arena.reserve(RESULT_HEAD_BYTES);
-  let isFitting = true;
-  for (let left = list.commands; left > 0 && isFitting; left--) {
-    const command = list.next();
-    draft.database = list.database;
-    call.out.isResp3 = list.isResp3;
-    isFitting = runCommand(context, command);
+/** Runs the commands that are left on the draft, and appends their replies to `call.out`. */
+function runCommands(context: TxContext): number {
+  const { call, draft, rows, progress, budget } = context;
+  const { out } = call;
+  for (; progress.commandsLeft > 0; progress.commandsLeft--) {
+    if (progress.reply === null) {
+      if (budget.isSpent) return RUN.PAUSED;
+      beginCommand(context);
+      if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
+    }
+    if (progress.reply !== null) {
+      const run = runSteps(context);
+      if (run !== RUN.DONE) return run;
+      call.rows.beginRows(rows.bytes, rows.used);
+      progress.reply(out, call.rows);
+      progress.reply = null;
+    }
+    const isTooLarge = out.arena.pendingBytes > TX_RESULT_BYTES_MAX;
+    if (isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
   }
-  if (!isFitting) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
-  else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
-  else {
-    if (draft.isChanged) commit(state, draft);
-    const { bytes, start, pendingBytes } = arena;
-    putU32BE(bytes, start, isRead ? draft.hits : 0);
-    putU32BE(bytes, start + 4, isRead ? draft.misses : 0);
-    putU32BE(bytes, start + 8, Number(observed.some(({ wasTouched }) => wasTouched)));
-    lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, bytes, start, pendingBytes);
-  }
+  return RUN.DONE;
 }
 
-/**
- * Runs the command in `call.args` on the draft, and appends its reply to `call.out`. Returns false if
- * the replies or the work exceed their limit.
- */
-function runCommand(context: TxContext, command: Command): boolean {
-  const { call, draft, rows } = context;
+/** Runs the next command, or prepares its steps and its reply. */
+function beginCommand(context: TxContext): void {
+  const { list, call, draft, rows, progress, budget } = context;
   const { args, payload, out } = call;
-  if (command.run !== null) command.run(args, call, out);
-  else {
-    // The draft refers to the steps of earlier commands, so these are appended.
-    const { used, count } = payload;
-    call.targetDatabase = draft.database;
-    const reply = command.translate!(call);
-    if (payload.used > TX_BYTES_MAX) return false;
-    context.command.beginAt(payload.bytes, used, payload.used);
-    rows.used = 0;
-    if (!runSteps(context, payload.count - count)) return false;
-    call.rows.beginRows(rows.bytes, rows.used);
-    reply(out, call.rows);
+  const command = list.next();
+  draft.database = list.database;
+  out.isResp3 = list.isResp3;
+  budget.spent += WORK.KEY;
+  if (command.run !== null) {
+    command.run(args, call, out);
+    return;
   }
-  return out.arena.pendingBytes <= TX_RESULT_BYTES_MAX && draft.workBytes <= TX_WORK_BYTES_MAX;
+  // The draft refers to the steps of earlier commands, so these are appended.
+  const { used, count } = payload;
+  call.targetDatabase = draft.database;
+  progress.reply = command.translate!(call);
+  progress.stepsLeft = payload.count - count;
+  budget.spent += payload.used - used;
+  context.command.beginAt(payload.bytes, used, payload.used);
+  rows.used = 0;
 }

@@ -1,0 +1,33 @@
+/** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
+import type { Reply } from '../../commands/replies.ts';
+import type { DraftKey } from './draft.ts';
+
+export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2 } as const;
+
+/** How a run of steps or commands has ended. */
+export const RUN = { DONE: 0, PAUSED: 1, TOO_LARGE: 2 } as const;
+
+export class Progress {
+  phase: number = PHASE.IDLE;
+  /** The conditions that have held. */
+  conditions = 0;
+  stepsLeft = 0;
+  /** The steps that a failed CHECK still skips. */
+  skipped = 0;
+  /** The reader stands at a step that has not ended. */
+  isInStep = false;
+  /** The rest is only for commands that run from their words. */
+  isWords = false;
+  isRead = false;
+  commandsLeft = 0;
+  /** Writes the reply of the command whose steps are running. */
+  reply: Reply | null = null;
+  readonly observed: DraftKey[] = [];
+
+  begin(isWords: boolean): void {
+    this.phase = PHASE.DRAFT;
+    this.conditions = 0;
+    this.skipped = 0;
+    this.isWords = isWords;
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * Decides whose input is parsed in a turn, and how much of it. The rest waits unparsed, so it has
+ * no timeout and is never refused.
+ *
+ * 1. A turn accepts requests until their estimated work fills its budget. Connections with more
+ *    input queue up, and take turns.
+ * 2. The unanswered requests of a connection have a limit on their work too. So another client's
+ *    request has little to wait for in the log.
+ * 3. While all connections together have many turns of work open, each gets one request at a time.
+ * 4. A connection waits while it is throttled, or while many of its replies are unread.
+ */
+import type { Millis } from '../../base/units.ts';
+import { Budget } from '../../core/budget.ts';
+import type { ProtocolOut } from '../../core/protocol/requests.ts';
+import { isResumable, type ProtocolEvent } from '../../core/protocol/state.ts';
+import type { ConnectionLimits } from '../config.ts';
+import { type Connection, unreadLimit } from './connection.ts';
+import type { PartialRequests } from './partial-requests.ts';
+
+/** Rule 3 applies from this many times a connection's limit. */
+const CROWDED = 16;
+
+const RESUME = { kind: 'resume' } as const;
+
+export class Intake {
+  readonly budget: Budget;
+  /** Estimated work of all unanswered requests. */
+  openWork = 0;
+  readonly #queue = new Set<Connection>();
+  readonly #out: ProtocolOut;
+  readonly #partial: PartialRequests;
+  readonly #limits: ConnectionLimits;
+
+  constructor(out: ProtocolOut, partial: PartialRequests, limits: ConnectionLimits, most: number) {
+    this.#out = out;
+    this.#partial = partial;
+    this.#limits = limits;
+    this.budget = new Budget(most);
+  }
+
+  get hasQueue(): boolean {
+    return this.#queue.size > 0;
+  }
+
+  /** Parses the input of the queued connections, and reports each to `resumed`. */
+  beginTurn(now: Millis, resumed: (connection: Connection) => void): void {
+    this.budget.spent = 0;
+    if (this.#queue.size === 0) return;
+    for (const connection of this.#queue) {
+      if (this.budget.isSpent) return;
+      this.#queue.delete(connection);
+      if (connection.isClosing || this.#creditOf(connection) <= 0) continue;
+      this.#step(connection, RESUME, now);
+      resumed(connection);
+    }
+  }
+
+  receive(connection: Connection, bytes: Uint8Array, now: Millis): void {
+    this.#step(connection, { kind: 'received', bytes }, now);
+    this.offer(connection);
+  }
+
+  /** Queues the connection if it has input that may be parsed. */
+  offer(connection: Connection): void {
+    if (!isResumable(connection.protocol) || connection.isClosing) return;
+    if (this.#creditOf(connection) > 0) this.#queue.add(connection);
+  }
+
+  /** Call it after replies were written. */
+  settle(connection: Connection): void {
+    const { charges, slots } = connection;
+    while (charges.length > 0 && charges[0]!.endSlot <= slots.head) {
+      this.#addWork(connection, -charges.shift()!.work);
+    }
+  }
+
+  forget(connection: Connection): void {
+    this.#queue.delete(connection);
+    this.#addWork(connection, -connection.openWork);
+  }
+
+  #creditOf(connection: Connection): number {
+    const limits = this.#limits;
+    if (connection.isThrottled || connection.unsent >= unreadLimit(connection, limits)) return 0;
+    const limit = this.openWork < CROWDED * limits.openWorkMax ? limits.openWorkMax : 1;
+    return limit - connection.openWork;
+  }
+
+  #step(connection: Connection, event: ProtocolEvent, now: Millis): void {
+    const { budget } = this;
+    const out = this.#out;
+    const credit = Math.min(this.#creditOf(connection), budget.limit - budget.spent);
+    out.credit = credit;
+    const requests = this.#partial.step(connection, event, now);
+    const work = credit - out.credit;
+    budget.spent += work;
+    if (requests === 0) return;
+    connection.requests += requests;
+    connection.charges.push({ endSlot: connection.requests, work });
+    this.#addWork(connection, work);
+  }
+
+  #addWork(connection: Connection, work: number): void {
+    connection.openWork += work;
+    this.openWork += work;
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Estimates the work of a request before it runs, in the units of core/budget.ts.
+ *
+ * It counts the request's bytes, its keys and their values. A command's row says what differs from
+ * that. An estimate decides only when the connection's next request is parsed (clients/intake.ts).
+ */
+import { WORK } from '../../core/budget.ts';
+import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
+import type { Arguments } from '../../core/commands/arguments.ts';
+import { ListReader } from '../../core/commands/list.ts';
+import { COMMAND, type Command, hasFlag, lastKey } from '../../core/commands/row.ts';
+import type { RequestLane } from '../../core/protocol/requests.ts';
+import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
+import { isCall } from '../../core/protocol/wire.ts';
+import { hasTarget, TX, TxReader, usesKey } from '../../core/transaction.ts';
+import { isCommandList, isTransaction, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
+import type { NodeState } from '../state.ts';
+import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
+
+/** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
+const REPORT_WORK = 512 * WORK.KEY;
+const LINE_WORK = 4 * WORK.KEY;
+
+export class Estimator {
+  readonly #sizes = new ValueSizes();
+  readonly #key: KeyName = { source: new Uint8Array(0), at: 0, bytes: 0, database: 0 };
+  readonly #view = newCommandView();
+  readonly #steps = new TxReader();
+  readonly #list = new ListReader();
+
+  estimate(node: NodeState, requests: RequestLane, row: number): number {
+    const operation = requests.operation[row]!;
+    const bytes = requests.bytes[row]!;
+    const isPlain =
+      operation === OPERATION.GET
+        ? !this.#sizes.hasLarge(node)
+        : operation === OPERATION.PUT && bytes < LARGE_BYTES;
+    return WORK.KEY + bytes + (isPlain ? 0 : this.#furtherWork(node, requests, row));
+  }
+
+  #furtherWork(node: NodeState, requests: RequestLane, row: number): number {
+    const operation = requests.operation[row]!;
+    if (operation === 0) {
+      const isBlocking = (requests.flags[row]! & RESP_FLAG.BLOCKS) !== 0;
+      const isReport = isBlocking || isCall(requests.command[row]!);
+      return isReport ? REPORT_WORK + LINE_WORK * node.connections.count : 0;
+    }
+    const { commands } = requests;
+    const at = requests.at[row]!;
+    const view = this.#view;
+    readCommand(commands, at, at + requests.bytes[row]!, view);
+    const end = view.valueAt + view.valueBytes;
+    this.#key.source = commands;
+    this.#key.database = commands[at + DATABASE_AT]!;
+    if (isCommandList(operation)) return this.#listWork(node, view.valueAt, end);
+    if (isTransaction(operation)) return this.#stepsWork(node, view.valueAt, end);
+    const key = this.#keyAt(view.keyAt, view.keyBytes);
+    const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
+    const work = isSwap || operation === OPERATION.GET ? this.#sizes.sizeOf(node, key) : 0;
+    if (operation === OPERATION.APPEND) this.#sizes.noteAppend(node, key, view.valueBytes);
+    else this.#sizes.noteValue(node, key, view.valueBytes);
+    return work;
+  }
+
+  #keyAt(at: number, bytes: number): KeyName {
+    this.#key.at = at;
+    this.#key.bytes = bytes;
+    return this.#key;
+  }
+
+  /** Once a request fills the connection's limit alone, the rest of it makes no difference. */
+  #stepsWork(node: NodeState, at: number, end: number): number {
+    const { openWorkMax } = node.config.limits;
+    const step = this.#steps;
+    step.begin(this.#key.source, at, end);
+    let work = 0;
+    while (work < openWorkMax && step.next()) {
+      work += usesKey(step.operation) ? WORK.KEY + this.#stepWork(node, step) : openWorkMax;
+    }
+    return work + restWork(work, openWorkMax, step.conditions + step.commands);
+  }
+
+  #stepWork(node: NodeState, step: TxReader): number {
+    const sizes = this.#sizes;
+    const { operation, valueBytes } = step;
+    const key = this.#keyAt(step.keyAt, step.keyBytes);
+    if (operation === TX.GET) return sizes.sizeOf(node, key);
+    if (operation === TX.GET_RANGE) return part(sizes.sizeOf(node, key), step.number, step.second);
+    if (operation === TX.SET_RANGE) return this.#grow(node, key, step.number + valueBytes);
+    if (operation === TX.APPEND) sizes.noteAppend(node, key, valueBytes);
+    else if (hasTarget(operation)) {
+      const size = sizes.sizeOf(node, key);
+      sizes.noteValue(node, this.#keyAt(step.valueAt, valueBytes), size);
+      return operation === TX.COPY ? size : 0;
+    } else sizes.noteValue(node, key, valueBytes);
+    return 0;
+  }
+
+  /** The bytes that a value gains if it is made at least this long. */
+  #grow(node: NodeState, key: KeyName, bytes: number): number {
+    if (bytes < LARGE_BYTES) return 0;
+    const size = Math.min(bytes, VALUE_BYTES_MAX);
+    const gained = Math.max(0, size - this.#sizes.sizeOf(node, key));
+    this.#sizes.noteValue(node, key, size);
+    return gained;
+  }
+
+  #listWork(node: NodeState, at: number, end: number): number {
+    const { openWorkMax } = node.config.limits;
+    const list = this.#list;
+    list.begin(this.#key.source, at, end);
+    list.skipConditions();
+    let work = WORK.KEY * list.conditions;
+    for (let left = list.commands; left > 0 && work < openWorkMax; left--) {
+      const command = list.next();
+      this.#key.database = list.database;
+      const isSlow = hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW);
+      work += isSlow ? openWorkMax : WORK.KEY + this.#commandWork(node, command, list.args);
+    }
+    list.end();
+    return work + restWork(work, openWorkMax, list.commands);
+  }
+
+  #commandWork(node: NodeState, command: Command, args: Arguments): number {
+    const [first, , step] = command.keys;
+    if (first === 0) return 0;
+    const last = lastKey(command, args);
+    const keys = Math.floor((last - first) / step) + 1;
+    // Too many keys to look up now.
+    if (WORK.KEY * keys > node.config.limits.openWorkMax) return WORK.KEY * keys;
+    const sizes = this.#sizes;
+    let total = 0;
+    let largest = 0;
+    for (let word = first; word <= last && sizes.hasLarge(node); word += step) {
+      const size = sizes.sizeOf(node, this.#keyAt(args.at[word]!, args.bytes[word]!));
+      total += size;
+      largest = Math.max(largest, size);
+    }
+    if (hasFlag(command, COMMAND.RANGE) && args.count > 3) {
+      total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
+    } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
+    const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
+    return WORK.KEY * (keys - 1) + total + grown;
+  }
+
+  /** Notes how large the command may leave its values. `moved`: one may come from another key. */
+  #growKeys(node: NodeState, command: Command, args: Arguments, moved: number): number {
+    const isMoving = hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.FREES);
+    if (!isMoving) return 0;
+    const [first, , step] = command.keys;
+    const last = lastKey(command, args);
+    if (!hasFlag(command, COMMAND.EXPANDS) && hasFlag(command, COMMAND.GROWS)) {
+      const isAdding = hasFlag(command, COMMAND.SHALLOW);
+      for (let word = first; word <= last; word += step) {
+        const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
+        const bytes = first === last ? args.spanBytes : (args.bytes[word + 1] ?? 0);
+        if (isAdding) this.#sizes.noteAppend(node, key, bytes);
+        else this.#sizes.noteValue(node, key, bytes);
+      }
+      return 0;
+    }
+    // Any number among the words of a command with one key may be an offset.
+    let size = moved;
+    for (let word = first + 1; first === last && word < args.count; word++) {
+      size = Math.max(size, args.spanBytes + (args.integer(word) ?? 0));
+    }
+    let gained = 0;
+    for (let word = first; word <= last; word += step) {
+      gained += this.#grow(node, this.#keyAt(args.at[word]!, args.bytes[word]!), size);
+    }
+    return first === last ? gained : 0;
+  }
+}
+
+/** The keys of a request whose estimate was cut short. */
+const restWork = (work: number, limit: number, count: number): number =>
+  work < limit ? 0 : WORK.KEY * count;
+
+/** The bytes of a value from `first` through `last`. A negative position counts from the end. */
+function part(size: number, first: number, last: number): number {
+  const from = Math.max(0, first < 0 ? size + first : first);
+  return Math.max(0, Math.min(size - 1, last < 0 ? size + last : last) - from + 1);
+}

@@ -1,0 +1,39 @@
+/**
+ * Runs an entry or a batch of reads on a store, for as many turns as the budget needs.
+ *
+ * At most one job of a node is paused, and no other starts meanwhile. So its rows stay together in
+ * the result lanes, and its requests are answered together when it ends.
+ */
+import type { StoreEvent } from '../../core/store/state.ts';
+import { store } from '../../core/store/step.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+
+export interface PausedJob {
+  readonly group: Group;
+  /** Answers the job's requests. */
+  readonly end: () => void;
+}
+
+const RESUME = { kind: 'resume' } as const;
+
+export function runJob(node: NodeState, group: Group, event: StoreEvent, end: () => void): void {
+  store.step(group.store, event, node.now, node.storeOut);
+  node.pausedJob = group.store.paused === null ? null : { group, end };
+  if (node.pausedJob === null) end();
+}
+
+export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
+  runJob(node, group, RESUME, end);
+}
+
+/** Ends the group's paused job at once and outside the budget, before its state is replaced. */
+export function finishJob(node: NodeState, group: Group): void {
+  const { pausedJob, storeBudget } = node;
+  if (pausedJob?.group !== group) return;
+  const { spent, limit } = storeBudget;
+  storeBudget.limit = Number.POSITIVE_INFINITY;
+  resumeJob(node, pausedJob);
+  storeBudget.limit = limit;
+  storeBudget.spent = spent;
+}

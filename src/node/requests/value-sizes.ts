@@ -1,0 +1,100 @@
+/**
+ * Tells how large a key's value may be when a request that arrives now will run.
+ *
+ * 1. The store knows the present size. It is asked only if it has large values.
+ * 2. Writes that this node has accepted may not be applied here yet. So what they add to a key is
+ *    remembered for one or two periods.
+ * 3. A large write that another node has just accepted is not known.
+ */
+import { Wyhash } from '../../base/hash.ts';
+import { newRecordView, readRecord } from '../../core/store/record.ts';
+import { VALUE_BYTES_MAX } from '../../core/types.ts';
+import { findGroup, type NodeState } from '../state.ts';
+
+/** A smaller value costs about as much as its key. */
+export const LARGE_BYTES = 2048;
+const PERIOD_MS = 1000;
+/** Beyond this many keys in a period, only very large writes are remembered. */
+const KEYS_MAX = 4096;
+const VERY_LARGE_BYTES = 64 * 1024;
+
+export interface KeyName {
+  source: Uint8Array;
+  at: number;
+  bytes: number;
+  database: number;
+}
+
+export class ValueSizes {
+  readonly #hash = new Wyhash(0, 0);
+  readonly #record = newRecordView();
+  /** Added bytes by the hash of the key, in this period and the one before. */
+  #current = new Map<number, number>();
+  #previous = new Map<number, number>();
+  #periodEnd = 0;
+  /** The last period in which a key was found to be large ends then. */
+  #largeUntil = 0;
+
+  /** False: every value is small. */
+  hasLarge({ groups, now }: NodeState): boolean {
+    if (now < this.#largeUntil) return true;
+    for (let at = 0; at < groups.length; at++) {
+      if (groups[at]!.store.slab.largeRecords > 0) return true;
+    }
+    return false;
+  }
+
+  sizeOf(node: NodeState, key: KeyName): number {
+    if (!this.hasLarge(node)) return 0;
+    const stored = this.#storedSize(node, key);
+    if (node.now >= this.#largeUntil) return stored;
+    const hash = this.#hashOf(node, key);
+    const added = (this.#current.get(hash) ?? 0) + (this.#previous.get(hash) ?? 0);
+    return Math.min(stored + added, VALUE_BYTES_MAX);
+  }
+
+  /** A write may give the key a value of this size. */
+  noteValue(node: NodeState, key: KeyName, bytes: number): void {
+    if (bytes < LARGE_BYTES) return;
+    const hash = this.#hashOf(node, key);
+    this.#remember(hash, Math.max(this.#current.get(hash) ?? 0, bytes));
+  }
+
+  noteAppend(node: NodeState, key: KeyName, bytes: number): void {
+    const hash = this.#hashOf(node, key);
+    this.#remember(hash, Math.min((this.#current.get(hash) ?? 0) + bytes, VALUE_BYTES_MAX));
+  }
+
+  #remember(hash: number, bytes: number): void {
+    const current = this.#current;
+    if (current.size >= KEYS_MAX && bytes < VERY_LARGE_BYTES && !current.has(hash)) return;
+    current.set(hash, bytes);
+    if (bytes >= LARGE_BYTES) this.#largeUntil = this.#periodEnd + PERIOD_MS;
+  }
+
+  /** Also starts a new period when one is due. */
+  #hashOf({ now }: NodeState, { source, at, bytes }: KeyName): number {
+    if (now >= this.#periodEnd) {
+      this.#previous = now < this.#periodEnd + PERIOD_MS ? this.#current : new Map();
+      this.#current = new Map();
+      this.#periodEnd = now + PERIOD_MS;
+    }
+    this.#hash.hash(source, at, at + bytes);
+    // A small integer, which a map stores without an allocation.
+    return this.#hash.low >>> 2;
+  }
+
+  #storedSize(node: NodeState, { source, at, bytes, database }: KeyName): number {
+    const store = node.ring && findGroup(node, node.ring.ownerOf(source, at, at + bytes))?.store;
+    if (!store || store.slab.largeRecords === 0) return 0;
+    const { slab, tables } = store;
+    const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
+    if (table?.locate(source, at, at + bytes) !== true) return 0;
+    const record = this.#record;
+    readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+    record.bytes = NO_BYTES;
+    return record.valueBytes;
+  }
+}
+
+const NO_BYTES = new Uint8Array(0);

@@ -9,6 +9,7 @@
 import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { WORK } from '../budget.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { newTable } from './databases.ts';
 import {
@@ -24,13 +25,18 @@ import type { StoreState } from './state.ts';
 import type { Table } from './table.ts';
 
 const NO_OFFSET = -1;
+/** The work of creating a table with its shards. */
+const TABLE_WORK = 64 * WORK.KEY;
 const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
-  const units = recordUnits(write.keyBytes, write.headBytes + write.tailBytes, write.deadline);
+  const valueBytes = write.headBytes + write.tailBytes;
+  const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
+  // The value is hashed and copied.
+  state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
   state.changes?.push(CHANGE.SET, write.revision, table.database, write);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
@@ -85,6 +91,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
 /** Removes the record located last. The caller has advanced the revision. */
 export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
   const { table, slab, changes } = state;
+  state.budget.spent += WORK.KEY;
   if (kind === CHANGE.EXPIRE) state.expiredKeys++;
   if (changes !== null) {
     const key = slab.bytesAt(table.address);
@@ -106,6 +113,7 @@ export function noteExpired(state: StoreState, key: ChangedKey): void {
 export function flushTable(state: StoreState): void {
   const { table, tables } = state;
   state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
+  state.budget.spent += TABLE_WORK;
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
@@ -154,7 +162,9 @@ function savePreimage(state: StoreState): void {
   if (snapshot === null || !snapshot.sources.includes(table)) return;
   const { record } = state.scratch;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  const { pendingBytes } = snapshot;
   snapshot.saveRecord(record, table);
+  state.budget.spent += 2 * (snapshot.pendingBytes - pendingBytes);
   dropFullSnapshot(state);
 }
 

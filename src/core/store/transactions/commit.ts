@@ -1,4 +1,5 @@
 /** Moves a draft into the tables. That cannot fail. Every changed key gets the same revision. */
+import { WORK } from '../../budget.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
@@ -16,25 +17,46 @@ export function exceedsQuota(state: StoreState, { addedBytes }: Draft): boolean 
   return addedBytes > 0 && logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
 }
 
-export function commit(state: StoreState, draft: Draft): void {
-  const { changed, changedCount } = draft;
+/**
+ * Returns false if the budget is spent first. Call it again then, until it returns true. Each call
+ * makes progress, and leaves the same database selected.
+ */
+export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
-  nextRevision(state);
-  // Storing one key may free the record that holds the value of the next.
-  for (let row = 0; row < changedCount; row++) copyOutOfSlab(changed[row]!);
+  if (state.revision < draft.revision) nextRevision(state);
+  const isDone = prepareKeys(state, draft) && commitKeys(state, draft);
+  select(state, selected);
+  return isDone;
+}
+
+/** Storing one key may free the record that holds the value of another. So those are copied first. */
+function prepareKeys({ budget }: StoreState, draft: Draft): boolean {
+  while (draft.preparedCount < draft.changedCount) {
+    const key = draft.changed[draft.preparedCount++]!;
+    if (!key.exists || !key.isInSlab) continue;
+    key.value = key.value.slice(key.valueAt, key.valueAt + key.valueBytes);
+    key.valueAt = 0;
+    budget.spent += WORK.KEY + key.valueBytes;
+    if (budget.isSpent && draft.preparedCount < draft.changedCount) return false;
+  }
+  return true;
+}
+
+function commitKeys(state: StoreState, draft: Draft): boolean {
+  if (draft.committedCount === 0) flushTables(state, draft);
+  while (draft.committedCount < draft.changedCount) {
+    commitKey(state, draft.changed[draft.committedCount++]!);
+    if (state.budget.isSpent) break;
+  }
+  return draft.committedCount === draft.changedCount;
+}
+
+function flushTables(state: StoreState, draft: Draft): void {
   for (let database = 0; draft.flushed >>> database !== 0; database++) {
     if (!draft.isFlushed(database)) continue;
     select(state, database);
     flushTable(state);
   }
-  for (let row = 0; row < changedCount; row++) commitKey(state, changed[row]!);
-  select(state, selected);
-}
-
-function copyOutOfSlab(key: DraftKey): void {
-  if (!key.exists || !key.isInSlab) return;
-  key.value = key.value.slice(key.valueAt, key.valueAt + key.valueBytes);
-  key.valueAt = 0;
 }
 
 function commitKey(state: StoreState, key: DraftKey): void {
@@ -42,6 +64,7 @@ function commitKey(state: StoreState, key: DraftKey): void {
   const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);
+    else state.budget.spent += WORK.KEY;
     return;
   }
   if (isStored && key.wasExpired) noteExpired(state, key);

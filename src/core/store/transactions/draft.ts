@@ -7,16 +7,17 @@
  *    is copied until the commit.
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
-import type { Budget } from '../../budget.ts';
+import { type Budget, WORK } from '../../budget.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import { hasPassed, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import type { Table } from '../table.ts';
+import { KeyIndex, NO_ROW, ROWS_KEPT } from './key-index.ts';
 
 const NONE = new Uint8Array(0);
-/** More key objects and buckets than this are freed after their transaction. */
-const KEYS_KEPT = 1024;
+/** The work of visiting one key object. */
+const VISIT_WORK = 8 * WORK.STEP;
 
 export class DraftKey {
   database = 0;
@@ -46,7 +47,6 @@ export class DraftKey {
   wasTouched = false;
   /** The request reports `wasTouched`, so the key stays in the draft when its database is flushed. */
   isObserved = false;
-  nextInBucket: DraftKey | null = null;
 }
 
 export class Draft {
@@ -71,10 +71,16 @@ export class Draft {
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
+  /** How many changed keys the commit has prepared, and how many it has stored. */
+  preparedCount = 0;
+  committedCount = 0;
   #state: StoreState | null = null;
+  /** By row of the index. Those beyond its count are spare. */
   readonly #keys: DraftKey[] = [];
-  #count = 0;
-  #buckets = newBuckets(KEYS_KEPT);
+  readonly #index = new KeyIndex();
+  /** One bit for each database that may have a key in `#keys`, and that has one in `changed`. */
+  #usedDatabases = 0;
+  #changedDatabases = 0;
   /** By database: keys created minus keys removed. */
   readonly #addedKeys = new Int32Array(DATABASES);
   /** The unexpired keys in the table of `#countedDatabase`, which is -1 until one is counted. */
@@ -106,27 +112,30 @@ export class Draft {
     this.workBytes = 0;
     this.hits = 0;
     this.misses = 0;
+    this.preparedCount = 0;
+    this.committedCount = 0;
+    this.#usedDatabases = 0;
+    this.#changedDatabases = 0;
     this.#countedDatabase = -1;
   }
 
   /** Drops all references, so that the draft keeps no entry, region or table alive. */
   end(): void {
-    for (let row = 0; row < this.#count; row++) {
+    if (this.#keys.length > ROWS_KEPT) {
+      this.#keys.length = 0;
+      this.changed.length = 0;
+      this.#addedKeys.fill(0);
+    }
+    for (let row = Math.min(this.#index.count, this.#keys.length) - 1; row >= 0; row--) {
       const key = this.#keys[row]!;
-      this.#buckets[this.#bucketOf(key.hashLow)] = null;
       this.#addedKeys[key.database] = 0;
       key.key = NONE;
       key.value = NONE;
-      key.nextInBucket = null;
     }
-    this.#count = 0;
+    this.#index.clear();
     this.changedCount = 0;
     this.#state = null;
     this.#record.bytes = NONE;
-    if (this.#keys.length <= KEYS_KEPT) return;
-    this.#keys.length = KEYS_KEPT;
-    this.changed.length = 0;
-    this.#buckets = newBuckets(KEYS_KEPT);
   }
 
   isFlushed(database: number): boolean {
@@ -137,12 +146,12 @@ export class Draft {
   find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number): DraftKey {
     const table = tableOf(this.#state!, database);
     const isStored = table.locate(bytes, keyAt, keyAt + keyBytes) && !this.isFlushed(database);
-    let key = this.#buckets[this.#bucketOf(table.hashLow)] ?? null;
-    for (; key !== null; key = key.nextInBucket) {
-      const isCandidate = key.hashLow === table.hashLow && key.keyBytes === keyBytes;
-      if (isCandidate && key.database === database && isNamed(key, bytes, keyAt)) return key;
+    for (let row = this.#index.first(table.hashLow); row !== NO_ROW; row = this.#index.next(row)) {
+      const key = this.#keys[row]!;
+      const isCandidate = key.keyBytes === keyBytes && key.database === database;
+      if (isCandidate && isNamed(key, bytes, keyAt)) return key;
     }
-    key = this.#newKey(table, bytes, keyAt, keyBytes);
+    const key = this.#newKey(table, bytes, keyAt, keyBytes);
     if (isStored) this.#load(table, key);
     return key;
   }
@@ -181,20 +190,14 @@ export class Draft {
   /** Empties the database, unless the transaction has found it empty and changed nothing. */
   flush(database: number): void {
     const table = tableOf(this.#state!, database);
-    if (!this.isChanged && table.keys === 0) return;
-    if (!this.isFlushed(database)) this.addedBytes -= table.logicalBytes;
-    this.#forgetKeys(database);
-    this.isChanged = true;
-    this.flushed |= 1 << database;
-    this.#addedKeys[database] = 0;
+    if (this.isChanged || table.keys > 0) this.#flush(1 << database);
   }
 
   flushAll(): void {
     // Tables that only this replica has are empty, so they must not count as work or as changes.
-    const used = new Set(this.changed.slice(0, this.changedCount).map(({ database }) => database));
-    for (const { database, keys } of this.#state!.tables) {
-      if (keys > 0 || used.has(database)) this.flush(database);
-    }
+    let databases = this.#changedDatabases;
+    for (const { database, keys } of this.#state!.tables) if (keys > 0) databases |= 1 << database;
+    if (databases !== 0) this.#flush(databases);
   }
 
   /** The number of keys that exist in the current database. */
@@ -220,6 +223,7 @@ export class Draft {
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists) this.workBytes += key.valueBytes;
     if (!key.isChanged) this.changed[this.changedCount++] = key;
+    this.#changedDatabases |= 1 << key.database;
     this.isChanged = true;
     key.isChanged = true;
     key.wasTouched = true;
@@ -230,9 +234,9 @@ export class Draft {
 
   /** A missing key with the hash that the table located last. */
   #newKey(table: Table, bytes: Uint8Array, keyAt: number, keyBytes: number): DraftKey {
-    if (this.#count === this.#buckets.length) this.#growBuckets();
-    if (this.#count === this.#keys.length) this.#keys.push(new DraftKey());
-    const key = this.#keys[this.#count++]!;
+    const row = this.#index.count;
+    if (row === this.#keys.length) this.#keys.push(new DraftKey());
+    const key = this.#keys[row]!;
     key.database = table.database;
     key.key = bytes;
     key.keyAt = keyAt;
@@ -242,7 +246,8 @@ export class Draft {
     key.wasTouched = false;
     key.isObserved = false;
     makeMissing(key);
-    this.#link(key);
+    this.#index.add(key.hashLow);
+    this.#usedDatabases |= 1 << key.database;
     return key;
   }
 
@@ -265,46 +270,53 @@ export class Draft {
     key.revision = record.revision;
   }
 
-  /** Takes the keys of a flushed database out of the draft. */
-  #forgetKeys(database: number): void {
-    const keys = this.#keys.slice(0, this.#count);
-    for (const key of keys) {
-      this.#buckets[this.#bucketOf(key.hashLow)] = null;
-      if (key.database !== database) continue;
-      this.addedBytes -= key.logicalBytes - key.storedBytes;
-      makeMissing(key);
+  /** `databases` has one bit for each. */
+  #flush(databases: number): void {
+    let keptKeys = this.#index.count;
+    const forgotten = this.#forgetKeys(databases);
+    for (const { database, logicalBytes } of this.#state!.tables) {
+      if ((databases & (1 << database)) === 0) continue;
+      if (!this.isFlushed(database)) this.addedBytes -= logicalBytes;
+      keptKeys -= forgotten[database]!;
+      this.workBytes += KEY_OVERHEAD_BYTES * keptKeys;
+      this.#addedKeys[database] = 0;
     }
-    const kept = keys.filter((key) => key.database !== database || key.isObserved);
-    const changed = this.changed.slice(0, this.changedCount).filter(({ isChanged }) => isChanged);
-    this.workBytes += KEY_OVERHEAD_BYTES * kept.length;
-    this.#keys.length = 0;
-    this.#count = 0;
-    for (const key of kept) {
-      this.#keys[this.#count++] = key;
-      this.#link(key);
-    }
-    this.changed.length = 0;
+    this.isChanged = true;
+    this.flushed |= databases;
+  }
+
+  /** Takes the keys of flushed databases out of the draft. Returns their numbers by database. */
+  #forgetKeys(databases: number): Int32Array {
+    const forgotten = new Int32Array(DATABASES);
+    if ((databases & this.#usedDatabases) === 0) return forgotten;
+    const keys = this.#keys;
+    let kept = 0;
+    this.budget.spent += VISIT_WORK * (this.#index.count + this.changedCount);
+    this.#index.filter((row) => {
+      const key = keys[row]!;
+      if ((databases & (1 << key.database)) !== 0) {
+        this.addedBytes -= key.logicalBytes - key.storedBytes;
+        makeMissing(key);
+        if (!key.isObserved) {
+          forgotten[key.database]!++;
+          return false;
+        }
+      }
+      keys[kept++] = key;
+      return true;
+    });
+    keys.length = kept;
+    this.#changedDatabases &= ~databases;
+    const count = this.#changedDatabases === 0 ? 0 : this.changedCount;
     this.changedCount = 0;
-    for (const key of changed) this.changed[this.changedCount++] = key;
-  }
-
-  #growBuckets(): void {
-    this.#buckets = newBuckets(2 * this.#buckets.length);
-    for (let row = 0; row < this.#count; row++) this.#link(this.#keys[row]!);
-  }
-
-  #link(key: DraftKey): void {
-    const bucket = this.#bucketOf(key.hashLow);
-    key.nextInBucket = this.#buckets[bucket]!;
-    this.#buckets[bucket] = key;
-  }
-
-  #bucketOf(hashLow: number): number {
-    return hashLow & (this.#buckets.length - 1);
+    for (let row = 0; row < count; row++) {
+      const key = this.changed[row]!;
+      if (key.isChanged) this.changed[this.changedCount++] = key;
+    }
+    this.changed.length = this.changedCount;
+    return forgotten;
   }
 }
-
-const newBuckets = (count: number): (DraftKey | null)[] => new Array(count).fill(null);
 
 function makeMissing(key: DraftKey): void {
   key.exists = false;

@@ -121,6 +121,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   // A smaller cluster cannot lose a node, so it would see no fault at all.
   const isUniform = stream.fork().permille(UNIFORM_PERMILLE) && size >= 3;
   const safetyEventsMax = stream.fork().pick(SAFETY_EVENTS);
+  const { turnWorkMax, openWorkMax } = drawBudgets(stream.fork());
   const config: RunConfig = {
     nodes: size,
     isOld: isOldSeed(streams),
@@ -128,7 +129,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
     livenessMsMax: 60_000,
     world: isUniform ? uniformWorld() : world,
-    node: { ...node, ...sizes, limits: { ...node.limits, unsentTotalBytesMax } },
+    node: { ...node, ...sizes, turnWorkMax, limits: { ...node.limits, unsentTotalBytesMax, openWorkMax } },
     workload: {
       ...workload,
       clients: schedule.clients ?? workload.clients,
@@ -178,8 +179,9 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
       connectionsMax: 64,
       pipelineMax: stream.pick([2, 64]),
       unsentBytesMax: stream.pick([300, 65_536]),
-      // Drawn with the sizes.
+      // Drawn later.
       unsentTotalBytesMax: 0,
+      openWorkMax: 0,
       // Enough for two of the large requests in partial-requests.ts.
       partialTotalBytesMax: 450_000,
       slowReaderMs: stream.pick([1_000, 10_000]),
@@ -230,6 +232,15 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   // With 1, every small flush that follows another closely waits.
   const missCredit = stream.pick([1, 4, WAL_SIZES.missCredit]);
   return { ...sizes, logSizes: { ...sizes.logSizes, missCredit } };
+}
+
+/** The smallest budget is two or three keys, so most entries and transactions take several turns. */
+function drawBudgets(stream: Stream) {
+  const { turnWorkMax, limits } = NODE_DEFAULTS;
+  return {
+    turnWorkMax: stream.pick([1_500, 6_000, 30_000, turnWorkMax, turnWorkMax]),
+    openWorkMax: stream.pick([3_000, 30_000, limits.openWorkMax, limits.openWorkMax]),
+  };
 }
 
 /** Usually all sessions fit. In some runs, sessions expire while their clients still use them. */

@@ -29,6 +29,7 @@ import { abandon, drawCore, healNode } from './core.ts';
 import { DiskDamage } from './damage-faults.ts';
 import { EdgeCaseCommands } from './edge-case-commands.ts';
 import { ExpiringKeys } from './expiring-keys.ts';
+import { HeavyClients } from './heavy-clients.ts';
 import { IsolatedReader } from './isolated-reader.ts';
 import { snapshotMidChange, stopMidChange } from './joint-consensus.ts';
 import { startLevelRaises } from './level-raises.ts';
@@ -123,6 +124,7 @@ class Run {
   readonly #removals: Removals;
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
+  readonly #heavy: HeavyClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
   readonly #calls: CallClient;
@@ -155,6 +157,7 @@ class Run {
       [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
+    this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
       world,
@@ -248,6 +251,7 @@ class Run {
     this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#bursts.start(this.#config.workload.burstMs);
+    this.#heavy.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
@@ -292,6 +296,7 @@ class Run {
     this.#removals.isOver = true;
     this.#edgeCases.isOver = true;
     this.#bursts.end();
+    this.#heavy.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
     world.calm();

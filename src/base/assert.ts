@@ -25,6 +25,7 @@ export const CHECKERS = [
   'linearizable',
   'queue-bound',
   'memory-bound',
+  'turn-budget',
   'availability',
   'liveness',
   'swim-completeness',

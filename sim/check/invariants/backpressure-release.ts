@@ -5,8 +5,7 @@
  *    unless it has too many new unsent bytes or open requests, or its writes are throttled.
  * 2. After a `closed` event the node frees the connection.
  */
-import { isBacklogged } from '../../../src/core/protocol/resp/state.ts';
-import { unsentLimit } from '../../../src/node/clients/connection.ts';
+import { isBacklogged, unsentLimit } from '../../../src/node/clients/connection.ts';
 import type { NodeEvent } from '../../../src/node/contract.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import type { ConnectionId } from '../../../src/ports/net.ts';
@@ -49,7 +48,7 @@ function checkRead({ connections, config, ports }: NodeState, id: ConnectionId):
     violate('liveness', `node ${config.id} treats a drained client as slow`);
   }
   if (!isPaused || isThrottled || slots.pending >= pipelineMax) return;
-  if (isBacklogged(connection.protocol.tail, connection.protocol.resp)) return;
+  if (isBacklogged(connection)) return;
   violate('liveness', `node ${config.id} does not read from a client that is within its limits`);
 }
 

@@ -2,8 +2,8 @@
  * A command of a session takes effect once. This file collects the results from the first replica
  * that applies each index. ../sessions.ts checks them at the end of the run.
  *
- * 1. The store's result lane lists a turn's results in the order of groups and entries. A turn that
- *    loaded a snapshot is skipped, because its rows do not add up.
+ * 1. The store's result lane lists a turn's results in the order of groups and entries, after those
+ *    that a paused job has kept. A turn that loaded a snapshot is skipped: its rows do not add up.
  * 2. One replica is enough, because all compute the same results (state-hash.ts). A group is not
  *    checked if some index was observed on no replica.
  */
@@ -23,12 +23,20 @@ export class SessionCheck {
   readonly #outcomes = new Map<GroupId, Map<number, readonly SessionOutcome[]>>();
   /** The applied index of each running replica at the last check. */
   readonly #watched = new WeakMap<Group['raft'], number>();
+  /** The row and the group with which a node's next results start. */
+  readonly #starts = new WeakMap<NodeState, { readonly row: number; readonly group: number }>();
   readonly #command = newCommandView();
 
-  afterTurn({ groups, storeOut }: NodeState): void {
+  afterTurn(node: NodeState): void {
+    const { groups, storeOut, pausedJob, firstGroup } = node;
     const lane = storeOut.writes;
-    if (this.#rowsOf(groups) === lane.count) this.#takeAll(groups, lane);
+    const { row, group } = this.#starts.get(node) ?? { row: 0, group: 0 };
+    const paused = pausedJob?.group.store.paused ?? null;
+    const end = paused !== null && 'firstRow' in paused ? paused.firstRow : lane.count;
+    const inOrder = group === 0 ? groups : [...groups.slice(group), ...groups.slice(0, group)];
+    if (this.#rowsOf(groups) === end - row) this.#takeAll(inOrder, lane, row);
     for (const { raft, store } of groups) this.#watched.set(raft, store.appliedIndex);
+    this.#starts.set(node, { row: paused === null ? 0 : end, group: firstGroup });
   }
 
   /** Counts the commands applied since the last check. Returns -1 if that is unknown. */
@@ -45,8 +53,8 @@ export class SessionCheck {
     return rows;
   }
 
-  #takeAll(groups: readonly Group[], lane: ResultLane): void {
-    let row = 0;
+  #takeAll(groups: readonly Group[], lane: ResultLane, first: number): void {
+    let row = first;
     for (const { id, raft, store } of groups) {
       const known = this.#known(id);
       for (let at = this.#watched.get(raft)! + 1; at <= store.appliedIndex; at++) {

@@ -3,7 +3,7 @@
  * It uses a whole core and repeats its messages without limit.
  *
  * Only sliced work may ask for the next turn at once: writing a snapshot, freeing memory, and
- * applying entries that were committed late in the turn.
+ * what has stopped at the turn's budget or was committed late in the turn.
  */
 import type { Millis } from '../../../src/base/units.ts';
 import { store } from '../../../src/core/store/step.ts';
@@ -33,8 +33,8 @@ export class BusyLoopCheck {
   }
 }
 
-function hasWork({ groups, records, now }: NodeState): boolean {
-  if (records.length > 0) return true;
+function hasWork({ groups, records, now, storeBudget, connections }: NodeState): boolean {
+  if (records.length > 0 || storeBudget.spent + connections.intake.budget.spent > 0) return true;
   for (const { files, store: state, applyThrough } of groups) {
     if (files.save !== null || state.appliedIndex < applyThrough) return true;
     if (store.deadline(state) <= now) return true;

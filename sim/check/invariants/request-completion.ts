@@ -24,13 +24,16 @@ export function checkRequestsTracked({
   served,
   groups,
   phase,
+  pausedJob,
 }: NodeState): void {
-  if (phase !== 'serving') return;
+  // A paused job holds its requests where they cannot be counted.
+  if (phase !== 'serving' || pausedJob !== null) return;
   let open = served.unanswered;
-  for (const { slots, protocol, isClosing } of connections.all()) {
+  for (const { slots, protocol, isClosing, unsent, isThrottled } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) if (slots.isOpen(slot)) open++;
     if (slots.pending > 0 || isClosing || protocol.mode !== 'resp') continue;
-    if (protocol.resp!.flow === 'open' || connections.hasRequests) continue;
+    if (protocol.resp!.flow === 'answered' && (unsent > 0 || isThrottled)) continue;
+    if (protocol.resp!.flow === 'open' || connections.intake.hasQueue) continue;
     violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;
@@ -48,14 +51,14 @@ export function checkRequestsTracked({
 function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
   const { writes, reads, staleReads } = batch;
   const { waiting } = proposals;
-  const { requested, safe, expiring } = readRounds;
+  const { requested, safe, expiring, stale, retry } = readRounds;
   const { stream } = routing;
   const rows = [writes.rows, reads.rows, staleReads.rows];
   for (const entry of waiting) {
     rows.push(entry.writes);
     if (entry.reads !== null) rows.push(entry.reads.rows);
   }
-  for (const { reads: confirmed } of [...requested, ...safe, ...expiring])
+  for (const { reads: confirmed } of [...requested, ...safe, ...expiring, ...stale, ...(retry?.rounds ?? [])])
     rows.push(confirmed.rows);
   if (stream === null) return rows;
   rows.push(stream.batched.rows);

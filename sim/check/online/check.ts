@@ -76,7 +76,7 @@ export class OnlineCheck {
     this.#checkTransfer(group);
     if (hasStepped) this.#afterStep(replica, now);
     else checkUnchanged(replica.store);
-    if (isStateChecked && isNewChain(replica, store)) checkState(replica, group);
+    if (isStateChecked && store.paused === null && isNewChain(replica, store)) checkState(replica, group);
   }
 
   #afterStep(replica: Replica, now: number): void {

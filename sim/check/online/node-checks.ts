@@ -34,6 +34,7 @@ import {
 } from '../invariants/snapshot-progress.ts';
 import { SyncMarkerCheck } from '../invariants/sync-marker.ts';
 import { SyncSafetyCheck } from '../invariants/sync-safety.ts';
+import { TurnBudgetCheck } from '../invariants/turn-budget.ts';
 import { violate } from './violate.ts';
 
 const COLLECTION_CHECK_TURNS = 512;
@@ -50,6 +51,7 @@ export class NodeChecks {
   readonly #retention = new LogRetentionCheck();
   readonly #verdicts = new VerdictCheck();
   readonly #busyLoop = new BusyLoopCheck();
+  readonly #budget = new TurnBudgetCheck();
   marks = new SyncMarkerCheck();
   #turns = 0;
   #hasServed = false;
@@ -66,6 +68,7 @@ export class NodeChecks {
     this.#delivery.restarted();
     this.#backpressure.restarted();
     this.#busyLoop.restarted();
+    this.#budget.restarted();
     this.marks = new SyncMarkerCheck();
     this.#hasServed = false;
     this.#isAskedToStop = false;
@@ -101,6 +104,7 @@ export class NodeChecks {
     this.#quorumContact.afterTurn(state);
     this.#delivery.afterTurn(state);
     this.#backpressure.afterTurn(state);
+    this.#budget.afterTurn(state);
     this.#retention.afterTurn(state);
     this.#verdicts.afterTurn(state);
     this.#busyLoop.afterTurn(state, this.#process.dueAt);

@@ -83,6 +83,8 @@ const CLUSTER = {
   'reader-evicted':
     'A client was disconnected because all clients together had too many unsent bytes.',
   'answer-short': 'A turn had no capacity left for the value of a read.',
+  'command-paused': 'A turn ended in the middle of a transaction, at its budget.',
+  'input-waited': 'A connection’s input waited for a later turn, because of the budget.',
   'settings-changed': 'The cluster settings changed.',
   'level-raised': 'A group reached the highest feature level while it had keys with a deadline.',
   'clock-offset': 'Log time got an offset, because the clocks were set back.',

@@ -5,6 +5,7 @@
 import { isJoint, sameMember } from '../../../src/core/members.ts';
 import { lastIndex, termAt } from '../../../src/core/raft/log.ts';
 import { currentConfiguration, type RaftState } from '../../../src/core/raft/state.ts';
+import { PHASE } from '../../../src/core/store/transactions/progress.ts';
 import type { HardState } from '../../../src/core/types.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState, Phase } from '../../../src/node/state.ts';
@@ -54,7 +55,9 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('log-full', seen.isSlowing);
   }
   probes.sometimes('follower-short-of-room', space.shortUntil.size > 0);
+  probes.sometimes('input-waited', connections.intake.budget.isSpent && connections.intake.hasQueue);
   for (const { store } of groups) {
+    probes.sometimes('command-paused', store.scratch.transaction.progress.phase !== PHASE.IDLE);
     const { movedFrom } = store.slab;
     if (movedFrom === 0 || movedFrom === seen.movedFrom) continue;
     seen.movedFrom = movedFrom;

@@ -1,0 +1,104 @@
+/**
+ * turn-budget: no turn exceeds its budget of work by more than one slice.
+ *
+ * 1. That holds for the work that the node counts, for its stores and for its input.
+ * 2. It also holds for what can be counted from outside: each accepted request, each result and each
+ *    new key costs at least WORK.KEY.
+ * 3. A connection has at most one request beyond its limit on open work.
+ * 4. Work that has stopped at the budget goes on in the next turn, at once.
+ *
+ * A store whose state is replaced in the turn first ends its paused job, and is not judged.
+ */
+import { WORK } from '../../../src/core/budget.ts';
+import { entryAt, lastIndex } from '../../../src/core/raft/log.ts';
+import { isResumable } from '../../../src/core/protocol/state.ts';
+import { liveKeys } from '../../../src/core/store/state.ts';
+import type { LogIndex } from '../../../src/base/units.ts';
+import type { Group } from '../../../src/node/group.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import { nodeDeadline } from '../../../src/node/tick.ts';
+import { violate } from '../online/violate.ts';
+
+/** No request, value or result in a run is longer than this. A slice copies a few of them. */
+const REQUEST_BYTES = 256 * 1024;
+
+interface GroupSeen {
+  readonly appliedIndex: number;
+  readonly keys: number;
+  readonly installed: number;
+  readonly rebuild: Group['rebuild'];
+}
+
+export class TurnBudgetCheck {
+  #groups = new Map<Group, GroupSeen>();
+  #requests = 0;
+  /** The result rows that a paused job has carried into this turn. */
+  #keptRows = 0;
+
+  restarted(): void {
+    this.#groups = new Map();
+    this.#requests = 0;
+    this.#keptRows = 0;
+  }
+
+  afterTurn(node: NodeState): void {
+    const { config, counters, storeOut, storeBudget, connections } = node;
+    const most = Math.ceil(config.turnWorkMax / WORK.KEY) + 1;
+    const requests = counters.gets + counters.puts;
+    const rows = storeOut.reads.count + storeOut.writes.count;
+    const { newKeys, entryBytes, isReplaced } = this.#changes(node);
+    const expired = 2 * WORK.KEY * config.expiredPerEntryMax;
+    const slice = 4 * REQUEST_BYTES + entryBytes + expired;
+    const judge = (what: string, count: number, limit: number): void => {
+      if (count > limit) violate('turn-budget', `node ${config.id} has ${count} ${what} in a turn`);
+    };
+    judge('new requests', requests - this.#requests, most);
+    judge('units of input', connections.intake.budget.spent, config.turnWorkMax + slice + 2 ** 21);
+    if (!isReplaced) {
+      judge('results', rows - this.#keptRows, most);
+      judge('new keys', newKeys, most);
+      judge('units of work', storeBudget.spent, config.turnWorkMax + slice);
+    }
+    this.#requests = requests;
+    this.#keptRows = node.pausedJob === null ? 0 : rows;
+    if (node.phase === 'serving') checkWaiting(node);
+  }
+
+  #changes({ groups }: NodeState) {
+    let newKeys = 0;
+    let entryBytes = 0;
+    let isReplaced = false;
+    for (const group of groups) {
+      const { store, raft, install, rebuild } = group;
+      const { appliedIndex } = store;
+      const now = { appliedIndex, keys: liveKeys(store), installed: install.lastIndex, rebuild };
+      const before = this.#groups.get(group) ?? now;
+      this.#groups.set(group, now);
+      isReplaced ||= before.installed !== now.installed || before.rebuild !== rebuild;
+      newKeys += Math.max(0, now.keys - before.keys);
+      // An entry's checksum is one slice. Only the last entry that began can exceed the budget.
+      const last = Math.min(appliedIndex + 1, lastIndex(raft.log));
+      for (let index = Math.max(appliedIndex, raft.log.baseIndex + 1); index <= last; index++) {
+        entryBytes = Math.max(entryBytes, entryAt(raft.log, index as LogIndex).length);
+      }
+    }
+    return { newKeys, entryBytes, isReplaced };
+  }
+}
+
+function checkWaiting(node: NodeState): void {
+  const { config, connections, pausedJob, now } = node;
+  if (pausedJob !== null && nodeDeadline(node) > now) {
+    violate('liveness', `node ${config.id} sleeps with a paused job`);
+  }
+  const most = Math.ceil(config.limits.openWorkMax / WORK.KEY);
+  for (const { slots, protocol, unsent, isThrottled, isClosing } of connections.all()) {
+    // The refusal of a partial request needs no credit.
+    if (slots.pending > most + 1) {
+      violate('turn-budget', `node ${config.id} runs ${slots.pending} requests of one client`);
+    }
+    const mayWait = slots.pending > 0 || unsent > 0 || isThrottled || isClosing;
+    if (mayWait || !isResumable(protocol) || connections.intake.hasQueue) continue;
+    violate('liveness', `node ${config.id} leaves the input of an idle client unparsed`);
+  }
+}

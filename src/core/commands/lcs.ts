@@ -1,14 +1,13 @@
 /** LCS finds the longest common subsequence of two values, by dynamic programming. */
+import { WORK } from '../budget.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
 import { commands, READS, type Run, TWO_KEYS } from './row.ts';
 import type { RespWriter } from './writer.ts';
 
-/** The table has a cell for each pair of bytes. This many take some tens of milliseconds. */
+/** The table has a cell for each pair of bytes. With one very short value, this many take 0.1 s. */
 const CELLS_MAX = 2 ** 24;
-/** A length fits 16 bits, because the shorter value has fewer than 2^12 bytes. */
-const CELL_BYTES = 2;
 
 interface Options {
   wantsLength: boolean;
@@ -41,24 +40,51 @@ function readOptions(args: Arguments): Options | string {
   return 'ERR If you want both the length and indexes, please just use IDX.';
 }
 
-/** The matches, the last one first. Among subsequences of equal length it picks Redis' one. */
-function matchesOf(left: Uint8Array, right: Uint8Array): Match[] {
-  const width = right.length + 1;
-  // Cell (i, j): the length for the first i bytes of `left` and the first j of `right`.
-  const lengths = new Uint16Array((left.length + 1) * width);
-  for (let i = 1; i <= left.length; i++) {
-    for (let j = 1, at = i * width + 1; j < width; j++, at++) {
-      if (left[i - 1] === right[j - 1]) lengths[at] = lengths[at - width - 1]! + 1;
-      else lengths[at] = Math.max(lengths[at - width]!, lengths[at - 1]!);
+const wordsFor = (bits: number): number => (bits + 31) >>> 5;
+
+/** For each byte that `left` has: a bit for each of its places in `right`. */
+function placesOf(left: Uint8Array, right: Uint8Array): (Int32Array | null)[] {
+  const places: (Int32Array | null)[] = new Array(256).fill(null);
+  for (let i = 0; i < left.length; i++) places[left[i]!] ??= new Int32Array(wordsFor(right.length));
+  for (let j = 0; j < right.length; j++) {
+    const bits = places[right[j]!]!;
+    if (bits !== null) bits[j >>> 5]! |= 1 << j;
+  }
+  return places;
+}
+
+/**
+ * Row i is for the first i bytes of `left`. Its bit j is set if byte j of `right` makes the
+ * subsequence longer. An addition computes 32 cells at once (Crochemore and others 2001).
+ */
+function tableOf(left: Uint8Array, right: Uint8Array): Int32Array {
+  const words = wordsFor(right.length);
+  const places = placesOf(left, right);
+  const table = new Int32Array((left.length + 1) * words);
+  for (let i = 0, at = 0; i < left.length; i++) {
+    const bits = places[left[i]!]!;
+    for (let word = 0, carry = 0; word < words; word++, at++) {
+      const level = ~table[at]!;
+      const matched = level & bits[word]!;
+      const sum = (level + matched + carry) | 0;
+      carry = (matched | (level & ~sum)) >>> 31;
+      table[at + words] = ~(sum | (level ^ matched));
     }
   }
+  return table;
+}
+
+/** The matches, the last one first. Among subsequences of equal length it picks Redis' one. */
+function matchesOf(left: Uint8Array, right: Uint8Array): Match[] {
+  const words = wordsFor(right.length);
+  const table = tableOf(left, right);
   const matches: Match[] = [];
   for (let i = left.length, j = right.length; i > 0 && j > 0; ) {
     if (left[i - 1] === right[j - 1]) {
       const next = matches.at(-1);
       const length = next?.left === i && next.right === j ? matches.pop()!.length + 1 : 1;
       matches.push({ left: --i, right: --j, length });
-    } else if (lengths[(i - 1) * width + j]! > lengths[i * width + j - 1]!) i--;
+    } else if ((table[i * words + ((j - 1) >>> 5)]! & (1 << (j - 1))) !== 0) i--;
     else j--;
   }
   return matches;
@@ -89,7 +115,8 @@ const lcs: Run = (args, keys, out) => {
       'ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len',
     );
   }
-  if (!keys.charge(cells * CELL_BYTES)) return;
+  const steps = left.length * wordsFor(right.length) + 2 * (left.length + right.length);
+  if (!keys.charge(steps * WORK.STEP)) return;
   const matches = matchesOf(left, right);
   const total = matches.reduce((sum, { length }) => sum + length, 0);
   if (options.wantsPlaces) {

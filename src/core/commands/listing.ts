@@ -54,12 +54,10 @@ export function readPage(rows: Rows): Page {
   };
 }
 
-export function writeKeys(out: RespWriter, count: number, pages: readonly Uint8Array[]): void {
-  out.array(count);
-  for (const keys of pages) {
-    for (let at = 0; at < keys.length; at += 4 + getU32BE(keys, at)) {
-      out.bulk(keys, at + 4, getU32BE(keys, at));
-    }
+/** Writes a page's keys as elements of an array. */
+export function writeKeys(out: RespWriter, keys: Uint8Array): void {
+  for (let at = 0; at < keys.length; at += 4 + getU32BE(keys, at)) {
+    out.bulk(keys, at + 4, getU32BE(keys, at));
   }
 }
 
@@ -77,7 +75,8 @@ const PAGE: Reply = (out, rows) => {
   const { cursor, count, keys } = readPage(rows);
   out.array(2);
   out.string(`${cursor}`);
-  writeKeys(out, count, [keys]);
+  out.array(count);
+  writeKeys(out, keys);
 };
 
 /** Accepts what C's `strtoul` does. Null: invalid. */
@@ -111,8 +110,9 @@ const scan: Translate = (call) => {
 
 const ONLY_PAGE: Reply = (out, rows) => {
   const { cursor, count, keys } = readPage(rows);
-  if (cursor === 0) writeKeys(out, count, [keys]);
-  else TOO_MANY_KEYS(out, rows);
+  if (cursor !== 0) return TOO_MANY_KEYS(out, rows);
+  out.array(count);
+  writeKeys(out, keys);
 };
 
 const keys: Translate = (call) => {

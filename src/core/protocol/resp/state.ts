@@ -61,7 +61,7 @@ export interface Watch {
 export interface Listing {
   readonly pattern: Uint8Array;
   cursor: number;
-  /** The found keys, each page's as the store returned them. */
+  /** The found keys, each page's encoded as elements of the reply. */
   readonly pages: Uint8Array[];
   keys: number;
   bytes: number;

@@ -7,6 +7,7 @@ import {
   writeKeys,
 } from '../../../commands/listing.ts';
 import type { Reply } from '../../../commands/replies.ts';
+import { RespWriter } from '../../../commands/writer.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
 import type { Call, Listing, RespState } from '../state.ts';
 
@@ -27,12 +28,27 @@ export function continueListing(call: Call, state: RespState, listing: Listing):
   return (out, rows) => {
     const page = readPage(rows);
     listing.cursor = page.cursor;
-    listing.pages.push(page.keys.slice());
+    if (page.count > 0) listing.pages.push(encodeKeys(page.keys));
     listing.keys += page.count;
     listing.bytes += page.keys.length;
     if (listing.bytes > LISTING_BYTES_MAX) TOO_MANY_KEYS(out, rows);
-    else if (page.cursor === 0) writeKeys(out, listing.keys, listing.pages);
+    else if (page.cursor === 0) writeListing(out, listing);
     else return;
     state.listing = null;
   };
+}
+
+function encodeKeys(keys: Uint8Array): Uint8Array {
+  const out = new RespWriter();
+  writeKeys(out, keys);
+  return out.arena.take().slice();
+}
+
+function writeListing(out: RespWriter, { keys, pages }: Listing): void {
+  out.array(keys);
+  let at = out.arena.reserve(pages.reduce((bytes, page) => bytes + page.length, 0));
+  for (const page of pages) {
+    out.arena.bytes.set(page, at);
+    at += page.length;
+  }
 }

@@ -97,7 +97,7 @@ const rows: readonly MutantRow[] = [
       {
         file: 'src/core/store/transactions/listing.ts',
         find: '  if (rows.isTooLarge) return;\n',
-        replace: '  if (!walk.isAtEnd) walk.next();\n',
+        replace: '  while (!walk.isAtEnd && !walk.step());\n',
       },
     ],
   },

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { matchesGlob } from './glob.ts';
+import { Glob } from './glob.ts';
 
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(text, (it) => it.charCodeAt(0));
 const matches = (pattern: string, text: string): boolean =>
-  matchesGlob(bytesOf(pattern), bytesOf(`<${text}>`), 1, text.length + 1);
+  new Glob(bytesOf(pattern)).matches(bytesOf(`<${text}>`), 1, text.length + 1);
 
 test.each([
   ['h?llo', ['hello', 'h?llo'], ['hllo', 'heello']],
@@ -27,6 +27,17 @@ test.each([
   expect([...accepted, ...refused].filter((text) => matches(pattern, text))).toEqual(accepted);
 });
 
-test('many stars do not make the time exponential', () => {
-  expect(matches(`${'a*'.repeat(500)}b`, 'a'.repeat(5_000))).toBe(false);
+test.each([
+  ['a long tail', `*${'a'.repeat(1000)}b`, 0.1],
+  ['many stars', `${'a*'.repeat(500)}b*`, 1.1],
+  ['a long class', `*[${'b-z'.repeat(300)}]*`, 1.1],
+  ['a long segment', `*${'a?'.repeat(510)}b*`, 32.1],
+])('%s costs few steps for each byte', (_, pattern, stepsPerByte) => {
+  const glob = new Glob(bytesOf(pattern));
+  glob.takeSteps();
+  const text = bytesOf('a'.repeat(65_536));
+  expect(glob.matches(text, 0, text.length)).toBe(false);
+  const steps = glob.takeSteps();
+  expect(steps).toBeGreaterThan(0);
+  expect(steps).toBeLessThan(stepsPerByte * text.length);
 });

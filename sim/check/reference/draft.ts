@@ -1,11 +1,9 @@
 /**
  * The keys as one transaction or one list of commands sees them. It changes the key space at once,
  * and can undo that. The real store works the other way round.
- *
- * It shares patterns with the real store. Their own tests compare them with Redis.
  */
-import { matchesGlob } from '../../../src/base/glob.ts';
 import { bytesOf } from './commands.ts';
+import { matchesGlob } from './glob.ts';
 import { type KeySpace, NEVER, type Place, type StoredKey } from './key-space.ts';
 
 const PAGE_KEYS_MAX = 65_536;

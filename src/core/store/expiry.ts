@@ -77,12 +77,18 @@ export class ExpiryHeap {
   /** How many deadlines have passed at `time`, up to `most`. Visits only those and their children. */
   countExpired(time: number, most = this.count): number {
     if (!(time > this.deadline)) return 0;
+    const deadlines = this.#deadlines;
     let expired = 0;
-    const stack = [0];
-    for (let index = stack.pop(); index !== undefined && expired < most; index = stack.pop()) {
-      if (index >= this.count || !(time > this.#deadlines[index]!)) continue;
-      expired++;
-      stack.push(2 * index + 1, 2 * index + 2);
+    for (let index = 0; expired < most; ) {
+      if (index < this.count && time > deadlines[index]!) {
+        expired++;
+        index = 2 * index + 1;
+        continue;
+      }
+      // Go up to the nearest left child, whose index is odd, and on to its sibling.
+      while (index > 0 && (index & 1) === 0) index = (index - 1) >>> 1;
+      if (index === 0) break;
+      index++;
     }
     return expired;
   }

@@ -29,6 +29,18 @@ export class TableIterator {
     this.#skipEmptySlots();
   }
 
+  /** The current record's shard. */
+  get shard(): number {
+    return this.#shard;
+  }
+
+  /** Moves to the first record of a later shard. */
+  nextShard(): void {
+    this.#shard++;
+    this.#slot = 0;
+    this.#skipEmptySlots();
+  }
+
   /**
    * Prefetches `count` records, starting with the current one, so that their cache misses overlap.
    * The return value has no meaning.

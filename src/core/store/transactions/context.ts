@@ -5,6 +5,7 @@ import { ListReader } from '../../commands/list.ts';
 import { TxReader } from '../../transaction.ts';
 import { StoreCall } from './call.ts';
 import { Draft } from './draft.ts';
+import type { Listing } from './listing.ts';
 import { TxRows } from './rows.ts';
 
 export interface TxContext {
@@ -18,6 +19,10 @@ export interface TxContext {
   readonly call: StoreCall;
   /** Whether a FLUSH step can name all databases. */
   hasDatabases: boolean;
+  /** Whether the steps come from a TRANSACTION, and not from a READ. */
+  isLogged: boolean;
+  /** The SCAN, RANDOM_KEY or COUNT that has paused. Whoever abandons its request must clear it. */
+  listing: Listing | null;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;
   /** As in ReadTimes. */
@@ -36,6 +41,8 @@ export function newTxContext(budget: Budget): TxContext {
     list,
     call: new StoreCall(list.args, draft),
     hasDatabases: false,
+    isLogged: true,
+    listing: null,
     now: 0,
     logTime: 0,
     sentAt: 0,

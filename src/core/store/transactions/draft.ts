@@ -77,9 +77,9 @@ export class Draft {
   #buckets = newBuckets(KEYS_KEPT);
   /** By database: keys created minus keys removed. */
   readonly #addedKeys = new Int32Array(DATABASES);
-  /** The unexpired keys in the table of `#countedDatabase`, which is -1 until one is counted. */
-  #tableKeys = 0;
-  #countedDatabase = -1;
+  /** By database: the unexpired keys in its table, if it has its bit in `#counted`. */
+  readonly #tableKeys = new Uint32Array(DATABASES);
+  #counted = 0;
   readonly #record = newRecordView();
 
   readonly budget: Budget;
@@ -106,7 +106,7 @@ export class Draft {
     this.workBytes = 0;
     this.hits = 0;
     this.misses = 0;
-    this.#countedDatabase = -1;
+    this.#counted = 0;
   }
 
   /** Drops all references, so that the draft keeps no entry, region or table alive. */
@@ -197,17 +197,23 @@ export class Draft {
     }
   }
 
+  /** False: `count` needs `noteTableKeys` first. */
+  get isCounted(): boolean {
+    return ((this.#counted | this.flushed) & (1 << this.database)) !== 0;
+  }
+
+  /** Takes the number of unexpired keys in the current database's table. */
+  noteTableKeys(keys: number): void {
+    this.#counted |= 1 << this.database;
+    this.#tableKeys[this.database] = keys;
+    this.noteDeadline(this.table.earliestDeadline());
+  }
+
   /** The number of keys that exist in the current database. */
   count(): number {
     const { database } = this;
-    if (this.isFlushed(database)) return this.#addedKeys[database]!;
-    if (this.#countedDatabase !== database) {
-      const { table } = this;
-      this.#countedDatabase = database;
-      this.#tableKeys = table.keys - table.countExpired(this.logTime);
-      this.noteDeadline(table.earliestDeadline());
-    }
-    return this.#tableKeys + this.#addedKeys[database]!;
+    const stored = this.isFlushed(database) ? 0 : this.#tableKeys[database]!;
+    return stored + this.#addedKeys[database]!;
   }
 
   noteDeadline(deadline: number): void {

@@ -25,7 +25,7 @@ import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
-import { randomKey, scan } from './listing.ts';
+import { count, randomKey, scan } from './listing.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -46,6 +46,7 @@ export function runTransaction(
     command.begin(bytes, valueAt, end);
     draft.begin(state, context.logTime);
     context.hasDatabases = isAtCommandsLevel(state);
+    context.isLogged = operation === OPERATION.TRANSACTION;
     context.call.targetDatabase = draft.database;
     if (checkConditions(context, lane)) runAndCommit(state, context, lane);
     endDraft(context, lane);
@@ -123,7 +124,7 @@ function runOnGroup(context: TxContext): void {
   const { command, draft, rows } = context;
   switch (command.operation) {
     case TX.COUNT:
-      rows.pushNumber(0, draft.count());
+      count(context);
       break;
     case TX.SCAN:
       scan(context);

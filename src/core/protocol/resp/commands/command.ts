@@ -1,5 +1,5 @@
 /** COMMAND describes the table. All that it says is derived from the rows. */
-import { matchesGlob } from '../../../../base/glob.ts';
+import { Glob } from '../../../../base/glob.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
 import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
@@ -177,7 +177,8 @@ function listFilter(args: Arguments): ((command: Described) => boolean) | null {
   if (args.is(3, 'MODULE')) return () => false;
   if (args.is(3, 'ACLCAT')) return (command) => categoriesOf(command).includes(`@${value}`);
   if (!args.is(3, 'PATTERN')) return null;
-  return ({ name }) => matchesGlob(latin1Bytes(value), latin1Bytes(name), 0, name.length);
+  const glob = new Glob(latin1Bytes(value));
+  return ({ name }) => glob.matches(latin1Bytes(name), 0, name.length);
 }
 
 const getKeys =

@@ -1,5 +1,5 @@
 /** CONFIG, for Redis' settings that programs read or set. A change lasts until the node stops. */
-import { matchesGlob } from '../../../../base/glob.ts';
+import { Glob } from '../../../../base/glob.ts';
 import { type Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { error, OK, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY } from '../../../commands/row.ts';
@@ -120,16 +120,18 @@ const SETTINGS: ReadonlyMap<string, Setting> = new Map([
   ...ignored('zset-max-listpack-value', 64, bytes),
 ]);
 
+const NAMES = [...SETTINGS.keys()].map((name) => ({ name, text: latin1Bytes(name) }));
+
 const get: Answer = (call) => {
   const { args } = call;
   const found = new Map<string, readonly [name: string, setting: Setting]>();
   for (let word = 2; word < args.count; word++) {
     const typed = args.quoted(word);
     const pattern = typed.toLowerCase();
-    for (const [name, setting] of SETTINGS) {
-      if (found.has(name) || !matchesGlob(latin1Bytes(pattern), latin1Bytes(name), 0, name.length))
-        continue;
-      found.set(name, [pattern === name ? typed : name, setting]);
+    const glob = new Glob(latin1Bytes(pattern));
+    for (const { name, text } of NAMES) {
+      if (!glob.matches(text, 0, text.length) || found.has(name)) continue;
+      found.set(name, [pattern === name ? typed : name, SETTINGS.get(name)!]);
     }
   }
   return (out) => {

@@ -1,0 +1,135 @@
+/** Merges a table's keys with a draft's changes, by (hash, key), in steps of bounded work. */
+import { compareBytes } from '../../../base/bytes.ts';
+import { Heap } from '../../../base/heap.ts';
+import { WORK } from '../../budget.ts';
+import { KEY_OVERHEAD_BYTES } from '../../types.ts';
+import { TableIterator } from '../iterator.ts';
+import { hasPassed, newRecordView, readRecord } from '../record.ts';
+import type { Table } from '../table.ts';
+import type { Draft, DraftKey } from './draft.ts';
+
+export interface Hashed {
+  readonly hashHigh: number;
+  readonly hashLow: number;
+}
+
+const NONE = new Uint8Array(0);
+
+const compareHashes = (left: Hashed, right: Hashed): number =>
+  left.hashHigh - right.hashHigh || left.hashLow - right.hashLow;
+
+const nameOf = ({ key, keyAt, keyBytes }: DraftKey): Uint8Array =>
+  key.subarray(keyAt, keyAt + keyBytes);
+
+const compareKeys = (left: DraftKey, right: DraftKey): number =>
+  compareHashes(left, right) || compareBytes(nameOf(left), nameOf(right));
+
+/** The number of records in one shard of the draft's table that have not expired. */
+export function countUnexpired({ table, logTime, budget }: Draft, shard: number): number {
+  const { count, expiry } = table.shards[shard]!;
+  const expired = expiry.countExpired(logTime);
+  budget.spent += WORK.STEP * (1 + 2 * expired);
+  return count - expired;
+}
+
+/** The draft and its table must not change while it is in use. */
+export class KeyWalk implements Hashed {
+  isAtEnd = false;
+  /** The current key. */
+  bytes: Uint8Array = NONE;
+  keyAt = 0;
+  keyBytes = 0;
+  hashHigh = -1;
+  hashLow = 0;
+  /** False for a key that has expired and is still in the table. */
+  exists = false;
+  /** Whether the key before had the same hash. */
+  hasSameHash = false;
+  readonly #draft: Draft;
+  readonly #table: Table;
+  readonly #iterator: TableIterator;
+  readonly #record = newRecordView();
+  readonly #from: Hashed;
+  /** The changed keys that are still to come, among the first `#sorted` of the draft's. */
+  readonly #changes = new Heap(compareKeys);
+  #sorted = 0;
+  /** The last shard that was found to have a key that has not expired. */
+  #liveShard = -1;
+
+  constructor(draft: Draft, from: Hashed) {
+    this.#draft = draft;
+    this.#from = from;
+    this.#table = draft.table;
+    this.#iterator = new TableIterator(this.#table);
+    if (!draft.isFlushed(draft.database)) this.#iterator.seek(from.hashHigh, from.hashLow);
+    draft.workBytes += KEY_OVERHEAD_BYTES * draft.changedCount;
+  }
+
+  /** Moves towards the next key. True: it has reached that key, or the end. */
+  step(): boolean {
+    const draft = this.#draft;
+    draft.budget.spent += WORK.KEY;
+    if (this.#sorted < draft.changedCount) {
+      const key = draft.changed[this.#sorted++]!;
+      const isToCome = key.database === draft.database && compareHashes(key, this.#from) >= 0;
+      if (isToCome) this.#changes.push(key);
+      return false;
+    }
+    const change = this.#changes.peek();
+    const hasRecord = this.#readRecord();
+    this.isAtEnd = change === null && !hasRecord;
+    if (this.isAtEnd) return true;
+    const order = change === null ? -1 : hasRecord ? this.#compareRecordWith(change) : 1;
+    if (order <= 0) this.#iterator.next();
+    if (order < 0) {
+      const record = this.#record;
+      const exists = !hasPassed(record.deadline, draft.logTime);
+      if (exists) draft.noteDeadline(record.deadline);
+      this.#moveTo(record.bytes, record, this.#table, exists);
+      return true;
+    }
+    this.#changes.pop();
+    if (change!.exists) this.#moveTo(change!.key, change!, change!, true);
+    return change!.exists;
+  }
+
+  /** Leaves out the rest of the current shard's records if all of them have expired. */
+  skipExpiredShard(): void {
+    const { address, shard } = this.#iterator;
+    if (address === 0 || shard === this.#liveShard) return;
+    if (countUnexpired(this.#draft, shard) === 0) this.#iterator.nextShard();
+    else this.#liveShard = shard;
+  }
+
+  /** Reads the iterator's record, and puts its hash into the table's fields. False: no record. */
+  #readRecord(): boolean {
+    const table = this.#table;
+    const { address } = this.#iterator;
+    if (address === 0) return false;
+    readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record);
+    table.hashRecord(address);
+    this.#draft.budget.spent += this.#record.keyBytes;
+    return true;
+  }
+
+  #compareRecordWith(change: DraftKey): number {
+    const { bytes, keyAt, keyBytes } = this.#record;
+    const order = compareHashes(this.#table, change);
+    return order || compareBytes(bytes.subarray(keyAt, keyAt + keyBytes), nameOf(change));
+  }
+
+  #moveTo(
+    bytes: Uint8Array,
+    { keyAt, keyBytes }: { readonly keyAt: number; readonly keyBytes: number },
+    hash: Hashed,
+    exists: boolean,
+  ): void {
+    this.hasSameHash = compareHashes(this, hash) === 0;
+    this.bytes = bytes;
+    this.keyAt = keyAt;
+    this.keyBytes = keyBytes;
+    this.hashHigh = hash.hashHigh;
+    this.hashLow = hash.hashLow;
+    this.exists = exists;
+  }
+}

@@ -129,7 +129,12 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
     livenessMsMax: 60_000,
     world: isUniform ? uniformWorld() : world,
-    node: { ...node, ...sizes, turnWorkMax, limits: { ...node.limits, unsentTotalBytesMax, openWorkMax } },
+    node: {
+      ...node,
+      ...sizes,
+      turnWorkMax,
+      limits: { ...node.limits, unsentTotalBytesMax, openWorkMax },
+    },
     workload: {
       ...workload,
       clients: schedule.clients ?? workload.clients,

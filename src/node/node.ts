@@ -6,7 +6,6 @@
 import type { Failure } from '../base/errors.ts';
 import { type Millis, ZERO_TICKET } from '../base/units.ts';
 import { Budget } from '../core/budget.ts';
-import { Estimator } from './requests/estimate.ts';
 import { FormationOut } from '../core/formation/state.ts';
 import { newIdentityOut } from '../core/identity/state.ts';
 import { identity } from '../core/identity/step.ts';
@@ -26,6 +25,7 @@ import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
 import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
+import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';

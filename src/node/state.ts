@@ -1,6 +1,7 @@
 /** The whole state of one node. */
 import type { Failure } from '../base/errors.ts';
 import type { ClusterId, GroupId, Millis, NodeId, Ticket } from '../base/units.ts';
+import type { Budget } from '../core/budget.ts';
 import type { FormationOut, FormationState } from '../core/formation/state.ts';
 import type { Identity, IdentityOut, IdentityState } from '../core/identity/state.ts';
 import type { PeerFrameView } from '../core/protocol/peer-frame.ts';
@@ -24,7 +25,6 @@ import type { Stopping } from './lifecycle/stopping.ts';
 import type { Timings } from './metrics/stages.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
-import type { Budget } from '../core/budget.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';

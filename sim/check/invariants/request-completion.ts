@@ -58,7 +58,13 @@ function rowsOf({ batch, proposals, readRounds, routing }: Group): Rows[] {
     rows.push(entry.writes);
     if (entry.reads !== null) rows.push(entry.reads.rows);
   }
-  for (const { reads: confirmed } of [...requested, ...safe, ...expiring, ...stale, ...(retry?.rounds ?? [])])
+  for (const { reads: confirmed } of [
+    ...requested,
+    ...safe,
+    ...expiring,
+    ...stale,
+    ...(retry?.rounds ?? []),
+  ])
     rows.push(confirmed.rows);
   if (stream === null) return rows;
   rows.push(stream.batched.rows);

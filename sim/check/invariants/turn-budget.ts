@@ -9,11 +9,12 @@
  *
  * A store whose state is replaced in the turn first ends its paused job, and is not judged.
  */
-import { WORK } from '../../../src/core/budget.ts';
-import { entryAt, lastIndex } from '../../../src/core/raft/log.ts';
-import { isResumable } from '../../../src/core/protocol/state.ts';
-import { liveKeys } from '../../../src/core/store/state.ts';
+
 import type { LogIndex } from '../../../src/base/units.ts';
+import { WORK } from '../../../src/core/budget.ts';
+import { isResumable } from '../../../src/core/protocol/state.ts';
+import { entryAt, lastIndex } from '../../../src/core/raft/log.ts';
+import { liveKeys } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';

@@ -55,7 +55,10 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('log-full', seen.isSlowing);
   }
   probes.sometimes('follower-short-of-room', space.shortUntil.size > 0);
-  probes.sometimes('input-waited', connections.intake.budget.isSpent && connections.intake.hasQueue);
+  probes.sometimes(
+    'input-waited',
+    connections.intake.budget.isSpent && connections.intake.hasQueue,
+  );
   for (const { store } of groups) {
     probes.sometimes('command-paused', store.scratch.transaction.progress.phase !== PHASE.IDLE);
     const { movedFrom } = store.slab;

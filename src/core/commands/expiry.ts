@@ -6,7 +6,7 @@ import { EXPIRY, TX, TX_FLAG } from '../transaction.ts';
 import { STATUS } from '../types.ts';
 import { type Arguments, clampSafe } from './arguments.ts';
 import { COUNT, error, NOT_AN_INTEGER, type Reply } from './replies.ts';
-import { SHALLOW, CHANGES, FREES, ONE_KEY, READS, type Translate, translated } from './row.ts';
+import { CHANGES, FREES, ONE_KEY, READS, SHALLOW, type Translate, translated } from './row.ts';
 
 export interface TimeUnit {
   readonly expiry: number;

@@ -18,7 +18,7 @@ import {
   type Reply,
   SYNTAX_ERROR,
 } from './replies.ts';
-import { SHALLOW,
+import {
   ALL_KEYS,
   CHANGES,
   EXPANDS,
@@ -29,6 +29,7 @@ import { SHALLOW,
   NO_KEY,
   ONE_KEY,
   READS,
+  SHALLOW,
   SPANS_KEYS,
   type Translate,
   TWO_KEYS,

@@ -14,14 +14,16 @@ import {
   SYNTAX_ERROR,
   VALUE,
 } from './replies.ts';
-import { RANGE, SHALLOW,
+import {
   ALL_KEYS,
   EXPANDS,
   FREES,
   GROWS,
   NATIVE,
   ONE_KEY,
+  RANGE,
   READS,
+  SHALLOW,
   type Translate,
   translated,
 } from './row.ts';

@@ -70,7 +70,8 @@ export const mayParse = ({ mode, resp }: ProtocolState, out: ProtocolOut): boole
 
 /** Whether a `resume` event with credit would go on. */
 export const isResumable = ({ backlog, resp, mode }: ProtocolState): boolean =>
-  mode !== 'closed' && (resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked'));
+  mode !== 'closed' &&
+  (resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked'));
 
 export function closeProtocol(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
   state.mode = 'closed';

@@ -16,8 +16,8 @@ import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, readRecord } from './record.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
-import { runTransaction } from './transactions/run.ts';
 import { PHASE } from './transactions/progress.ts';
+import { runTransaction } from './transactions/run.ts';
 import { resumeTransaction, runWords } from './transactions/words.ts';
 
 const NONE = new Uint8Array(0);

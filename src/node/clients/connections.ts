@@ -37,8 +37,8 @@ import {
   isBacklogged,
   isFinished,
   newConnection,
-  noteReading,
   noteHeard,
+  noteReading,
   noteReplies,
   unsentLimit,
 } from './connection.ts';

@@ -22,7 +22,13 @@ import { rebuildIfQuarantined } from '../repair/rebuild.ts';
 import { isTooNew, TOO_NEW } from '../replication/feature-level.ts';
 import { failNode, type NodeState } from '../state.ts';
 import { beginRetry, isRetryDue, retryNext } from './expiring-reads.ts';
-import { hasSafeReads, hasStaleReads, resolveReadRounds, runSafeReads, runStaleReads } from './reads.ts';
+import {
+  hasSafeReads,
+  hasStaleReads,
+  resolveReadRounds,
+  runSafeReads,
+  runStaleReads,
+} from './reads.ts';
 import { answerAll, refuse } from './requester.ts';
 import { resumeJob, runJob } from './store-jobs.ts';
 

@@ -8,8 +8,8 @@ import { stampOf } from '../replication/log-clock.ts';
 import type { NodeState } from '../state.ts';
 import type { ReadRows } from './batch.ts';
 import { answerOrDelay, refuseExpiring } from './expiring-reads.ts';
-import { runJob } from './store-jobs.ts';
 import { answerAll, refuse } from './requester.ts';
+import { runJob } from './store-jobs.ts';
 
 /** Processes the read rounds that Raft has confirmed or refused. */
 export function resolveReadRounds(node: NodeState, group: Group): void {

@@ -26,8 +26,8 @@ import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { refuseUnrunReads } from '../requests/reads.ts';
-import { finishJob } from '../requests/store-jobs.ts';
 import { endUnknown, refuse } from '../requests/requester.ts';
+import { finishJob } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
 import {

@@ -52,6 +52,7 @@ export function runTransaction(
   command.begin(bytes, valueAt, end);
   draft.begin(state, context.logTime);
   context.hasDatabases = isAtCommandsLevel(state);
+  context.isLogged = operation === OPERATION.TRANSACTION;
   context.call.targetDatabase = draft.database;
   progress.begin(false);
   progress.stepsLeft = command.commands;

@@ -12,6 +12,7 @@ import type { AdminRequest, StepObserver } from '../../src/node/contract.ts';
 import { Node } from '../../src/node/node.ts';
 import type { TraceEvent } from '../../src/node/raft-trace/event.ts';
 import { RaftTracer } from '../../src/node/raft-trace/tracer.ts';
+import { finishJob } from '../../src/node/requests/store-jobs.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import { checkNoFalseDivergence } from '../check/invariants/divergence-detection.ts';
 import { SessionCheck } from '../check/invariants/exactly-once.ts';
@@ -341,9 +342,10 @@ export class Cluster {
     this.#sessions.check();
     for (const { state } of this.running()) {
       if (this.corrupted.has(state.config.id)) continue;
-      for (const { store, rebuild, install } of state.groups) {
-        const { incoming } = install;
-        if (incoming === null && rebuild === null) checkWhole(store, this.config.isOld);
+      for (const group of state.groups) {
+        finishJob(state, group);
+        if (group.install.incoming !== null || group.rebuild !== null) continue;
+        state.storeBudget.exempt(() => checkWhole(group.store, this.config.isOld));
       }
       if (state.wal !== null) wal.check(state.wal);
     }

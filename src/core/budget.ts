@@ -23,4 +23,13 @@ export class Budget {
   get isSpent(): boolean {
     return this.spent >= this.limit;
   }
+
+  /** Runs `work` without a limit, and does not count it. */
+  exempt(work: () => void): void {
+    const { spent, limit } = this;
+    this.limit = Number.POSITIVE_INFINITY;
+    work();
+    this.limit = limit;
+    this.spent = spent;
+  }
 }

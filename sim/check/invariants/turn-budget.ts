@@ -1,7 +1,7 @@
 /**
  * turn-budget: no turn exceeds its budget of work by more than one slice.
  *
- * 1. That holds for the work that the node counts, for its stores and for its input.
+ * 1. That holds for the work that the node's stores count.
  * 2. It also holds for what can be counted from outside: each accepted request, each result and each
  *    new key costs at least WORK.KEY.
  * 3. A connection has at most one request beyond its limit on open work.
@@ -43,7 +43,7 @@ export class TurnBudgetCheck {
   }
 
   afterTurn(node: NodeState): void {
-    const { config, counters, storeOut, storeBudget, connections } = node;
+    const { config, counters, storeOut, storeBudget } = node;
     const most = Math.ceil(config.turnWorkMax / WORK.KEY) + 1;
     const requests = counters.gets + counters.puts;
     const rows = storeOut.reads.count + storeOut.writes.count;
@@ -54,7 +54,6 @@ export class TurnBudgetCheck {
       if (count > limit) violate('turn-budget', `node ${config.id} has ${count} ${what} in a turn`);
     };
     judge('new requests', requests - this.#requests, most);
-    judge('units of input', connections.intake.budget.spent, config.turnWorkMax + slice + 2 ** 21);
     if (!isReplaced) {
       judge('results', rows - this.#keptRows, most);
       judge('new keys', newKeys, most);

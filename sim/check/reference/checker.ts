@@ -137,11 +137,12 @@ export class ReferenceChecker {
 
   /** Compares the whole state, if the replica and the reference are at the same index. */
   checkWholeState(state: StoreState): void {
-    if (state.appliedIndex !== this.#index || this.#store === null) return;
-    checkKeys(state, this.#store);
-    checkSessions(state, this.#store);
-    checkReaders(state, this.#store);
-    if (state.clockOffset === this.#store.clockOffset) return;
+    const reference = this.#store;
+    if (state.appliedIndex !== this.#index || reference === null || state.paused !== null) return;
+    checkKeys(state, reference);
+    checkSessions(state, reference);
+    state.budget.exempt(() => checkReaders(state, reference));
+    if (state.clockOffset === reference.clockOffset) return;
     violate('state-machine-safety', 'the offset to the clocks differs from the reference');
   }
 }

@@ -15,7 +15,9 @@ const limits = {
   unsentTotalBytesMax: 1_000,
   partialTotalBytesMax: 400_000,
   slowReaderMs: 1_000,
+  openWorkMax: 1_000,
 };
+const BUDGET = { turnWorkMax: 1_000, estimate: () => 1 };
 const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
 
 /** `unsent`: each client's unsent bytes, as the port reports them. */
@@ -39,7 +41,7 @@ function bench(...ids: number[]) {
     status: NO_SERVER.status,
     level: () => 0,
   };
-  const connections = new Connections({ nodeId: 1, net, limits, local });
+  const connections = new Connections({ nodeId: 1, net, limits, local, ...BUDGET });
   for (const id of ids) connections.open(id, millis(0));
   const ask = (id: number): number => connections.find(id)!.slots.push(1, REQUEST.GET, 0, 0);
   const answer = (id: number, slot: number): void => {

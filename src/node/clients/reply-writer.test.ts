@@ -18,6 +18,7 @@ const limits = {
   unsentBytesMax: 1e6,
   unsentTotalBytesMax: 1e7,
   partialTotalBytesMax: 1e7,
+  openWorkMax: 1_000,
   slowReaderMs: 1000,
 };
 
@@ -47,7 +48,7 @@ class Fixture {
       status: () => expect.unreachable(),
       level: () => 0,
     };
-    this.connections = new Connections({ nodeId: 1, net, limits, local });
+    this.connections = new Connections({ nodeId: 1, net, limits, local, turnWorkMax: 1_000, estimate: () => 1 });
     this.connections.open(1, millis(0));
   }
 

@@ -30,10 +30,5 @@ export function resumeJob(node: NodeState, { group, end }: PausedJob): void {
 /** Ends the group's paused job at once and outside the budget, before its state is replaced. */
 export function finishJob(node: NodeState, group: Group): void {
   const { pausedJob, storeBudget } = node;
-  if (pausedJob?.group !== group) return;
-  const { spent, limit } = storeBudget;
-  storeBudget.limit = Number.POSITIVE_INFINITY;
-  resumeJob(node, pausedJob);
-  storeBudget.limit = limit;
-  storeBudget.spent = spent;
+  if (pausedJob?.group === group) storeBudget.exempt(() => resumeJob(node, pausedJob));
 }

@@ -1,5 +1,5 @@
 /**
- * Copies a few bytes without allocating.
+ * Copies and compares a few bytes without allocating.
  *
  * `set(subarray)` allocates a view per call. Below about 60 bytes a loop is faster and creates no
  * garbage. Above that, the engine's memmove is much faster.
@@ -29,4 +29,27 @@ export function copyBytes(
     target[to + 3] = source[from + 3]!;
   }
   for (; from < end; from++, to++) target[to] = source[from]!;
+}
+
+/** From this length on, comparing words saves more than the two views cost. */
+const BY_WORD_BYTES_MIN = 256;
+
+/** Whether `length` bytes of `left` from `leftAt` equal those of `right` from `rightAt`. */
+export function equalRanges(
+  left: Uint8Array,
+  leftAt: number,
+  right: Uint8Array,
+  rightAt: number,
+  length: number,
+): boolean {
+  let at = 0;
+  if (length >= BY_WORD_BYTES_MIN) {
+    const leftWords = new DataView(left.buffer, left.byteOffset + leftAt, length);
+    const rightWords = new DataView(right.buffer, right.byteOffset + rightAt, length);
+    for (; at + 4 <= length; at += 4) {
+      if (leftWords.getInt32(at, true) !== rightWords.getInt32(at, true)) return false;
+    }
+  }
+  for (; at < length; at++) if (left[leftAt + at] !== right[rightAt + at]) return false;
+  return true;
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { fromHex } from './bytes.ts';
-import { accelerateCrc32c, crc32c } from './crc32c.ts';
+import { accelerateCrc32c, crc32c, patchCrc32c } from './crc32c.ts';
 
 /** RFC 3720, section B.4, and the check value of the CRC catalogue. */
 const VECTORS = [
@@ -105,3 +105,16 @@ function bitByBit(bytes: Uint8Array, from: number, to: number, seed: number): nu
   }
   return ~crc >>> 0;
 }
+
+test('a patched CRC is that of the overwritten message', () => {
+  const lengths = fc.oneof(fc.nat(40), fc.nat(70_000), fc.constant(2 ** 23 - 1));
+  const property = fc.property(fc.nat(40), fc.uint8Array(), lengths, (at, part, bytesAfter) => {
+    const end = at + part.length;
+    const bytes = new Uint8Array(end + bytesAfter).fill(0x5a);
+    const [crc, before] = [crc32c(bytes, 0, bytes.length), crc32c(bytes, at, end)];
+    bytes.set(part, at);
+    const patched = patchCrc32c(crc, before, crc32c(bytes, at, end), bytesAfter);
+    expect(patched).toBe(crc32c(bytes, 0, bytes.length));
+  });
+  fc.assert(property, { numRuns: 40 });
+});

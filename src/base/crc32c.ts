@@ -28,6 +28,16 @@ let accelerated: Crc32c | null = null;
 /** Row k (256 words): the CRC of a byte that is followed by k zero bytes. */
 const TABLE = buildTable();
 
+/** Entry k: x^(8 · 2^k) modulo POLYNOMIAL. */
+const POWERS = buildPowers();
+
+function buildPowers(): Int32Array {
+  const powers = new Int32Array(32);
+  powers[0] = 1 << (31 - 8);
+  for (let k = 1; k < powers.length; k++) powers[k] = multiply(powers[k - 1]!, powers[k - 1]!);
+  return powers;
+}
+
 function buildTable(): Int32Array {
   const table = new Int32Array(SLICES * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -54,6 +64,35 @@ export function crc32c(bytes: Uint8Array, from: number, to: number, seed = 0): n
   let crc = ~seed;
   if (longEnd > from) crc = crcOfLong(bytes, from, longEnd, crc);
   return ~crcOfShort(bytes, longEnd, to, crc) >>> 0;
+}
+
+/**
+ * The CRC of a message after a part of it was overwritten. `before` and `after` are the CRCs of that
+ * part alone, and `bytesAfter` bytes follow it. A CRC is linear, so the difference between the two
+ * only has to be multiplied by x^(8 · bytesAfter).
+ */
+export function patchCrc32c(
+  crc: number,
+  before: number,
+  after: number,
+  bytesAfter: number,
+): number {
+  let difference = before ^ after;
+  for (let left = bytesAfter, bit = 0; left !== 0 && difference !== 0; left >>>= 1, bit++) {
+    if ((left & 1) !== 0) difference = multiply(difference, POWERS[bit]!);
+  }
+  return (crc ^ difference) >>> 0;
+}
+
+/** The product of two polynomials modulo POLYNOMIAL. Bit 31 is the coefficient of x^0. */
+function multiply(left: number, right: number): number {
+  let product = 0;
+  let shifted = right;
+  for (let bits = left; bits !== 0; bits <<= 1) {
+    product ^= shifted & (bits >> 31);
+    shifted = (shifted >>> 1) ^ (POLYNOMIAL & -(shifted & 1));
+  }
+  return product;
 }
 
 /**

@@ -1,8 +1,10 @@
 /** BITFIELD reads and changes integers of any width at any bit of a string. */
 import { parseI64 } from '../../base/text.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
+import { VALUE_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
-import { BAD_OFFSET, bitAt, copyWithRoom, isOffset, putBit, TOO_LONG } from './bitmaps.ts';
+import { BAD_OFFSET, isOffset, TOO_LONG } from './bitmaps.ts';
+import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
 import { commands, EXPANDS, GROWS, ONE_KEY, READS, type Run } from './row.ts';
 
@@ -10,8 +12,8 @@ const WORDS = { GET: 3, SET: 4, INCRBY: 4, OVERFLOW: 2 } as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
 const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
-/** Reading or writing a field costs about as much as copying this many bytes. */
-const FIELD_WORK_BYTES = 1024;
+/** Each word of a field costs about as much as copying this many bytes. */
+const WORD_WORK_BYTES = 2048;
 const HASH = 0x23;
 
 interface Field {
@@ -63,19 +65,31 @@ function readField(
 const wrap = ({ isSigned, bits }: Field, value: bigint): bigint =>
   isSigned ? BigInt.asIntN(bits, value) : BigInt.asUintN(bits, value);
 
-function valueOfField(bytes: Uint8Array, field: Field): bigint {
-  let value = 0n;
-  for (let bit = 0; bit < field.bits; bit++) {
-    const at = field.offset + bit;
-    value = (value << 1n) | (at < 8 * bytes.length ? BigInt(bitAt(bytes, at)) : 0n);
-  }
-  return wrap(field, value);
+/** The whole bytes that hold a field. */
+interface Span {
+  readonly at: number;
+  readonly bytes: number;
+  /** The bytes as one big-endian number. */
+  readonly number: bigint;
+  /** The number of bits behind the field. */
+  readonly shift: bigint;
 }
 
-function putField(bytes: Uint8Array, { bits, offset }: Field, value: bigint): void {
-  for (let bit = 0; bit < bits; bit++) {
-    putBit(bytes, offset + bit, Number((value >> BigInt(bits - 1 - bit)) & 1n));
-  }
+function readSpan(keys: KeySpace, key: StringKey, { offset, bits }: Field): Span {
+  const at = offset >>> 3;
+  const bytes = ((offset & 7) + bits + 7) >>> 3;
+  const stored = keys.range(key, at, at + bytes);
+  let number = 0n;
+  for (let n = 0; n < bytes; n++) number = (number << 8n) | BigInt(stored[n] ?? 0);
+  return { at, bytes, number, shift: BigInt(8 * bytes - (offset & 7) - bits) };
+}
+
+/** The span's bytes, with those bits of the field inverted that are set in `difference`. */
+function changedSpan({ bytes, number, shift }: Span, field: Field, difference: bigint): Uint8Array {
+  const changed = new Uint8Array(bytes);
+  let rest = number ^ (BigInt.asUintN(field.bits, difference) << shift);
+  for (let n = bytes - 1; n >= 0; n--, rest >>= 8n) changed[n] = Number(rest & 0xffn);
+  return changed;
 }
 
 /** The value that a SET or INCRBY stores. Null: it overflows, and must fail. */
@@ -94,6 +108,7 @@ function nextValue(field: Field, old: bigint): bigint | null {
 const bitfield =
   (mayWrite: boolean): Run =>
   (args, keys, out) => {
+    if (!keys.charge(WORD_WORK_BYTES * (args.count - 2))) return;
     const fields = readFields(args);
     if (typeof fields === 'string') return out.error(fields);
     const writes = fields.filter(({ action }) => action !== 'GET');
@@ -101,24 +116,23 @@ const bitfield =
       return out.error('ERR BITFIELD_RO only supports the GET subcommand');
     }
     const key = keys.string(args, 1);
-    const before = keys.bytes(key);
-    const copied = writes.length > 0 ? before.length : 0;
-    if (!keys.charge(FIELD_WORK_BYTES * fields.length + copied)) return;
     const end = writes.reduce((last, { offset, bits }) => Math.max(last, offset + bits), 0);
-    const bytes = writes.length > 0 ? copyWithRoom(before, end) : before;
-    if (bytes === null) return out.error(TOO_LONG);
-    let isChanged = bytes.length > before.length;
+    const length = Math.ceil(end / 8);
+    if (length > VALUE_BYTES_MAX) return out.error(TOO_LONG);
+    let isChanged = length > keys.length(key);
+    if (isChanged) keys.edit(key, length);
     out.array(fields.length);
     for (const field of fields) {
-      const old = valueOfField(bytes, field);
+      const span = readSpan(keys, key, field);
+      const old = wrap(field, span.number >> span.shift);
       const next = field.action === 'GET' ? old : nextValue(field, old);
       if (next === null) out.null();
       else out.bigint(field.action === 'INCRBY' ? next : old);
       if (next === null || next === old) continue;
-      putField(bytes, field, next);
+      if (!isChanged) keys.edit(key, length);
       isChanged = true;
+      keys.write(key, span.at, changedSpan(span, field, old ^ next));
     }
-    if (isChanged) keys.change(key, bytes);
   };
 
 const FIELDS =

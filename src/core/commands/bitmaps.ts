@@ -2,13 +2,17 @@
 import { COMMANDS_LEVEL } from '../settings.ts';
 import { VALUE_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
+import { bitAt, combine, countOnes, findBit } from './bits.ts';
 import { failureText } from './failures.ts';
+import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, ONE_KEY, READS, type Run } from './row.ts';
 
 /** Redis' limit on an offset. A value here is shorter, but reading beyond its end is no error. */
 const OFFSET_BITS_MAX = 2 ** 32;
 const AFTER_OPERATION: KeyWords = [2, -1, 1];
+/** Finding a source of BITOP costs about as much as combining this many bytes. */
+const SOURCE_WORK_BYTES = 2048;
 
 export const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 export const TOO_LONG = failureText('VALUE_TOO_LARGE');
@@ -16,27 +20,11 @@ export const TOO_LONG = failureText('VALUE_TOO_LARGE');
 export const isOffset = (offset: number | null): offset is number =>
   offset !== null && offset >= 0 && offset < OFFSET_BITS_MAX;
 
-export const bitAt = (bytes: Uint8Array, offset: number): number =>
-  ((bytes[offset >>> 3] ?? 0) >>> (7 - (offset & 7))) & 1;
-
-export function putBit(bytes: Uint8Array, offset: number, bit: number): void {
-  const mask = 0x80 >>> (offset & 7);
-  bytes[offset >>> 3] = bit === 1 ? bytes[offset >>> 3]! | mask : bytes[offset >>> 3]! & ~mask;
-}
-
-/** A copy that is long enough for `bits` bits. Null: that would be too long for a value. */
-export function copyWithRoom(bytes: Uint8Array, bits: number): Uint8Array | null {
-  const length = Math.max(bytes.length, Math.ceil(bits / 8));
-  if (length > VALUE_BYTES_MAX) return null;
-  const copy = new Uint8Array(length);
-  copy.set(bytes);
-  return copy;
-}
-
 const getbit: Run = (args, keys, out) => {
   const offset = args.integer(2);
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
-  out.integer(bitAt(keys.bytes(keys.string(args, 1)), offset));
+  const at = offset >>> 3;
+  out.integer(bitAt(keys.range(keys.string(args, 1), at, at + 1), offset & 7));
 };
 
 const setbit: Run = (args, keys, out) => {
@@ -45,13 +33,14 @@ const setbit: Run = (args, keys, out) => {
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
   if (bit !== 0 && bit !== 1) return out.error('ERR bit is not an integer or out of range');
   const key = keys.string(args, 1);
-  const before = keys.bytes(key);
-  const old = bitAt(before, offset);
-  if (old !== bit || offset >= 8 * before.length) {
-    const after = copyWithRoom(before, offset + 1);
-    if (after === null) return out.error(TOO_LONG);
-    putBit(after, offset, bit);
-    keys.change(key, after);
+  const at = offset >>> 3;
+  if (at >= VALUE_BYTES_MAX) return out.error(TOO_LONG);
+  const before = keys.range(key, at, at + 1);
+  const old = bitAt(before, offset & 7);
+  if (old !== bit || before.length === 0) {
+    const after = (before[0] ?? 0) ^ ((old ^ bit) << (7 - (offset & 7)));
+    keys.edit(key, at + 1);
+    keys.write(key, at, Uint8Array.of(after));
   }
   out.integer(old);
 };
@@ -66,7 +55,7 @@ function readUnit(args: Arguments, word: number): number | null {
 }
 
 /** The bits [from, to) of the units `first` to `last`. Negative ones count from the end. */
-function bitRange({ length }: Uint8Array, [first, last]: readonly [number, number], unit: number) {
+function bitRange(length: number, [first, last]: readonly [number, number], unit: number) {
   const units = (8 * length) / unit;
   const place = (index: number): number => Math.max(0, index < 0 ? units + index : index);
   return {
@@ -75,19 +64,9 @@ function bitRange({ length }: Uint8Array, [first, last]: readonly [number, numbe
   };
 }
 
-const ONES = Uint8Array.from(
-  { length: 256 },
-  (_, byte) => byte.toString(2).replaceAll('0', '').length,
-);
-
-function countOnes(bytes: Uint8Array, from: number, to: number): number {
-  let ones = 0;
-  let at = from;
-  for (; at < to && (at & 7) !== 0; at++) ones += bitAt(bytes, at);
-  for (; at + 8 <= to; at += 8) ones += ONES[bytes[at >>> 3]!]!;
-  for (; at < to; at++) ones += bitAt(bytes, at);
-  return ones;
-}
+/** The bytes that hold the bits [from, to). They start at bit `from & ~7`. */
+const bytesOfBits = (keys: KeySpace, key: StringKey, from: number, to: number): Uint8Array =>
+  keys.range(key, from >>> 3, (to + 7) >>> 3);
 
 const bitcount: Run = (args, keys, out) => {
   const key = keys.string(args, 1);
@@ -100,20 +79,10 @@ const bitcount: Run = (args, keys, out) => {
   if (first < 0 && args.bigint(3)! < args.bigint(2)!) return out.integer(0);
   const unit = readUnit(args, 4);
   if (unit === null) return out.error(SYNTAX_ERROR_TEXT);
-  const bytes = keys.bytes(key);
-  const { from, to } = bitRange(bytes, [first, last], unit);
-  if (keys.charge(Math.max(0, to - from) >>> 3)) out.integer(countOnes(bytes, from, to));
+  const { from, to } = bitRange(keys.length(key), [first, last], unit);
+  if (!keys.charge(Math.max(0, to - from) >>> 3)) return;
+  out.integer(countOnes(bytesOfBits(keys, key, from, to), from & 7, to - (from & ~7)));
 };
-
-/** The first offset in [from, to) that has the bit, or -1. */
-function findBit(bytes: Uint8Array, bit: number, from: number, to: number): number {
-  const without = bit === 1 ? 0 : 0xff;
-  for (let at = from; at < to; at++) {
-    while ((at & 7) === 0 && at + 8 < to && bytes[at >>> 3] === without) at += 8;
-    if (bitAt(bytes, at) === bit) return at;
-  }
-  return -1;
-}
 
 const bitpos: Run = (args, keys, out) => {
   const bit = args.integer(2);
@@ -129,23 +98,14 @@ const bitpos: Run = (args, keys, out) => {
   const hasEnd = args.count > 4;
   const last = hasEnd ? args.integer(4) : -1;
   if (last === null) return out.error(NOT_AN_INTEGER_TEXT);
-  const bytes = keys.bytes(key);
-  const { from, to } = bitRange(bytes, [first, last], unit);
+  const { from, to } = bitRange(keys.length(key), [first, last], unit);
   if (!keys.charge(Math.max(0, to - from) >>> 3)) return;
-  const found = findBit(bytes, bit, from, to);
+  const skipped = from & ~7;
+  const found = findBit(bytesOfBits(keys, key, from, to), bit, from & 7, to - skipped);
+  if (found >= 0) return out.integer(skipped + found);
   // Without an end, the value counts as padded with zeros.
-  out.integer(found < 0 && bit === 0 && !hasEnd && from < to ? to : found);
+  out.integer(bit === 0 && !hasEnd && from < to ? to : -1);
 };
-
-function combine(operation: 'AND' | 'OR' | 'XOR', result: Uint8Array, source: Uint8Array): void {
-  const { length } = source;
-  if (operation === 'OR') for (let at = 0; at < length; at++) result[at]! |= source[at]!;
-  else if (operation === 'XOR') for (let at = 0; at < length; at++) result[at]! ^= source[at]!;
-  else {
-    for (let at = 0; at < length; at++) result[at]! &= source[at]!;
-    result.fill(0, length);
-  }
-}
 
 const bitop: Run = (args, keys, out) => {
   const operation = args.oneOf(1, ['AND', 'OR', 'XOR', 'NOT']);
@@ -153,13 +113,15 @@ const bitop: Run = (args, keys, out) => {
   if (operation === 'NOT' && args.count !== 4) {
     return out.error('ERR BITOP NOT must be called with a single source key.');
   }
-  const sources: Uint8Array[] = [];
-  for (let word = 3; word < args.count; word++) sources.push(keys.bytes(keys.string(args, word)));
-  const length = sources.reduce((longest, source) => Math.max(longest, source.length), 0);
+  if (!keys.charge(SOURCE_WORK_BYTES * (args.count - 3))) return;
+  const sources: StringKey[] = [];
+  for (let word = 3; word < args.count; word++) sources.push(keys.string(args, word));
+  const length = sources.reduce((longest, source) => Math.max(longest, keys.length(source)), 0);
   if (!keys.charge(length * sources.length)) return;
   const result = new Uint8Array(length);
   if (operation === 'AND' || operation === 'NOT') result.fill(0xff);
-  for (const source of sources) combine(operation === 'NOT' ? 'XOR' : operation, result, source);
+  const combining = operation === 'NOT' ? 'XOR' : operation;
+  for (const source of sources) combine(combining, result, keys.bytes(source));
   const target = keys.string(args, 2);
   if (length > 0) keys.replace(target, result);
   else keys.remove(target);

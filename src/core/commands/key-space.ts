@@ -14,13 +14,22 @@ export interface StringKey {
 export interface KeySpace {
   /** The key that a word names. */
   string(args: Arguments, word: number): StringKey;
+  /** 0 for a missing key. */
+  length(key: StringKey): number;
   /** The value, which the caller must not change. It is empty for a missing key. */
   bytes(key: StringKey): Uint8Array;
-  /** Sets the value and keeps the expiry. `value` must not change afterwards. */
-  change(key: StringKey, value: Uint8Array): void;
-  /** Sets the value and removes the expiry. */
+  /** Like `bytes`, but only those in [from, to). It costs nothing for the others. */
+  range(key: StringKey, from: number, to: number): Uint8Array;
+  /** Starts a change that keeps the expiry. Pads the value with zeros to at least `length` bytes. */
+  edit(key: StringKey, length: number): void;
+  /** Overwrites a part of the value. The same command must have called `edit`. */
+  write(key: StringKey, offset: number, bytes: Uint8Array): void;
+  /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
-  /** Counts bytes that the command will process. False: the request is too large, so do nothing. */
+  /**
+   * Counts bytes that the command will process, for the request's limit and the turn's budget.
+   * False: the request is too large, so do nothing.
+   */
   charge(bytes: number): boolean;
 }

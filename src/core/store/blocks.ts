@@ -19,6 +19,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
+import { grownBytes, grownInt32 } from './grown.ts';
 
 export const UNIT_BYTES = 16;
 export const BLOCK_BYTES = 4096;
@@ -289,14 +290,6 @@ export class Blocks {
     this.#runBlocks = grownInt32(this.#runBlocks, size);
     this.#next = grownInt32(this.#next, size);
     this.#previous = grownInt32(this.#previous, size);
-    const isFree = new Uint8Array(size);
-    isFree.set(this.#isFree);
-    this.#isFree = isFree;
+    this.#isFree = grownBytes(this.#isFree, size);
   }
-}
-
-export function grownInt32(values: Int32Array, size: number): Int32Array<ArrayBuffer> {
-  const grown = new Int32Array(size);
-  grown.set(values);
-  return grown;
 }

@@ -12,6 +12,7 @@ import { crc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { newTable } from './databases.ts';
+import { allocateRecord, editRecord } from './large-records.ts';
 import {
   readRecord,
   recordKeyAt,
@@ -23,6 +24,7 @@ import {
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
 import type { Table } from './table.ts';
+import type { ValueEdits } from './value-edits.ts';
 
 const NO_OFFSET = -1;
 /** The work of creating a table with its shards. */
@@ -44,9 +46,9 @@ export function storeRecord(state: StoreState): void {
     const keyAt = recordKeyAt(slab.bytesAt(address), slab.offsetAt(address));
     table.beginRewrite();
     writeRecord(state, address, keyAt);
-    table.endRewrite();
+    table.endRewrite(address);
   } else {
-    const address = slab.allocate(units);
+    const address = allocateRecord(slab, units, valueBytes);
     writeRecord(state, address, NO_OFFSET);
     table.store(address);
   }
@@ -86,6 +88,35 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   copyBytes(bytes, record.valueAt, write.head, write.headAt, write.headBytes);
   if (write.tailBytes === 0) return;
   copyBytes(bytes, record.valueAt + write.headBytes, write.tail, write.tailAt, write.tailBytes);
+}
+
+/**
+ * Like `storeRecord`, but reuses the large record at `address` (see `editRecord`). That is the
+ * located record, or one from `takeRecord`.
+ */
+export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
+  const { table } = state;
+  const { write } = state.scratch;
+  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  if (table.address !== 0) savePreimage(state);
+  if (address === table.address) {
+    table.beginRewrite();
+    table.endRewrite(editRecord(state, address, edits));
+  } else {
+    table.store(editRecord(state, address, edits));
+  }
+}
+
+/** Takes the record located last out of its table, and reports no change. Returns its address. */
+export function takeRecord(state: StoreState): number {
+  state.budget.spent += WORK.KEY;
+  savePreimage(state);
+  return state.table.take();
+}
+
+/** Reports the removal of a key whose record was taken. */
+export function noteDeleted(state: StoreState, key: ChangedKey): void {
+  state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
 }
 
 /** Removes the record located last. The caller has advanced the revision. */

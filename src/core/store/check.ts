@@ -7,11 +7,12 @@
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { KEY_OVERHEAD_BYTES } from '../types.ts';
-import { BLOCK_UNITS } from './blocks.ts';
+import { BLOCK_UNITS, UNIT_BYTES } from './blocks.ts';
 import { Sum } from './digest.ts';
+import { roomUnitsMax } from './large-records.ts';
 import { NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
-import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX } from './slab.ts';
+import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from './slab.ts';
 import { liveKeys, type StoreState } from './state.ts';
 import type { Table } from './table.ts';
 
@@ -32,11 +33,14 @@ export function checkWholeStore(state: StoreState): void {
   checkMemory(state);
 }
 
-/** Checks for leaks: all allocated memory belongs to a record of some table. */
-function checkMemory({ tables: live, retired, loading, slab }: StoreState): void {
+/** Checks for leaks: all allocated memory belongs to a record of a table or of a paused commit. */
+function checkMemory({ tables: live, retired, loading, slab, scratch }: StoreState): void {
   const tables = new Set([...live, ...retired.map((old) => old.table), ...(loading?.tables ?? [])]);
   let units = 0;
   for (const owner of tables) units += unitsHeldBy(owner);
+  for (const address of scratch.transaction.draft.taken.values()) {
+    if (address !== 0) units += slab.runUnits(address);
+  }
   assert(units === slab.usedUnits, 'memory-bound', 'memory in use that no record refers to');
 }
 
@@ -46,17 +50,22 @@ function unitsHeldBy({ shards, slab }: Table): number {
     for (let at = 1; at < slots.length; at += 2) {
       const address = slots[at]!;
       if (address === 0) continue;
-      units += allocatedUnits(unitsOfRecord(slab.bytesAt(address), slab.offsetAt(address)));
+      units += allocatedUnits(slab, address);
     }
   }
   return units;
 }
 
 /** The units that the slab allocates for a record: a slot of its size class, or whole blocks. */
-function allocatedUnits(units: number): number {
+function allocatedUnits(slab: Slab, address: number): number {
+  const units = unitsOfRecord(slab.bytesAt(address), slab.offsetAt(address));
   if (units <= EXACT_UNITS_MAX) return units;
-  if (units > PAGED_UNITS_MAX) return Math.ceil(units / BLOCK_UNITS) * BLOCK_UNITS;
-  return Math.floor(PAGE_UNITS / Math.floor(PAGE_UNITS / units));
+  if (units <= PAGED_UNITS_MAX) return Math.floor(PAGE_UNITS / Math.floor(PAGE_UNITS / units));
+  const runUnits = slab.runUnits(address);
+  assert(address + units <= slab.runStart(address) + runUnits, 'internal', 'record beyond its run');
+  const unitsMax = units + roomUnitsMax(units * UNIT_BYTES) + BLOCK_UNITS;
+  assert(runUnits <= unitsMax, 'memory-bound', 'a record has too much room');
+  return runUnits;
 }
 
 function checkCounters(state: StoreState): void {

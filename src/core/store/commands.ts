@@ -14,15 +14,16 @@
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
+import { equalRanges } from '../../base/copy.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../base/text.ts';
 import { ABSENT, type CommandView } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { CHANGE } from './change-lane.ts';
-import { endSession, nextRevision, removeRecord, storeRecord } from './changes.ts';
+import { endSession, nextRevision, removeRecord, storeEdited, storeRecord } from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
-import { hasPassed, NO_DEADLINE, readRecord } from './record.ts';
+import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './record.ts';
 import { newSessionId } from './session-ids.ts';
 import type { Session } from './sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
@@ -247,10 +248,8 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
 function equalsValue(state: StoreState, bytes: Uint8Array, at: number, count: number): boolean {
   const { record } = state.scratch;
   if (record.valueBytes !== count) return false;
-  for (let offset = 0; offset < count; offset++) {
-    if (record.bytes[record.valueAt + offset] !== bytes[at + offset]) return false;
-  }
-  return true;
+  state.budget.spent += count;
+  return equalRanges(record.bytes, record.valueAt, bytes, at, count);
 }
 
 /** Writes head and tail for PUT and COMPARE_AND_SWAP. */
@@ -283,7 +282,9 @@ function rewriteValue(
   }
   write.revision = nextRevision(state);
   lane.push(STATUS.VALUE, write.revision, answer, 0, answer.length);
-  storeRecord(state);
+  // Only APPEND has a large head, which is the stored value.
+  if (isLarge(write.headBytes)) storeEdited(state, state.table.address, null);
+  else storeRecord(state);
 }
 
 /** Checks the pending write against the size limit and the quota. Returns a status. */

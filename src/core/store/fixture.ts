@@ -292,8 +292,8 @@ export function dump(state: StoreState): string[] {
   const iterator = new TableIterator(state.table);
   for (iterator.seek(0, 0); iterator.address !== 0; iterator.next()) {
     readRecord(state.slab.bytesAt(iterator.address), state.slab.offsetAt(iterator.address), record);
-    const { bytes, keyAt, valueAt, valueBytes, revision, deadline } = record;
-    const key = toHex(bytes.subarray(keyAt, valueAt));
+    const { bytes, keyAt, keyBytes, valueAt, valueBytes, revision, deadline } = record;
+    const key = toHex(bytes.subarray(keyAt, keyAt + keyBytes));
     const value = toHex(bytes.subarray(valueAt, valueAt + valueBytes));
     lines.push(`record ${key} = ${value} @${revision} until ${deadline}`);
   }

@@ -8,12 +8,14 @@
  *   8  u32 revision bits 0…31
  *  12  u32 CRC32C of the value: what the digest covers, and what the scrub compares
  *  16  only with a deadline: u64 deadline, u32 place in the shard's expiry heap
- *   .  key, value
+ *   .  key, value; a large value starts at the next multiple of 16
  *
  * 1. The record omits the hash. It follows from the key, and the slot holds its upper half.
  * 2. In memory only. Snapshots have a layout of their own (docs/formats/snapshot.md).
+ * 3. Because a large value is aligned, a head of any size fits before it (large-records.ts).
  */
 import { getU16, getU32, getU64, joinU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/copy.ts';
 import { UNIT_BYTES } from './blocks.ts';
 
 const HEAD_BYTES = 16;
@@ -24,6 +26,15 @@ const KEY_BIT_16 = 0x20;
 const REVISION_BITS = 0x1f;
 const TWO_32 = 0x1_0000_0000;
 
+/** A record with such a value has its own run of blocks. */
+export const LARGE_VALUE_BYTES = 16 * 1024;
+
+export const isLarge = (valueBytes: number): boolean => valueBytes >= LARGE_VALUE_BYTES;
+
+/** Where the value starts, if the key ends at `keyEnd`. */
+const valueStart = (keyEnd: number, valueBytes: number): number =>
+  valueBytes < LARGE_VALUE_BYTES ? keyEnd : (keyEnd + UNIT_BYTES - 1) & -UNIT_BYTES;
+
 /** The `deadline` of a record that never expires. */
 export const NO_DEADLINE = Number.POSITIVE_INFINITY;
 
@@ -33,14 +44,15 @@ export const hasPassed = (deadline: number, time: number): boolean => time > dea
 /** Units that a record of this shape takes. */
 export function recordUnits(keyBytes: number, valueBytes: number, deadline: number): number {
   const fixed = deadline === NO_DEADLINE ? HEAD_BYTES : HEAD_BYTES + DEADLINE_BYTES;
-  return Math.ceil((fixed + keyBytes + valueBytes) / UNIT_BYTES);
+  return Math.ceil((valueStart(fixed + keyBytes, valueBytes) + valueBytes) / UNIT_BYTES);
 }
 
 /** Units of the record at `at`. */
 export function unitsOfRecord(bytes: Uint8Array, at: number): number {
   const fixed = recordKeyAt(bytes, at) - at;
   const valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
-  return Math.ceil((fixed + recordKeyBytes(bytes, at) + valueBytes) / UNIT_BYTES);
+  const valueAt = valueStart(fixed + recordKeyBytes(bytes, at), valueBytes);
+  return Math.ceil((valueAt + valueBytes) / UNIT_BYTES);
 }
 
 /** A decoded record; reused. `bytes` is the region, `…At` are offsets in it. */
@@ -76,7 +88,7 @@ export function readRecord(bytes: Uint8Array, at: number, view: RecordView): voi
   view.keyBytes = recordKeyBytes(bytes, at);
   view.valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
   view.keyAt = recordKeyAt(bytes, at);
-  view.valueAt = view.keyAt + view.keyBytes;
+  view.valueAt = valueStart(view.keyAt + view.keyBytes, view.valueBytes);
   view.revision = joinU64(
     getU16(bytes, at + 6) + (top & REVISION_BITS) * 0x1_0000,
     getU32(bytes, at + 8),
@@ -107,7 +119,23 @@ export function writeRecordHead(bytes: Uint8Array, at: number, view: RecordView)
     putU64(bytes, at + HEAD_BYTES, view.deadline);
     view.keyAt += DEADLINE_BYTES;
   }
-  view.valueAt = view.keyAt + view.keyBytes;
+  view.valueAt = valueStart(view.keyAt + view.keyBytes, view.valueBytes);
+}
+
+/** Copies the key and the value of `source` to these offsets of `bytes`. */
+export function copyKeyAndValue(
+  bytes: Uint8Array,
+  keyAt: number,
+  valueAt: number,
+  source: RecordView,
+): void {
+  const { keyBytes, valueBytes } = source;
+  if (isLarge(valueBytes)) {
+    copyBytes(bytes, keyAt, source.bytes, source.keyAt, keyBytes);
+    copyBytes(bytes, valueAt, source.bytes, source.valueAt, valueBytes);
+  } else {
+    copyBytes(bytes, keyAt, source.bytes, source.keyAt, keyBytes + valueBytes);
+  }
 }
 
 export function recordKeyBytes(bytes: Uint8Array, at: number): number {

@@ -2,7 +2,8 @@
  * Allocates records in units of 16 bytes (Bonwick, "The Slab Allocator", 1994).
  *
  * 1. Up to 2 KiB, each number of units has a size class. Up to 16 KiB, each number of slots per
- *    page has one. A larger record gets its own run of blocks.
+ *    page has one. A larger record gets its own run of blocks, and may start anywhere in the
+ *    run's first 64 KiB.
  * 2. A page is a 64 KiB run for one class. Its free slots form an intrusive list. An empty page
  *    returns to the block allocator.
  * 3. A class allocates from its fullest pages, so the emptiest drain. Four lists group the pages by
@@ -21,7 +22,8 @@
 import { assert } from '../../base/assert.ts';
 import { getU32, putU32 } from '../../base/bytes.ts';
 import type { KeyLookup } from '../../base/key-lookup.ts';
-import { BLOCK_UNITS, Blocks, grownInt32, UNIT_BYTES } from './blocks.ts';
+import { BLOCK_UNITS, Blocks, UNIT_BYTES } from './blocks.ts';
+import { grownBytes, grownInt32, grownWords } from './grown.ts';
 
 const PAGE_BLOCKS = 16;
 export const PAGE_UNITS = PAGE_BLOCKS * BLOCK_UNITS;
@@ -58,8 +60,8 @@ export class Slab {
   readonly #levels = new Int32Array(CLASSES * LEVELS);
   /** Free slots of a class, over all of its pages. */
   readonly #freeSlots = new Int32Array(CLASSES);
-  // #pageOffset holds each block's distance from the start of its page. The other arrays are
-  // indexed by a page's first block: size class (0: a dedicated run), slots in use, slots ever
+  // #pageOffset holds each block's distance from the start of its page or run. The other arrays
+  // are indexed by a page's first block: size class (0: a dedicated run), slots in use, slots ever
   // used, first free slot, list links.
   #pageOffset = new Uint8Array(0);
   #class = new Uint8Array(0);
@@ -132,12 +134,23 @@ export class Slab {
     return this.#allocateSlot(page, sizeClass);
   }
 
-  /** Frees an address that `allocate` returned. */
+  /** The first address of the run that the record at `address` has to itself. */
+  runStart(address: number): number {
+    const block = address >>> 8;
+    return (block - this.#pageOffset[block]!) * BLOCK_UNITS;
+  }
+
+  /** The length of that run. */
+  runUnits(address: number): number {
+    return this.blocks.runLength(this.runStart(address) >>> 8) * BLOCK_UNITS;
+  }
+
+  /** Frees the record at `address`. */
   free(address: number): void {
     const block = address >>> 8;
     const page = block - this.#pageOffset[block]!;
     const sizeClass = this.#class[page]!;
-    if (sizeClass === 0) this.#freeRun(address);
+    if (sizeClass === 0) this.#freeRun(page);
     else this.#freeSlot(address, page, sizeClass);
   }
 
@@ -189,14 +202,12 @@ export class Slab {
     const block = this.blocks.allocate(count);
     this.#growPages();
     this.#class[block] = 0;
-    this.#pageOffset[block] = 0;
+    for (let at = 0; at < Math.min(count, PAGE_BLOCKS); at++) this.#pageOffset[block + at] = at;
     this.usedUnits += count * BLOCK_UNITS;
     return block * BLOCK_UNITS;
   }
 
-  #freeRun(address: number): void {
-    const block = address >>> 8;
-    assert(address % BLOCK_UNITS === 0, 'internal', 'freed the middle of a run');
+  #freeRun(block: number): void {
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
     this.blocks.free(block);
   }
@@ -390,16 +401,4 @@ export class Slab {
     );
     return free * this.#slotUnits[sizeClass]!;
   }
-}
-
-function grownBytes(values: Uint8Array, size: number): Uint8Array<ArrayBuffer> {
-  const grown = new Uint8Array(size);
-  grown.set(values);
-  return grown;
-}
-
-function grownWords(values: Uint16Array, size: number): Uint16Array<ArrayBuffer> {
-  const grown = new Uint16Array(size);
-  grown.set(values);
-  return grown;
 }

@@ -18,14 +18,13 @@
  * id before it.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
-import { copyBytes } from '../../base/copy.ts';
 import {
   KEY_BYTES_MAX,
   SESSION_RESULT_BYTES_MAX,
   SESSION_WINDOW,
   VALUE_BYTES_MAX,
 } from '../types.ts';
-import { NO_DEADLINE, type RecordView } from './record.ts';
+import { copyKeyAndValue, NO_DEADLINE, type RecordView } from './record.ts';
 import type { Session, SessionFields } from './sessions.ts';
 import { areSafe, type BlockSink } from './snapshot-format.ts';
 import { type CachedResult, NO_VALUE } from './window.ts';
@@ -47,8 +46,7 @@ export function putRecord(sink: BlockSink, record: RecordView, database: number)
   bytes[at + DATABASE_AT] = database;
   putU64(bytes, at + 8, record.revision);
   if (hasDeadline) putU64(bytes, at + 16, record.deadline);
-  const size = record.keyBytes + record.valueBytes;
-  copyBytes(bytes, at + fixed, record.bytes, record.keyAt, size);
+  copyKeyAndValue(bytes, at + fixed, at + fixed + record.keyBytes, record);
 }
 
 /** Decodes the record at `at` into `record`. Returns the next offset, or -1 if malformed. */

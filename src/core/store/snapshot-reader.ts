@@ -8,13 +8,13 @@
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
-import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { GroupId } from '../../base/units.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import { SESSION_WINDOW } from '../types.ts';
 import { BlockChecks } from './block-checks.ts';
-import { newRecordView, recordUnits, writeRecordHead } from './record.ts';
+import { allocateRecord } from './large-records.ts';
+import { copyKeyAndValue, newRecordView, recordUnits, writeRecordHead } from './record.ts';
 import { type Session, Sessions } from './sessions.ts';
 import type { Slab } from './slab.ts';
 import {
@@ -233,7 +233,7 @@ export class SnapshotReader {
     const { slab } = this.#options;
     if (table.locate(source.bytes, source.keyAt, source.keyAt + source.keyBytes)) return false;
     const { keyBytes, valueBytes, revision, deadline } = source;
-    const address = slab.allocate(recordUnits(keyBytes, valueBytes, deadline));
+    const address = allocateRecord(slab, recordUnits(keyBytes, valueBytes, deadline), valueBytes);
     target.keyBytes = keyBytes;
     target.valueBytes = valueBytes;
     target.revision = revision;
@@ -243,7 +243,7 @@ export class SnapshotReader {
     target.valueCrc =
       prefetchedCrc < 0 ? crc32c(source.bytes, source.valueAt, valueEnd) : prefetchedCrc;
     writeRecordHead(slab.bytesAt(address), slab.offsetAt(address), target);
-    copyBytes(target.bytes, target.keyAt, source.bytes, source.keyAt, keyBytes + valueBytes);
+    copyKeyAndValue(target.bytes, target.keyAt, target.valueAt, source);
     table.store(address);
     return true;
   }

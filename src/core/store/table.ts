@@ -242,24 +242,34 @@ export class Table {
     this.#trackRecord(shard, address);
   }
 
-  /** Call before overwriting the located record in place with the same key. */
+  /** Call before changing the located record under the same key. */
   beginRewrite(): void {
     this.#untrackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
   }
 
-  endRewrite(): void {
-    this.#trackRecord(this.shards[shardOf(this.hashHigh)]!, this.address);
+  /** `address`: where the record is now. */
+  endRewrite(address: number): void {
+    const shard = this.shards[shardOf(this.hashHigh)]!;
+    shard.slots[2 * this.slot + 1] = address;
+    this.address = address;
+    this.#trackRecord(shard, address);
   }
 
   /** Removes the located record. */
   remove(): void {
-    assert(this.address !== 0, 'internal', 'removed a key that is absent');
+    this.slab.free(this.take());
+  }
+
+  /** Removes the located record without freeing it. Returns its address. */
+  take(): number {
+    const { address } = this;
+    assert(address !== 0, 'internal', 'removed a key that is absent');
     const shard = this.shards[shardOf(this.hashHigh)]!;
-    this.#untrackRecord(shard, this.address);
-    this.slab.free(this.address);
+    this.#untrackRecord(shard, address);
     shard.remove(this.slot);
     this.keys--;
     this.address = 0;
+    return address;
   }
 
   /** Updates the references to a record that the slab moved. False: it is not in this table. */

@@ -10,6 +10,7 @@ import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { DATABASES } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { Draft, DraftKey } from './draft.ts';
+import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -60,17 +61,30 @@ export class StoreCall implements Translation, KeySpace {
     return key;
   }
 
-  bytes(key: StringKey): Uint8Array {
-    const { exists, value, valueAt, valueBytes } = key as DraftKey;
-    return exists ? value.subarray(valueAt, valueAt + valueBytes) : NONE;
+  length(key: StringKey): number {
+    return lengthOf(key as DraftKey);
   }
 
-  change(key: StringKey, value: Uint8Array): void {
-    this.#draft.setValue(key as DraftKey, value, 0, value.length);
+  bytes(key: StringKey): Uint8Array {
+    // Once, so that asking again costs nothing.
+    if (key.exists && (key as DraftKey).edits !== null) copyValue(this.#draft, key as DraftKey);
+    return this.range(key, 0, this.length(key));
+  }
+
+  range(key: StringKey, from: number, to: number): Uint8Array {
+    return readRange(key as DraftKey, from, to);
+  }
+
+  edit(key: StringKey, length: number): void {
+    beginEdit(this.#draft, key as DraftKey, length, 0);
+  }
+
+  write(key: StringKey, offset: number, bytes: Uint8Array): void {
+    writeAt(key as DraftKey, offset, bytes);
   }
 
   replace(key: StringKey, value: Uint8Array): void {
-    this.change(key, value);
+    this.#draft.setValue(key as DraftKey, value, 0, value.length);
     (key as DraftKey).deadline = NO_DEADLINE;
   }
 
@@ -79,7 +93,10 @@ export class StoreCall implements Translation, KeySpace {
   }
 
   charge(bytes: number): boolean {
-    this.#draft.workBytes += bytes;
-    return this.#draft.workBytes <= TX_WORK_BYTES_MAX;
+    const draft = this.#draft;
+    draft.workBytes += bytes;
+    if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
+    draft.budget.spent += bytes;
+    return true;
   }
 }

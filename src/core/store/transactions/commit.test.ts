@@ -1,43 +1,16 @@
 import { expect, test } from 'vitest';
 import { WORK } from '../../budget.ts';
-import { checkWholeStore } from '../check.ts';
 import { bytesOf, dump, put, Replica } from '../fixture.ts';
 import { contentDigest } from '../state.ts';
-import { commit } from './commit.ts';
 import type { Draft } from './draft.ts';
+import { commitInSlices, find } from './fixture.ts';
 
 const KEYS = 3_000;
-
-const find = (draft: Draft, name: string, database = 0) =>
-  draft.find(bytesOf(name), 0, name.length, database);
 
 function filled(): Replica {
   const replica = Replica.formed();
   replica.run(Array.from({ length: KEYS }, (_, n) => put(`key${n}`, `value${n}`)));
   return replica;
-}
-
-/** Commits `change` with `limit` units for each call. Returns what each call spent. */
-function commitInSlices(
-  { state }: Replica,
-  limit: number,
-  change: (draft: Draft) => void,
-  between = () => {},
-): number[] {
-  const { draft } = state.scratch.transaction;
-  const spent: number[] = [];
-  draft.begin(state, state.logTime);
-  change(draft);
-  state.budget.limit = limit;
-  for (let isDone = false; !isDone; between()) {
-    state.budget.spent = 0;
-    isDone = commit(state, draft);
-    spent.push(state.budget.spent);
-    expect(state.table).toBe(state.tables[0]);
-  }
-  draft.end();
-  checkWholeStore(state);
-  return spent;
 }
 
 function changeMany(draft: Draft): void {

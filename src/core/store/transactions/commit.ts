@@ -3,12 +3,22 @@ import { WORK } from '../../budget.ts';
 import type { ResultLane } from '../../results.ts';
 import { STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
-import { flushTable, nextRevision, noteExpired, removeRecord, storeRecord } from '../changes.ts';
+import {
+  flushTable,
+  nextRevision,
+  noteDeleted,
+  noteExpired,
+  removeRecord,
+  storeEdited,
+  storeRecord,
+  takeRecord,
+} from '../changes.ts';
 import { select } from '../databases.ts';
 import { hasPassed } from '../record.ts';
 import { logicalBytes, type StoreState } from '../state.ts';
 import type { TxContext } from './context.ts';
 import type { Draft, DraftKey } from './draft.ts';
+import { copyValue } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -29,23 +39,36 @@ export function commit(state: StoreState, draft: Draft): boolean {
   return isDone;
 }
 
-/** Storing one key may free the record that holds the value of another. So those are copied first. */
-function prepareKeys({ budget }: StoreState, draft: Draft): boolean {
+function prepareKeys(state: StoreState, draft: Draft): boolean {
   while (draft.preparedCount < draft.changedCount) {
-    const key = draft.changed[draft.preparedCount++]!;
-    if (!key.exists || !key.isInSlab) continue;
-    key.value = key.value.slice(key.valueAt, key.valueAt + key.valueBytes);
-    key.valueAt = 0;
-    budget.spent += WORK.KEY + key.valueBytes;
-    if (budget.isSpent && draft.preparedCount < draft.changedCount) return false;
+    const hasWorked = prepareKey(state, draft, draft.changed[draft.preparedCount++]!);
+    if (hasWorked && state.budget.isSpent && draft.preparedCount < draft.changedCount) return false;
   }
   return true;
+}
+
+/**
+ * Storing one key may change or free the record that holds the value of another. So each key first
+ * gets a record or a copy of its own. Returns false if it needed neither.
+ */
+function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
+  const { origin } = key;
+  if (!key.exists || (!key.isInSlab && key.edits === null)) return false;
+  if (origin === null || draft.isFlushed(origin.database)) {
+    state.budget.spent += WORK.KEY;
+    copyValue(draft, key);
+  } else if (origin !== key) {
+    select(state, origin.database);
+    state.table.locateHashed(origin);
+    draft.taken.set(origin, takeRecord(state));
+  }
+  return origin !== key;
 }
 
 function commitKeys(state: StoreState, draft: Draft): boolean {
   if (draft.committedCount === 0) flushTables(state, draft);
   while (draft.committedCount < draft.changedCount) {
-    commitKey(state, draft.changed[draft.committedCount++]!);
+    commitKey(state, draft, draft.changed[draft.committedCount++]!);
     if (state.budget.isSpent) break;
   }
   return draft.committedCount === draft.changedCount;
@@ -59,12 +82,13 @@ function flushTables(state: StoreState, draft: Draft): void {
   }
 }
 
-function commitKey(state: StoreState, key: DraftKey): void {
+function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   select(state, key.database);
   const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);
     else state.budget.spent += WORK.KEY;
+    if (taken.size > 0 && taken.has(key)) noteDeleted(state, key);
     return;
   }
   if (isStored && key.wasExpired) noteExpired(state, key);
@@ -79,7 +103,12 @@ function commitKey(state: StoreState, key: DraftKey): void {
   write.tailBytes = 0;
   write.deadline = key.deadline;
   write.revision = key.revision;
-  storeRecord(state);
+  if (key.origin === null) storeRecord(state);
+  else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
+  else {
+    storeEdited(state, taken.get(key.origin)!, key.edits);
+    taken.set(key.origin, 0);
+  }
 }
 
 /** Call it after the result was pushed. A read that met a due key loses its result. */

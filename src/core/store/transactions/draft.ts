@@ -3,16 +3,17 @@
  *
  * 1. Commands change only the draft. So the exact size of the data and of the result is known
  *    before the table changes, and a transaction that does not fit needs no undo.
- * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. Nothing
- *    is copied until the commit.
+ * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. A large
+ *    one may have edits on top (draft-values.ts).
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
 import { type Budget, WORK } from '../../budget.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
-import { hasPassed, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
+import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import type { Table } from '../table.ts';
+import type { ValueEdits } from '../value-edits.ts';
 import { KeyIndex, NO_ROW, ROWS_KEPT } from './key-index.ts';
 
 const NONE = new Uint8Array(0);
@@ -26,14 +27,18 @@ export class DraftKey {
   keyBytes = 0;
   hashHigh = 0;
   hashLow = 0;
-  /** False for a key that has expired. The next five fields mean nothing then. */
+  /** False for a key that has expired. The next seven fields mean nothing then. */
   exists = false;
   value: Uint8Array = NONE;
   valueAt = 0;
   valueBytes = 0;
+  /** Changes on top of `value`, which `valueBytes` includes. Only a large value has them. */
+  edits: ValueEdits | null = null;
   deadline = NO_DEADLINE;
   /** `value` is a region of the slab, which the commit may overwrite. */
   isInSlab = false;
+  /** The key whose record holds this large value. The commit reuses it for this key alone. */
+  origin: DraftKey | null = null;
   /** 0 if the key does not exist. */
   revision = 0;
   /** What the key counts towards the quota. An expired key counts until it is removed. */
@@ -74,6 +79,8 @@ export class Draft {
   /** How many changed keys the commit has prepared, and how many it has stored. */
   preparedCount = 0;
   committedCount = 0;
+  /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
+  readonly taken = new Map<DraftKey, number>();
   #state: StoreState | null = null;
   /** By row of the index. Those beyond its count are spare. */
   readonly #keys: DraftKey[] = [];
@@ -131,7 +138,10 @@ export class Draft {
       this.#addedKeys[key.database] = 0;
       key.key = NONE;
       key.value = NONE;
+      key.edits = null;
+      key.origin = null;
     }
+    if (this.taken.size > 0) this.#freeTaken();
     this.#index.clear();
     this.changedCount = 0;
     this.#state = null;
@@ -167,20 +177,37 @@ export class Draft {
     key.value = bytes;
     key.valueAt = at;
     key.valueBytes = count;
+    key.edits = null;
     key.isInSlab = false;
+    key.origin = null;
     this.#noteChange(key, true);
   }
 
-  /** The key must exist. Its record is written again, because the deadline is part of it. */
+  /** Notes a change by `key.edits`. */
+  setLength(key: DraftKey, valueBytes: number): void {
+    key.valueBytes = valueBytes;
+    this.#noteChange(key, true);
+  }
+
+  /** The key must exist. */
   setDeadline(key: DraftKey, deadline: number): void {
     key.deadline = deadline;
     this.#noteChange(key, true);
   }
 
   copy(source: DraftKey, target: DraftKey): void {
-    this.setValue(target, source.value, source.valueAt, source.valueBytes);
-    target.isInSlab = source.isInSlab;
+    const { edits, valueBytes } = source;
+    if (edits === null) this.#share(source, target);
+    else this.setValue(target, edits.read(0, valueBytes), 0, valueBytes);
     target.deadline = source.deadline;
+  }
+
+  rename(source: DraftKey, target: DraftKey): void {
+    this.#share(source, target);
+    target.edits = source.edits;
+    target.origin = source.origin;
+    target.deadline = source.deadline;
+    this.remove(source);
   }
 
   remove(key: DraftKey): void {
@@ -215,6 +242,17 @@ export class Draft {
 
   noteDeadline(deadline: number): void {
     if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
+  }
+
+  #share(source: DraftKey, target: DraftKey): void {
+    this.setValue(target, source.value, source.valueAt, source.valueBytes);
+    target.isInSlab = source.isInSlab;
+  }
+
+  /** Only a commit that was abandoned leaves records here. */
+  #freeTaken(): void {
+    for (const address of this.taken.values()) if (address !== 0) this.#state!.slab.free(address);
+    this.taken.clear();
   }
 
   #noteChange(key: DraftKey, exists: boolean): void {
@@ -266,6 +304,7 @@ export class Draft {
     key.valueAt = record.valueAt;
     key.valueBytes = record.valueBytes;
     key.isInSlab = true;
+    if (isLarge(record.valueBytes)) key.origin = key;
     key.deadline = record.deadline;
     key.revision = record.revision;
   }

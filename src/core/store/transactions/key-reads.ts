@@ -4,6 +4,7 @@ import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
+import type { TxRows } from './rows.ts';
 
 export function readKey(context: TxContext, key: DraftKey): void {
   const { command, draft, rows, now } = context;
@@ -16,7 +17,7 @@ export function readKey(context: TxContext, key: DraftKey): void {
   switch (command.operation) {
     case TX.GET:
       rows.push(STATUS.VALUE, revision);
-      rows.append(key.value, key.valueAt, key.valueBytes);
+      appendRange(rows, key, 0, key.valueBytes);
       break;
     case TX.LENGTH:
       rows.pushNumber(revision, key.valueBytes);
@@ -43,5 +44,10 @@ function getRange({ command, rows }: TxContext, key: DraftKey): void {
   if (last < first && first < 0) return;
   const from = Math.max(0, first < 0 ? valueBytes + first : first);
   const through = Math.min(valueBytes - 1, Math.max(0, last < 0 ? valueBytes + last : last));
-  if (from <= through) rows.append(key.value, key.valueAt + from, through - from + 1);
+  if (from <= through) appendRange(rows, key, from, through - from + 1);
+}
+
+function appendRange(rows: TxRows, key: DraftKey, from: number, count: number): void {
+  if (key.edits === null) rows.append(key.value, key.valueAt + from, count);
+  else rows.append(key.edits.read(from, from + count), 0, count);
 }

@@ -11,6 +11,7 @@ import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
+import { beginEdit, lengthOf, writeAt } from './draft-values.ts';
 
 /** The command's condition has held. */
 export function writeKey(context: TxContext, key: DraftKey): void {
@@ -55,8 +56,6 @@ function changeExisting(context: TxContext, key: DraftKey): void {
       renameOrCopy(context, key);
   }
 }
-
-const lengthOf = (key: DraftKey): number => (key.exists ? key.valueBytes : 0);
 
 function set(context: TxContext, key: DraftKey): void {
   const { command, draft, rows } = context;
@@ -128,12 +127,13 @@ function renameOrCopy({ command, draft, rows, call }: TxContext, key: DraftKey):
     return;
   }
   if (target !== key) {
-    draft.copy(key, target);
-    if (command.operation === TX.RENAME) draft.remove(key);
+    if (command.operation === TX.RENAME) draft.rename(key, target);
+    else draft.copy(key, target);
   }
   rows.push(STATUS.OK, target.revision);
 }
 
+/** Both parsers refuse a large value by its length, so they need not see its edits. */
 function increment(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
   const delta = parseI64(command.bytes, command.valueAt, command.valueAt + command.valueBytes);
@@ -176,9 +176,7 @@ function writeRange({ command, draft, rows }: TxContext, key: DraftKey, offset: 
     rows.push(STATUS.VALUE_TOO_LARGE, key.revision);
     return;
   }
-  const value = new Uint8Array(Math.max(lengthOf(key), offset + valueBytes));
-  if (key.exists) value.set(key.value.subarray(key.valueAt, key.valueAt + key.valueBytes));
-  value.set(bytes.subarray(valueAt, valueAt + valueBytes), offset);
-  draft.setValue(key, value, 0, value.length);
-  rows.pushNumber(draft.revision, value.length);
+  beginEdit(draft, key, offset + valueBytes, valueBytes);
+  writeAt(key, offset, bytes.subarray(valueAt, valueAt + valueBytes));
+  rows.pushNumber(draft.revision, key.valueBytes);
 }

@@ -151,9 +151,9 @@ class KeyWalk implements Hashed {
   }
 
   #compareRecordWith(change: DraftKey): number {
-    const { bytes, keyAt, valueAt } = this.#record;
+    const { bytes, keyAt, keyBytes } = this.#record;
     const order = compareHashes(this.#table, change);
-    return order || compareBytes(bytes.subarray(keyAt, valueAt), this.#nameOf(change));
+    return order || compareBytes(bytes.subarray(keyAt, keyAt + keyBytes), this.#nameOf(change));
   }
 
   #nameOf({ key, keyAt, keyBytes }: DraftKey): Uint8Array {

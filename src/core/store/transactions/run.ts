@@ -23,6 +23,7 @@ import type { StoreState } from '../state.ts';
 import { commit, endDraft, exceedsQuota } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
+import { hasValue } from './draft-values.ts';
 import { readKey } from './key-reads.ts';
 import { writeKey } from './key-writes.ts';
 import { randomKey, scan } from './listing.ts';
@@ -158,10 +159,5 @@ function holds(command: TxReader, key: DraftKey): boolean {
   }
 }
 
-function hasExpectedValue({ bytes, expectedAt, expectedBytes }: TxReader, key: DraftKey): boolean {
-  if (!key.exists || key.valueBytes !== expectedBytes) return false;
-  for (let offset = 0; offset < expectedBytes; offset++) {
-    if (key.value[key.valueAt + offset] !== bytes[expectedAt + offset]) return false;
-  }
-  return true;
-}
+const hasExpectedValue = ({ bytes, expectedAt, expectedBytes }: TxReader, key: DraftKey): boolean =>
+  hasValue(key, bytes, expectedAt, expectedBytes);

@@ -2,6 +2,9 @@
 import { concatBytes } from '../../base/bytes.ts';
 import { equalsIgnoringCase, parseI64 } from '../../base/text.ts';
 
+/** A command with more words has more keys than the steps of a transaction can hold. */
+export const COMMAND_WORDS_MAX = 2 ** 20;
+
 const WORDS_FIRST = 16;
 /** Longer columns are freed before the next command. */
 const WORDS_KEPT_MAX = 4096;
@@ -128,7 +131,8 @@ const LATIN1_PIECE = 4096;
 export function latin1(bytes: Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.length; at += LATIN1_PIECE) {
-    text += String.fromCharCode(...bytes.subarray(at, at + LATIN1_PIECE));
+    // Unlike a spread, this needs no iterator.
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + LATIN1_PIECE));
   }
   return text;
 }

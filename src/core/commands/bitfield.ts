@@ -6,7 +6,7 @@ import type { Arguments } from './arguments.ts';
 import { BAD_OFFSET, isOffset, TOO_LONG } from './bitmaps.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { commands, EXPANDS, GROWS, ONE_KEY, READS, type Run } from './row.ts';
+import { SHALLOW, commands, EXPANDS, GROWS, ONE_KEY, READS, type Run } from './row.ts';
 
 const WORDS = { GET: 3, SET: 4, INCRBY: 4, OVERFLOW: 2 } as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;
@@ -14,6 +14,8 @@ const BAD_TYPE =
   'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 /** Each word of a field costs about as much as copying this many bytes. */
 const WORD_WORK_BYTES = 2048;
+/** With more words than this, an estimate does not read them. */
+const REACH_WORDS_MAX = 1024;
 const HASH = 0x23;
 
 interface Field {
@@ -105,19 +107,29 @@ function nextValue(field: Field, old: bigint): bigint | null {
   return exact > highest ? highest : isSigned ? -highest - 1n : 0n;
 }
 
+const lengthFor = (writes: readonly Field[]): number =>
+  Math.ceil(writes.reduce((last, { offset, bits }) => Math.max(last, offset + bits), 0) / 8);
+
+function reach(args: Arguments): number {
+  if (args.count > REACH_WORDS_MAX) return VALUE_BYTES_MAX;
+  const fields = readFields(args);
+  return typeof fields === 'string' ? 0 : lengthFor(fields.filter(isWrite));
+}
+
+const isWrite = ({ action }: Field): boolean => action !== 'GET';
+
 const bitfield =
   (mayWrite: boolean): Run =>
   (args, keys, out) => {
     if (!keys.charge(WORD_WORK_BYTES * (args.count - 2))) return;
     const fields = readFields(args);
     if (typeof fields === 'string') return out.error(fields);
-    const writes = fields.filter(({ action }) => action !== 'GET');
+    const writes = fields.filter(isWrite);
     if (writes.length > 0 && !mayWrite) {
       return out.error('ERR BITFIELD_RO only supports the GET subcommand');
     }
     const key = keys.string(args, 1);
-    const end = writes.reduce((last, { offset, bits }) => Math.max(last, offset + bits), 0);
-    const length = Math.ceil(end / 8);
+    const length = lengthFor(writes);
     if (length > VALUE_BYTES_MAX) return out.error(TOO_LONG);
     let isChanged = length > keys.length(key);
     if (isChanged) keys.edit(key, length);
@@ -140,8 +152,8 @@ const FIELDS =
 
 // biome-ignore format: a table
 export const BITFIELD_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
-  [`BITFIELD key ${FIELDS}`, -2, GROWS | EXPANDS, ONE_KEY, bitfield(true),
-    'Reads, sets and increments integers of any width'],
-  ['BITFIELD_RO key [GET type offset ...]', -2, READS, ONE_KEY, bitfield(false),
+  [`BITFIELD key ${FIELDS}`, -2, GROWS | EXPANDS | SHALLOW, ONE_KEY, bitfield(true),
+    'Reads, sets and increments integers of any width', reach],
+  ['BITFIELD_RO key [GET type offset ...]', -2, READS | SHALLOW, ONE_KEY, bitfield(false),
     'Reads integers of any width'],
 ]);

@@ -6,7 +6,7 @@ import { bitAt, combine, countOnes, findBit } from './bits.ts';
 import { failureText } from './failures.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { commands, EXPANDS, GROWS, type KeyWords, ONE_KEY, READS, type Run } from './row.ts';
+import { RANGE, SHALLOW, commands, EXPANDS, GROWS, type KeyWords, ONE_KEY, READS, type Run } from './row.ts';
 
 /** Redis' limit on an offset. A value here is shorter, but reading beyond its end is no error. */
 const OFFSET_BITS_MAX = 2 ** 32;
@@ -130,10 +130,10 @@ const bitop: Run = (args, keys, out) => {
 
 // biome-ignore format: a table
 export const BITMAP_COMMANDS = commands('bitmap', COMMANDS_LEVEL, [
-  ['SETBIT key offset value', 4, GROWS | EXPANDS, ONE_KEY, setbit,
-    'Sets a bit and returns the previous one'],
-  ['GETBIT key offset', 3, READS, ONE_KEY, getbit, 'Returns a bit'],
-  ['BITCOUNT key [start end [BYTE | BIT]]', -2, READS, ONE_KEY, bitcount,
+  ['SETBIT key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setbit,
+    'Sets a bit and returns the previous one', (args) => (args.integer(2) ?? 0) >>> 3],
+  ['GETBIT key offset', 3, READS | SHALLOW, ONE_KEY, getbit, 'Returns a bit'],
+  ['BITCOUNT key [start end [BYTE | BIT]]', -2, READS | RANGE, ONE_KEY, bitcount,
     'Counts the bits that are set'],
   ['BITPOS key bit [start [end [BYTE | BIT]]]', -3, READS, ONE_KEY, bitpos,
     'Finds the first bit that is set, or clear'],

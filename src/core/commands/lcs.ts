@@ -3,7 +3,7 @@ import { WORK } from '../budget.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { commands, READS, type Run, TWO_KEYS } from './row.ts';
+import { SLOW, commands, READS, type Run, TWO_KEYS } from './row.ts';
 import type { RespWriter } from './writer.ts';
 
 /** The table has a cell for each pair of bytes. With one very short value, this many take 0.1 s. */
@@ -137,6 +137,6 @@ const lcs: Run = (args, keys, out) => {
 
 // biome-ignore format: a table
 export const LCS_COMMANDS = commands('string', COMMANDS_LEVEL, [
-  ['LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]', -3, READS, TWO_KEYS, lcs,
+  ['LCS key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]', -3, READS | SLOW, TWO_KEYS, lcs,
     'Finds the longest common subsequence of two values'],
 ]);

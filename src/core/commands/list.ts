@@ -9,7 +9,7 @@
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
-import { Arguments, latin1Bytes } from './arguments.ts';
+import { Arguments, COMMAND_WORDS_MAX, latin1Bytes } from './arguments.ts';
 import type { Command } from './row.ts';
 import { hasLongKey, storeCommand } from './table.ts';
 
@@ -152,6 +152,11 @@ export class ListReader {
     return this.keyBytes <= spare && (isObserved || this.kind === CONDITION_KIND.REVISION);
   }
 
+  /** The number of words of the next command. */
+  get nextWords(): number {
+    return Math.min(getU32BE(this.bytes, this.#at + 4), this.#end - this.#at);
+  }
+
   /** Reads the next command into `args`. False: the payload holds no valid one. */
   nextCommand(): boolean {
     const { bytes, args } = this;
@@ -160,7 +165,8 @@ export class ListReader {
     if (end - at < COMMAND_BYTES || !this.#readHead(at)) return false;
     const protocol = bytes[at + 1]!;
     this.isResp3 = protocol === 3;
-    const words = Math.min(getU32BE(bytes, at + 4), end - at);
+    const words = this.nextWords;
+    if (words > COMMAND_WORDS_MAX) return false;
     args.begin(bytes);
     for (at += COMMAND_BYTES; args.count < words; ) {
       if (end - at < 4 || getU32BE(bytes, at) > end - at - 4) return false;

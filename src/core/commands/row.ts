@@ -75,6 +75,8 @@ export type Translate = (call: Translation) => Reply;
 /** Any later command: it acts on the keys, and writes exactly one reply. */
 export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void;
 
+export type Reach = (args: Arguments) => number;
+
 export interface Command<Translator = Translate> {
   /** In lower case. A subcommand is `client|id`. */
   readonly name: string;
@@ -91,6 +93,8 @@ export interface Command<Translator = Translate> {
   readonly translate: Translator | null;
   readonly run: Run | null;
   readonly summary: string;
+  /** For a command that pads its key's value: about the length to which these words pad it. */
+  readonly reach: Reach | null;
   /** Redis' name for its part of the manual. */
   readonly group: string;
 }
@@ -103,11 +107,13 @@ type Row<Action> = readonly [
   keys: KeyWords,
   action: Action,
   summary: string,
+  reach?: Reach,
 ];
 
-function fieldsOf([usage, arity, flags, keys, , summary]: Row<unknown>) {
+function fieldsOf([usage, arity, flags, keys, , summary, reach]: Row<unknown>) {
   const [name, ...syntax] = usage.split(' ');
-  return { name: name!.toLowerCase(), syntax: syntax.join(' '), arity, flags, keys, summary };
+  const fields = { arity, flags, keys, summary, reach: reach ?? null };
+  return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 
 export const translated = <Translator = Translate>(

@@ -140,7 +140,7 @@ export const STRING_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
   ['GETRANGE key start end', 4, READS | RANGE, ONE_KEY, getrange, 'Returns a part of a value'],
   ['SUBSTR key start end', 4, READS | RANGE, ONE_KEY, getrange, 'The same as GETRANGE'],
   ['SETRANGE key offset value', 4, GROWS | EXPANDS | SHALLOW, ONE_KEY, setrange,
-    'Overwrites a part of a value'],
+    'Overwrites a part of a value', (args) => (args.integer(2) ?? 0) + args.bytes[3]!],
   ['APPEND key value', 3, GROWS | NATIVE | SHALLOW, ONE_KEY, withValue(TX.APPEND, NUMBER),
     'Appends to a value'],
   ['INCR key', 2, GROWS | NATIVE, ONE_KEY, step('1'), 'Adds 1'],

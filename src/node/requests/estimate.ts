@@ -112,6 +112,10 @@ export class Estimator {
     list.skipConditions();
     let work = WORK.KEY * list.conditions;
     for (let left = list.commands; left > 0 && work < openWorkMax; left--) {
+      if (WORK.KEY * list.nextWords > 2 * openWorkMax) {
+        work += (WORK.KEY / 2) * list.nextWords;
+        break;
+      }
       const command = list.next();
       this.#key.database = list.database;
       const isSlow = hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW);
@@ -126,8 +130,6 @@ export class Estimator {
     if (first === 0) return 0;
     const last = lastKey(command, args);
     const keys = Math.floor((last - first) / step) + 1;
-    // Too many keys to look up now.
-    if (WORK.KEY * keys > node.config.limits.openWorkMax) return WORK.KEY * keys;
     const sizes = this.#sizes;
     let total = 0;
     let largest = 0;
@@ -143,32 +145,24 @@ export class Estimator {
     return WORK.KEY * (keys - 1) + total + grown;
   }
 
-  /** Notes how large the command may leave its values. `moved`: one may come from another key. */
+  /**
+   * Notes how large the command may leave its values, and returns the bytes that it pads. `moved`:
+   * the largest value that may come from another of its keys.
+   */
   #growKeys(node: NodeState, command: Command, args: Arguments, moved: number): number {
-    const isMoving = hasFlag(command, COMMAND.WRITES) && !hasFlag(command, COMMAND.FREES);
-    if (!isMoving) return 0;
+    if (!hasFlag(command, COMMAND.WRITES) || hasFlag(command, COMMAND.FREES)) return 0;
     const [first, , step] = command.keys;
     const last = lastKey(command, args);
-    if (!hasFlag(command, COMMAND.EXPANDS) && hasFlag(command, COMMAND.GROWS)) {
-      const isAdding = hasFlag(command, COMMAND.SHALLOW);
-      for (let word = first; word <= last; word += step) {
-        const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
-        const bytes = first === last ? args.spanBytes : (args.bytes[word + 1] ?? 0);
-        if (isAdding) this.#sizes.noteAppend(node, key, bytes);
-        else this.#sizes.noteValue(node, key, bytes);
-      }
-      return 0;
-    }
-    // Any number among the words of a command with one key may be an offset.
-    let size = moved;
-    for (let word = first + 1; first === last && word < args.count; word++) {
-      size = Math.max(size, args.spanBytes + (args.integer(word) ?? 0));
-    }
-    let gained = 0;
+    const isMoving = hasFlag(command, COMMAND.EXPANDS) || !hasFlag(command, COMMAND.GROWS);
     for (let word = first; word <= last; word += step) {
-      gained += this.#grow(node, this.#keyAt(args.at[word]!, args.bytes[word]!), size);
+      const key = this.#keyAt(args.at[word]!, args.bytes[word]!);
+      if (command.reach !== null) return this.#grow(node, key, command.reach(args));
+      const given = first === last ? args.spanBytes : (args.bytes[word + 1] ?? 0);
+      if (isMoving) this.#sizes.noteValue(node, key, moved);
+      else if (hasFlag(command, COMMAND.SHALLOW)) this.#sizes.noteAppend(node, key, given);
+      else this.#sizes.noteValue(node, key, given);
     }
-    return first === last ? gained : 0;
+    return 0;
   }
 }
 

@@ -97,7 +97,7 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
 function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (command.name === 'keys') return startListing(call, state);
   const { args, payload } = call;
-  const watch = state.watch?.hasMissing === true ? state.watch : null;
+  const watch = (state.watch?.missingIn ?? 0) !== 0 ? state.watch : null;
   const isNative = hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
   const prefersWords = call.server.level() >= COMMANDS_LEVEL;
   if (command.level < COMMANDS_LEVEL && (!prefersWords || (isNative && watch === null))) {

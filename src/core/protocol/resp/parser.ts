@@ -12,7 +12,7 @@
  *    bulk string.
  */
 import { parseI64 } from '../../../base/text.ts';
-import type { Arguments } from '../../commands/arguments.ts';
+import { type Arguments, COMMAND_WORDS_MAX } from '../../commands/arguments.ts';
 import { TX_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
 import { splitInline } from './inline.ts';
@@ -68,6 +68,7 @@ export class Parser {
       return 'nothing';
     }
     this.#wordsLeft = this.#number;
+    if (this.#number > COMMAND_WORDS_MAX) return this.#refuse(this.#next, 'TRANSACTION_TOO_LARGE');
     args.begin(source);
     return this.#readWords(source, end, this.#next, args);
   }

@@ -51,7 +51,8 @@ export interface Watch {
   /** By database and key, with one character for the number and for each byte. 0: it was missing. */
   readonly revisions: Map<string, number>;
   bytes: number;
-  hasMissing: boolean;
+  /** One bit for each database in which a watched key was missing. */
+  missingIn: number;
   /** EXEC fails, whatever the store says. */
   isBroken: boolean;
 }

@@ -33,6 +33,7 @@ export function runWords(
   const { list, call, progress } = context;
   const isRead = operation === OPERATION.READ_COMMANDS;
   const isValid = list.validate(bytes, valueAt, valueAt + valueBytes) === null;
+  state.budget.spent += valueBytes;
   if (!isValid || (isRead && (list.flags & COMMAND.WRITES) !== 0)) {
     lane.push(STATUS.MALFORMED, 0, NONE, 0, 0);
     list.end();

@@ -1,7 +1,7 @@
 /** The commands that list, close and watch this node's clients. */
 import type { Arguments } from '../../../commands/arguments.ts';
 import { error, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { CONNECTION, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { SLOW, CONNECTION, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
 import { ADMIN, type Answer, inOrder, localCommands } from '../local.ts';
 import type { ClientStatus } from '../server.ts';
@@ -163,7 +163,7 @@ const monitor: Answer = (call, { connection }) => {
 // biome-ignore format: a table
 export const CLIENT_COMMANDS = [
   ...localCommands('connection', [
-    ['CLIENT|LIST [TYPE type | ID id [id ...]]', -2, LOCAL | ADMIN, NO_KEY, list,
+    ['CLIENT|LIST [TYPE type | ID id [id ...]]', -2, LOCAL | ADMIN | SLOW, NO_KEY, list,
       "Describes this node's clients"],
     ['CLIENT|INFO', 2, LOCAL, NO_KEY, info, 'Describes the connection'],
     ['CLIENT|KILL [address] [ID id] [ADDR address] [TYPE type] [USER username] [SKIPME <YES | NO>]',

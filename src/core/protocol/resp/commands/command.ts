@@ -3,7 +3,7 @@ import { Glob } from '../../../../base/glob.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
 import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { COMMAND, LOCAL, NO_KEY, someKey } from '../../../commands/row.ts';
+import { SLOW, COMMAND, LOCAL, NO_KEY, someKey } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
 import { type Argument, argumentsOf } from '../syntax.ts';
@@ -230,10 +230,10 @@ export function describingCommands(index: () => Index): readonly AnyCommand[] {
   };
   // biome-ignore format: a table
   return localCommands('server', [
-    ['COMMAND', -1, LOCAL, NO_KEY, info, 'Describes all commands'],
+    ['COMMAND', -1, LOCAL | SLOW, NO_KEY, info, 'Describes all commands'],
     ['COMMAND|COUNT', 2, LOCAL, NO_KEY, count, 'Counts the commands'],
-    ['COMMAND|INFO [name ...]', -2, LOCAL, NO_KEY, info, "Returns commands' arity, flags and keys"],
-    ['COMMAND|DOCS [name ...]', -2, LOCAL, NO_KEY, docs,
+    ['COMMAND|INFO [name ...]', -2, LOCAL | SLOW, NO_KEY, info, "Returns commands' arity, flags and keys"],
+    ['COMMAND|DOCS [name ...]', -2, LOCAL | SLOW, NO_KEY, docs,
       "Returns commands' summaries and arguments"],
     ['COMMAND|LIST [FILTERBY <MODULE name | ACLCAT category | PATTERN pattern>]', -2, LOCAL, NO_KEY,
       list, "Returns the commands' names"],

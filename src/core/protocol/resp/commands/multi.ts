@@ -30,6 +30,8 @@ import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
 /** Roughly the memory of a queued command, without its words. */
 const QUEUED_BYTES = 96;
 const QUEUED_LOCAL_BYTES = 1024;
+/** The same for a long report. All reports of a queue are written in one turn. */
+const QUEUED_REPORT_BYTES = 128 * 1024;
 /** These change how later commands of the queue are sent. */
 const FORESEEN: ReadonlySet<string> = new Set(['select', 'hello']);
 
@@ -63,7 +65,8 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   else if (FORESEEN.has(command.name)) command.translate!(call.answering(args, after), after);
   queue.numbers.push(state.lastCommand);
   queue.hasLocal ||= isLocal;
-  queue.bytes += args.spanBytes + (isLocal ? QUEUED_LOCAL_BYTES : QUEUED_BYTES);
+  const localBytes = hasFlag(command, COMMAND.SLOW) ? QUEUED_REPORT_BYTES : QUEUED_LOCAL_BYTES;
+  queue.bytes += args.spanBytes + (isLocal ? localBytes : QUEUED_BYTES);
   const isLong = hasLongKey(command, args);
   if (!isLong && queue.bytes <= COMMAND_BYTES_MAX) return QUEUED;
   abortQueue(state);

@@ -12,16 +12,18 @@ import { CONDITION_KIND } from '../../../commands/list.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
 import { someKey } from '../../../commands/row.ts';
 import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';
-import { DATABASES, STATUS } from '../../../types.ts';
+import { STATUS } from '../../../types.ts';
 import type { Answer, AnyCommand } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Watch } from '../state.ts';
 
 const nameOf = (database: number, key: string): string => String.fromCharCode(database) + key;
 
+const keyOf = (name: string): Uint8Array => latin1Bytes(name.slice(1));
+
 export const watch: Answer = (call, state) => {
   if (state.queue !== null) return error('ERR WATCH inside MULTI is not allowed');
-  state.watch ??= { revisions: new Map(), bytes: 0, hasMissing: false, isBroken: false };
+  state.watch ??= { revisions: new Map(), bytes: 0, missingIn: 0, isBroken: false };
   const watched = state.watch;
   const { args, payload } = call;
   if (watched.bytes + args.spanBytes + args.count * TX_COMMAND_BYTES > COMMAND_BYTES_MAX) {
@@ -39,7 +41,7 @@ export const watch: Answer = (call, state) => {
   call.blocks = keys.length > 0;
   return (out, rows) => {
     for (const key of keys) {
-      watched.hasMissing = rows.next() === STATUS.NOT_FOUND || watched.hasMissing;
+      if (rows.next() === STATUS.NOT_FOUND) watched.missingIn |= 1 << key.charCodeAt(0);
       watched.revisions.set(key, rows.revision);
     }
     OK(out, rows);
@@ -52,12 +54,7 @@ export const unwatch: Answer = (_, state) => {
 };
 
 function addCondition({ list }: Call, name: string, kind: number, revision: number): void {
-  list.addCondition({
-    database: name.charCodeAt(0),
-    kind,
-    revision,
-    key: latin1Bytes(name.slice(1)),
-  });
+  list.addCondition({ database: name.charCodeAt(0), kind, revision, key: keyOf(name) });
 }
 
 export function addConditions(call: Call, { revisions }: Watch): void {
@@ -70,7 +67,7 @@ export function addConditions(call: Call, { revisions }: Watch): void {
 export function tryAddChecks(call: Call, { revisions }: Watch): boolean {
   for (const [name, revision] of revisions) {
     if (name.charCodeAt(0) !== call.database) return false;
-    call.payload.addWithKey(TX.CHECK, latin1Bytes(name.slice(1)));
+    call.payload.addWithKey(TX.CHECK, keyOf(name));
     call.payload.condition(CONDITION.REVISION).second(revision);
   }
   call.conditions = revisions.size;
@@ -83,7 +80,8 @@ export function guardWords(call: Call, watched: Watch, command: AnyCommand): Rep
   someKey(command, call.args, (args, word) => {
     const key = args.text(word);
     // MOVE and COPY may write to any database.
-    for (let database = 0; database < DATABASES; database++) {
+    for (let database = 0; watched.missingIn >>> database !== 0; database++) {
+      if ((watched.missingIn & (1 << database)) === 0) continue;
       const name = nameOf(database, key);
       if (watched.revisions.get(name) === 0) missing.add(name);
     }

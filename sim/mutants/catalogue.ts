@@ -1,4 +1,5 @@
 /** All mutants, by area. */
+import { BUDGET_MUTANTS } from './budget.ts';
 import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
 import { ELECTION_MUTANTS } from './election.ts';
@@ -18,6 +19,7 @@ const BUGS: readonly Mutant[] = [
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...REDIS_MUTANTS,
+  ...BUDGET_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

@@ -6,7 +6,7 @@ import type { Arguments } from './arguments.ts';
 import { BAD_OFFSET, isOffset, TOO_LONG } from './bitmaps.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { SHALLOW, commands, EXPANDS, GROWS, ONE_KEY, READS, type Run } from './row.ts';
+import { commands, EXPANDS, GROWS, ONE_KEY, READS, type Run, SHALLOW } from './row.ts';
 
 const WORDS = { GET: 3, SET: 4, INCRBY: 4, OVERFLOW: 2 } as const;
 const OVERFLOWS = ['WRAP', 'SAT', 'FAIL'] as const;

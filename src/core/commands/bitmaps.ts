@@ -6,7 +6,17 @@ import { bitAt, combine, countOnes, findBit } from './bits.ts';
 import { failureText } from './failures.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { RANGE, SHALLOW, commands, EXPANDS, GROWS, type KeyWords, ONE_KEY, READS, type Run } from './row.ts';
+import {
+  commands,
+  EXPANDS,
+  GROWS,
+  type KeyWords,
+  ONE_KEY,
+  RANGE,
+  READS,
+  type Run,
+  SHALLOW,
+} from './row.ts';
 
 /** Redis' limit on an offset. A value here is shorter, but reading beyond its end is no error. */
 const OFFSET_BITS_MAX = 2 ** 32;

@@ -3,7 +3,7 @@ import { WORK } from '../budget.ts';
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
-import { SLOW, commands, READS, type Run, TWO_KEYS } from './row.ts';
+import { commands, READS, type Run, SLOW, TWO_KEYS } from './row.ts';
 import type { RespWriter } from './writer.ts';
 
 /** The table has a cell for each pair of bytes. With one very short value, this many take 0.1 s. */

@@ -184,7 +184,7 @@ export const textOf = (bytes: Uint8Array): string => {
   return text;
 };
 
-function rowsOf(lane: StoreOut['writes']): Row[] {
+export function rowsOf(lane: StoreOut['writes']): Row[] {
   return Array.from({ length: lane.count }, (_, row) => ({
     status: lane.status[row]!,
     revision: lane.revision[row]!,

@@ -22,7 +22,7 @@ export function clientStatus(
     lastCommand: resp?.lastCommand ?? connection.lastCommand,
     requests: slots.tail,
     openRequests: slots.pending,
-    unparsedBytes: protocol.tail.used,
+    unparsedBytes: protocol.tail.used + protocol.backlog.length,
     unsentBytes: queuedBytes + slots.keptBytes,
     bytesIn,
     bytesOut,

@@ -48,7 +48,14 @@ class Fixture {
       status: () => expect.unreachable(),
       level: () => 0,
     };
-    this.connections = new Connections({ nodeId: 1, net, limits, local, turnWorkMax: 1_000, estimate: () => 1 });
+    this.connections = new Connections({
+      nodeId: 1,
+      net,
+      limits,
+      local,
+      turnWorkMax: 1_000,
+      estimate: () => 1,
+    });
     this.connections.open(1, millis(0));
   }
 

@@ -109,7 +109,7 @@ test('nothing after WATCH is parsed before its reply', () => {
     { kind: 'resume' },
   ];
   for (const event of events) protocol.step(state, event, millis(0), out);
-  expect([out.requests.count, state.tail.used]).toEqual([1, 14]);
+  expect([out.requests.count, state.backlog.length]).toEqual([1, 14]);
 });
 
 test('a value that is too large is skipped without being buffered, and aborts a queue', () => {

@@ -1,7 +1,7 @@
 /** The commands that list, close and watch this node's clients. */
 import type { Arguments } from '../../../commands/arguments.ts';
 import { error, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { SLOW, CONNECTION, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
 import { ADMIN, type Answer, inOrder, localCommands } from '../local.ts';
 import type { ClientStatus } from '../server.ts';

@@ -3,7 +3,7 @@ import { Glob } from '../../../../base/glob.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
 import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { SLOW, COMMAND, LOCAL, NO_KEY, someKey } from '../../../commands/row.ts';
+import { COMMAND, LOCAL, NO_KEY, SLOW, someKey } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
 import { type Argument, argumentsOf } from '../syntax.ts';

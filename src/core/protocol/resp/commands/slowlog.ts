@@ -1,6 +1,6 @@
 /** SLOWLOG reads the node's slow log. */
 import { error, OK } from '../../../commands/replies.ts';
-import { SLOW, LOCAL, NO_KEY } from '../../../commands/row.ts';
+import { LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import type { SlowEntry } from '../activity/slow-log.ts';
 import { ADMIN, type Answer, inOrder, localCommands, wrongSubcommand } from '../local.ts';

@@ -1,0 +1,36 @@
+/** Bugs that let one client take more than its share of a turn. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'B1',
+    tier: 1,
+    violates: [],
+    also: ['turn-budget'],
+    note: 'a turn has no budget',
+    edits: [
+      {
+        file: 'src/core/budget.ts',
+        find: 'return this.spent >= this.limit;',
+        replace: 'return false;',
+      },
+    ],
+  },
+  {
+    id: 'B2',
+    tier: 2,
+    violates: [],
+    also: ['turn-budget'],
+    note: 'a turn parses all input that has arrived',
+    edits: [{ file: 'src/core/protocol/state.ts', find: 'out.credit > 0 && ', replace: '' }],
+  },
+  {
+    id: 'B3',
+    tier: 2,
+    violates: ['LIVE'],
+    note: 'a node sleeps although a job has paused',
+    edits: [{ file: 'src/node/tick.ts', find: ' || hasStoreWork(node)', replace: '' }],
+  },
+];
+
+export const BUDGET_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

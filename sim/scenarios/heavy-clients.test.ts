@@ -1,0 +1,134 @@
+/** One client asks for much more than a turn may do. The invariant turn-budget judges each turn. */
+import { describe, expect, test } from 'vitest';
+import { asciiBytes } from '../../src/base/text.ts';
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { STATUS } from '../../src/core/types.ts';
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
+import { startScenario } from './directed.ts';
+import { type RedisCommand, ScriptedRedisClient } from './redis-client.ts';
+import type { Scenario } from './scenario.ts';
+
+const VALUE = 'v'.repeat(20_000);
+const REPLY = `$${VALUE.length}\r\n${VALUE}\r\n`;
+const LIMITS = {
+  ...NODE_DEFAULTS.limits,
+  openWorkMax: 50_000,
+  unsentBytesMax: 25_000,
+  unsentTotalBytesMax: 8_000_000,
+};
+
+function start(featureLevel = DEFAULT_SETTINGS.featureLevel): Scenario {
+  const settings = { ...DEFAULT_SETTINGS, featureLevel };
+  const knobs = { settings, turnWorkMax: 100_000, turnValueBytesMax: 200_000, limits: LIMITS };
+  const scenario = startScenario(3, knobs, { clients: 0 });
+  scenario.request((client) => client.put('first', ''));
+  scenario.converge();
+  return scenario;
+}
+
+const times = (count: number, command: RedisCommand): RedisCommand[] => Array(count).fill(command);
+
+describe.each(['leader', 'follower'] as const)('at the %s', (place) => {
+  test.each<[string, number, RedisCommand[]]>([
+    ['SET', 4, [['SET', 'k', VALUE]]],
+    ['SET with an expiry', 4, [['SET', 'k', VALUE, 'EX', '1000']]],
+    ['SET with an expiry', 3, [['SET', 'k', VALUE, 'EX', '1000']]],
+    ['MSET and RENAME', 4, [['MSET', 'a', '1', 'b', VALUE], 'RENAME b k']],
+    ['SET and COPY', 3, [['SET', 'b', VALUE], 'COPY b k']],
+    ['APPENDs', 4, times(20, ['APPEND', 'k', VALUE.slice(0, 1_000)])],
+    ['SETRANGE', 4, [['SETRANGE', 'k', '0', VALUE]]],
+  ])('GETs right after %s all get their value at level %d', (_, level, writes) => {
+    const scenario = start(level);
+    const client = new ScriptedRedisClient(scenario, scenario[place]()!);
+    const replies = client.ask(...writes, ...times(40, 'GET k'));
+    expect(replies.slice(writes.length).map((reply) => reply === REPLY)).toEqual(
+      Array(40).fill(true),
+    );
+  });
+});
+
+test('another client waits for a few requests of a long pipeline, not for all', () => {
+  const scenario = start();
+  const leader = scenario.leader()!;
+  const heavy = new ScriptedRedisClient(scenario, leader);
+  const light = new ScriptedRedisClient(scenario, leader);
+  heavy.ask(['SET', 'k', VALUE]);
+  heavy.send(times(100, ['SET', 'k', VALUE, 'GET']));
+  const { counters } = scenario.state(leader);
+  heavy.read(3);
+  const before = counters.puts;
+  expect(light.ask('SET other 1')).toEqual(['+OK\r\n']);
+  expect(counters.puts - before).toBeLessThan(12);
+  expect(heavy.read(97)).toHaveLength(97);
+});
+
+test('commands that leave a large value alone share their entries', () => {
+  const scenario = start();
+  const leader = scenario.leader()!;
+  const client = new ScriptedRedisClient(scenario, leader);
+  client.ask(['SET', 'k', VALUE]);
+  const { counters } = scenario.state(leader);
+  const before = counters.proposals;
+  const commands = [
+    'EXPIRE k 1000',
+    'APPEND k x',
+    'SETBIT k 70000 1',
+    'GETRANGE k 0 9',
+    'STRLEN k',
+  ];
+  client.ask(...Array(20).fill(commands).flat());
+  expect(counters.proposals - before).toBeLessThan(10);
+});
+
+test('a node holds little for a client that pauses, and more for one that writes first', () => {
+  const scenario = start();
+  const leader = scenario.leader()!;
+  const client = new ScriptedRedisClient(scenario, leader);
+  client.ask(['SET', 'k', VALUE]);
+  client.connection.read(false);
+  client.send([...times(80, 'GET k'), 'SET last 1']);
+  scenario.pass(90);
+  const { connections } = scenario.state(leader);
+  expect(connections.unsentBytes).toBeLessThan(4 * LIMITS.unsentBytesMax + 2 * LIMITS.openWorkMax);
+  scenario.until(() => scenario.read('last') === '1');
+  client.connection.read(true);
+  expect(client.texts(81).filter((reply) => reply === REPLY)).toHaveLength(80);
+});
+
+test('a client that half-closes gets the replies to input that has waited', () => {
+  const scenario = start();
+  const client = new ScriptedRedisClient(scenario, scenario.leader()!);
+  client.ask(['SET', 'k', VALUE]);
+  client.send(times(30, 'GET k'));
+  client.connection.halfClose();
+  expect(client.read(30)).toHaveLength(30);
+  scenario.until(() => client.isClosed);
+});
+
+test('a native client gets every value of a long pipeline', () => {
+  const scenario = start();
+  const client = scenario.client(scenario.follower());
+  client.put('k', VALUE);
+  for (let n = 0; n < 40; n++) client.get('k');
+  scenario.until(() => client.replies.length === 41);
+  expect(client.replies.filter(({ status }) => status === STATUS.VALUE)).toHaveLength(40);
+});
+
+test.each([3, 4])('a stale read never sees half an MSET at level %d', (level) => {
+  const scenario = start(level);
+  const id = scenario.follower();
+  const writer = new ScriptedRedisClient(scenario, scenario.leader()!);
+  const reader = scenario.client(id);
+  const keys = Array.from({ length: 2_000 }, (_, n) => `k${n}`);
+  const { store } = scenario.replica(id)!;
+  writer.send([['MSET', ...keys.flatMap((key) => [key, '1'])]]);
+  const hasFirstKey = () => store.table.locate(asciiBytes('k0'), 0, 2);
+  scenario.until(hasFirstKey, { stepUs: 5 });
+  expect(store.paused).not.toBeNull();
+  scenario.pause(id);
+  reader.getStale('k1999');
+  scenario.pass(20);
+  scenario.resume(id);
+  expect(reader.answer()?.status).toBe(STATUS.VALUE);
+  expect(writer.texts(1)).toEqual(['+OK\r\n']);
+});

@@ -32,7 +32,7 @@ test('empty regions are dropped except for one spare, and the store can grow aga
   expect(blocks.reservedBytes).toBe(64 * MIB);
   replica.step({ kind: 'background', budget: 64 });
   expect(blocks.reservedBytes).toBe(32 * MIB);
-  expect(blocks.touchedBytes).toBe(30 * (MIB + 4096));
+  expect(blocks.touchedBytes).toBe(30 * (MIB + 3 * 4096));
   for (let key = 100; key < 140; key++) replica.one(put(`${key}`, VALUE));
   replica.state.slab.check();
   expect(replica.get('139').value === VALUE).toBe(true);

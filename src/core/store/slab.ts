@@ -77,6 +77,8 @@ export class Slab {
   #searchAtUnits = 0;
   usedUnits = 0;
   freeUnits = 0;
+  /** Records of more than 2 KiB. */
+  largeRecords = 0;
   movedFrom = 0;
   movedTo = 0;
 
@@ -204,11 +206,13 @@ export class Slab {
     this.#class[block] = 0;
     for (let at = 0; at < Math.min(count, PAGE_BLOCKS); at++) this.#pageOffset[block + at] = at;
     this.usedUnits += count * BLOCK_UNITS;
+    this.largeRecords++;
     return block * BLOCK_UNITS;
   }
 
   #freeRun(block: number): void {
     this.usedUnits -= this.blocks.runLength(block) * BLOCK_UNITS;
+    this.largeRecords--;
     this.blocks.free(block);
   }
 
@@ -242,6 +246,7 @@ export class Slab {
       address = page * BLOCK_UNITS + this.#slotsEverUsed[page]! * units;
       this.#slotsEverUsed[page]!++;
     }
+    if (sizeClass > EXACT_UNITS_MAX) this.largeRecords++;
     this.#freeSlots[sizeClass]!--;
     this.usedUnits += units;
     this.freeUnits -= units;
@@ -257,6 +262,7 @@ export class Slab {
     putU32(bytes, offset, 0);
     putU32(bytes, offset + 4, this.#freeHead[page]!);
     this.#freeHead[page] = address;
+    if (sizeClass > EXACT_UNITS_MAX) this.largeRecords--;
     this.#freeSlots[sizeClass]!++;
     this.usedUnits -= units;
     this.freeUnits += units;

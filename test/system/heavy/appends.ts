@@ -1,0 +1,47 @@
+/** Ten times as many APPENDs to one key may cost at most twelve times the CPU time. */
+import type { Cluster } from '../harness/cluster.ts';
+import { flush, scaled, valueOfSize } from './data.ts';
+import { repeated, succeed } from './exchange.ts';
+import { cpuMs, median } from './figures.ts';
+import type { Options } from './options.ts';
+import { Target } from './target.ts';
+
+/** Ten times as many nearly fill the largest value. */
+const APPENDS = 2_000;
+const APPEND_BYTES = 400;
+const RATIO_MAX = 12;
+/** One key's time is too short for the kernel's clock ticks. */
+const KEYS = 10;
+
+async function cpuMsPerKey(cluster: Cluster, appends: number): Promise<number> {
+  const target = await Target.find(cluster, 'leader');
+  await flush(target.address);
+  const before = cpuMs(cluster);
+  await target.watch(`${appends} × APPEND`, async () => {
+    for (let key = 0; key < KEYS; key++) {
+      const words = ['APPEND', `key:${key}`, valueOfSize(APPEND_BYTES)];
+      await succeed(target.address, repeated(words, appends));
+    }
+  });
+  await target.settle();
+  return (cpuMs(cluster) - before) / KEYS;
+}
+
+export async function runAppends(cluster: Cluster, { scale, rounds }: Options): Promise<boolean> {
+  const appends = scaled(APPENDS, scale);
+  const few: number[] = [];
+  const many: number[] = [];
+  // Compiling the nodes' code would count towards the smaller figure.
+  await cpuMsPerKey(cluster, 10 * appends);
+  for (let round = 1; round <= rounds; round++) {
+    few.push(await cpuMsPerKey(cluster, appends));
+    many.push(await cpuMsPerKey(cluster, 10 * appends));
+    console.log(`round ${round}: ${few.at(-1)} ms and ${many.at(-1)} ms`);
+  }
+  const ratio = median(many) / median(few);
+  console.log(
+    `CPU time of all nodes: ${median(few)} ms for ${appends} APPENDs, ${median(many)} ms for ` +
+      `${10 * appends}; ${ratio.toFixed(1)} times, limit ${RATIO_MAX}`,
+  );
+  return ratio <= RATIO_MAX;
+}

@@ -1,0 +1,77 @@
+/** Sends every command of the table with its heaviest inputs. None may cost the leader its place. */
+import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
+import type { Cluster } from '../harness/cluster.ts';
+import { CheckFailed, demand } from '../harness/verdict.ts';
+import { scaled } from './data.ts';
+import { runNative } from './native.ts';
+import type { Options } from './options.ts';
+import { RowTrial, type Sizes } from './row-trial.ts';
+import { type Role, Target, type Timing } from './target.ts';
+
+const PIPELINE = 300;
+const SHORT_PIPELINE = 40;
+/** The short form takes one in so many trials, and one form of each row. */
+const SHORT_STRIDE = 8;
+const SLOWEST_SHOWN = 10;
+
+interface Trial {
+  readonly name: string;
+  /** If not `isHeavy`, it only checks that it can build a valid command. */
+  run(target: Target, isHeavy: boolean): Promise<void>;
+}
+
+function trialsOf({ scale, isShort, seed, only }: Options): Trial[] {
+  const sizes: Sizes = { scale, pipeline: scaled(isShort ? SHORT_PIPELINE : PIPELINE, scale) };
+  const trials: Trial[] = COMMANDS.map((row) => ({
+    name: row.name,
+    async run(target, isHeavy) {
+      const trial = new RowTrial(row, target, sizes);
+      const forms = await trial.validForms();
+      const chosen = forms[Math.floor(seed / SHORT_STRIDE) % forms.length]!;
+      if (isHeavy) await trial.run(isShort ? [chosen] : forms);
+    },
+  }));
+  trials.push({
+    name: 'native',
+    run: async (target, isHeavy) => (isHeavy ? await runNative(target, sizes) : undefined),
+  });
+  const unknown = only.find((name) => !trials.some((trial) => trial.name === name));
+  demand(unknown === undefined, `--only: there is no command ${unknown}`);
+  return trials.filter(({ name }) => only.length === 0 || only.includes(name));
+}
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+
+export async function runCommands(cluster: Cluster, options: Options): Promise<boolean> {
+  const { isShort, seed, only } = options;
+  const roles: readonly Role[] = isShort ? ['leader'] : ['leader', 'follower'];
+  const timings: Timing[] = [];
+  let passed = 0;
+  let failed = 0;
+  if (isShort) console.log(`--seed ${seed}`);
+  for (const [position, trial] of trialsOf(options).entries()) {
+    const isHeavy = !isShort || only.length > 0 || (position + seed) % SHORT_STRIDE === 0;
+    for (const role of roles) {
+      const target = await Target.find(cluster, role);
+      const since = performance.now();
+      const title = `${trial.name} at the ${role}`;
+      try {
+        await trial.run(target, isHeavy);
+        if (isHeavy) await target.settle();
+        passed++;
+        if (isHeavy) console.log(`ok      ${title}, ${seconds(performance.now() - since)}`);
+      } catch (error) {
+        if (!(error instanceof CheckFailed)) throw error;
+        failed++;
+        console.log(`FAILED  ${title}: ${error.message}`);
+      }
+      for (const { what, ms } of target.timings) timings.push({ what: `${what} (${role})`, ms });
+    }
+  }
+  console.log('slowest:');
+  for (const { what, ms } of timings.sort((a, b) => b.ms - a.ms).slice(0, SLOWEST_SHOWN)) {
+    console.log(`${seconds(ms).padStart(9)}  ${what}`);
+  }
+  console.log(`${passed} passed, ${failed} failed`);
+  return failed === 0;
+}

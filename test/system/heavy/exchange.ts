@@ -1,0 +1,109 @@
+/**
+ * Sends a pipeline on a new Redis connection. It counts the replies and keeps only errors, so they
+ * may be gigabytes long.
+ *
+ * A command may silence the connection or change its mode. So RESET follows the pipeline, and then
+ * an unknown command, whose error marks the end.
+ */
+import net from 'node:net';
+import type { Address } from '../../../src/client/address.ts';
+import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
+import { demand } from '../harness/verdict.ts';
+
+/** Only catches hangs. */
+export const SILENCE_MS_MAX = 120_000;
+const END = 'end-of-the-pipeline';
+const TAIL = encodeCommands([['RESET'], [END]]);
+const UNAVAILABLE = /^(TRYAGAIN|CLUSTERDOWN|REFUSED|UNCERTAIN|MISCONF|OOM)\b/;
+const LF = 10;
+
+export type Words = readonly Word[];
+
+export interface Outcome {
+  replies: number;
+  /** The first error, and the number of the reply that holds it. */
+  error: string | null;
+  errorAt: number;
+  /** The first error that blames the cluster, not the command. */
+  unavailable: string | null;
+  /** Why the connection ended early. */
+  lost: string | null;
+}
+
+class ReplyCounter {
+  readonly outcome: Outcome = {
+    replies: 0,
+    error: null,
+    errorAt: -1,
+    unavailable: null,
+    lost: null,
+  };
+  isAtEnd = false;
+  #line = '';
+  #bulkBytesLeft = 0;
+  #elementsLeft = 0;
+
+  receive(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length; ) {
+      const skipped = Math.min(this.#bulkBytesLeft, bytes.length - at);
+      this.#bulkBytesLeft -= skipped;
+      at += skipped;
+      const end = bytes.indexOf(LF, at);
+      this.#line += bytes.toString('latin1', at, end < 0 ? bytes.length : end);
+      if (end < 0) return;
+      this.#read(this.#line[0]!, this.#line.slice(1, -1));
+      this.#line = '';
+      at = end + 1;
+    }
+  }
+
+  #read(kind: string, text: string): void {
+    const { outcome } = this;
+    if (kind === '-' && text.includes(END)) {
+      this.isAtEnd = true;
+      // The reply to RESET.
+      outcome.replies--;
+      return;
+    }
+    if (this.#elementsLeft > 0) this.#elementsLeft--;
+    else outcome.replies++;
+    if (kind === '-') {
+      if (outcome.error === null) outcome.errorAt = outcome.replies - 1;
+      outcome.error ??= text;
+      if (UNAVAILABLE.test(text)) outcome.unavailable ??= text;
+    } else if (text === '-1') return;
+    else if ('$='.includes(kind)) this.#bulkBytesLeft = Number(text) + 2;
+    else if ('*~%'.includes(kind)) this.#elementsLeft += Number(text) * (kind === '%' ? 2 : 1);
+  }
+}
+
+/** One command, encoded once and sent `times` times. */
+export const repeated = (words: Words, times: number): Uint8Array[] =>
+  Array(times).fill(encodeCommands([words]));
+
+export function exchange(address: Address, pieces: readonly Uint8Array[]): Promise<Outcome> {
+  const counter = new ReplyCounter();
+  const socket = net.connect(address).setNoDelay().setTimeout(SILENCE_MS_MAX);
+  socket.cork();
+  for (const piece of [...pieces, TAIL]) socket.write(piece);
+  socket.uncork();
+  return new Promise((resolve) => {
+    const end = (lost: string | null): void => {
+      resolve({ ...counter.outcome, lost });
+      socket.destroy();
+    };
+    socket.on('data', (bytes: Buffer) => {
+      counter.receive(bytes);
+      if (counter.isAtEnd) end(null);
+    });
+    socket.on('timeout', () => end(`no reply for ${SILENCE_MS_MAX / 1000} s`));
+    socket.on('error', ({ message }) => end(message));
+    socket.on('close', () => end('the node closed the connection'));
+  });
+}
+
+/** Fails unless every command succeeds. */
+export async function succeed(address: Address, pieces: readonly Uint8Array[]): Promise<void> {
+  const { lost, error } = await exchange(address, pieces);
+  demand(lost === null && error === null, `${lost ?? error}`);
+}

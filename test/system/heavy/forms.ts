@@ -1,0 +1,107 @@
+/** Derives from a row's syntax the ways to write its command: bare, and with each option. */
+import type { Command } from '../../../src/core/commands/row.ts';
+import { type Argument, argumentsOf } from '../../../src/core/protocol/resp/syntax.ts';
+
+export interface Slot {
+  /** Only an `open` slot may take other words than `word`. */
+  readonly kind: 'fixed' | 'key' | 'open';
+  readonly name: string;
+  readonly word: string;
+  /** The slots that repeat are next to each other. */
+  readonly repeats: boolean;
+}
+
+export type Form = readonly Slot[];
+
+/** Words for the placeholders for which `1` is invalid, or selects little. A form is made for each. */
+const WORDS: Readonly<Record<string, readonly string[]>> = {
+  command: ['MGET'],
+  cursor: ['0'],
+  end: ['-1'],
+  protover: ['3'],
+  setting: ['hash-max-listpack-entries'],
+  start: ['0'],
+  type: ['i64', 'normal', 'string'],
+  username: ['default'],
+};
+
+/** In any unit, as a duration or as a time, it keeps the key alive. */
+const FAR_TIME = '4000000000000';
+
+const fixed = (word: string): Slot => ({ kind: 'fixed', name: word, word, repeats: false });
+
+/** The first form has the first choice for each part. Each other one differs in one part. */
+function formsOfSequence(parts: readonly Argument[]): Form[] {
+  const choices = parts.map(formsOfArgument);
+  const withChoice = (varied: number, choice: Form): Form =>
+    choices.flatMap((forms, part) => (part === varied ? choice : forms[0]!));
+  const others = choices.flatMap((forms, part) => forms.slice(1).map((it) => withChoice(part, it)));
+  return [withChoice(-1, []), ...others];
+}
+
+function formsOfArgument(argument: Argument): Form[] {
+  const { token, isOptional, isMultiple } = argument;
+  const forms = formsWithoutToken(argument).map((form) => [
+    ...(token === null ? [] : [fixed(token)]),
+    ...form.map((slot) => ({ ...slot, repeats: slot.repeats || isMultiple })),
+  ]);
+  return isOptional ? [[], ...forms] : forms;
+}
+
+function formsWithoutToken({ type, name, parts }: Argument): Form[] {
+  switch (type) {
+    case 'pure-token':
+      return [[]];
+    case 'oneof':
+      return parts.flatMap(formsOfArgument);
+    case 'block':
+      return formsOfSequence(parts);
+    case 'key':
+      return [[{ kind: 'key', name, word: name, repeats: false }]];
+    default: {
+      const word = name === 'pattern' ? '*' : name.endsWith('seconds') ? FAR_TIME : '1';
+      return (
+        WORDS[name]?.map((it) => [fixed(it)]) ?? [[{ kind: 'open', name, word, repeats: false }]]
+      );
+    }
+  }
+}
+
+export function formsOf({ name, syntax, arity, keys }: Command<unknown>): Form[] {
+  const [first, last, step] = keys;
+  const isKey = (at: number, length: number): boolean =>
+    first > 0 &&
+    at >= first &&
+    at <= (last < 0 ? length + last : last) &&
+    (at - first) % step === 0;
+  return formsOfSequence(argumentsOf(syntax))
+    .map((form) => [...name.toUpperCase().split('|').map(fixed), ...form])
+    .filter(({ length }) => (arity < 0 ? length >= -arity : length === arity))
+    .map((form) =>
+      form.map((slot, at) =>
+        slot.kind === 'key' || isKey(at, form.length)
+          ? { ...slot, kind: 'key', word: `key:${at}` }
+          : slot,
+      ),
+    );
+}
+
+export const wordsOf = (form: Form): string[] => form.map(({ word }) => word);
+
+export const keysOf = (form: Form): string[] => wordsOf(form.filter(({ kind }) => kind === 'key'));
+
+export const textOf = (form: Form): string =>
+  form.map(({ name, repeats }) => (repeats ? `${name}…` : name)).join(' ');
+
+/** The command with `times` repetitions. `wordOf` chooses the words in each. */
+export function withRepeats(
+  form: Form,
+  times: number,
+  wordOf: (slot: Slot, time: number) => string,
+): string[] {
+  const group = form.filter(({ repeats }) => repeats);
+  const from = form.indexOf(group[0]!);
+  const words = wordsOf(form.slice(0, from));
+  for (let time = 0; time < times; time++) for (const slot of group) words.push(wordOf(slot, time));
+  return words.concat(wordsOf(form.slice(from + group.length)));
+}

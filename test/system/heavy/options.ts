@@ -1,0 +1,36 @@
+/** The flags that main.ts describes. */
+import { parseArgs } from 'node:util';
+import { demand } from '../harness/verdict.ts';
+
+const DAY_MS = 86_400_000;
+
+export interface Options {
+  readonly test: string;
+  readonly scale: number;
+  readonly isShort: boolean;
+  readonly seed: number;
+  readonly rounds: number;
+  /** Empty: all. */
+  readonly only: readonly string[];
+}
+
+export function readOptions(): Options {
+  const { values, positionals } = parseArgs({
+    allowPositionals: true,
+    options: {
+      scale: { type: 'string', default: '1' },
+      short: { type: 'boolean', default: false },
+      seed: { type: 'string', default: `${Math.floor(Date.now() / DAY_MS)}` },
+      rounds: { type: 'string', default: '5' },
+      only: { type: 'string' },
+    },
+  });
+  const scale = Number(values.scale);
+  const seed = Number(values.seed);
+  const rounds = Number(values.rounds);
+  demand(scale >= 0.001 && scale <= 1, '--scale: a share from 0.001 to 1');
+  demand(Number.isInteger(seed) && seed >= 0, '--seed: a whole number');
+  demand(Number.isInteger(rounds) && rounds > 0, '--rounds: a whole number above 0');
+  const only = values.only?.toLowerCase().split(',') ?? [];
+  return { test: positionals.join(' '), scale, isShort: values.short, seed, rounds, only };
+}

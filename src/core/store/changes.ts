@@ -9,8 +9,10 @@
 import { assert } from '../../base/assert.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { WORK } from '../budget.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
 import { newTable } from './databases.ts';
+import { allocateRecord, editRecord } from './large-records.ts';
 import {
   readRecord,
   recordKeyAt,
@@ -22,15 +24,21 @@ import {
 import type { Session } from './sessions.ts';
 import type { StoreState } from './state.ts';
 import type { Table } from './table.ts';
+import type { ValueEdits } from './value-edits.ts';
 
 const NO_OFFSET = -1;
+/** The work of creating a table with its shards. */
+const TABLE_WORK = 64 * WORK.KEY;
 const NO_KEY: ChangedKey = { key: new Uint8Array(0), keyAt: 0, keyBytes: 0 };
 
 /** Stores the record described by `scratch.write` in the slot located last. */
 export function storeRecord(state: StoreState): void {
   const { table, slab } = state;
   const { write } = state.scratch;
-  const units = recordUnits(write.keyBytes, write.headBytes + write.tailBytes, write.deadline);
+  const valueBytes = write.headBytes + write.tailBytes;
+  const units = recordUnits(write.keyBytes, valueBytes, write.deadline);
+  // The value is hashed and copied.
+  state.budget.spent += WORK.KEY + write.keyBytes + 2 * valueBytes;
   state.changes?.push(CHANGE.SET, write.revision, table.database, write);
   if (table.address !== 0) savePreimage(state);
   if (canOverwriteInPlace(state, units)) {
@@ -38,9 +46,9 @@ export function storeRecord(state: StoreState): void {
     const keyAt = recordKeyAt(slab.bytesAt(address), slab.offsetAt(address));
     table.beginRewrite();
     writeRecord(state, address, keyAt);
-    table.endRewrite();
+    table.endRewrite(address);
   } else {
-    const address = slab.allocate(units);
+    const address = allocateRecord(slab, units, valueBytes);
     writeRecord(state, address, NO_OFFSET);
     table.store(address);
   }
@@ -82,9 +90,39 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   copyBytes(bytes, record.valueAt + write.headBytes, write.tail, write.tailAt, write.tailBytes);
 }
 
+/**
+ * Like `storeRecord`, but reuses the large record at `address` (see `editRecord`). That is the
+ * located record, or one from `takeRecord`.
+ */
+export function storeEdited(state: StoreState, address: number, edits: ValueEdits | null): void {
+  const { table } = state;
+  const { write } = state.scratch;
+  state.changes?.push(CHANGE.SET, write.revision, table.database, write);
+  if (table.address !== 0) savePreimage(state);
+  if (address === table.address) {
+    table.beginRewrite();
+    table.endRewrite(editRecord(state, address, edits));
+  } else {
+    table.store(editRecord(state, address, edits));
+  }
+}
+
+/** Takes the record located last out of its table, and reports no change. Returns its address. */
+export function takeRecord(state: StoreState): number {
+  state.budget.spent += WORK.KEY;
+  savePreimage(state);
+  return state.table.take();
+}
+
+/** Reports the removal of a key whose record was taken. */
+export function noteDeleted(state: StoreState, key: ChangedKey): void {
+  state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
+}
+
 /** Removes the record located last. The caller has advanced the revision. */
 export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
   const { table, slab, changes } = state;
+  state.budget.spent += WORK.KEY;
   if (kind === CHANGE.EXPIRE) state.expiredKeys++;
   if (changes !== null) {
     const key = slab.bytesAt(table.address);
@@ -106,6 +144,7 @@ export function noteExpired(state: StoreState, key: ChangedKey): void {
 export function flushTable(state: StoreState): void {
   const { table, tables } = state;
   state.changes?.push(CHANGE.FLUSH, state.revision, table.database, NO_KEY);
+  state.budget.spent += TABLE_WORK;
   retireTable(state, table);
   state.table = newTable(state, table.database);
   tables[tables.indexOf(table)] = state.table;
@@ -154,7 +193,9 @@ function savePreimage(state: StoreState): void {
   if (snapshot === null || !snapshot.sources.includes(table)) return;
   const { record } = state.scratch;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  const { pendingBytes } = snapshot;
   snapshot.saveRecord(record, table);
+  state.budget.spent += 2 * (snapshot.pendingBytes - pendingBytes);
   dropFullSnapshot(state);
 }
 

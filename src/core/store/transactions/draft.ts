@@ -3,20 +3,22 @@
  *
  * 1. Commands change only the draft. So the exact size of the data and of the result is known
  *    before the table changes, and a transaction that does not fit needs no undo.
- * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. Nothing
- *    is copied until the commit.
+ * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. A large
+ *    one may have edits on top (draft-values.ts).
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
-import type { Budget } from '../../budget.ts';
+import { type Budget, WORK } from '../../budget.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
-import { hasPassed, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
+import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
 import type { Table } from '../table.ts';
+import type { ValueEdits } from '../value-edits.ts';
+import { KeyIndex, NO_ROW, ROWS_KEPT } from './key-index.ts';
 
 const NONE = new Uint8Array(0);
-/** More key objects and buckets than this are freed after their transaction. */
-const KEYS_KEPT = 1024;
+/** The work of visiting one key object. */
+const VISIT_WORK = 8 * WORK.STEP;
 
 export class DraftKey {
   database = 0;
@@ -25,14 +27,18 @@ export class DraftKey {
   keyBytes = 0;
   hashHigh = 0;
   hashLow = 0;
-  /** False for a key that has expired. The next five fields mean nothing then. */
+  /** False for a key that has expired. The next seven fields mean nothing then. */
   exists = false;
   value: Uint8Array = NONE;
   valueAt = 0;
   valueBytes = 0;
+  /** Changes on top of `value`, which `valueBytes` includes. Only a large value has them. */
+  edits: ValueEdits | null = null;
   deadline = NO_DEADLINE;
   /** `value` is a region of the slab, which the commit may overwrite. */
   isInSlab = false;
+  /** The key whose record holds this large value. The commit reuses it for this key alone. */
+  origin: DraftKey | null = null;
   /** 0 if the key does not exist. */
   revision = 0;
   /** What the key counts towards the quota. An expired key counts until it is removed. */
@@ -46,7 +52,6 @@ export class DraftKey {
   wasTouched = false;
   /** The request reports `wasTouched`, so the key stays in the draft when its database is flushed. */
   isObserved = false;
-  nextInBucket: DraftKey | null = null;
 }
 
 export class Draft {
@@ -71,10 +76,18 @@ export class Draft {
   /** The first `changedCount` are the changed keys, in the order of their first change. */
   readonly changed: DraftKey[] = [];
   changedCount = 0;
+  /** How many changed keys the commit has prepared, and how many it has stored. */
+  preparedCount = 0;
+  committedCount = 0;
+  /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
+  readonly taken = new Map<DraftKey, number>();
   #state: StoreState | null = null;
+  /** By row of the index. Those beyond its count are spare. */
   readonly #keys: DraftKey[] = [];
-  #count = 0;
-  #buckets = newBuckets(KEYS_KEPT);
+  readonly #index = new KeyIndex();
+  /** One bit for each database that may have a key in `#keys`, and that has one in `changed`. */
+  #usedDatabases = 0;
+  #changedDatabases = 0;
   /** By database: keys created minus keys removed. */
   readonly #addedKeys = new Int32Array(DATABASES);
   /** By database: the unexpired keys in its table, if it has its bit in `#counted`. */
@@ -106,27 +119,33 @@ export class Draft {
     this.workBytes = 0;
     this.hits = 0;
     this.misses = 0;
+    this.preparedCount = 0;
+    this.committedCount = 0;
+    this.#usedDatabases = 0;
+    this.#changedDatabases = 0;
     this.#counted = 0;
   }
 
   /** Drops all references, so that the draft keeps no entry, region or table alive. */
   end(): void {
-    for (let row = 0; row < this.#count; row++) {
+    if (this.#keys.length > ROWS_KEPT) {
+      this.#keys.length = 0;
+      this.changed.length = 0;
+      this.#addedKeys.fill(0);
+    }
+    for (let row = Math.min(this.#index.count, this.#keys.length) - 1; row >= 0; row--) {
       const key = this.#keys[row]!;
-      this.#buckets[this.#bucketOf(key.hashLow)] = null;
       this.#addedKeys[key.database] = 0;
       key.key = NONE;
       key.value = NONE;
-      key.nextInBucket = null;
+      key.edits = null;
+      key.origin = null;
     }
-    this.#count = 0;
+    if (this.taken.size > 0) this.#freeTaken();
+    this.#index.clear();
     this.changedCount = 0;
     this.#state = null;
     this.#record.bytes = NONE;
-    if (this.#keys.length <= KEYS_KEPT) return;
-    this.#keys.length = KEYS_KEPT;
-    this.changed.length = 0;
-    this.#buckets = newBuckets(KEYS_KEPT);
   }
 
   isFlushed(database: number): boolean {
@@ -137,12 +156,12 @@ export class Draft {
   find(bytes: Uint8Array, keyAt: number, keyBytes: number, database: number): DraftKey {
     const table = tableOf(this.#state!, database);
     const isStored = table.locate(bytes, keyAt, keyAt + keyBytes) && !this.isFlushed(database);
-    let key = this.#buckets[this.#bucketOf(table.hashLow)] ?? null;
-    for (; key !== null; key = key.nextInBucket) {
-      const isCandidate = key.hashLow === table.hashLow && key.keyBytes === keyBytes;
-      if (isCandidate && key.database === database && isNamed(key, bytes, keyAt)) return key;
+    for (let row = this.#index.first(table.hashLow); row !== NO_ROW; row = this.#index.next(row)) {
+      const key = this.#keys[row]!;
+      const isCandidate = key.keyBytes === keyBytes && key.database === database;
+      if (isCandidate && isNamed(key, bytes, keyAt)) return key;
     }
-    key = this.#newKey(table, bytes, keyAt, keyBytes);
+    const key = this.#newKey(table, bytes, keyAt, keyBytes);
     if (isStored) this.#load(table, key);
     return key;
   }
@@ -158,20 +177,37 @@ export class Draft {
     key.value = bytes;
     key.valueAt = at;
     key.valueBytes = count;
+    key.edits = null;
     key.isInSlab = false;
+    key.origin = null;
     this.#noteChange(key, true);
   }
 
-  /** The key must exist. Its record is written again, because the deadline is part of it. */
+  /** Notes a change by `key.edits`. */
+  setLength(key: DraftKey, valueBytes: number): void {
+    key.valueBytes = valueBytes;
+    this.#noteChange(key, true);
+  }
+
+  /** The key must exist. */
   setDeadline(key: DraftKey, deadline: number): void {
     key.deadline = deadline;
     this.#noteChange(key, true);
   }
 
   copy(source: DraftKey, target: DraftKey): void {
-    this.setValue(target, source.value, source.valueAt, source.valueBytes);
-    target.isInSlab = source.isInSlab;
+    const { edits, valueBytes } = source;
+    if (edits === null) this.#share(source, target);
+    else this.setValue(target, edits.read(0, valueBytes), 0, valueBytes);
     target.deadline = source.deadline;
+  }
+
+  rename(source: DraftKey, target: DraftKey): void {
+    this.#share(source, target);
+    target.edits = source.edits;
+    target.origin = source.origin;
+    target.deadline = source.deadline;
+    this.remove(source);
   }
 
   remove(key: DraftKey): void {
@@ -181,20 +217,14 @@ export class Draft {
   /** Empties the database, unless the transaction has found it empty and changed nothing. */
   flush(database: number): void {
     const table = tableOf(this.#state!, database);
-    if (!this.isChanged && table.keys === 0) return;
-    if (!this.isFlushed(database)) this.addedBytes -= table.logicalBytes;
-    this.#forgetKeys(database);
-    this.isChanged = true;
-    this.flushed |= 1 << database;
-    this.#addedKeys[database] = 0;
+    if (this.isChanged || table.keys > 0) this.#flush(1 << database);
   }
 
   flushAll(): void {
     // Tables that only this replica has are empty, so they must not count as work or as changes.
-    const used = new Set(this.changed.slice(0, this.changedCount).map(({ database }) => database));
-    for (const { database, keys } of this.#state!.tables) {
-      if (keys > 0 || used.has(database)) this.flush(database);
-    }
+    let databases = this.#changedDatabases;
+    for (const { database, keys } of this.#state!.tables) if (keys > 0) databases |= 1 << database;
+    if (databases !== 0) this.#flush(databases);
   }
 
   /** False: `count` needs `noteTableKeys` first. */
@@ -220,12 +250,24 @@ export class Draft {
     if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
   }
 
+  #share(source: DraftKey, target: DraftKey): void {
+    this.setValue(target, source.value, source.valueAt, source.valueBytes);
+    target.isInSlab = source.isInSlab;
+  }
+
+  /** Only a commit that was abandoned leaves records here. */
+  #freeTaken(): void {
+    for (const address of this.taken.values()) if (address !== 0) this.#state!.slab.free(address);
+    this.taken.clear();
+  }
+
   #noteChange(key: DraftKey, exists: boolean): void {
     const logicalBytes = exists ? key.keyBytes + key.valueBytes + KEY_OVERHEAD_BYTES : 0;
     this.addedBytes += logicalBytes - key.logicalBytes;
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists) this.workBytes += key.valueBytes;
     if (!key.isChanged) this.changed[this.changedCount++] = key;
+    this.#changedDatabases |= 1 << key.database;
     this.isChanged = true;
     key.isChanged = true;
     key.wasTouched = true;
@@ -236,9 +278,9 @@ export class Draft {
 
   /** A missing key with the hash that the table located last. */
   #newKey(table: Table, bytes: Uint8Array, keyAt: number, keyBytes: number): DraftKey {
-    if (this.#count === this.#buckets.length) this.#growBuckets();
-    if (this.#count === this.#keys.length) this.#keys.push(new DraftKey());
-    const key = this.#keys[this.#count++]!;
+    const row = this.#index.count;
+    if (row === this.#keys.length) this.#keys.push(new DraftKey());
+    const key = this.#keys[row]!;
     key.database = table.database;
     key.key = bytes;
     key.keyAt = keyAt;
@@ -248,7 +290,8 @@ export class Draft {
     key.wasTouched = false;
     key.isObserved = false;
     makeMissing(key);
-    this.#link(key);
+    this.#index.add(key.hashLow);
+    this.#usedDatabases |= 1 << key.database;
     return key;
   }
 
@@ -267,50 +310,58 @@ export class Draft {
     key.valueAt = record.valueAt;
     key.valueBytes = record.valueBytes;
     key.isInSlab = true;
+    if (isLarge(record.valueBytes)) key.origin = key;
     key.deadline = record.deadline;
     key.revision = record.revision;
   }
 
-  /** Takes the keys of a flushed database out of the draft. */
-  #forgetKeys(database: number): void {
-    const keys = this.#keys.slice(0, this.#count);
-    for (const key of keys) {
-      this.#buckets[this.#bucketOf(key.hashLow)] = null;
-      if (key.database !== database) continue;
-      this.addedBytes -= key.logicalBytes - key.storedBytes;
-      makeMissing(key);
+  /** `databases` has one bit for each. */
+  #flush(databases: number): void {
+    let keptKeys = this.#index.count;
+    const forgotten = this.#forgetKeys(databases);
+    for (const { database, logicalBytes } of this.#state!.tables) {
+      if ((databases & (1 << database)) === 0) continue;
+      if (!this.isFlushed(database)) this.addedBytes -= logicalBytes;
+      keptKeys -= forgotten[database]!;
+      this.workBytes += KEY_OVERHEAD_BYTES * keptKeys;
+      this.#addedKeys[database] = 0;
     }
-    const kept = keys.filter((key) => key.database !== database || key.isObserved);
-    const changed = this.changed.slice(0, this.changedCount).filter(({ isChanged }) => isChanged);
-    this.workBytes += KEY_OVERHEAD_BYTES * kept.length;
-    this.#keys.length = 0;
-    this.#count = 0;
-    for (const key of kept) {
-      this.#keys[this.#count++] = key;
-      this.#link(key);
-    }
-    this.changed.length = 0;
+    this.isChanged = true;
+    this.flushed |= databases;
+  }
+
+  /** Takes the keys of flushed databases out of the draft. Returns their numbers by database. */
+  #forgetKeys(databases: number): Int32Array {
+    const forgotten = new Int32Array(DATABASES);
+    if ((databases & this.#usedDatabases) === 0) return forgotten;
+    const keys = this.#keys;
+    let kept = 0;
+    this.budget.spent += VISIT_WORK * (this.#index.count + this.changedCount);
+    this.#index.filter((row) => {
+      const key = keys[row]!;
+      if ((databases & (1 << key.database)) !== 0) {
+        this.addedBytes -= key.logicalBytes - key.storedBytes;
+        makeMissing(key);
+        if (!key.isObserved) {
+          forgotten[key.database]!++;
+          return false;
+        }
+      }
+      keys[kept++] = key;
+      return true;
+    });
+    keys.length = kept;
+    this.#changedDatabases &= ~databases;
+    const count = this.#changedDatabases === 0 ? 0 : this.changedCount;
     this.changedCount = 0;
-    for (const key of changed) this.changed[this.changedCount++] = key;
-  }
-
-  #growBuckets(): void {
-    this.#buckets = newBuckets(2 * this.#buckets.length);
-    for (let row = 0; row < this.#count; row++) this.#link(this.#keys[row]!);
-  }
-
-  #link(key: DraftKey): void {
-    const bucket = this.#bucketOf(key.hashLow);
-    key.nextInBucket = this.#buckets[bucket]!;
-    this.#buckets[bucket] = key;
-  }
-
-  #bucketOf(hashLow: number): number {
-    return hashLow & (this.#buckets.length - 1);
+    for (let row = 0; row < count; row++) {
+      const key = this.changed[row]!;
+      if (key.isChanged) this.changed[this.changedCount++] = key;
+    }
+    this.changed.length = this.changedCount;
+    return forgotten;
   }
 }
-
-const newBuckets = (count: number): (DraftKey | null)[] => new Array(count).fill(null);
 
 function makeMissing(key: DraftKey): void {
   key.exists = false;

@@ -113,6 +113,7 @@ test('a state that was just replaced by an older one reports a greater age', () 
     scenario.pass(0.1);
   }
   scenario.pass(20);
-  const ages = client.replies.filter(({ value }) => value === 'old').map(({ staleMs }) => staleMs);
-  expect(ages).toEqual([CANNOT_SAY]);
+  // The read waits for the entries after the snapshot, but its age is taken when it arrives.
+  const served = client.replies.find(({ value }) => value === 'old' || value === 'new');
+  expect(served?.staleMs).toBe(CANNOT_SAY);
 });

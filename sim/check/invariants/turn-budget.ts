@@ -14,14 +14,17 @@ import type { LogIndex } from '../../../src/base/units.ts';
 import { WORK } from '../../../src/core/budget.ts';
 import { isResumable } from '../../../src/core/protocol/state.ts';
 import { entryAt, lastIndex } from '../../../src/core/raft/log.ts';
+import type { ResultLane } from '../../../src/core/results.ts';
 import { liveKeys } from '../../../src/core/store/state.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { nodeDeadline } from '../../../src/node/tick.ts';
 import { violate } from '../online/violate.ts';
 
-/** No request, value or result in a run is longer than this. A slice copies a few of them. */
-const REQUEST_BYTES = 256 * 1024;
+/** A slice copies or hashes one entry, one value or one result, at most this often. */
+const COPIES_MAX = 4;
+/** No value in a random run is longer. */
+const VALUE_BYTES = 128 * 1024;
 
 interface GroupSeen {
   readonly appliedIndex: number;
@@ -49,7 +52,8 @@ export class TurnBudgetCheck {
     const rows = storeOut.reads.count + storeOut.writes.count;
     const { newKeys, entryBytes, isReplaced } = this.#changes(node);
     const expired = 2 * WORK.KEY * config.expiredPerEntryMax;
-    const slice = 4 * REQUEST_BYTES + entryBytes + expired;
+    const resultBytes = Math.max(largestOf(storeOut.reads), largestOf(storeOut.writes));
+    const slice = COPIES_MAX * Math.max(VALUE_BYTES, entryBytes, resultBytes) + expired;
     const judge = (what: string, count: number, limit: number): void => {
       if (count > limit) violate('turn-budget', `node ${config.id} has ${count} ${what} in a turn`);
     };
@@ -84,6 +88,12 @@ export class TurnBudgetCheck {
     }
     return { newKeys, entryBytes, isReplaced };
   }
+}
+
+function largestOf({ valueBytes, count }: ResultLane): number {
+  let largest = 0;
+  for (let row = 0; row < count; row++) largest = Math.max(largest, valueBytes[row]!);
+  return largest;
 }
 
 function checkWaiting(node: NodeState): void {

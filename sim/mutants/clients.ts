@@ -52,11 +52,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/requests/reads.ts',
-        find: `while (
-    group.readRounds.safe.length > 0 &&
-    group.readRounds.safe[0]!.index <= group.store.appliedIndex
-  ) {`,
-        replace: 'while (group.readRounds.safe.length > 0) {',
+        find: 'safe.length > 0 && safe[0]!.index <= store.appliedIndex;',
+        replace: 'safe.length > 0;',
       },
     ],
   },

@@ -24,7 +24,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/repair/hash-checks.ts',
-        find: '  if (out.minority === null || group.rebuild !== null) return;\n',
+        find: '  if (out.minority === null) return;\n',
         replace: '  if (out.minority === null || group.raft.appliedIndex > 0) return;\n',
       },
     ],
@@ -38,9 +38,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/requests/apply.ts',
-        find: `    if (group.rebuild !== null) continue;
-    if (group.store.appliedIndex < group.applyThrough)`,
-        replace: '    if (group.store.appliedIndex < group.applyThrough)',
+        find: '  if (group.rebuild !== null) return false;\n',
+        replace: '',
       },
     ],
   },

@@ -1,10 +1,13 @@
 /** Limits on requests and replies that wait at a node. */
 import { expect, test } from 'vitest';
+import { NODE_DEFAULTS } from '../../src/node/config.ts';
 import type { NodeKnobs } from '../run/config.ts';
 import { startScenario } from './directed.ts';
 import type { Scenario } from './scenario.ts';
 
 const MIB = 1024 * 1024;
+/** One connection may have as much open as many would have together. */
+const limits = { ...NODE_DEFAULTS.limits, openWorkMax: 64 * MIB };
 
 /** A leader whose followers' disks stall for a while. */
 function stuck(knobs: Partial<NodeKnobs>, value: string): { scenario: Scenario; leader: number } {
@@ -29,7 +32,7 @@ test('a read is not refused because another client’s write is', () => {
 });
 
 test('replies that wait for an earlier one count as unsent bytes, and pause the connection', () => {
-  const { scenario, leader } = stuck({}, 'x'.repeat(MIB));
+  const { scenario, leader } = stuck({ limits }, 'x'.repeat(MIB));
   const client = scenario.client(leader);
   client.put('l', 'v');
   for (let n = 0; n < 30; n++) {
@@ -45,7 +48,7 @@ test('replies that wait for an earlier one count as unsent bytes, and pause the 
 });
 
 test('requests that wait for a leader are bounded in bytes', () => {
-  const scenario = startScenario(3, { waitingBytesMax: 4 * MIB }, { clients: 0 });
+  const scenario = startScenario(3, { waitingBytesMax: 4 * MIB, limits }, { clients: 0 });
   scenario.request((client) => client.put('k', 'old'));
   scenario.pass(500);
   const lonely = scenario.follower();

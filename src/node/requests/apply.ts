@@ -53,8 +53,7 @@ export function applyCommitted(node: NodeState): void {
 export const hasStoreWork = ({ pausedJob, groups }: NodeState): boolean =>
   pausedJob !== null || groups.some(hasJob);
 
-const hasEntry = ({ store, applyThrough, rebuild }: Group): boolean =>
-  rebuild === null && store.appliedIndex < applyThrough;
+const hasEntry = ({ store, applyThrough }: Group): boolean => store.appliedIndex < applyThrough;
 
 function hasJob(group: Group): boolean {
   if (group.rebuild !== null) return false;

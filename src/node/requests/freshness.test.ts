@@ -8,23 +8,23 @@ import { type Freshness, noteCommitted } from './freshness.ts';
 function newFollower() {
   const goal = { index: 0 as LogIndex, since: null };
   const freshness: Freshness = { currentAt: null, awaited: null, goal };
-  const raft = { appliedIndex: 0 };
-  const group = { raft, store: { appliedIndex: 0, appliedTerm: 0 }, freshness };
+  const store = { appliedIndex: 0, appliedTerm: 0 };
+  const group = { store, freshness };
   const hear = (index: number, now: number) => {
     const node = { now, awakeSince: 0, config: { electionTimeoutMs: 500 } };
     const moment = { index: index as LogIndex, term: 1 as Term, at: now as Millis };
     noteCommitted(node as NodeState, group as unknown as Group, moment);
     return { ...freshness.goal };
   };
-  return { raft, hear };
+  return { store, hear };
 }
 
 test('the goal after a restart stays until the node has applied the missed entries', () => {
-  const { raft, hear } = newFollower();
+  const { store, hear } = newFollower();
   expect(hear(600, 10)).toEqual({ index: 600, since: null });
-  raft.appliedIndex = 599;
+  store.appliedIndex = 599;
   expect(hear(900, 5000)).toEqual({ index: 600, since: null });
-  raft.appliedIndex = 600;
+  store.appliedIndex = 600;
   expect(hear(901, 5010)).toEqual({ index: 901, since: 5010 });
 });
 

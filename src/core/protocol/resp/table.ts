@@ -1,7 +1,7 @@
 /** The table of all commands: those on keys, and those that a node answers. */
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { CommandIndex, hasArity } from '../../commands/lookup.ts';
-import { error, type Reply, wrongArity } from '../../commands/replies.ts';
+import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
@@ -30,6 +30,9 @@ const INDEX: CommandIndex<NonNullable<AnyCommand['translate']>> = new CommandInd
   ...helpCommands(COMMANDS),
 ]);
 
+/** A command without keys, such as CONFIG GET, goes through all its words in one turn. */
+const KEYLESS_WORDS_MAX = 65_536;
+
 const KEY_READERS: ReadonlySet<string> = new Set(
   COMMANDS.filter((row) => hasFlag(row, COMMAND.READS) && row.keys[0] > 0).map(({ name }) => name),
 );
@@ -43,11 +46,17 @@ export const nameOf = (args: Arguments): string => INDEX.find(args)?.name ?? '';
 /** The command, or the error that rejects it. */
 export function findCommand(args: Arguments): AnyCommand | Reply {
   const command = INDEX.find(args);
-  if (command !== null) return hasArity(command, args) ? command : wrongArity(command.name);
+  if (command !== null) return faultOf(command, args) ?? command;
   const entry = INDEX.entry(args, 0);
   if (entry === null) return unknownCommand(args);
   if (args.count === 1) return wrongArity(entry.word.toLowerCase());
   return error(`ERR unknown subcommand '${args.quoted(1)}'. Try ${entry.word} HELP.`);
+}
+
+function faultOf(command: AnyCommand, args: Arguments): Reply | null {
+  if (!hasArity(command, args)) return wrongArity(command.name);
+  const isTooLong = args.count > KEYLESS_WORDS_MAX && command.keys[0] === 0;
+  return isTooLong ? refusal('TRANSACTION_TOO_LARGE') : null;
 }
 
 function unknownCommand(args: Arguments): Reply {

@@ -46,8 +46,12 @@ const auth: Answer = ({ args }) => {
   );
 };
 
-const isPrintable = (args: Arguments, word: number): boolean =>
-  args.view(word).every((byte) => byte > 0x20 && byte < 0x7f);
+function isPrintable({ source, at, bytes }: Arguments, word: number): boolean {
+  for (let next = at[word]!, end = next + bytes[word]!; next < end; next++) {
+    if (source[next]! <= 0x20 || source[next]! >= 0x7f) return false;
+  }
+  return true;
+}
 
 function setName(state: RespState, args: Arguments, word: number): Reply {
   if (!isPrintable(args, word)) return BAD_NAME;

@@ -7,7 +7,7 @@
  * waits for that check.
  */
 
-import { latin1, latin1Bytes } from '../../../commands/arguments.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { CONDITION_KIND } from '../../../commands/list.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
 import { someKey } from '../../../commands/row.ts';
@@ -18,6 +18,18 @@ import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Watch } from '../state.ts';
 
 const nameOf = (database: number, key: string): string => String.fromCharCode(database) + key;
+
+const SHORT_KEY_BYTES = 64;
+
+/** The same for a word. It builds a short name in one step, because WATCH may have many keys. */
+function nameOfWord(database: number, args: Arguments, word: number): string {
+  const length = args.bytes[word]!;
+  if (length > SHORT_KEY_BYTES) return nameOf(database, args.text(word));
+  const codes = new Array<number>(1 + length);
+  codes[0] = database;
+  for (let n = 0; n < length; n++) codes[1 + n] = args.source[args.at[word]! + n]!;
+  return Reflect.apply(String.fromCharCode, null, codes);
+}
 
 const keyOf = (name: string): Uint8Array => latin1Bytes(name.slice(1));
 
@@ -32,7 +44,7 @@ export const watch: Answer = (call, state) => {
   }
   const keys: string[] = [];
   for (let word = 1; word < args.count; word++) {
-    const key = nameOf(state.database, args.text(word));
+    const key = nameOfWord(state.database, args, word);
     if (watched.revisions.has(key)) continue;
     keys.push(key);
     watched.bytes += key.length + TX_COMMAND_BYTES;
@@ -78,11 +90,10 @@ export function tryAddChecks(call: Call, { revisions }: Watch): boolean {
 export function guardWords(call: Call, watched: Watch, command: AnyCommand): Reply {
   const missing = new Set<string>();
   someKey(command, call.args, (args, word) => {
-    const key = args.text(word);
     // MOVE and COPY may write to any database.
     for (let database = 0; watched.missingIn >>> database !== 0; database++) {
       if ((watched.missingIn & (1 << database)) === 0) continue;
-      const name = nameOf(database, key);
+      const name = nameOfWord(database, args, word);
       if (watched.revisions.get(name) === 0) missing.add(name);
     }
     return false;

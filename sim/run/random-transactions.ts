@@ -1,5 +1,6 @@
 /** Draws valid transactions with every operation, condition, expiry and flag, over a few keys. */
 import { asciiBytes } from '../../src/base/text.ts';
+import { LARGE_VALUE_BYTES } from '../../src/core/store/record.ts';
 import { CONDITION, EXPIRY, TX, TX_FLAG } from '../../src/core/transaction.ts';
 import type { TxCommand } from '../../src/core/transaction-objects.ts';
 import type { Stream } from '../world/streams.ts';
@@ -28,6 +29,7 @@ const KEYS = 5;
 /** A bulk write has enough keys to resize shards, which shrink again when the keys expire. */
 const BULK_KEYS = 400;
 const BULK_SIZE = 40;
+const LARGE_PERMILLE = 400;
 const VALUES = ['0', '7', '-3', '', 'b', 'bb', '0.1', '2.5e3', '9223372036854775807', 'inf'];
 const TIMES_MS = [-5, 0, 1, 20, 100, 400, 1_000, 1_400, 3_000];
 const PATTERNS = ['*', '*', '*1', '*[0-2]', '{*}?', '*[^3]'];
@@ -62,7 +64,28 @@ export function drawTransaction(
     return drawCommand(stream, setting, operation, count - position - 1);
   });
   if (isWrite && stream.permille(25)) commands.unshift(...drawBulk(stream, setting));
+  if (isWrite && stream.permille(LARGE_PERMILLE)) commands.unshift(...drawLarge(stream, setting));
   return { conditions, commands };
+}
+
+/** Steps on two more keys. A far offset makes their values large, so they are changed in place. */
+function drawLarge(stream: Stream, { prefix }: TransactionSetting): TxCommand[] {
+  const key = asciiBytes(`${prefix}L`);
+  const other = asciiBytes(`${prefix}L-with-a-longer-name`);
+  const draw = (): TxCommand => {
+    const value = asciiBytes(stream.pick(VALUES));
+    const number = LARGE_VALUE_BYTES + stream.pick([-8_000, 0, 0, 5_000]);
+    return stream.pick<TxCommand>([
+      { operation: TX.SET_RANGE, key, value, number },
+      { operation: TX.SET_RANGE, key: other, value, number },
+      { operation: TX.APPEND, key, value },
+      { operation: TX.EXPIRE, key, expiry: EXPIRY.AFTER, number: 10_000 },
+      { operation: TX.RENAME, key, value: other },
+      { operation: TX.RENAME, key: other, value: key },
+      { operation: TX.GET_RANGE, key, number: -20, second: -1 },
+    ]);
+  };
+  return Array.from({ length: stream.pick([2, 4]) }, draw);
 }
 
 function drawBulk(stream: Stream, { prefix }: TransactionSetting): TxCommand[] {

@@ -2,8 +2,8 @@
  * Redis clients whose pipelines are more work than a turn may do: many commands on a long value, or
  * commands with many keys.
  *
- * Each pipeline has its own keys, so its replies are known. After an error they no longer are, and
- * the client disconnects. Its requests are not in the history.
+ * Each pipeline has its own keys, so a map predicts its replies. A refused command changes nothing.
+ * After an unknown outcome the client disconnects. Its requests are not in the history.
  */
 import type { NodeId } from '../../src/base/units.ts';
 import { latin1 } from '../../src/core/commands/arguments.ts';
@@ -22,47 +22,72 @@ const INTERVALS_MS = [0, 1_500, 4_000];
 const PIPELINES_MAX = 8;
 const TIMEOUT_MS = 6_000;
 const NEVER_SECONDS = '100000000';
+const MAY_HAVE_RUN = /^-(UNCERTAIN|\w+ APPLIED_RESULT_DROPPED)/;
 
-type Step = readonly [words: readonly string[], reply: string];
+type Words = readonly string[];
 
-const OK = '+OK\r\n';
-const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
-const number = (value: number): string => `:${value}\r\n`;
-
-function onLongValue(stream: Stream, name: string): Step[] {
+function onLongValue(stream: Stream, name: string): Words[] {
   let key = name;
-  let value = 'v'.repeat(stream.pick([2_500, 9_000, 17_000]));
-  const steps: Step[] = [[['SET', key, value], OK]];
+  const bytes = stream.pick([2_500, 9_000, 17_000]);
+  const commands: Words[] = [['SET', key, 'v'.repeat(bytes)]];
   const weights = Array.from({ length: 5 }, () => stream.pick([1, 1, 8]));
   for (let left = stream.pick([10, 30]); left > 0; left--) {
     const piece = `${left}`.repeat(stream.pick([1, 100]));
-    const kind = stream.weighted(weights);
-    if (kind === 0) steps.push([['GET', key], bulk(value)]);
-    else if (kind === 1) steps.push([['EXPIRE', key, NEVER_SECONDS], number(1)]);
-    else if (kind === 2) {
-      value += piece;
-      steps.push([['APPEND', key, piece], number(value.length)]);
-    } else if (kind === 3) {
-      const at = stream.below(value.length);
-      value = value.slice(0, at) + piece + value.slice(at + piece.length);
-      steps.push([['SETRANGE', key, `${at}`, piece], number(value.length)]);
-    } else {
-      steps.push([['RENAME', key, `${name}${piece}`], OK]);
-      key = `${name}${piece}`;
-    }
+    const choices = [
+      ['GET', key],
+      ['EXPIRE', key, NEVER_SECONDS],
+      ['APPEND', key, piece],
+      ['SETRANGE', key, `${stream.below(bytes)}`, piece],
+      ['RENAME', key, `${name}${piece}`],
+    ];
+    const words = choices[stream.weighted(weights)]!;
+    commands.push(words);
+    if (words[0] === 'RENAME') key = words[2]!;
   }
-  return [...steps, [['GET', key], bulk(value)], [['DEL', key], number(1)]];
+  return [...commands, ['GET', key], ['DEL', key]];
 }
 
-function onManyKeys(stream: Stream, name: string): Step[] {
+function onManyKeys(stream: Stream, name: string): Words[] {
   const keys = Array.from({ length: stream.pick([30, 120]) }, (_, n) => `${name}${n}`);
-  return [
-    [['MSET', ...keys.flatMap((key) => [key, key])], OK],
-    [['MGET', ...keys], `*${keys.length}\r\n${keys.map(bulk).join('')}`],
-    [['EXISTS', ...keys], number(keys.length)],
-    [['DEL', ...keys], number(keys.length)],
-    [['EXISTS', ...keys], number(0)],
-  ];
+  const rest = ['MGET', 'EXISTS', 'DEL', 'EXISTS'].map((command) => [command, ...keys]);
+  return [['MSET', ...keys.flatMap((key) => [key, key])], ...rest];
+}
+
+const OK = '+OK\r\n';
+const number = (value: number): string => `:${value}\r\n`;
+const bulk = (text?: string): string =>
+  text === undefined ? '$-1\r\n' : `$${text.length}\r\n${text}\r\n`;
+
+/** Runs a command that the node has run without an error, and returns its reply. */
+function predict(values: Map<string, string>, [command, ...words]: Words): string {
+  const [key = '', first = '', second = ''] = words;
+  const old = values.get(key) ?? '';
+  const store = (value: string): string => number(values.set(key, value).get(key)!.length);
+  switch (command) {
+    case 'GET':
+      return bulk(values.get(key));
+    case 'MGET':
+      return `*${words.length}\r\n${words.map((each) => bulk(values.get(each))).join('')}`;
+    case 'EXPIRE':
+      return number(Number(values.has(key)));
+    case 'EXISTS':
+      return number(words.filter((each) => values.has(each)).length);
+    case 'DEL':
+      return number(words.filter((each) => values.delete(each)).length);
+    case 'APPEND':
+      return store(old + first);
+    case 'SETRANGE': {
+      const at = Number(first);
+      return store(old.slice(0, at).padEnd(at, '\0') + second + old.slice(at + second.length));
+    }
+    case 'RENAME':
+      if (!values.delete(key)) return 'an error';
+      values.set(first, old);
+      return OK;
+    default:
+      for (let at = 0; at < words.length; at += 2) values.set(words[at]!, words[at + 1]!);
+      return OK;
+  }
 }
 
 export class HeavyClients {
@@ -86,8 +111,8 @@ export class HeavyClients {
       if (this.#isOver || this.#count === PIPELINES_MAX) return 'over';
       if (this.#current?.isOver === false) return 'again';
       // The tag puts all keys into one group.
-      const steps = stream.pick([onLongValue, onManyKeys])(stream, `{h${this.#count++}}`);
-      const pipeline = new Pipeline(steps);
+      const commands = stream.pick([onLongValue, onManyKeys])(stream, `{h${this.#count++}}`);
+      const pipeline = new Pipeline(commands);
       this.#current = pipeline;
       pipeline.connection = net.connect(stream.pick(this.#nodes), 'heavy', pipeline);
       scheduler.after(TIMEOUT_MS * 1_000, HEAVY_EVENT, 0, () => pipeline.disconnect());
@@ -104,23 +129,25 @@ export class HeavyClients {
 class Pipeline implements ClientSink {
   connection: ClientConnection | null = null;
   isOver = false;
-  readonly #steps: Step[];
+  readonly #commands: Words[];
+  readonly #values = new Map<string, string>();
   readonly #reader = new RespReader();
 
-  constructor(steps: Step[]) {
-    this.#steps = steps;
+  constructor(commands: Words[]) {
+    this.#commands = commands;
   }
 
   connected(): void {
-    this.connection?.send(encodeCommands(this.#steps.map(([words]) => words)));
+    this.connection?.send(encodeCommands(this.#commands));
   }
 
   received(bytes: Uint8Array): void {
     for (const reply of this.#reader.receive(bytes)) {
       if (this.isOver) return;
-      const [words, expected] = this.#steps.shift()!;
-      if (reply.kind === '-' || this.#steps.length === 0) this.disconnect();
-      if (reply.kind === '-' || latin1(reply.bytes) === expected) continue;
+      const words = this.#commands.shift()!;
+      const text = latin1(reply.bytes);
+      if (MAY_HAVE_RUN.test(text) || this.#commands.length === 0) this.disconnect();
+      if (reply.kind === '-' || text === predict(this.#values, words)) continue;
       violate('program-order', `a heavy client got a wrong reply to ${words[0]} ${words[1]}`);
     }
   }

@@ -6,6 +6,7 @@ import {
   parseLongDouble,
 } from '../../../base/long-double.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
+import { WORK } from '../../budget.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
@@ -147,6 +148,9 @@ function increment(context: TxContext, key: DraftKey): void {
   else setSum(context, key, formatI64(sum));
 }
 
+/** A float may have thousands of digits, and each goes through big integers. */
+const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
+
 function incrementFloat(context: TxContext, key: DraftKey): void {
   const { command, rows } = context;
   const { bytes, valueAt, valueBytes } = command;
@@ -161,6 +165,7 @@ function incrementFloat(context: TxContext, key: DraftKey): void {
   const sum = addLongDoubles(current, delta);
   if (sum === 'infinite') rows.push(STATUS.OUT_OF_RANGE, key.revision);
   else setSum(context, key, asciiBytes(formatLongDouble(sum)));
+  context.budget.spent += FLOAT_DIGIT_WORK * (valueBytes + (key.exists ? key.valueBytes : 0));
 }
 
 function setSum({ draft, rows }: TxContext, key: DraftKey, text: Uint8Array): void {

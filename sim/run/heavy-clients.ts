@@ -22,7 +22,6 @@ const INTERVALS_MS = [0, 1_500, 4_000];
 const PIPELINES_MAX = 8;
 const TIMEOUT_MS = 6_000;
 const NEVER_SECONDS = '100000000';
-const MAY_HAVE_RUN = /^-(UNCERTAIN|\w+ APPLIED_RESULT_DROPPED)/;
 
 type Words = readonly string[];
 
@@ -146,7 +145,7 @@ class Pipeline implements ClientSink {
       if (this.isOver) return;
       const words = this.#commands.shift()!;
       const text = latin1(reply.bytes);
-      if (MAY_HAVE_RUN.test(text) || this.#commands.length === 0) this.disconnect();
+      if (text.startsWith('-UNCERTAIN') || this.#commands.length === 0) this.disconnect();
       if (reply.kind === '-' || text === predict(this.#values, words)) continue;
       violate('program-order', `a heavy client got a wrong reply to ${words[0]} ${words[1]}`);
     }

@@ -9,6 +9,23 @@ const BAD_TYPES = ['u64', 'i65', 'i0', 'u0', 'u', '', '8', 'x8', 'u08', 'i-1', '
 const EDGE_WIDTHS = [1, 2, 7, 8, 9, 16, 31, 32, 33, 52, 53, 54, 62, 63];
 const BYTES = ['\0', '\0', '\xff', '\xff', '\x01', '\x80', '\xf0', '\x7f', '\xfe'];
 
+/**
+ * If all writes fail, Redis pads the value but does not tell its watchers. So where all may fail,
+ * one comes first that succeeds and changes no bit.
+ */
+function bitfield(key: string, fields: Words): Words {
+  const overflows = fields.flatMap((word, at) =>
+    /^(set|incrby)$/i.test(word) ? [overflowAt(fields, at)] : [],
+  );
+  const mayAllFail = overflows.length > 0 && overflows.every((mode) => mode === 'FAIL');
+  return ['BITFIELD', key, ...(mayAllFail ? ['INCRBY', 'u1', '0', '0'] : []), ...fields];
+}
+
+function overflowAt(fields: Words, at: number): string {
+  const last = fields.lastIndexOf('OVERFLOW', at);
+  return last === -1 ? 'WRAP' : fields[last + 1]!;
+}
+
 export class RandomBits {
   readonly #draw: RandomCommands;
 
@@ -28,8 +45,8 @@ export class RandomBits {
       () => ['BITPOS', key(), this.#bit(), ...this.#range()],
       () => ['BITPOS', key(), this.#bit(), ...this.#range()],
       () => this.#bitop(),
-      () => ['BITFIELD', key(), ...this.#fields(['GET', 'set', 'INCRBY', 'incrby', 'OVERFLOW'])],
-      () => ['BITFIELD', key(), ...this.#overflow(), ...this.#fields(['SET', 'INCRBY', 'get'])],
+      () => bitfield(key(), this.#fields(['GET', 'set', 'INCRBY', 'incrby', 'OVERFLOW'])),
+      () => bitfield(key(), [...this.#overflow(), ...this.#fields(['SET', 'INCRBY', 'get'])]),
       () => [
         'BITFIELD_RO',
         key(),

@@ -184,7 +184,7 @@ export function failureTests(site: Site): void {
       await see(page, 'There is no working leader');
       assert.doesNotMatch(await textOf(page.locator('.problems')), /start it empty/);
       await checkView(page, 'overview-unavailable');
-      for (const id of [leader, third]) cluster.start(id);
+      await cluster.bringBack(leader, third);
       await see(page, 'The cluster can lose 1 node');
     }));
 
@@ -202,8 +202,7 @@ export function failureTests(site: Site): void {
       await page.getByRole('link', { name: 'Keys' }).click();
       await see(page, 'The node does not answer');
       await checkView(page, 'keys-without-node');
-      cluster.start(leader);
+      await cluster.bringBack(leader);
       await see(page, `as node ${leader} sees it`);
-      await cluster.untilReady();
     }, NO_CONNECTION));
 }

@@ -55,8 +55,7 @@ async function killLeaders(cluster: Cluster, seconds: number): Promise<number> {
     await sleep(Math.max(0, began + kill * KILL_EVERY_MS - performance.now()));
     const leader = await cluster.untilLeader();
     await cluster.end(leader, 'SIGKILL');
-    cluster.start(leader);
-    await cluster.untilReady();
+    await cluster.bringBack(leader);
   }
   return kills;
 }

@@ -36,11 +36,8 @@ async function useReleasedServer(run: Run, program: Program): Promise<void> {
   const cluster = await Cluster.boot(at, false, [program, program, program]);
   await useLevelThree(run, cluster, `nodes of ${RELEASE.commit}`);
   await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
-  for (const member of cluster.members) {
-    member.program = CURRENT;
-    cluster.start(member.id);
-  }
-  await cluster.untilReady();
+  for (const member of cluster.members) member.program = CURRENT;
+  await cluster.bringBack(...cluster.ids);
   await useLevelThree(run, cluster, 'upgraded nodes at level 3');
   await cluster.close();
 }

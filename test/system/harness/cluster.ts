@@ -157,6 +157,13 @@ export class Cluster {
     return this.#plan.argsOf?.(flags, id) ?? ['serve', ...flags, '--wal-dir', this.folder];
   }
 
+  /** Starts nodes that have ended, and waits until the whole cluster is ready. */
+  async bringBack(...ids: number[]): Promise<void> {
+    for (const id of ids) this.start(id);
+    await this.untilReady();
+  }
+
+  /** The node does not listen yet when this returns. */
   start(id: number): NodeProcess {
     const member = this.member(id);
     demand(!member.process?.isRunning, `node ${id} is already running`);

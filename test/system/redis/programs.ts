@@ -112,7 +112,7 @@ async function writeThroughKill(
     const leader = await cluster.untilLeader();
     await cluster.end(leader, 'SIGKILL');
     await cluster.untilLeader(cluster.others(leader));
-    cluster.start(leader);
+    await cluster.bringBack(leader);
     await Promise.all(writers.map((writer) => writer.untilMoreAcks()));
   } finally {
     await Promise.all(writers.map((writer) => writer.stop()));
@@ -133,7 +133,7 @@ async function countThrough(cluster: Cluster, signal: NodeJS.Signals): Promise<v
     await counter.untilMoreAcks();
     await cluster.end(leader, signal);
     await cluster.untilLeader(cluster.others(leader));
-    cluster.start(leader);
+    await cluster.bringBack(leader);
     await counter.untilMoreAcks();
     await counter.untilMoreAcks();
   } finally {

@@ -75,6 +75,5 @@ export async function benchmarkThroughKill(cluster: Cluster, pipeline: number): 
     stop.abort();
     connection.close();
   }
-  cluster.start(leader);
-  await cluster.untilReady();
+  await cluster.bringBack(leader);
 }

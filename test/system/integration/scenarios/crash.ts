@@ -12,8 +12,7 @@ export const crash: Scenario = {
     await sleep(UNDER_LOAD_MS);
     await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGKILL')));
     const startedAt = performance.now();
-    for (const id of cluster.ids) cluster.start(id);
-    await cluster.untilReady();
+    await cluster.bringBack(...cluster.ids);
     const span = performance.now() - startedAt;
     load.work();
     await sleep(UNDER_LOAD_MS);

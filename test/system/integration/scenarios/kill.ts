@@ -35,7 +35,6 @@ async function killOnce({ cluster, load }: Stage, round: number): Promise<number
   const span = await pulse.resumed(killedAt);
   await ended;
   await pulse.stop();
-  cluster.start(leader);
-  await cluster.untilReady();
+  await cluster.bringBack(leader);
   return span;
 }

@@ -104,8 +104,7 @@ class LockRun {
       const leader = await cluster.untilLeader();
       await cluster.end(leader, 'SIGKILL');
       this.#kills++;
-      cluster.start(leader);
-      await cluster.untilReady();
+      await cluster.bringBack(leader);
       load.work();
     }
     this.#isOver = true;

@@ -26,8 +26,7 @@ export const stop: Scenario = {
     await pulse.stop();
     const last = readLog(cluster.logFile(leader)).at(-1)?.event;
     demand(status === 0, `the node ended with ${status ?? signal}, its log with ${last}`);
-    cluster.start(leader);
-    await cluster.untilReady();
+    await cluster.bringBack(leader);
     demand(gap <= GAP_MS_MAX, `no write was acknowledged for ${seconds(gap)}`);
     return [`stopped within ${seconds(span)}; longest gap between writes ${seconds(gap)}`];
   },

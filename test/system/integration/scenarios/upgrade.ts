@@ -155,8 +155,7 @@ async function restartEach({ cluster, load }: Stage, ids: readonly number[]): Pr
   for (const id of ids) {
     await cluster.end(id, 'SIGTERM');
     cluster.member(id).program = CURRENT;
-    cluster.start(id);
-    await cluster.untilReady();
+    await cluster.bringBack(id);
   }
   await load.restAndVerify();
 }

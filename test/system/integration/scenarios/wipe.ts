@@ -32,8 +32,7 @@ export const wipe: Scenario = {
     await cluster.end(victim, 'SIGKILL');
     const span = await pulse.resumed(killedAt);
     await pulse.stop();
-    cluster.start(victim);
-    await cluster.untilReady();
+    await cluster.bringBack(victim);
     demand(span <= RESUME_MS_MAX, `writes resumed only after ${seconds(span)}`);
     return [
       `replaced and a voter again after ${seconds(replacedAfter)}`,

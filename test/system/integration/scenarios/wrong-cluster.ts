@@ -32,8 +32,7 @@ export const wrongCluster: Scenario = {
     await cluster.end(foreignNode, 'SIGTERM');
     renameSync(own, other.directory(foreignNode));
     renameSync(aside, own);
-    cluster.start(foreignNode);
-    await cluster.untilReady();
+    await cluster.bringBack(foreignNode);
     return [`node ${foreignNode} said: ${reported[foreignNode - 1]}`];
   },
 };

@@ -11,7 +11,7 @@ import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
-import { DATABASES } from '../../../src/core/types.ts';
+import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
@@ -22,6 +22,7 @@ import { KEYS, RandomCommands, type Words } from './random-commands.ts';
 const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
 const SHOWN_COMMANDS = 12;
+const REDIS_VALUE_BYTES_MAX = 512 * 1024 * 1024;
 const STRAY_BYTES = ['\r', '\n', '\r\n', '*', '$', '-', '0', '9', '"', "'", '\\', ' ', '\t', 'x'];
 const LINES = [
   ...['ECHO "a\\x41\\n\\q"', "ECHO 'it\\'s \\n'", 'ECHO a"b c"', 'ECHO "\\xzz"', ' \tPING  x ', ''],
@@ -175,6 +176,7 @@ class Run {
     }
     const cut = draw.below(text.length);
     const node = draw.pick(this.#nodes);
+    if (exceedsOnlyOurLimit(text)) return;
     const [wanted, got] = await Promise.all([
       exchange(this.#redis, text, 0),
       exchange(node, text, cut),
@@ -185,6 +187,12 @@ class Run {
     );
     this.malformed++;
   }
+}
+
+/** Whether `text` announces a string that we refuse at once, while Redis waits for it. */
+function exceedsOnlyOurLimit(text: string): boolean {
+  const lengths = [...text.matchAll(/\$(\d+)\r/g)].map(([, digits]) => Number(digits));
+  return lengths.some((bytes) => bytes > VALUE_BYTES_MAX && bytes <= REDIS_VALUE_BYTES_MAX);
 }
 
 async function scanAll(connection: RespConnection, count: string): Promise<string> {

@@ -1,16 +1,23 @@
-import { defineConfig } from 'vitest/config';
+import { join } from 'node:path';
+
+import { defaultExclude, defineConfig } from 'vitest/config';
 
 import { mutantPlugin } from './sim/cli/mutant-plugin.ts';
 
-// Worker threads start faster than processes, and the machines share no state.
-// Two workers, because the test suite's time budget assumes two cores (docs/hacking.md).
 const { MUTANT } = process.env;
+
+const ALL = ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'];
+/** These open no socket, start no process and mock no module. */
+const MACHINES = [
+  'src/{base,core,node}/**/*.test.ts',
+  'sim/{budgets,check,mutants,run,scenarios,swim,world}/**/*.test.ts',
+];
 
 export default defineConfig({
   // MUTANT=id injects a known bug into the tests (docs/simulator.md).
   plugins: [mutantPlugin(MUTANT)],
   test: {
-    include: ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'],
+    // Threads start faster than processes. The time budget assumes two cores (docs/hacking.md).
     pool: 'threads',
     maxWorkers: 2,
     // Only catches hangs: a shared machine may be ten times slower.
@@ -18,5 +25,29 @@ export default defineConfig({
     hookTimeout: 120_000,
     passWithNoTests: false,
     cache: false,
+    projects: [
+      {
+        extends: true,
+        test: {
+          name: 'machines',
+          include: MACHINES,
+          // A thread loads and optimizes the sources once, for all of its files.
+          isolate: false,
+          restoreMocks: true,
+          // Node loads them itself, because Vite makes each use of an import a call. Mutants need Vite.
+          experimental: { viteModuleRunner: Boolean(MUTANT), nodeLoader: false },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'isolated',
+          include: ALL,
+          exclude: [...defaultExclude, ...MACHINES],
+          // For the processes that tests start. bin/kv uses the same folder.
+          env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') },
+        },
+      },
+    ],
   },
 });

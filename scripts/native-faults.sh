@@ -10,6 +10,8 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 PATH=$PWD/node_modules/.bin:$PATH
+# As in bin/kv. Without it, most of the time goes into starting processes.
+export NODE_COMPILE_CACHE=$PWD/node_modules/.cache/kv
 command -v strace >/dev/null || { echo 'skipped: strace is not installed'; exit 0; }
 [ $# -gt 0 ] || set -- native node
 

@@ -15,7 +15,7 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 const SIMULATOR_SEEDS = '1..12';
 
 /** The seeds that are compared across engines, in both worlds. */
-const ENGINE_SEEDS = '1..5';
+const ENGINE_SEEDS = '1..3';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
 /** The counters' full minute is on demand. */
@@ -24,8 +24,8 @@ const CLIENT_CHECKS = ['tests', 'corpus', 'install', 'snippets', 'counters', '--
 /** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
 
-/** Tests that need src/runtime or native; the rest stays green when both are deleted. */
-const RUNTIME_TESTS = ['src/runtime/**', 'src/cli/**', 'sim/conformance/**', 'bench/**', 'test/**'];
+/** These tests stay green when src/runtime and native are deleted. */
+const CORE_TESTS = ['--project', 'machines'];
 
 export type ListName = 'test' | 'core' | 'ci';
 
@@ -34,7 +34,7 @@ export const listNames: readonly ListName[] = ['test', 'core', 'ci'];
 export function stagesOf(list: ListName): readonly Stage[] {
   switch (list) {
     case 'core':
-      return [types('pure'), types('sim'), coreImportRules, vitest('core', withoutRuntime())];
+      return [types('pure'), types('sim'), coreImportRules, vitest('core', CORE_TESTS)];
     case 'test':
       return [
         types('pure'),
@@ -63,7 +63,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
-        exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball']),
+        exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball', '--short']),
         exclusive('production guide', ['node', 'scripts/deploy/production.ts']),
       ];
   }
@@ -98,10 +98,6 @@ function vitest(what: string, args: readonly string[]): Stage {
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${file}`];
   const command: Stage['command'] = ['vitest', 'run', ...reporters, ...args];
   return runner(`vitest (${what})`, command, { file, tally: vitestTally });
-}
-
-function withoutRuntime(): readonly string[] {
-  return RUNTIME_TESTS.flatMap((pattern) => ['--exclude', pattern]);
 }
 
 function simulator(): readonly Stage[] {

@@ -11,16 +11,17 @@ export interface EngineRun {
   readonly module: string;
 }
 
-/** One engine after another: each has the machine to itself. */
-export async function runAll(
+/** Each engine uses one core, so all run at once. */
+export function runAll(
   engineRuns: readonly EngineRun[],
   orders: readonly EngineOrder[],
 ): Promise<EngineAnswers[]> {
-  const results: EngineAnswers[] = [];
-  for (const { engine, module } of engineRuns) {
-    results.push({ engine: engine.name, answers: await engine.run(module, orders) });
-  }
-  return results;
+  return Promise.all(
+    engineRuns.map(async ({ engine, module }) => ({
+      engine: engine.name,
+      answers: await engine.run(module, orders),
+    })),
+  );
 }
 
 /** Prints the table and returns the exit code. */

@@ -61,8 +61,11 @@ function boot({ command, cwd, env }: Installation): Promise<Cluster> {
 /** What is not a line of the log, such as a warning of Node. */
 const complaintsIn = (output: string): string => output.replace(/^\{.*\n/gm, '');
 
-export function exerciseSimulator(installation: Installation): void {
+export function exerciseSelfTest(installation: Installation): void {
   assert.match(kv(installation, '--test'), /seeds: 20 passed, 0 failed\n\d+ passed, 0 failed$/);
+}
+
+export function exerciseSimulator(installation: Installation): void {
   const seed = ['--seed', '3'];
   const inClone = run(process.execPath, ['sim/cli/main.ts', ...seed]).trim();
   assert.equal(kv(installation, 'sim', ...seed), inClone);

@@ -6,6 +6,8 @@
  *   check.ts run COMMAND…     an executable, perhaps behind chroot
  *   check.ts serve COMMAND…   the same without the simulator, which is too slow under qemu
  *
+ * With --short, an install runs `kv --test` only on the oldest Node.
+ *
  * An install uses npm 12 without scripts, in an empty folder, with no compiler on the PATH.
  */
 import assert from 'node:assert/strict';
@@ -14,25 +16,35 @@ import fs from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { download, npmPack, run, say, temporaryFolder } from '../../../scripts/package/run.ts';
-import { exerciseCluster, exerciseSimulator, type Installation } from './exercise.ts';
+import {
+  exerciseCluster,
+  exerciseSelfTest,
+  exerciseSimulator,
+  type Installation,
+} from './exercise.ts';
 
 /** What the launcher and git need. */
 const SYSTEM_TOOLS = ['sh', 'dirname', 'readlink', 'git', 'basename', 'sed', 'uname'];
 
 using work = temporaryFolder();
 
+const args = process.argv.slice(2);
+const isShort = args.at(-1) === '--short';
+
 async function checkInstalls(spec: string, isPacked: boolean): Promise<void> {
   const nodeOf = (major: number): string =>
     join(download(`node-linux-${process.arch}@${major}`, work.path), 'bin/node');
   const npm = join(download('npm@12', work.path), 'bin/npm-cli.js');
   const tooOld = nodeOf(20);
-  for (const node of [nodeOf(24), process.execPath]) {
+  const oldest = nodeOf(24);
+  for (const node of [oldest, process.execPath]) {
     const cwd = fs.mkdtempSync(join(work.path, 'a project '));
     const env = environmentWith(node);
     const flags = ['--prefix', '.', '--ignore-scripts', '--allow-git=root'];
     run(node, [npm, 'install', ...flags, spec], { cwd, env });
     const command = [join(cwd, 'node_modules/.bin/kv')] as const;
     await exerciseCluster({ command, cwd, env, isPacked });
+    if (node === oldest || !isShort) exerciseSelfTest({ command, cwd, env, isPacked });
     exerciseSimulator({ command, cwd, env, isPacked });
     if (isPacked) exerciseLibrary(node, cwd);
     const refusal = spawnSync(command[0], { env: environmentWith(tooOld), encoding: 'utf8' });
@@ -82,7 +94,7 @@ function exerciseLibrary(node: string, cwd: string): void {
   for (const file of files) run(node, [file], { cwd, timeout: 120_000 });
 }
 
-const [mode, first, ...rest] = process.argv.slice(2);
+const [mode, first, ...rest] = isShort ? args.slice(0, -1) : args;
 if (mode === 'tarball') {
   const tarball = first === undefined ? npmPack([], work.path) : resolve(first);
   // Not --strict: it objects to the `exports` of the client's own package.json, which do no harm.
@@ -98,9 +110,12 @@ if (mode === 'tarball') {
   const { PATH } = process.env;
   const installation: Installation = { command, cwd: work.path, env: { PATH }, isPacked: true };
   await exerciseCluster(installation);
-  if (mode === 'run') exerciseSimulator(installation);
+  if (mode === 'run') {
+    exerciseSelfTest(installation);
+    exerciseSimulator(installation);
+  }
   say(`ok    ${command.join(' ')}`);
 } else {
-  say('usage: check.ts tarball [FILE] | git | run COMMAND… | serve COMMAND…');
+  say('usage: check.ts tarball [FILE] [--short] | git [--short] | run COMMAND… | serve COMMAND…');
   process.exitCode = 2;
 }

@@ -21,6 +21,9 @@ const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as 
 /** The counters' full minute is on demand. */
 const CLIENT_CHECKS = ['tests', 'corpus', 'install', 'snippets', 'counters', '--seconds', '9'];
 
+/** One in eight commands. All of them are on demand. */
+const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];
+
 /** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
 
@@ -62,6 +65,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         sanitizedStorms(),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
+        exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),
         exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
         exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball', '--short']),
         exclusive('production guide', ['node', 'scripts/deploy/production.ts']),

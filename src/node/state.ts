@@ -152,7 +152,8 @@ export interface NodeState {
 }
 
 export function findGroup(node: NodeState, id: GroupId): Group | null {
-  return node.groups.find((group) => group.id === id) ?? null;
+  const likely = node.groups[id];
+  return likely?.id === id ? likely : (node.groups.find((group) => group.id === id) ?? null);
 }
 
 /** Sends an event to the lifecycle chart and updates the phase. */

@@ -86,8 +86,9 @@ export class ReadCursor {
     const { table } = state;
     this.#next++;
     this.#at += table.ahead.getCommandBytes[row]!;
-    pushRecord(state, table.findRow(this.#batch.bytes, row), lane);
-    state.budget.spent += WORK.KEY + lane.valueBytes[lane.count - 1]!;
+    const isLocated = table.findRow(this.#batch.bytes, row);
+    pushRecord(state, isLocated, lane);
+    state.budget.spent += WORK.KEY + (isLocated ? state.scratch.record.valueBytes : 0);
   }
 
   #answerNext(state: StoreState, lane: ResultLane): boolean {

@@ -221,6 +221,22 @@ export class Connections {
 
   /** Opens a slot for row `row` of the turn's requests. */
   openSlot(connection: Connection, row: number): number {
+    const isNative = connection.protocol.resp === null;
+    const tag = isNative ? this.#native.describe(connection, row) : this.out.requests.tag[row]!;
+    return this.#open(connection, row, tag);
+  }
+
+  /** The same for a row that is like the one before, while no monitor or trace wants it. */
+  openAlike(connection: Connection, row: number): number {
+    const isNative = connection.protocol.resp === null;
+    return this.#open(
+      connection,
+      row,
+      isNative ? connection.lastCommand : this.out.requests.tag[row]!,
+    );
+  }
+
+  #open(connection: Connection, row: number, tag: number): number {
     const { requests } = this.out;
     const { slots } = connection;
     const slot = slots.push(
@@ -231,8 +247,6 @@ export class Connections {
     );
     const at = slot & (slots.tag.length - 1);
     if (requests.reply[row] !== null) slots.reply[at] = requests.takeReply(row);
-    const isNative = connection.protocol.resp === null;
-    const tag = isNative ? this.#native.describe(connection, row) : requests.tag[row]!;
     slots.tag[at] = tag;
     connection.lastCommand = tag & TAG.NUMBER;
     if ((tag & TAG.TRACED) !== 0) slots.trace[at] = requests.takeTrace(row);

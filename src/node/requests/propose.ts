@@ -28,12 +28,13 @@ import { spaceOperation } from './transactions.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
-  const { source, at, bytes, requester, slot } = request;
   const code = refusalOf(node, group, request);
-  if (code !== null) {
-    refuseOne(node, requester, slot, code);
-    return;
-  }
+  if (code === null) appendToBatch(node, group, request);
+  else refuseOne(node, request.requester, request.slot, code);
+}
+
+export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
+  const { source, at, bytes, requester, slot } = request;
   if (isRead(request.operation)) {
     group.batch.reads.append(source, at, bytes, group.batch.writes.rows.count);
     group.batch.reads.rows.push(requester, slot);

@@ -19,6 +19,7 @@ import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { isThrottling } from '../storage/log-limits.ts';
+import { batchAlike, startsAlike } from './alike.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
@@ -38,6 +39,11 @@ export function routeRequests(node: NodeState): void {
     const { requester } = connection;
     request ??= { requester, slot: 0, operation: 0, source: requests.commands, at: 0, bytes: 0 };
     routeRow(node, connection, row, request);
+    if (!startsAlike(node, row)) continue;
+    const group = groupOf(node, row, request);
+    if (group !== null && group !== 'CROSSSLOT') {
+      row = batchAlike(node, group, connection, { row, request });
+    }
   }
   for (const { connection } of out.closes) node.connections.close(connection);
   out.clear();

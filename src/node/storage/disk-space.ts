@@ -235,8 +235,8 @@ export function isRefusedForSpace(node: NodeState, group: Group, operation: numb
  * identically.
  */
 export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
-  if (logicalBytes(store) < QUOTA_BYTES_MAX || isRead(operation)) return false;
-  return store.settings!.quotaBytes > QUOTA_BYTES_MAX && !FREEING.has(operation);
+  if ((store.settings?.quotaBytes ?? 0) <= QUOTA_BYTES_MAX || isRead(operation)) return false;
+  return logicalBytes(store) >= QUOTA_BYTES_MAX && !FREEING.has(operation);
 }
 
 function quorumHasSpace(

@@ -56,6 +56,10 @@ export class Activity {
     this.refresh();
   }
 
+  get wantsAll(): boolean {
+    return this.#wantsAll;
+  }
+
   /** Call it after a change of the monitors or the threshold. */
   refresh(): void {
     this.#wantsAll = this.monitors.connections.size > 0 || this.slowLog.thresholdMicros === 0;

@@ -43,8 +43,17 @@ export class Counts {
     const known = this.#numbers.get(name);
     if (known !== undefined) return known;
     this.#numbers.set(name, this.commands.length);
-    const zero = { calls: 0, micros: 0, rejected: 0, failed: 0 };
-    return this.commands.push({ name, ...zero, tracedConnection: -1, tracedTurn: -1 }) - 1;
+    // One literal without a spread, so that V8 keeps the fields inside the object.
+    this.commands.push({
+      name,
+      calls: 0,
+      micros: 0,
+      rejected: 0,
+      failed: 0,
+      tracedConnection: -1,
+      tracedTurn: -1,
+    });
+    return this.commands.length - 1;
   }
 
   noteError(command: number, word: string, isRejected: boolean): void {

@@ -1,0 +1,70 @@
+/**
+ * The fast path for pipelines: a plain GET or PUT goes where the same kind of request of its
+ * connection has just gone, without the checks of route.ts and propose.ts.
+ *
+ * That is safe because those checks read only the request's kind, its database, and state that
+ * routing does not change.
+ */
+import { DATABASE_AT } from '../../core/command.ts';
+import type { RequestLane } from '../../core/protocol/requests.ts';
+import { FLAG } from '../../core/protocol/wire.ts';
+import { OPERATION } from '../../core/types.ts';
+import type { Connection } from '../clients/connection.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import type { RoutedRequest, Rows } from './batch.ts';
+import { appendToBatch } from './propose.ts';
+
+/** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
+export function batchAlike(
+  node: NodeState,
+  group: Group,
+  connection: Connection,
+  { row, request }: { readonly row: number; readonly request: RoutedRequest },
+): number {
+  const { connections, counters } = node;
+  const { requests } = connections.out;
+  const { reads, writes, staleReads } = group.batch;
+  const isGet = request.operation === OPERATION.GET;
+  const isStale = isGet && (requests.flags[row]! & FLAG.STALE) !== 0;
+  if (!isLast((isStale ? staleReads : isGet ? reads : writes).rows, request)) return row;
+  const { slots } = connection;
+  const staleMs = slots.staleMs[slots.at(request.slot)]!;
+  let last = row;
+  while (isAlike(requests, last + 1, row)) {
+    last++;
+    request.slot = connections.openAlike(connection, last);
+    request.at = requests.at[last]!;
+    request.bytes = requests.bytes[last]!;
+    if (isStale) {
+      slots.staleMs[slots.at(request.slot)] = staleMs;
+      staleReads.append(request.source, request.at, request.bytes, 0);
+      staleReads.rows.push(request.requester, request.slot);
+    } else appendToBatch(node, group, request);
+  }
+  if (isGet) counters.gets += last - row;
+  else counters.puts += last - row;
+  return last;
+}
+
+/** Whether a row with a plain GET or PUT is followed by another like it. */
+export function startsAlike(node: NodeState, row: number): boolean {
+  const { requests, call } = node.connections.out;
+  const operation = requests.operation[row];
+  if (operation !== OPERATION.GET && operation !== OPERATION.PUT) return false;
+  return isAlike(requests, row + 1, row) && !call.activity.wantsAll && node.ring?.isSplit === false;
+}
+
+const isLast = ({ count, requester, slot }: Rows, request: RoutedRequest): boolean =>
+  count > 0 && requester[count - 1] === request.requester && slot[count - 1] === request.slot;
+
+function isAlike(requests: RequestLane, row: number, first: number): boolean {
+  const { connection, operation, flags, commands, at } = requests;
+  return (
+    row < requests.count &&
+    connection[row] === connection[first] &&
+    operation[row] === operation[first] &&
+    flags[row] === flags[first] &&
+    commands[at[row]! + DATABASE_AT] === commands[at[first]! + DATABASE_AT]
+  );
+}

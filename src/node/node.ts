@@ -31,6 +31,7 @@ import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';
 import { newDiskSpace } from './storage/disk-space.ts';
 import { newDiskProgress } from './storage/stalled-disk.ts';
+import { newThrottle } from './storage/throttle.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
 
@@ -110,7 +111,7 @@ export class Node implements NodeDriver {
       nextSweep: 0 as Millis,
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
-      throttledSince: null,
+      throttle: newThrottle(),
       leaderContactAt: null,
       diskProgress: newDiskProgress(),
       space: newDiskSpace(),

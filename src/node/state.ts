@@ -29,6 +29,7 @@ import type { PausedJob } from './requests/store-jobs.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
+import type { Throttle } from './storage/throttle.ts';
 
 /** The top-level states of charts/lifecycle.ts. */
 export type Phase =
@@ -141,8 +142,7 @@ export interface NodeState {
   nextSweep: Millis;
   nextMembershipUpdate: Millis;
   nextReclaim: Millis;
-  /** Since when a long log or a busy leader has throttled writers, or null. */
-  throttledSince: Millis | null;
+  readonly throttle: Throttle;
   /** When every group last had a leader that this node heard. Null: not since the start. */
   leaderContactAt: Millis | null;
   readonly diskProgress: DiskProgress;

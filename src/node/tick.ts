@@ -24,6 +24,7 @@ import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
 import { reclaimDeadline } from './storage/reclaim.ts';
+import { throttleDeadline } from './storage/throttle.ts';
 
 interface Timer {
   /** The phase in which the timer runs. */
@@ -49,6 +50,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: forwardDeadline },
   { phase: 'serving', tick: null, deadline: sweepDeadline },
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
+  { phase: 'serving', tick: null, deadline: throttleDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
   { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
 ];

@@ -25,9 +25,9 @@ import { expireRequests } from './requests/timeouts.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
-import { throttleWriters } from './storage/log-limits.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { transferIfDiskStalled } from './storage/stalled-disk.ts';
+import { throttleWriters } from './storage/throttle.ts';
 import { tickMachines } from './tick.ts';
 
 export interface TurnTime {
@@ -49,7 +49,6 @@ export function turn(node: NodeState, time: TurnTime): void {
   tickMachines(node); // run the timers that are due
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
   watchDiskSpace(node); // poll free disk space
-  throttleWriters(node); // throttle clients that write faster than snapshots are taken
   routeRequests(node); // batch, forward, park or refuse each request
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
@@ -57,6 +56,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   applySettings(node); // put changed settings into effect
   takeSnapshots(node); // save one slice of each running snapshot
+  throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
   updateMembership(node); // promote or remove the replacements of lost stores
   continueStopping(node); // advance a requested stop

@@ -18,7 +18,7 @@ import { type Connection, unsentLimit } from '../../../src/node/clients/connecti
 import { windowOf } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { isThrottling } from '../../../src/node/storage/log-limits.ts';
+import { isThrottling } from '../../../src/node/storage/throttle.ts';
 import { violate } from '../online/violate.ts';
 
 /** The initial size of the read lane's buffer. */

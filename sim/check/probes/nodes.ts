@@ -34,7 +34,7 @@ export const newNodeSeen = (state: NodeState): NodeSeen => ({
 });
 
 export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedger): void {
-  const { phase, connections, swim, throttledSince, space, storeOut, groups } = state;
+  const { phase, connections, swim, throttle, space, storeOut, groups } = state;
   if (phase !== seen.phase) changedPhase(state, seen, probes);
   if (connections.slowReadersClosed !== seen.slowReaders) {
     seen.slowReaders = connections.slowReadersClosed;
@@ -50,7 +50,7 @@ export function observeNode(state: NodeState, seen: NodeSeen, probes: ProbeLedge
     probes.sometimes('swim-refutation', swim.counters.refutations > seen.refutations);
     seen.refutations = swim.counters.refutations;
   }
-  if ((throttledSince !== null) !== seen.isSlowing) {
+  if (throttle.isOn !== seen.isSlowing) {
     seen.isSlowing = !seen.isSlowing;
     probes.sometimes('log-full', seen.isSlowing);
   }

@@ -11,7 +11,9 @@
  *   one
  *             that the leader has not answered, and for the count the question's number.
  *             With nonce 0 it carries the leader's address instead (leader-address.ts); with nonce 1
- *             it asks the follower to pause its writers for `count` ms. Older versions ignore both
+ *             it asks the follower to pause its writers for `count` ms; with nonce 2 a follower tells
+ *             its leader that its log may grow by `sequence` bytes in `count` ms. Older versions
+ *             ignore those that they do not know
  *
  * A stream is (sender's store, nonce of its boot, group, term of the target leader); its
  * sequences begin at 1. The nonce is that of the boot times 2^20, plus the number of the stream.
@@ -22,8 +24,9 @@ import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/by
 
 export const FORWARD_TYPE = { REQUEST: 1, REPLY: 2, QUESTION: 3, PROGRESS: 4 } as const;
 export const STREAMS_PER_BOOT = 0x10_0000;
-/** No stream has this nonce, because a boot's nonce is at least 1. */
+/** No stream has these nonces, because a boot's nonce is at least 1. */
 export const PAUSE_NONCE = 1;
+export const CREDIT_NONCE = 2;
 /** Commands per request. This many replies with a number or an error code fit in one frame. */
 export const FORWARD_ROWS_MAX = 16_384;
 export const REQUEST_HEAD_BYTES = 40;

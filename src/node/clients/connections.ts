@@ -72,7 +72,6 @@ export class Connections {
   readonly #limits: ConnectionLimits;
   readonly #writer: ReplyWriter;
   readonly #dirty: Connection[] = [];
-  readonly #throttled: Connection[] = [];
   /** Connections whose next reply waits for silence (retry-words.ts). */
   readonly #awaitingSilence = new Set<Connection>();
   /** The earliest time at which one of them may have been silent for long enough. */
@@ -461,21 +460,16 @@ export class Connections {
     this.#net.pause(connection.id);
   }
 
-  /** Stops reading from the connection until `unthrottleAll`. */
+  /** Stops reading from the connection until `unthrottle`. */
   throttle(connection: Connection, now: Millis): void {
     if (connection.isThrottled) return;
     connection.isThrottled = true;
-    this.#throttled.push(connection);
     this.#applyBackPressure(connection, now);
   }
 
-  /** Resumes reading from all throttled connections. */
-  unthrottleAll(now: Millis): void {
-    for (const connection of this.#throttled) {
-      connection.isThrottled = false;
-      if (this.#rows.get(connection.id) === connection) this.#applyBackPressure(connection, now);
-    }
-    clearList(this.#throttled);
+  unthrottle(connection: Connection, now: Millis): void {
+    connection.isThrottled = false;
+    if (this.#rows.get(connection.id) === connection) this.#applyBackPressure(connection, now);
   }
 
   /** The client has read all unsent bytes. */

@@ -18,6 +18,7 @@ import { type ErrorCode, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8 } from '../../base/text.ts';
 import { type LogIndex, type Millis, NOBODY, type Term } from '../../base/units.ts';
 import {
+  CREDIT_NONCE,
   encodeRequestHead,
   FORWARD_TYPE,
   PAUSE_NONCE,
@@ -40,7 +41,7 @@ import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests
 import { receiveLeaderAddress } from '../requests/redirect-address.ts';
 import { endUnknown, markSent, refuseOne } from '../requests/requester.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { receivePause } from './back-pressure.ts';
+import { receiveCredit, receivePause } from './back-pressure.ts';
 import { receiveRequest } from './leader.ts';
 import { areOutcomesKnown, awaitOutcomes, hasRedisRequest } from './outcomes.ts';
 import { RETRIED, retryReads } from './retry-reads.ts';
@@ -154,7 +155,6 @@ export function forward(node: NodeState, group: Group, request: RoutedRequest): 
   stream.batched.rows.push(request.requester, request.slot);
   stream.batchedBytes += request.bytes;
   stream.waitingBytes += request.bytes;
-  if (stream.waitingBytes >= node.config.forwardWindowBytes) node.throttledSince ??= node.now;
 }
 
 function openStream(node: NodeState, group: Group, leader: Member): ForwardStream {
@@ -290,6 +290,10 @@ function receiveProgress(node: NodeState, group: Group, view: PeerFrameView, fro
   const progress = readRequestHead(view.bytes, view.bodyAt, view.bodyAt + view.bodyBytes);
   if (progress?.nonce === LEADER_ADDRESS_NONCE) {
     receiveLeaderAddress(node, group, view, progress);
+    return;
+  }
+  if (progress?.nonce === CREDIT_NONCE) {
+    receiveCredit(node, group, from, progress);
     return;
   }
   if (stream === null || progress === null || !sameMember(from, stream.leader)) return;

@@ -14,6 +14,7 @@ import { stepRaft } from '../replication/step-raft.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import { refuseParked } from '../requests/park.ts';
 import { advance, type NodeState } from '../state.ts';
+import { endThrottle } from '../storage/throttle.ts';
 
 /** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
 const TRANSFER_TIMEOUTS = 3;
@@ -46,7 +47,7 @@ export function continueStopping(node: NodeState): void {
   if (isTransferring && !finishTransfers(node, stopping)) return;
   if (stopping.closeUntil === null) {
     stopping.closeUntil = millis(node.now + CLOSE_MS);
-    node.connections.unthrottleAll(node.now);
+    endThrottle(node);
     stepGossip(node, { kind: 'leave' });
   }
   refuseParked(node);

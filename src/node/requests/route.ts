@@ -18,7 +18,7 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { isThrottling } from '../storage/log-limits.ts';
+import { noteWrite } from '../storage/throttle.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
@@ -88,8 +88,7 @@ function routeCommand(
   else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else execute(node, group, request);
-  // Last, because this request may have filled the window to the leader.
-  if (!isRead(operation) && isThrottling(node)) node.connections.throttle(connection, node.now);
+  if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 
 function count(node: NodeState, operation: number): void {

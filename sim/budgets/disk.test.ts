@@ -118,7 +118,7 @@ test.each([
   const { state, files, seen, send, slices } = savingNode();
   while (isSaving(files)) {
     send(command);
-    expect(state.throttledSince).toBeNull();
+    expect(state.throttle.isOn).toBe(false);
   }
   expect(Math.max(...slices)).toBe(16 * KIB);
   // The rest and the header are synced at the end.
@@ -138,6 +138,6 @@ test('a snapshot keeps pace with the log, so that no writer is throttled', () =>
   const { state, seen, send } = watchedNode(6_000, { snapshotSliceBytes: 16 * KIB });
   while (seen.snapshots < 1) {
     send();
-    expect(state.throttledSince).toBeNull();
+    expect(state.throttle.isOn).toBe(false);
   }
 });

@@ -65,22 +65,20 @@ test.each([
   },
 );
 
-test('writes in flight beyond the bound are refused with OVERLOADED', () => {
+test('first writes of many connections beyond the bound are refused with OVERLOADED', () => {
   const calm = CalmCluster.settled(3, SMALL);
   const seen = watchFootprint(calm);
   // A snapshot of this takes long enough for the log to outrun it.
   calm.connect(calm.leader).ask(puts(300, KIB));
   const clients = Array.from({ length: 100 }, () => calm.connect(calm.leader, true));
-  let turn = 0;
-  calm.runUntil(() => {
+  for (const client of clients) {
     // One after the other: all of it at once would be one entry, larger than a segment.
-    const client = clients[turn++ % clients.length]!;
-    if (client.isAnswered) client.send(puts(8, KIB));
-    return clients.some(({ refusals }) => refusals.size > 0) && written(calm) > 3 * BOUND_BYTES;
-  });
+    client.send(puts(32, KIB));
+    calm.run(0.1);
+  }
+  calm.runUntil(() => clients.every(({ isAnswered }) => isAnswered));
   expect([...new Set(clients.flatMap(({ refusals }) => [...refusals]))]).toEqual(['OVERLOADED']);
   expect(seen.mostBytes).toBeLessThanOrEqual(BOUND_BYTES);
-  calm.runUntil(() => clients.every(({ isAnswered }) => isAnswered));
   calm.run(2_000);
   calm.connect(calm.leader).ask(puts(8, KIB));
 });
@@ -133,22 +131,15 @@ test('the entry count triggers a snapshot', () => {
   expect(most).toBeLessThan(2 * ENTRIES);
 });
 
-test('small entries beyond the bound are refused with OVERLOADED', () => {
+test('writers of small entries are slowed before the bound, and none is refused', () => {
   const calm = CalmCluster.settled(3, FEW);
   // A snapshot of this takes long enough for the log to outrun it.
   calm.connect(calm.leader).ask(puts(100, 40 * KIB));
   const clients = crowd(calm);
-  const isRefused = (): boolean => clients.some(({ refusals }) => refusals.size > 0);
-  const most = flood(
-    calm,
-    { clients, writes: 1 },
-    () => isRefused() || calm.entries > 20 * ENTRIES,
-  );
-  expect([...new Set(clients.flatMap(({ refusals }) => [...refusals]))]).toEqual(['OVERLOADED']);
+  const most = flood(calm, { clients, writes: 1 }, () => calm.entries > 4 * ENTRIES);
+  expect(clients.flatMap(({ refusals }) => [...refusals])).toEqual([]);
+  expect(most).toBeGreaterThan(3 * ENTRIES);
   expect(most).toBeLessThanOrEqual(4 * ENTRIES);
-  calm.runUntil(() => clients.every(({ isAnswered }) => isAnswered));
-  calm.run(2_000);
-  calm.connect(calm.leader).ask(puts(8, KIB));
 });
 
 test('the entry bound covers all groups together', () => {

@@ -226,7 +226,7 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/node/storage/log-limits.ts',
-        find: "import type { LogSize } from '../../core/raft/log.ts';\n",
+        find: "import { type LogSize, lastIndex } from '../../core/raft/log.ts';\n",
         replace:
           "import { bytesBetween, lastIndex, type LogSize } from '../../core/raft/log.ts';\n",
       },

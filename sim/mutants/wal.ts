@@ -307,6 +307,34 @@ const rows: readonly MutantRow[] = [
     ],
   },
   {
+    id: 'Q610',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['liveness'],
+    note: 'writers run at full speed until the log is full',
+    edits: [
+      {
+        file: 'src/node/storage/throttle.ts',
+        find: 'isOwnLimit ? credit.bytes / credit.spanMs : NO_LIMIT;',
+        replace: 'NO_LIMIT;',
+      },
+    ],
+  },
+  {
+    id: 'Q611',
+    tier: 'directed',
+    violates: ['AVAIL'],
+    also: ['liveness'],
+    note: "a leader ignores the credit of its followers' logs",
+    edits: [
+      {
+        file: 'src/node/storage/throttle.ts',
+        find: 'Math.min(ownRate, quorumRate(node, grownBytes));',
+        replace: 'ownRate;',
+      },
+    ],
+  },
+  {
     id: 'Q609',
     tier: 'directed',
     violates: ['AVAIL'],

@@ -101,7 +101,7 @@ test('writers at a follower wait while the leader has to shorten its log', () =>
   knobs.latency = { min: 5_000, spread: 0, max: 5_000 };
   const client = scenario.client(scenario.follower());
   for (let n = 1; n <= 40; n++) client.put(`k${n % 10}`, largeValue(n));
-  scenario.until(() => leader.throttledSince !== null, { ms: 3_000 });
+  scenario.until(() => leader.throttle.isOn, { ms: 3_000 });
   expect(client.answer()).not.toBeNull();
   expect(errorsOf([client])).toEqual([]);
   scenario.finish();

@@ -58,7 +58,7 @@ export class SimulatedDisk implements DiskPort {
   readonly options: DiskOptions;
   private effects: DiskEffects;
   private submitted = 0;
-  private readonly queue: DiskQueue;
+  readonly queue: DiskQueue;
   private readonly inFlight = new Set<Pending>();
   private epoch = 0;
   private freeKnown = 0;

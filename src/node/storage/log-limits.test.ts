@@ -5,6 +5,7 @@ import { NODE_DEFAULTS } from '../config.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { isLogLong, replayBytesMax } from './log-limits.ts';
+import { newThrottle } from './throttle.ts';
 
 const MIB = 1024 * 1024;
 
@@ -16,7 +17,8 @@ function isDue(newBytes: number, underWayBytes: number): boolean {
   const raft = { snapshotIndex: 10, log };
   const group = { raft, store, saving: { newBytes, logBytesAtStart: 0 } } as unknown as Group;
   const wal = { stats: { writtenBytes: 0 } };
-  return isLogLong({ config: NODE_DEFAULTS, groups: [group], wal } as unknown as NodeState, group);
+  const node = { config: NODE_DEFAULTS, groups: [group], wal, throttle: newThrottle() };
+  return isLogLong(node as unknown as NodeState, group);
 }
 
 test('only applied entries make a snapshot due', () => {

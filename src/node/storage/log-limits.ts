@@ -1,17 +1,14 @@
 /**
- * Limits the log on disk and in memory. Clients that write faster than snapshots are taken are
- * throttled, then refused.
+ * Limits the log on disk and in memory.
  *
- *   log on disk   0 ────────────── slow ──────── full ─────────── limit
- *                    all accepted    │ sockets     │ OVERLOADED     │ never reached
- *                                    │ wait        │
+ *   log on disk   0 ───────────────────────────── full ─────────── limit
+ *                    accepted, at a falling rate    │ OVERLOADED     │ never reached
  *
  * 1. The size counts the bytes in segments or queued for them, including dead ranges in the middle.
  *    It excludes the rest of the tail, the spare and a segment being created. So `full` is three
  *    segments below the limit.
- * 2. From `slow` on, the node finishes a writing connection's requests but reads no more. This
- *    lasts at most one request timeout, so the client gets a reply in the end. A follower does the
- *    same when its leader is busy (back-pressure.ts).
+ * 2. Writers that are faster than snapshots are slowed (log-credit.ts, throttle.ts). So the log
+ *    becomes full only if a snapshot is stuck, or if more arrives at once than the log has room for.
  * 3. At `full` a leader refuses entries. A follower drops appends with entries, and the leader
  *    retries with its heartbeats. Both apply only while a snapshot is running or due, or its freed
  *    segments still exist. Otherwise only the limit on uncommitted bytes applies. That includes a
@@ -28,12 +25,11 @@
  */
 
 import { isFormed } from '../../core/raft/configurations.ts';
-import type { LogSize } from '../../core/raft/log.ts';
+import { type LogSize, lastIndex } from '../../core/raft/log.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
 import { logicalBytes } from '../../core/store/state.ts';
 import { isFreeingSegments } from '../../core/wal/segments.ts';
 import { queueFreeBytes, usedBytes } from '../../core/wal/state.ts';
-import { isForwardingPaused, paceFollowers } from '../forwarding/back-pressure.ts';
 import type { Group } from '../group.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { isConfirmationStalled } from '../snapshots/confirmation.ts';
@@ -68,9 +64,20 @@ export function isLogLong(node: NodeState, group: Group): boolean {
   if (newEntries * node.groups.length >= node.config.snapshotLogEntries) return true;
   const dueBytes = replayBytesMax(node.config.snapshotLogBytes, logicalBytes(store));
   if (newBytes >= dueBytes) return true;
+  if (node.throttle.credit.isShort) return true;
   if ((loggedBytes(node) - logBytesAtStart) * 4 < logLimitBytes(node)) return false;
-  return usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
+  return isMostlyFull(node);
 }
+
+const isMostlyFull = (node: NodeState): boolean => usedBytes(node.wal!) * 8 >= fullBytes(node) * 5;
+
+/** Whether a snapshot will probably be due once the entries in flight are applied. */
+export const isAboutToBeLong = (node: NodeState): boolean =>
+  isMostlyFull(node) &&
+  !isSnapshotOutOfSpace(node) &&
+  node.groups.some(
+    ({ raft, store }) => raft.leading !== null && store.appliedIndex < lastIndex(raft.log),
+  );
 
 /**
  * The entry bytes that make a snapshot due. Twice the content keeps snapshots at a third of all
@@ -92,7 +99,7 @@ export const isSnapshotOutOfSpace = ({ groups }: NodeState): boolean =>
   groups.some((group) => group.saving.isOutOfSpace);
 
 /** Whether a snapshot that shortens the log is under way, or due, or has yet to take effect. */
-function canShorten(node: NodeState): boolean {
+export function canShorten(node: NodeState): boolean {
   if (isFreeingSegments(node.wal!)) return true;
   // Deletes must continue until there is free space.
   if (isSnapshotOutOfSpace(node)) return false;
@@ -107,11 +114,13 @@ const isMarkPending = (node: NodeState, { id, unsynced }: Group): boolean =>
   unsynced.marks.length > 0 ||
   node.records.some(({ kind, group }) => kind === 'snapshot' && group === id);
 
-function fullBytes(node: NodeState): number {
+/** Whether the log is about to become shorter. */
+export const isFreeing = (node: NodeState): boolean =>
+  isFreeingSegments(node.wal!) || node.groups.some((group) => isMarkPending(node, group));
+
+export function fullBytes(node: NodeState): number {
   return logLimitBytes(node) - SEGMENTS_ON_TOP * node.config.segmentBytes;
 }
-
-const slowBytes = (node: NodeState): number => (fullBytes(node) * 7) / 8;
 
 /** The entries in memory as a fraction of their limit (rule 5). */
 function entryShare({ groups, config }: NodeState): number {
@@ -120,13 +129,23 @@ function entryShare({ groups, config }: NodeState): number {
   return entries / (FULL_ENTRIES * config.snapshotLogEntries);
 }
 
+/** The log's size. If the entry count is nearer to its limit, the same share of a full log. */
+export function fillBytes(node: NodeState): number {
+  let bytes = usedBytes(node.wal!);
+  // A record that is being written counts both in the queue and in its segment.
+  for (const { records } of node.wal!.flushes) {
+    for (const logged of records) if (!logged.copied) bytes -= logged.bytes;
+  }
+  return Math.max(bytes, Math.ceil(entryShare(node) * fullBytes(node)));
+}
+
 /**
  * Bytes that the log may still grow before writers are throttled. 0 also if the entry count comes
  * near its limit.
  */
 export function unthrottledBytes(node: NodeState): number {
-  if (entryShare(node) * 8 > 5) return 0;
-  return Math.max(0, slowBytes(node) - usedBytes(node.wal!));
+  if (node.throttle.credit.isBehind || entryShare(node) * 8 > 5) return 0;
+  return Math.max(0, (fullBytes(node) * 7) / 8 - usedBytes(node.wal!));
 }
 
 /** Whether `bytes` of entries may go into the log now (rule 3). */
@@ -150,19 +169,3 @@ export const reservedBytes = (node: NodeState): number => node.reservedBytes;
 
 export const hasQueueSpace = (node: NodeState, bytes: number): boolean =>
   queueFreeBytes(node.wal!) >= bytes + reservedBytes(node);
-
-/** Decides once a turn whether to throttle writers (rule 2). */
-export function throttleWriters(node: NodeState): void {
-  if (node.wal === null) return;
-  const isLong = usedBytes(node.wal) > slowBytes(node) || entryShare(node) * 8 > 7;
-  const awaitsSnapshot = isLong && canShorten(node);
-  paceFollowers(node, awaitsSnapshot);
-  if (awaitsSnapshot || isForwardingPaused(node)) node.throttledSince ??= node.now;
-  else node.throttledSince = null;
-  if (!isThrottling(node)) node.connections.unthrottleAll(node.now);
-}
-
-export function isThrottling(node: NodeState): boolean {
-  const { throttledSince, now, config } = node;
-  return throttledSince !== null && now - throttledSince < config.requestTimeoutMs;
-}

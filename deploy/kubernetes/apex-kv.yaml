@@ -122,9 +122,10 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           resources:
-            # Twice the default quota of 1 GiB, plus 512 MiB. A CPU limit would delay heartbeats.
-            requests: { cpu: "1", memory: 2560Mi }
-            limits: { memory: 2560Mi }
+            # The memory rule of docs/production.md, for the default quota of 1 GiB.
+            # A CPU limit would delay heartbeats.
+            requests: { cpu: "1", memory: 3584Mi }
+            limits: { memory: 3584Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -8,13 +8,29 @@
  */
 import { totalmem } from 'node:os';
 import type { Settings } from '../../core/types.ts';
+import { NODE_DEFAULTS } from '../../node/config.ts';
 import type { DaemonLog } from '../log/log.ts';
 
 const MIB = 2 ** 20;
-/** An estimate for Node, its heap, buffers and the log entries in memory. */
-const OVERHEAD_BYTES = 384 * MIB;
-/** A node holds two states while it loads a snapshot. */
+/** Node, its heap, the buffers of snapshots and links, and garbage that is not collected yet. */
+const OVERHEAD_BYTES = 512 * MIB;
+/**
+ * A follower holds two states while it loads a snapshot. Its leader holds one, and as much again in
+ * entries for that follower.
+ */
 const STATES_MAX = 2;
+/** The log in memory has the limit of the log on disk: this, or the data size if that is more. */
+const LOG_BYTES_MIN = NODE_DEFAULTS.logDiskBytesMax;
+
+/** The memory rule (docs/production.md#memory). */
+export const neededMemoryBytes = (quotaBytes: number): number =>
+  STATES_MAX * quotaBytes + Math.max(quotaBytes, LOG_BYTES_MIN) + OVERHEAD_BYTES;
+
+/** The largest quota that the rule allows, in whole MiB. Below 1: none. */
+function fittingQuotaMib(limitBytes: number): number {
+  const bytes = limitBytes - OVERHEAD_BYTES;
+  return Math.floor(Math.min(bytes / (STATES_MAX + 1), (bytes - LOG_BYTES_MIN) / STATES_MAX) / MIB);
+}
 
 /** Without a limit, Node reports 0 or a number near 2^64. */
 export function memoryLimitBytes(): number {
@@ -46,9 +62,9 @@ export class MemoryCheck {
   }
 
   #warningFor(quotaBytes: number): string | null {
-    const neededBytes = STATES_MAX * quotaBytes + OVERHEAD_BYTES;
+    const neededBytes = neededMemoryBytes(quotaBytes);
     if (neededBytes <= this.#limitBytes) return null;
-    const fittingMib = Math.floor((this.#limitBytes - OVERHEAD_BYTES) / STATES_MAX / MIB);
+    const fittingMib = fittingQuotaMib(this.#limitBytes);
     const orLower = fittingMib > 0 ? `, or run: kv config set quota ${fittingMib}MiB` : '';
     return (
       `memory is limited to ${inMib(this.#limitBytes)}, but a quota of ${inMib(quotaBytes)} needs ` +

@@ -83,7 +83,8 @@ test.each([
     const waits = overwrite(scenario, clients, () => repliesOf(clients).length >= 1.5 * KEYS);
     expect(errorsOf(clients)).toEqual([]);
     const meanMs = waits.reduce((sum, ms) => sum + ms) / waits.length;
-    expect(waits.at(-1)).toBeLessThan(8 * meanMs);
+    // A follower learns of a pause after its next write, so its writers wait for two at a time.
+  expect(waits.at(-1)).toBeLessThan((at === 'leader' ? 6 : 12) * meanMs);
     scenario.finish();
   },
 );

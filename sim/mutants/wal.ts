@@ -314,7 +314,7 @@ const rows: readonly MutantRow[] = [
     note: 'writers run at full speed until the log is full',
     edits: [
       {
-        file: 'src/node/storage/throttle.ts',
+        file: 'src/node/requests/throttle.ts',
         find: 'isOwnLimit ? credit.bytes / credit.spanMs : NO_LIMIT;',
         replace: 'NO_LIMIT;',
       },
@@ -328,7 +328,7 @@ const rows: readonly MutantRow[] = [
     note: "a leader ignores the credit of its followers' logs",
     edits: [
       {
-        file: 'src/node/storage/throttle.ts',
+        file: 'src/node/requests/throttle.ts',
         find: 'Math.min(ownRate, quorumRate(node, grownBytes));',
         replace: 'ownRate;',
       },

@@ -84,7 +84,7 @@ test.each([
     expect(errorsOf(clients)).toEqual([]);
     const meanMs = waits.reduce((sum, ms) => sum + ms) / waits.length;
     // A follower learns of a pause after its next write, so its writers wait for two at a time.
-  expect(waits.at(-1)).toBeLessThan((at === 'leader' ? 6 : 12) * meanMs);
+    expect(waits.at(-1)).toBeLessThan((at === 'leader' ? 6 : 12) * meanMs);
     scenario.finish();
   },
 );

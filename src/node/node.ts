@@ -27,11 +27,11 @@ import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
+import { newThrottle } from './requests/throttle.ts';
 import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';
 import { newDiskSpace } from './storage/disk-space.ts';
 import { newDiskProgress } from './storage/stalled-disk.ts';
-import { newThrottle } from './storage/throttle.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
 

@@ -26,10 +26,10 @@ import type { Timings } from './metrics/stages.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
+import type { Throttle } from './requests/throttle.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
-import type { Throttle } from './storage/throttle.ts';
 
 /** The top-level states of charts/lifecycle.ts. */
 export type Phase =

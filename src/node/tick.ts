@@ -20,11 +20,11 @@ import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { hasStoreWork } from './requests/apply.ts';
 import { noteOwnCommit } from './requests/freshness.ts';
+import { throttleDeadline } from './requests/throttle.ts';
 import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
 import { reclaimDeadline } from './storage/reclaim.ts';
-import { throttleDeadline } from './storage/throttle.ts';
 
 interface Timer {
   /** The phase in which the timer runs. */

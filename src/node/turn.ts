@@ -21,13 +21,13 @@ import { detectPause } from './requests/freshness.ts';
 import { proposeBatches } from './requests/propose.ts';
 import { sendReplies } from './requests/requester.ts';
 import { routeRequests } from './requests/route.ts';
+import { throttleWriters } from './requests/throttle.ts';
 import { expireRequests } from './requests/timeouts.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { transferIfDiskStalled } from './storage/stalled-disk.ts';
-import { throttleWriters } from './storage/throttle.ts';
 import { tickMachines } from './tick.ts';
 
 export interface TurnTime {

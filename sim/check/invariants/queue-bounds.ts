@@ -17,8 +17,8 @@ import type { ResultLane } from '../../../src/core/results.ts';
 import { type Connection, unsentLimit } from '../../../src/node/clients/connection.ts';
 import { windowOf } from '../../../src/node/forwarding/follower.ts';
 import type { Group } from '../../../src/node/group.ts';
+import { isThrottling } from '../../../src/node/requests/throttle.ts';
 import type { NodeState } from '../../../src/node/state.ts';
-import { isThrottling } from '../../../src/node/storage/throttle.ts';
 import { violate } from '../online/violate.ts';
 
 /** The initial size of the read lane's buffer. */

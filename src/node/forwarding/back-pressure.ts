@@ -1,5 +1,5 @@
 /**
- * Carries the limits on writers between nodes (storage/throttle.ts). Both messages expire, so a
+ * Carries the limits on writers between nodes (requests/throttle.ts). Both messages expire, so a
  * lost one does no harm, and versions that do not know them ignore them.
  *
  * 1. A follower stops reading from clients that write while its window to a leader is full

@@ -13,8 +13,8 @@ import { stepGossip } from '../membership/gossip.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import { chooseTransferTarget } from '../replication/transfer-target.ts';
 import { refuseParked } from '../requests/park.ts';
+import { endThrottle } from '../requests/throttle.ts';
 import { advance, type NodeState } from '../state.ts';
-import { endThrottle } from '../storage/throttle.ts';
 
 /** The time for transfers, in election timeouts. CLOSE_MS is the time for replies after that. */
 const TRANSFER_TIMEOUTS = 3;

@@ -18,12 +18,12 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { noteWrite } from '../storage/throttle.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
+import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 
 export function routeRequests(node: NodeState): void {

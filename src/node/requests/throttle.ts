@@ -23,8 +23,13 @@ import {
 } from '../forwarding/back-pressure.ts';
 import { isLeading } from '../group.ts';
 import type { NodeState } from '../state.ts';
-import { type LogCredit, newLogCredit, uncommittedBytes, updateLogCredit } from './log-credit.ts';
-import { fillBytes, fullBytes } from './log-limits.ts';
+import {
+  type LogCredit,
+  newLogCredit,
+  uncommittedBytes,
+  updateLogCredit,
+} from '../storage/log-credit.ts';
+import { fillBytes, fullBytes } from '../storage/log-limits.ts';
 
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 /** Writers that stay below the rate may be ahead by this long, and do not wait. */

@@ -27,6 +27,7 @@ import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
+import { newThrottle } from './requests/throttle.ts';
 import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';
 import { newDiskSpace } from './storage/disk-space.ts';
@@ -110,7 +111,7 @@ export class Node implements NodeDriver {
       nextSweep: 0 as Millis,
       nextMembershipUpdate: 0 as Millis,
       nextReclaim: 0 as Millis,
-      throttledSince: null,
+      throttle: newThrottle(),
       leaderContactAt: null,
       diskProgress: newDiskProgress(),
       space: newDiskSpace(),

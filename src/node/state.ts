@@ -26,6 +26,7 @@ import type { Timings } from './metrics/stages.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
+import type { Throttle } from './requests/throttle.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
@@ -141,8 +142,7 @@ export interface NodeState {
   nextSweep: Millis;
   nextMembershipUpdate: Millis;
   nextReclaim: Millis;
-  /** Since when a long log or a busy leader has throttled writers, or null. */
-  throttledSince: Millis | null;
+  readonly throttle: Throttle;
   /** When every group last had a leader that this node heard. Null: not since the start. */
   leaderContactAt: Millis | null;
   readonly diskProgress: DiskProgress;

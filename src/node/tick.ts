@@ -20,6 +20,7 @@ import { stepWal } from './replication/persist.ts';
 import { stepRaft } from './replication/step-raft.ts';
 import { hasStoreWork } from './requests/apply.ts';
 import { noteOwnCommit } from './requests/freshness.ts';
+import { throttleDeadline } from './requests/throttle.ts';
 import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
@@ -49,6 +50,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: forwardDeadline },
   { phase: 'serving', tick: null, deadline: sweepDeadline },
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
+  { phase: 'serving', tick: null, deadline: throttleDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
   { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
 ];

@@ -14,6 +14,7 @@ import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { RoutedRequest, Rows } from './batch.ts';
 import { appendToBatch } from './propose.ts';
+import { noteWrite } from './throttle.ts';
 
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
 export function batchAlike(
@@ -31,11 +32,13 @@ export function batchAlike(
   const { slots } = connection;
   const staleMs = slots.staleMs[slots.at(request.slot)]!;
   let last = row;
+  let bytes = 0;
   while (isAlike(requests, last + 1, row)) {
     last++;
     request.slot = connections.openAlike(connection, last);
     request.at = requests.at[last]!;
     request.bytes = requests.bytes[last]!;
+    bytes += request.bytes;
     if (isStale) {
       slots.staleMs[slots.at(request.slot)] = staleMs;
       staleReads.append(request.source, request.at, request.bytes, 0);
@@ -43,7 +46,10 @@ export function batchAlike(
     } else appendToBatch(node, group, request);
   }
   if (isGet) counters.gets += last - row;
-  else counters.puts += last - row;
+  else {
+    counters.puts += last - row;
+    noteWrite(node.throttle.turn, connection, bytes);
+  }
   return last;
 }
 

@@ -18,13 +18,13 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
-import { isThrottling } from '../storage/log-limits.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
+import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 
 export function routeRequests(node: NodeState): void {
@@ -94,8 +94,7 @@ function routeCommand(
   else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else execute(node, group, request);
-  // Last, because this request may have filled the window to the leader.
-  if (!isRead(operation) && isThrottling(node)) node.connections.throttle(connection, node.now);
+  if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 
 function count(node: NodeState, operation: number): void {

@@ -1,5 +1,6 @@
 /** Disks that are full or nearly full. */
 import type { NodeId } from '../../../src/base/units.ts';
+import { logicalBytes } from '../../../src/core/store/state.ts';
 import type { SimulatedDisk } from '../../world/disk.ts';
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
@@ -52,7 +53,7 @@ export function lowDiskSpace(scenario: Scenario, stream: Stream): void {
   const client = scenario.connect(node, 'short');
   if (isLeader) client.openSession();
   const session = isLeader ? client.answer(SOON) : null;
-  leaveFree(world.disk(node), LOW_BYTES);
+  leaveFree(world.disk(node), lowBytes(scenario, node));
   scenario.pass(MEASURE_MS);
   checkReported(scenario, node);
   const message = `node ${node} is low on space and refuses to`;
@@ -64,6 +65,13 @@ export function lowDiskSpace(scenario: Scenario, stream: Stream): void {
   }
   world.disk(node).occupy(0);
   client.close();
+}
+
+/** A node that is short takes snapshots. They must fit too, or it would be exhausted. */
+function lowBytes({ cluster, knobs }: Scenario, node: NodeId): number {
+  let bytes = LOW_BYTES;
+  for (const { store } of cluster.node(node)?.state.groups ?? []) bytes += logicalBytes(store);
+  return Math.min(bytes, knobs.diskReserveBytes - 1);
 }
 
 function leaveFree(disk: SimulatedDisk, bytes: number): void {

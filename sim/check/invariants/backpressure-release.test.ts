@@ -22,7 +22,7 @@ function nodeWith(client: Client | null): NodeState {
     isThrottled,
     stuckSince,
     slots: { pending, keptBytes },
-    protocol: { resp: null },
+    protocol: { resp: null, backlog: new Uint8Array(0) },
   };
   return {
     phase: 'serving',

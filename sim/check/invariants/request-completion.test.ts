@@ -16,7 +16,7 @@ describe('open requests', () => {
     const group = {
       batch: { writes: none, reads: none, staleReads: none },
       proposals: { waiting: [] },
-      readRounds: { requested, safe: [], expiring: [] },
+      readRounds: { requested, safe: [], expiring: [], stale: [], retry: null },
       routing: { parked, stream: null },
     };
     const { isOpen } = CLIENT;
@@ -27,6 +27,7 @@ describe('open requests', () => {
         all: () => [{ slots: { head: 0, tail: 3, isOpen }, protocol: { mode: 'frames' } }],
       },
       served: { unanswered: 1 },
+      pausedJob: null,
       groups: [group],
     } as unknown as NodeState;
     return { requested, parked, runCheck: () => checkRequestsTracked(node) };

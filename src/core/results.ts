@@ -16,6 +16,7 @@
  * 4. A buffer that grew for a large turn is freed by the next turn that needs far less.
  */
 import { assert } from '../base/assert.ts';
+import { Copier } from '../base/copier.ts';
 
 const VALUES_FIRST = 4096;
 /**
@@ -56,6 +57,7 @@ export class ResultLane {
   /** The value of the last row, if that row is short. */
   #newest: Uint8Array | null = null;
   readonly #keepsNewest: boolean;
+  readonly #copier = new Copier();
 
   constructor(headroom = NO_HEADROOM, bytesMax = UNBOUNDED, keepsNewest = false) {
     this.#keepsNewest = keepsNewest;
@@ -66,6 +68,7 @@ export class ResultLane {
   clear(): void {
     this.count = 0;
     this.#newest = null;
+    this.#copier.release();
     if (this.#isTooLarge(this.#used - this.#base)) this.#shrink();
     else if (this.#isShown) this.#base = this.#used;
     this.#used = this.#base;
@@ -104,7 +107,7 @@ export class ResultLane {
     const valueAt = this.#used + headroom;
     this.valueAt[row] = valueAt;
     this.valueBytes[row] = bytes;
-    if (bytes > 0) this.values.set(source.subarray(at, at + bytes), valueAt);
+    if (bytes > 0) this.#copier.copy(this.values, valueAt, source, at, bytes);
     this.#used = valueAt + bytes;
   }
 

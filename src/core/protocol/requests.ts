@@ -10,6 +10,7 @@
  */
 
 import { getU64BE, putU32 } from '../../base/bytes.ts';
+import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
@@ -60,11 +61,13 @@ export class RequestLane {
   commands = new Uint8Array(COMMAND_BYTES_FIRST);
   commandBytes = 0;
   readonly #view = newCommandView();
+  readonly #copier = new Copier();
 
   clear(): void {
     const { commandBytes, commands } = this;
     this.count = 0;
     this.commandBytes = 0;
+    this.#copier.release();
     const isTooLarge = commands.length > Math.max(COMMAND_BYTES_KEPT, 4 * commandBytes);
     if (isTooLarge && commandBytes > 0) this.commands = new Uint8Array(COMMAND_BYTES_FIRST);
   }
@@ -141,8 +144,8 @@ export class RequestLane {
     const { commands } = this;
     const to = writePlainCommandHead(commands, at, this.operation[index]!, keyBytes, valueBytes);
     commands[at + DATABASE_AT] = frame.database;
-    copyBytes(commands, to, source, keyAt, keyBytes);
-    if (valueBytes > 0) copyBytes(commands, to + keyBytes, source, valueAt, valueBytes);
+    this.#copier.copy(commands, to, source, keyAt, keyBytes);
+    if (valueBytes > 0) this.#copier.copy(commands, to + keyBytes, source, valueAt, valueBytes);
     this.bytes[index] = size;
     this.keyAt[index] = to;
     this.keyBytes[index] = keyBytes;

@@ -1,0 +1,63 @@
+/**
+ * Copies many short ranges between the same two arrays, by words.
+ *
+ * That needs a view of each array, which costs as much as several copies. So the views are made only
+ * once the same arrays have been used a few times in a row.
+ */
+import { copyBytes } from './copy.ts';
+
+const NONE = new Uint8Array(0);
+/** Above this length, the engine's memmove is faster. */
+const BYTES_MAX = 192;
+const USES_MIN = 4;
+
+const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+
+export class Copier {
+  #source: Uint8Array = NONE;
+  #target: Uint8Array = NONE;
+  #sourceView: DataView | null = null;
+  #targetView: DataView | null = null;
+  #uses = 0;
+
+  /** As `copyBytes`. */
+  copy(target: Uint8Array, to: number, source: Uint8Array, from: number, length: number): void {
+    if (source !== this.#source || target !== this.#target) this.#use(target, source);
+    if (length > BYTES_MAX || length < 4 || (this.#uses < USES_MIN && ++this.#uses < USES_MIN)) {
+      copyBytes(target, to, source, from, length);
+      return;
+    }
+    this.#sourceView ??= viewOf(source);
+    this.#targetView ??= viewOf(target);
+    copyWords(this.#targetView, to, this.#sourceView, from, length);
+  }
+
+  /** Keeps neither array alive. */
+  release(): void {
+    if (this.#source !== NONE) this.#use(NONE, NONE);
+  }
+
+  #use(target: Uint8Array, source: Uint8Array): void {
+    if (target !== this.#target) this.#targetView = null;
+    if (source !== this.#source) this.#sourceView = null;
+    this.#target = target;
+    this.#source = source;
+    this.#uses = 0;
+  }
+}
+
+/** `length` is at least 4. The last word may overlap the one before. */
+function copyWords(target: DataView, to: number, source: DataView, from: number, length: number) {
+  let at = 0;
+  for (; at + 16 <= length; at += 16) {
+    target.setInt32(to + at, source.getInt32(from + at, true), true);
+    target.setInt32(to + at + 4, source.getInt32(from + at + 4, true), true);
+    target.setInt32(to + at + 8, source.getInt32(from + at + 8, true), true);
+    target.setInt32(to + at + 12, source.getInt32(from + at + 12, true), true);
+  }
+  for (const last = length - 4; at < length; at += 4) {
+    const next = Math.min(at, last);
+    target.setInt32(to + next, source.getInt32(from + next, true), true);
+  }
+}

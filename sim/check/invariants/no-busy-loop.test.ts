@@ -3,13 +3,15 @@ import type { Millis } from '../../../src/base/units.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { BusyLoopCheck } from './no-busy-loop.ts';
 
+const IDLE = { storeBudget: { spent: 0 }, connections: { intake: { budget: { spent: 0 } } } };
+
 /** Runs one turn per millisecond. `dueIn` is the time to the node's next deadline. */
 function run(turns: number, dueIn: number, group: object = {}): void {
   const check = new BusyLoopCheck();
   const store = { appliedIndex: 3, table: { swapped: null }, ...group };
   const groups = [{ files: { save: null }, store, applyThrough: 3, ...group }];
   for (let now = 1_000; now < 1_000 + turns; now++) {
-    const node = { config: { id: 1 }, groups: [] as object[], records: [], now };
+    const node = { config: { id: 1 }, groups: [] as object[], records: [], now, ...IDLE };
     if (Object.keys(group).length > 0) node.groups = groups;
     check.afterTurn(node as unknown as NodeState, (now - 1 + dueIn) as Millis);
   }

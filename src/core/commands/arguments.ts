@@ -31,10 +31,12 @@ export class Arguments {
     return args;
   }
 
-  begin(source: Uint8Array): void {
+  /** `words`: how many will probably follow. */
+  begin(source: Uint8Array, words = 0): void {
     this.source = source;
     this.count = 0;
-    if (this.at.length > WORDS_KEPT_MAX) this.#resize(WORDS_FIRST);
+    const isTooLong = this.at.length > Math.max(WORDS_KEPT_MAX, 2 * words);
+    if (isTooLong || words > this.at.length) this.#resize(Math.max(WORDS_FIRST, words));
   }
 
   push(at: number, bytes: number): void {

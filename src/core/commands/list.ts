@@ -7,6 +7,7 @@
  *   command    u8 database · u8 protocol · u16 zero · u32 words · str(word)…
  */
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
+import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX, latin1Bytes } from './arguments.ts';
@@ -37,6 +38,7 @@ export class CommandList {
   commands = 0;
   /** The COMMAND bits of all commands. */
   flags = 0;
+  readonly #copier = new Copier();
 
   clear(): void {
     if (this.bytes.length > BYTES_KEPT_MAX) this.bytes = new Uint8Array(BYTES_FIRST);
@@ -66,9 +68,10 @@ export class CommandList {
     for (let word = 0; word < args.count; word++) {
       const length = args.bytes[word]!;
       putU32BE(bytes, at, length);
-      copyBytes(bytes, at + 4, args.source, args.at[word]!, length);
+      this.#copier.copy(bytes, at + 4, args.source, args.at[word]!, length);
       at += 4 + length;
     }
+    this.#copier.release();
     this.commands++;
     this.flags |= flags;
   }
@@ -167,7 +170,7 @@ export class ListReader {
     this.isResp3 = protocol === 3;
     const words = this.nextWords;
     if (words > COMMAND_WORDS_MAX) return false;
-    args.begin(bytes);
+    args.begin(bytes, words);
     for (at += COMMAND_BYTES; args.count < words; ) {
       if (end - at < 4 || getU32BE(bytes, at) > end - at - 4) return false;
       const length = getU32BE(bytes, at) | 0;

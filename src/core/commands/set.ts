@@ -115,6 +115,7 @@ const getex: Translate = ({ args, payload }) => {
 
 const mset: Translate = ({ args, payload }) => {
   if (args.count % 2 === 0) return wrongArity('mset');
+  payload.expect(args);
   for (let word = 1; word < args.count; word += 2) {
     payload.add(TX.SET, args, word).value(args, word + 1);
   }

@@ -5,6 +5,7 @@
  * `expected`, because the strings follow each other.
  */
 import { putU32BE } from '../../base/bytes.ts';
+import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
 import { isWriting, TX_COMMAND_BYTES, TX_HEAD_BYTES, usesKey } from '../transaction.ts';
 import { KEY_BYTES_MAX } from '../types.ts';
@@ -15,6 +16,7 @@ const BYTES_FIRST = 256;
 const BYTES_KEPT_MAX = 1024 * 1024;
 const NONE = new Uint8Array(0);
 const TWO_32 = 0x1_0000_0000;
+const KEY_LENGTH_AT = 20;
 
 export class Payload {
   bytes = new Uint8Array(BYTES_FIRST);
@@ -26,14 +28,23 @@ export class Payload {
   spansKeys = false;
   hasLongKey = false;
   #commandAt = 0;
+  #view = new DataView(this.bytes.buffer);
+  readonly #copier = new Copier();
 
   clear(): void {
-    if (this.bytes.length > BYTES_KEPT_MAX) this.bytes = new Uint8Array(BYTES_FIRST);
+    if (this.bytes.length > BYTES_KEPT_MAX) this.#resize(BYTES_FIRST, 0);
+    this.#copier.release();
     this.used = TX_HEAD_BYTES;
     this.count = 0;
     this.writes = false;
     this.spansKeys = false;
     this.hasLongKey = false;
+  }
+
+  /** Makes room for a step on each word, so that a long command allocates once. */
+  expect(args: Arguments): void {
+    const size = this.used + args.spanBytes + TX_COMMAND_BYTES * args.count;
+    if (size > 2 * this.bytes.length) this.#resize(size, this.used);
   }
 
   /** Adds a command whose key is a word of `args`. */
@@ -104,25 +115,28 @@ export class Payload {
   }
 
   #add(operation: number, key: Uint8Array, keyAt: number, keyBytes: number): this {
-    const at = this.#reserve(TX_COMMAND_BYTES);
-    const { bytes } = this;
-    for (let field = at + 1; field < this.used; field++) bytes[field] = 0;
-    bytes[at] = operation;
+    const at = this.#reserve(TX_COMMAND_BYTES + keyBytes);
+    const view = this.#view;
+    view.setUint32(at, operation, true);
+    for (let field = 4; field < KEY_LENGTH_AT; field += 4) view.setUint32(at + field, 0);
+    view.setUint32(at + KEY_LENGTH_AT, keyBytes);
+    this.#copier.copy(this.bytes, at + KEY_LENGTH_AT + 4, key, keyAt, keyBytes);
+    view.setUint32(this.used - 8, 0);
+    view.setUint32(this.used - 4, 0);
     this.#commandAt = at;
     this.count++;
     this.writes ||= isWriting(operation);
     this.spansKeys ||= !usesKey(operation);
     this.hasLongKey ||= keyBytes > KEY_BYTES_MAX;
-    return this.#putString(12, key, keyAt, keyBytes);
+    return this;
   }
 
   /** Fills the empty string that starts `back` bytes before the end. Later strings stay empty. */
   #putString(back: number, source: Uint8Array, from: number, length: number): this {
     const at = this.#reserve(length) - back;
-    const { bytes } = this;
-    putU32BE(bytes, at, length);
-    copyBytes(bytes, at + 4, source, from, length);
-    for (let rest = at + 4 + length; rest < this.used; rest++) bytes[rest] = 0;
+    this.#view.setUint32(at, length);
+    this.#copier.copy(this.bytes, at + 4, source, from, length);
+    if (back > 4) this.#view.setUint32(this.used - 4, 0);
     return this;
   }
 
@@ -136,11 +150,14 @@ export class Payload {
   #reserve(size: number): number {
     const at = this.used;
     this.used += size;
-    if (this.used > this.bytes.length) {
-      const bytes = new Uint8Array(Math.max(this.used, 2 * this.bytes.length));
-      bytes.set(this.bytes.subarray(0, at));
-      this.bytes = bytes;
-    }
+    if (this.used > this.bytes.length) this.#resize(Math.max(this.used, 2 * this.bytes.length), at);
     return at;
+  }
+
+  #resize(size: number, keptBytes: number): void {
+    const bytes = new Uint8Array(size);
+    bytes.set(this.bytes.subarray(0, keptBytes));
+    this.bytes = bytes;
+    this.#view = new DataView(bytes.buffer);
   }
 }

@@ -33,6 +33,7 @@ import { CONDITIONS } from './set.ts';
 export const forEachKey =
   (operation: number, reply: Reply): Translate =>
   ({ args, payload }) => {
+    payload.expect(args);
     for (let word = 1; word < args.count; word++) payload.add(operation, args, word);
     return reply;
   };

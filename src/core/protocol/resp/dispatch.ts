@@ -8,11 +8,13 @@
  * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation at every level.
  * 4. Plain GET and SET skip the table.
  */
+
+import type { Arguments } from '../../commands/arguments.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
-import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { hasLongKey } from '../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
-import { CONDITION, EXPIRY, TX, TX_BYTES_MAX } from '../../transaction.ts';
+import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
@@ -29,6 +31,7 @@ import { findCommand, nameOf } from './table.ts';
 const LOCAL_BYTES_MAX = 1024;
 /** The name, a key and a value. */
 const NATIVE_WORDS_MAX = 3;
+const STEPS_MAX = Math.floor(TX_BYTES_MAX / TX_COMMAND_BYTES);
 
 const GET = 0x67_65_74;
 const SET = 0x73_65_74;
@@ -97,6 +100,8 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
 function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (command.name === 'keys') return startListing(call, state);
   const { args, payload } = call;
+  if (args.count > STEPS_MAX && hasTooManyKeys(command, args))
+    return refusal('TRANSACTION_TOO_LARGE');
   const watch = (state.watch?.missingIn ?? 0) !== 0 ? state.watch : null;
   const isNative = hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX;
   const prefersWords = call.server.level() >= COMMANDS_LEVEL;
@@ -111,6 +116,12 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   const reply = watch === null ? REPLIES : guardWords(call, watch, command);
   call.list.add(args, command.flags, state.database, state.isResp3);
   return reply;
+}
+
+/** Its steps could not fit, so it need not go through the log to be refused. */
+function hasTooManyKeys(command: AnyCommand, args: Arguments): boolean {
+  const [first, , step] = command.keys;
+  return first > 0 && (lastKey(command, args) - first) / step >= STEPS_MAX;
 }
 
 function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {

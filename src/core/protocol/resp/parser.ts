@@ -69,7 +69,8 @@ export class Parser {
     }
     this.#wordsLeft = this.#number;
     if (this.#number > COMMAND_WORDS_MAX) return this.#refuse(this.#next, 'TRANSACTION_TOO_LARGE');
-    args.begin(source);
+    // The shortest word takes six bytes.
+    args.begin(source, Math.min(this.#number, Math.floor((end - this.#next) / 6)));
     return this.#readWords(source, end, this.#next, args);
   }
 

@@ -1,7 +1,7 @@
 /**
  * Counts work in units that are the same on every machine. One unit is one byte copied or hashed.
  *
- * Whoever works adds to `spent`, and asks `isSpent` wherever it can stop. The work between two such
+ * Code adds its work to `spent`, and asks `isSpent` wherever it can stop. The work between two such
  * places is a slice. A budget decides only when work is done, never its result.
  */
 

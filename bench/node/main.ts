@@ -74,9 +74,9 @@ function watchMilestones(node: NodeState): void {
     ready: () => {
       const [group] = node.groups;
       if (group === undefined || group.raft.role !== 'leader') return false;
-      const { raft } = group;
+      const { raft, store } = group;
       // A leader's no-op is the log's last entry: once it is applied, so is all that was recovered.
-      return isFormed(raft) && raft.appliedIndex === lastIndex(raft.log);
+      return isFormed(raft) && store.appliedIndex === lastIndex(raft.log);
     },
   };
   let next = 0;
@@ -108,7 +108,7 @@ function figuresOf({ groups, wal }: NodeState): NodeFigures {
     revision: store.revision,
     raftLogBytes: bytesBetween(raft.log, raft.log.baseIndex, lastIndex(raft.log)),
     raftLogEntries: raft.log.entries.length,
-    appliedIndex: raft.appliedIndex,
+    appliedIndex: store.appliedIndex,
     snapshotIndex: raft.snapshotIndex,
     snapshotsBegun: store.snapshotCount,
     flushes: wal!.stats.flushes,

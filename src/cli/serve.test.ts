@@ -12,6 +12,7 @@ import { encodeUtf8 } from '../base/text.ts';
 import type { NodeId } from '../base/units.ts';
 import { newRequestView, type RequestView, writeRequest } from '../core/protocol/client.ts';
 import { FrameWriter } from '../core/protocol/frame-writer.ts';
+import { ReplyReader } from '../core/protocol/replies.ts';
 import { REQUEST } from '../core/protocol/wire.ts';
 import { traceProblems } from '../node/raft-trace/testing/schema.ts';
 import { LOCK_FILE, openDataDirectory } from '../runtime/disk/data-directory.ts';
@@ -237,7 +238,7 @@ describe('the process', () => {
       const node = start(port, ['--net', kind, '--net-thread', thread]);
       await node.says('"role":"leader"');
       const key = encodeUtf8('large');
-      const put = { command: REQUEST.PUT, key, value: new Uint8Array(2 ** 20) };
+      const put = { command: REQUEST.PUT, key, value: new Uint8Array(2 ** 23) };
       // A newly elected leader may not serve yet.
       let answers: readonly string[] = [];
       for (let tries = 0; tries < 50 && answers[0] !== 'OK'; tries++) {
@@ -256,9 +257,11 @@ describe('the process', () => {
       await once(client, 'readable');
       node.child.kill('SIGTERM');
       await node.says('node.stopping');
-      let bytes = 0;
-      for await (const chunk of client) bytes += chunk.length;
-      expect(bytes).toBeGreaterThan(gets.length * put.value.length);
+      const replies = new ReplyReader();
+      for await (const chunk of client) replies.receive(chunk);
+      expect(replies.value(0)).toHaveLength(put.value.length);
+      // Requests that still waited for their turn are refused.
+      expect(replies.count).toBe(gets.length);
       expect((await node.ended)[0]).toBe(0);
       idle.destroy();
     },

@@ -76,8 +76,6 @@ export class Connections {
   readonly #awaitingSilence = new Set<Connection>();
   /** The earliest time at which one of them may have been silent for long enough. */
   silenceDeadline = Number.POSITIVE_INFINITY;
-  /** The node refuses every further request. */
-  #isStopping = false;
   /** Sum of `unsent` over all connections. */
   #unsent = 0;
   slowReadersClosed = 0;
@@ -327,9 +325,11 @@ export class Connections {
 
   /** Closes only idle connections. Busy ones stay, so that requests in transit get a refusal. */
   closeIdle(now: Millis): void {
-    this.#isStopping = true;
-    for (const { id, slots, activeAt } of this.#rows.values()) {
-      if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id);
+    this.intake.isStopping = true;
+    for (const connection of this.#rows.values()) {
+      const { id, slots, activeAt, protocol } = connection;
+      if (isResumable(protocol)) this.intake.offer(connection);
+      else if (slots.pending === 0 && now - activeAt >= IDLE_MS) this.close(id);
     }
   }
 
@@ -433,7 +433,7 @@ export class Connections {
     const at = slots.at(slot);
     if (!isRetriedByClients(slots.failure[at]!.code)) return true;
     const mayWrite =
-      slot < lastWrite || (!this.#isStopping && hasUnseenInput(connection, slot, now));
+      slot < lastWrite || (!this.intake.isStopping && hasUnseenInput(connection, slot, now));
     if (mayWrite === true) slots.flags[at]! |= RESP_FLAG.WRITES_FOLLOW;
     if (mayWrite !== 'wait') return true;
     this.#awaitingSilence.add(connection);

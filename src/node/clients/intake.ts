@@ -26,6 +26,8 @@ export class Intake {
   readonly budget: Budget;
   /** Estimated work of all unanswered requests. */
   openWork = 0;
+  /** The node refuses every further request, so none need wait for its client to read. */
+  isStopping = false;
   readonly #queue = new Set<Connection>();
   readonly #out: ProtocolOut;
   readonly #partial: PartialRequests;
@@ -81,7 +83,8 @@ export class Intake {
 
   #creditOf(connection: Connection): number {
     const limits = this.#limits;
-    if (connection.isThrottled || connection.unsent >= unreadLimit(connection, limits)) return 0;
+    const isUnread = !this.isStopping && connection.unsent >= unreadLimit(connection, limits);
+    if (connection.isThrottled || isUnread) return 0;
     const limit = this.openWork < CROWDED * limits.openWorkMax ? limits.openWorkMax : 1;
     return limit - connection.openWork;
   }

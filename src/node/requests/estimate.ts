@@ -12,7 +12,7 @@ import { COMMAND, type Command, hasFlag, lastKey } from '../../core/commands/row
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
-import { hasTarget, TX, TxReader, usesKey } from '../../core/transaction.ts';
+import { hasTarget, SCAN_KEYS_MAX, TX, TxReader, usesKey } from '../../core/transaction.ts';
 import { isCommandList, isTransaction, OPERATION, VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { NodeState } from '../state.ts';
 import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
@@ -20,6 +20,7 @@ import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 /** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
 const REPORT_WORK = 512 * WORK.KEY;
 const LINE_WORK = 4 * WORK.KEY;
+const SHORT_PATTERN_BYTES = 64;
 
 export class Estimator {
   readonly #sizes = new ValueSizes();
@@ -75,9 +76,16 @@ export class Estimator {
     step.begin(this.#key.source, at, end);
     let work = 0;
     while (work < openWorkMax && step.next()) {
-      work += usesKey(step.operation) ? WORK.KEY + this.#stepWork(node, step) : openWorkMax;
+      if (usesKey(step.operation)) work += WORK.KEY + this.#stepWork(node, step);
+      else work += this.#isShortScan(node, step) ? WORK.KEY * step.second : openWorkMax;
     }
     return work + restWork(work, openWorkMax, step.conditions + step.commands);
+  }
+
+  /** With short keys and a short pattern, a SCAN costs about as much as finding its keys. */
+  #isShortScan(node: NodeState, { operation, second, valueBytes }: TxReader): boolean {
+    if (operation !== TX.SCAN || this.#sizes.hasLarge(node)) return false;
+    return second <= SCAN_KEYS_MAX && valueBytes <= SHORT_PATTERN_BYTES;
   }
 
   #stepWork(node: NodeState, step: TxReader): number {

@@ -47,7 +47,7 @@ function nodeOf({
   const config = { clockSkewMsMax: 1_000 };
   const raft = { leader: 0, leading: null, isClockSkewed: false, configurations, config };
   const freshness = { goal: { index: 0, since: null } };
-  const store = { settings: null, clockOffset: 0 };
+  const store = { settings: null, clockOffset: 0, appliedIndex: 2 };
   const group = { id: 0, raft, store, freshness, rebuild: null, hashes: { tiedIndex: 0 } };
   const node = {
     phase: 'serving',
@@ -252,8 +252,9 @@ test('a node that has just started waits for its live peers, and not for a dead 
 
 test('a node is not ready until it has caught up, or when it lags for too long', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
-  const { raft, freshness } = node.groups[0]!;
-  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 7, appliedIndex: 7 };
+  const { raft, store, freshness } = node.groups[0]!;
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 7 };
+  Object.assign(store, { appliedIndex: 7 });
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });
   const isReadyWith = (index: number, since: number | null): boolean => {
     Object.assign(freshness.goal, { index, since });
@@ -262,6 +263,12 @@ test('a node is not ready until it has caught up, or when it lags for too long',
   expect([isReadyWith(7, null), isReadyWith(8, null)]).toEqual([true, false]);
   expect([isReadyWith(8, NOW - 100), isReadyWith(8, NOW - 2100)]).toEqual([true, false]);
   expect(checksOf(node, around).find(({ name }) => name === 'apply')?.detail).toMatch(/^1 entries/);
+  const appliesAsLeader = (noopIndex: number): boolean | undefined => {
+    const config = { ...raft.config, self: node.self };
+    Object.assign(raft, { config, leading: { noopIndex, progress: [] }, commitIndex: 9 });
+    return checksOf(node, around).find(({ name }) => name === 'apply')?.isGood;
+  };
+  expect([appliesAsLeader(7), appliesAsLeader(9)]).toEqual([true, false]);
 });
 
 test('a node without space for its log is not ready; one that is low on space warns', () => {

@@ -266,6 +266,8 @@ function applied(node: NodeState, { now, lastAppliedAt }: Surroundings): Check {
   let isLate = false;
   for (const { raft, store, freshness } of node.groups) {
     lag = Math.max(lag, raft.commitIndex - store.appliedIndex);
+    // A leader that still replays its log serves nothing, however few entries are left.
+    isLate ||= store.appliedIndex < Math.min(raft.leading?.noopIndex ?? 0, raft.commitIndex);
     const { index, since } = freshness.goal;
     if (raft.leading !== null || index <= store.appliedIndex) continue;
     lag = Math.max(lag, index - store.appliedIndex);

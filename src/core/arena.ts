@@ -8,6 +8,8 @@
  *                         ^ start          ^ used
  */
 
+import { LargeBuffer } from '../base/large-buffer.ts';
+
 /** Slabs double in size, so a writer with little output uses little memory. */
 const SLAB_BYTES_FIRST = 4 * 1024;
 const SLAB_BYTES_MAX = 256 * 1024;
@@ -18,6 +20,8 @@ export class Arena {
   start = 0;
   /** The end of the pending bytes. */
   used = 0;
+
+  readonly #large = new LargeBuffer();
 
   get pendingBytes(): number {
     return this.used - this.start;
@@ -40,7 +44,9 @@ export class Arena {
 
   /** Reuses the slab, unless it is oversized. No bytes may be pending or still in use. */
   rewind(): void {
-    if (this.bytes.length > SLAB_BYTES_MAX) this.bytes = new Uint8Array(0);
+    const { length } = this.bytes;
+    const isOversized = length > SLAB_BYTES_MAX && !this.#large.isWorthKeeping(length, this.used);
+    if (isOversized) this.bytes = new Uint8Array(0);
     this.start = 0;
     this.used = 0;
   }

@@ -110,7 +110,7 @@ describe('a lane of results', () => {
     expect(toHex(shown)).toBe('0202');
   });
 
-  test('frees the buffer of a large turn after a small one', () => {
+  test('frees the buffer of a large turn after many small ones', () => {
     const lane = new ResultLane({ value: 4, bare: 4 });
     const large = new Uint8Array(3_000_000).fill(1);
     for (let turn = 0; turn < 2; turn++) {
@@ -119,9 +119,13 @@ describe('a lane of results', () => {
       lane.clear();
       expect(lane.values.length).toBeGreaterThan(large.length);
     }
-    lane.push(1, 1, Uint8Array.of(7), 0, 1);
-    expect(toHex(lane.value(0))).toBe('07');
-    lane.clear();
+    const sizes = Array.from({ length: 100 }, () => {
+      lane.push(1, 1, Uint8Array.of(7), 0, 1);
+      expect(toHex(lane.value(0))).toBe('07');
+      lane.clear();
+      return lane.values.length;
+    });
+    expect(sizes[10]).toBeGreaterThan(large.length);
     expect(lane.values.length).toBeLessThan(10_000);
     lane.push(1, 1, large, 0, large.length);
     expect(lane.value(0)).toEqual(large);

@@ -13,10 +13,11 @@
  *    value does not fit is *short*: it keeps its status, revision and length, and the reply reports
  *    that. The results that apply stores do not depend on the limit: in a lane of writes, the
  *    newest row stays readable.
- * 4. A buffer that grew for a large turn is freed by the next turn that needs far less.
+ * 4. A buffer that grew for a large turn is freed once later turns need far less.
  */
 import { assert } from '../base/assert.ts';
 import { Copier } from '../base/copier.ts';
+import { LargeBuffer } from '../base/large-buffer.ts';
 
 const VALUES_FIRST = 4096;
 /**
@@ -58,6 +59,7 @@ export class ResultLane {
   #newest: Uint8Array | null = null;
   readonly #keepsNewest: boolean;
   readonly #copier = new Copier();
+  readonly #large = new LargeBuffer();
 
   constructor(headroom = NO_HEADROOM, bytesMax = UNBOUNDED, keepsNewest = false) {
     this.#keepsNewest = keepsNewest;
@@ -75,9 +77,10 @@ export class ResultLane {
     this.#isShown = false;
   }
 
-  /** Whether a turn with values used less than a quarter of the buffer. */
   #isTooLarge(used: number): boolean {
-    return used > 0 && this.values.length > Math.max(SHOWN_BYTES, 4 * used);
+    const { length } = this.values;
+    if (used === 0 || length <= SHOWN_BYTES) return false;
+    return !this.#large.isWorthKeeping(length, used) && length > 4 * used;
   }
 
   #shrink(): void {

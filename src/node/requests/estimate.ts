@@ -20,6 +20,8 @@ import { type KeyName, LARGE_BYTES, ValueSizes } from './value-sizes.ts';
 /** A report such as INFO or COMMAND DOCS. CLIENT LIST adds a line for each connection. */
 const REPORT_WORK = 512 * WORK.KEY;
 const LINE_WORK = 4 * WORK.KEY;
+/** What a request costs more than GET and PUT, which have a fast path. */
+const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
 
 export class Estimator {
@@ -53,14 +55,15 @@ export class Estimator {
     const end = view.valueAt + view.valueBytes;
     this.#key.source = commands;
     this.#key.database = commands[at + DATABASE_AT]!;
-    if (isCommandList(operation)) return this.#listWork(node, view.valueAt, end);
-    if (isTransaction(operation)) return this.#stepsWork(node, view.valueAt, end);
+    if (isCommandList(operation)) return SLOW_PATH_WORK + this.#listWork(node, view.valueAt, end);
+    if (isTransaction(operation)) return SLOW_PATH_WORK + this.#stepsWork(node, view.valueAt, end);
     const key = this.#keyAt(view.keyAt, view.keyBytes);
     const isSwap = operation === OPERATION.COMPARE_AND_SWAP;
     const work = isSwap || operation === OPERATION.GET ? this.#sizes.sizeOf(node, key) : 0;
     if (operation === OPERATION.APPEND) this.#sizes.noteAppend(node, key, view.valueBytes);
     else this.#sizes.noteValue(node, key, view.valueBytes);
-    return work;
+    const isDirect = operation === OPERATION.GET || operation === OPERATION.PUT;
+    return isDirect ? work : SLOW_PATH_WORK + work;
   }
 
   #keyAt(at: number, bytes: number): KeyName {

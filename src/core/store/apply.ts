@@ -34,6 +34,7 @@ import { CHANGE } from './change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
 import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
+import { addFirstKey } from './first-key.ts';
 import { dropExcessValues, dropSilentValues, mayKeep, mustAcknowledge } from './kept-results.ts';
 import { LOOK_AHEAD_KEYS } from './look-ahead.ts';
 import { ReadCursor } from './reads.ts';
@@ -92,6 +93,7 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   const { header, reads } = run;
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
+  state.scratch.transaction.rows.release();
   const isDone = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
   state.paused = isDone ? null : run;
   if (!isDone) return;
@@ -214,8 +216,7 @@ function lookAhead({ table, scratch }: StoreState, entry: Uint8Array, from: numb
   ahead.begin(entry);
   for (let at = from; at < end && !ahead.isFull; at += command.size) {
     if (!readCommand(entry, at, end, command)) break;
-    const { keyAt, keyBytes, valueAt, valueBytes } = command;
-    ahead.add(keyAt, keyAt + keyBytes, valueAt, valueAt + valueBytes);
+    addFirstKey(ahead, entry, command);
   }
   table.lookAhead(entry, true);
 }

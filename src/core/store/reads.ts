@@ -14,6 +14,7 @@ import { type CommandView, readCommand } from '../command.ts';
 import type { ResultLane } from '../results.ts';
 import { DATABASES, KEY_BYTES_MAX, OPERATION, STATUS } from '../types.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
+import { addFirstKey } from './first-key.ts';
 import { hasPassed, readRecord } from './record.ts';
 import type { ReadBatch, ReadTimes, StoreState } from './state.ts';
 import { PHASE } from './transactions/progress.ts';
@@ -49,6 +50,7 @@ export class ReadCursor {
     let isGoing = true;
     while (isGoing && this.#next < this.#batch.count) isGoing = this.#answerSome(state, lane);
     state.table.ahead.reset();
+    state.scratch.transaction.rows.release();
     return isGoing;
   }
 
@@ -74,7 +76,7 @@ export class ReadCursor {
     for (let next = this.#next; next < count && !ahead.isFull; next++) {
       if (!readCommand(bytes, at, used, read)) break;
       ahead.getCommandBytes[ahead.count] = isValidGet(read) && read.database === 0 ? read.size : 0;
-      ahead.add(read.keyAt, read.keyAt + read.keyBytes);
+      addFirstKey(ahead, bytes, read);
       at += read.size;
     }
     table.lookAhead(bytes, false);

@@ -3,11 +3,11 @@
  *
  *   0 u8 status · 3 zero bytes · 4 u64 revision · 12 u32 value bytes · value       big-endian
  */
-import { putU32BE, putU64BE } from '../../../base/bytes.ts';
-import { copyBytes } from '../../../base/copy.ts';
+import { Copier } from '../../../base/copier.ts';
 import { TX_RESULT_BYTES_MAX, TX_ROW_BYTES } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 
+const TWO_32 = 0x1_0000_0000;
 const BYTES_FIRST = 1024;
 /** A larger buffer is freed after its transaction. */
 const BYTES_KEPT = 256 * 1024;
@@ -16,6 +16,8 @@ export class TxRows {
   bytes = new Uint8Array(BYTES_FIRST);
   used = 0;
   #lengthAt = 0;
+  #view = new DataView(this.bytes.buffer);
+  readonly #copier = new Copier();
 
   /** The rows exceed their limit. `bytes` is incomplete then. */
   get isTooLarge(): boolean {
@@ -24,17 +26,24 @@ export class TxRows {
 
   clear(): void {
     this.used = 0;
-    if (this.bytes.length > BYTES_KEPT) this.bytes = new Uint8Array(BYTES_FIRST);
+    if (this.bytes.length > BYTES_KEPT) this.#use(new Uint8Array(BYTES_FIRST));
+  }
+
+  /** Call it after a batch, so that no entry or region is kept alive. */
+  release(): void {
+    this.#copier.release();
   }
 
   /** Adds a row with an empty value. `append` extends that value. */
   push(status: number, revision: number): void {
     const at = this.used;
     if (!this.#reserve(TX_ROW_BYTES)) return;
-    putU32BE(this.bytes, at, status << 24);
-    putU64BE(this.bytes, at + 4, revision);
+    const view = this.#view;
+    view.setUint32(at, status << 24);
+    view.setUint32(at + 4, Math.floor(revision / TWO_32));
+    view.setUint32(at + 8, revision);
     this.#lengthAt = at + 12;
-    putU32BE(this.bytes, this.#lengthAt, 0);
+    view.setUint32(this.#lengthAt, 0);
   }
 
   pushNumber(revision: number, value: number): void {
@@ -47,17 +56,17 @@ export class TxRows {
 
   append(source: Uint8Array, from: number, count: number): void {
     const at = this.used;
-    if (this.#extend(count)) copyBytes(this.bytes, at, source, from, count);
+    if (this.#extend(count)) this.#copier.copy(this.bytes, at, source, from, count);
   }
 
   appendU32(value: number): void {
     const at = this.used;
-    if (this.#extend(4)) putU32BE(this.bytes, at, value);
+    if (this.#extend(4)) this.#view.setUint32(at, value);
   }
 
   #extend(count: number): boolean {
     if (!this.#reserve(count)) return false;
-    putU32BE(this.bytes, this.#lengthAt, this.used - this.#lengthAt - 4);
+    this.#view.setUint32(this.#lengthAt, this.used - this.#lengthAt - 4);
     return true;
   }
 
@@ -68,8 +77,13 @@ export class TxRows {
     if (this.used > this.bytes.length) {
       const larger = new Uint8Array(Math.min(2 * this.used, TX_RESULT_BYTES_MAX));
       larger.set(this.bytes.subarray(0, before));
-      this.bytes = larger;
+      this.#use(larger);
     }
     return true;
+  }
+
+  #use(bytes: Uint8Array<ArrayBuffer>): void {
+    this.bytes = bytes;
+    this.#view = new DataView(bytes.buffer);
   }
 }

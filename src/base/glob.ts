@@ -42,6 +42,7 @@ export class Glob {
     this.#rowWords = (pattern.length + 31) >>> 5;
     this.#table = this.#isOneStar ? NO_TABLE : new Int32Array(ROWS * this.#rowWords);
     this.#steps = this.#table.length + pattern.length;
+    if (this.#isOneStar) return;
     for (let place = 0; place < pattern.length; place++) {
       if (pattern[place] !== STAR) place = this.#addElement(pattern, place);
       else if (this.#stars.at(-1) !== this.#elements) this.#stars.push(this.#elements);

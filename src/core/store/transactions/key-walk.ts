@@ -51,7 +51,7 @@ export class KeyWalk implements Hashed {
   readonly #record = newRecordView();
   readonly #from: Hashed;
   /** The changed keys that are still to come, among the first `#sorted` of the draft's. */
-  readonly #changes = new Heap(compareKeys);
+  #changes: Heap<DraftKey> | null = null;
   #sorted = 0;
   /** The last shard that was found to have a key that has not expired. */
   #liveShard = -1;
@@ -72,10 +72,11 @@ export class KeyWalk implements Hashed {
     if (this.#sorted < draft.changedCount) {
       const key = draft.changed[this.#sorted++]!;
       const isToCome = key.database === draft.database && compareHashes(key, this.#from) >= 0;
+      this.#changes ??= new Heap(compareKeys);
       if (isToCome) this.#changes.push(key);
       return false;
     }
-    const change = this.#changes.peek();
+    const change = this.#changes?.peek() ?? null;
     const hasRecord = this.#readRecord();
     this.isAtEnd = change === null && !hasRecord;
     if (this.isAtEnd) return true;
@@ -88,7 +89,7 @@ export class KeyWalk implements Hashed {
       this.#moveTo(record.bytes, record, this.#table, exists);
       return true;
     }
-    this.#changes.pop();
+    this.#changes!.pop();
     if (change!.exists) this.#moveTo(change!.key, change!, change!, true);
     return change!.exists;
   }

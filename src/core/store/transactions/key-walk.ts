@@ -45,6 +45,8 @@ export class KeyWalk implements Hashed {
   exists = false;
   /** Whether the key before had the same hash. */
   hasSameHash = false;
+  /** False: the caller will not look at the hash of the next key, nor compare another with it. */
+  needsHash = true;
   readonly #draft: Draft;
   readonly #table: Table;
   readonly #iterator: TableIterator;
@@ -77,7 +79,7 @@ export class KeyWalk implements Hashed {
       return false;
     }
     const change = this.#changes?.peek() ?? null;
-    const hasRecord = this.#readRecord();
+    const hasRecord = this.#readRecord(this.needsHash || change !== null);
     this.isAtEnd = change === null && !hasRecord;
     if (this.isAtEnd) return true;
     const order = change === null ? -1 : hasRecord ? this.#compareRecordWith(change) : 1;
@@ -102,13 +104,13 @@ export class KeyWalk implements Hashed {
     else this.#liveShard = shard;
   }
 
-  /** Reads the iterator's record, and puts its hash into the table's fields. False: no record. */
-  #readRecord(): boolean {
+  /** Reads the iterator's record, and may put its hash into the table's fields. False: no record. */
+  #readRecord(isHashed: boolean): boolean {
     const table = this.#table;
     const { address } = this.#iterator;
     if (address === 0) return false;
     readRecord(table.slab.bytesAt(address), table.slab.offsetAt(address), this.#record);
-    table.hashRecord(address);
+    if (isHashed) table.hashRecord(address);
     this.#draft.budget.spent += this.#record.keyBytes;
     return true;
   }

@@ -11,7 +11,7 @@ import { getU32BE, putU32BE } from '../../../base/bytes.ts';
 import { Glob } from '../../../base/glob.ts';
 import { WORK } from '../../budget.ts';
 import { SCAN_BYTES_MAX, SCAN_KEYS_MAX, type TxReader } from '../../transaction.ts';
-import { KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
+import { KEY_BYTES_MAX, KEY_OVERHEAD_BYTES, STATUS } from '../../types.ts';
 import { SHARDS } from '../shard.ts';
 import type { TxContext } from './context.ts';
 import { countUnexpired, type Hashed, KeyWalk } from './key-walk.ts';
@@ -53,6 +53,8 @@ function* writePage({ budget, command, draft, rows }: TxContext): Listing {
   let found = 0;
   for (;;) {
     if (budget.isSpent) yield;
+    // Hashes matter only from the last key of the page on.
+    walk.needsHash = keysLeft <= 1 || bytesLeft <= KEY_BYTES_MAX;
     if (!walk.step()) continue;
     if (walk.isAtEnd || ((keysLeft <= 0 || bytesLeft <= 0) && !walk.hasSameHash)) break;
     const { keyAt, keyBytes } = walk;

@@ -222,6 +222,40 @@ const SESSIONS = {
   ),
 } as const;
 
+/** TLS, logins and rights. */
+const SECURITY = {
+  AUTH_REQUIRED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The cluster has turned anonymous access off, and the connection has not logged in.',
+    'Give a user and a password, or a client certificate.',
+  ),
+  AUTH_FAILED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The password is wrong, or the user does not exist or is disabled.',
+    'Check the name and the password. An admin sets a new one with `kv user passwd`.',
+  ),
+  FORBIDDEN: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The user lacks the right for a key, a channel or a command.',
+    'An admin gives the right with `kv user grant`.',
+  ),
+  TLS_REQUIRED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    'The node runs with `--tls require`, and the connection is not encrypted.',
+    "Connect with TLS, and give the cluster's authority with `--tls-ca`.",
+  ),
+  TLS_FAILED: notApplied(
+    EXIT.NOT_AUTHORISED,
+    "The TLS handshake failed: one side does not trust the other's certificate, or does not speak TLS.",
+    "Check the authority, the certificate's names and dates, and the node's `--tls`.",
+  ),
+  BAD_CERTIFICATE: notApplied(
+    EXIT.USAGE,
+    'A certificate, key or authority file cannot be used. The message names the file and the cause.',
+    'Correct the file, or make a new one with `kv tls issue`.',
+  ),
+} as const;
+
 /** Cluster membership and bootstrap. */
 const MEMBERSHIP = {
   NOT_A_MEMBER: notApplied(
@@ -353,6 +387,7 @@ export const ERRORS = {
   ...AVAILABILITY,
   ...REQUESTS,
   ...SESSIONS,
+  ...SECURITY,
   ...MEMBERSHIP,
   ...NODES,
   ...TOOLS,

@@ -11,8 +11,10 @@ const MUTANT = 'canary';
 /** Collects the values of the progress bar in `shown`. */
 const RECORD_PROGRESS = `{
   window.shown = new Set();
-  new MutationObserver(() => shown.add(document.querySelector('progress')?.value ?? 0))
-    .observe(document.body, { subtree: true, attributeFilter: ['value'] });
+  new MutationObserver(() => {
+    const bar = document.querySelector('progress');
+    if (bar !== null) shown.add(bar.value);
+  }).observe(document.body, { subtree: true, attributeFilter: ['value'] });
 }`;
 
 export function simulatorTests(site: Site): void {

@@ -9,6 +9,10 @@ import { listNames, stagesOf } from './stages.ts';
 /** The time budget assumes two cores. */
 const STAGES_AT_ONCE = 2;
 
+const FAILURE_LINE = /\bFAIL|✖|Error\b|❯ .*:\d+/;
+const RECALLED_LINES = 6;
+const RECALLED_WIDTH = 200;
+
 async function main(): Promise<void> {
   const [asked = 'test'] = process.argv.slice(2);
   const list = listNames.find((name) => name === asked);
@@ -25,6 +29,7 @@ async function main(): Promise<void> {
     outcomes.push(await runAndReport(stage));
   }
 
+  for (const outcome of outcomes) if (outcome.failed > 0) recall(outcome);
   const passed = sum(outcomes.map((outcome) => outcome.passed));
   const failed = sum(outcomes.map((outcome) => outcome.failed));
   process.stdout.write(`\n${passed} passed, ${failed} failed\n`);
@@ -53,6 +58,14 @@ async function runAndReport(stage: Stage): Promise<Outcome> {
   process.stdout.write('\n');
   if (status !== 'ok') process.stdout.write(`${indented(outcome.output)}\n`);
   return outcome;
+}
+
+/** Repeats what failed at the end of the log, where a reader looks first. */
+function recall({ stage, output }: Outcome): void {
+  const lines = output.split('\n').filter((line) => FAILURE_LINE.test(line));
+  const shown = [...new Set(lines.map((line) => line.trim().slice(0, RECALLED_WIDTH)))];
+  process.stdout.write(`\nFAIL ${stage.name}\n`);
+  for (const line of shown.slice(0, RECALLED_LINES)) process.stdout.write(`${indented(line)}\n`);
 }
 
 function indented(text: string): string {

@@ -99,7 +99,8 @@ function types(project: 'pure' | 'sim' | 'all'): Stage {
 
 function vitest(what: string, args: readonly string[]): Stage {
   const file = join(tmpdir(), `apex-kv-vitest-${process.pid}.json`);
-  const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${file}`];
+  // The minimal reporter prints only failures, so they stand first in a log that is cut.
+  const reporters = ['--reporter=minimal', '--reporter=json', `--outputFile.json=${file}`];
   const command: Stage['command'] = ['vitest', 'run', ...reporters, ...args];
   return runner(`vitest (${what})`, command, { file, tally: vitestTally });
 }

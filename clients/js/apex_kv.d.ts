@@ -8,7 +8,32 @@ export type Addresses =
   | string
   | readonly (string | { readonly host: string; readonly port: number })[];
 
-export interface ClientOptions {
+/** The files are in PEM form. They are read for each new connection. */
+export interface TlsOptions {
+  /** The authorities that sign the nodes' certificates. Default: APEX_TLS_CA, or Node's roots. */
+  caFile?: string | undefined;
+  /** A client certificate, which can log in without a password. Default: APEX_TLS_CERT. */
+  certFile?: string | undefined;
+  /** Its key. Default: APEX_TLS_KEY. */
+  keyFile?: string | undefined;
+  /** The name in every node's certificate. Default: APEX_TLS_SERVER_NAME, or the dialled host. */
+  serverName?: string | undefined;
+}
+
+export interface AccessOptions {
+  /** True or an object turns TLS on. Default: on if APEX_TLS or a variable of TlsOptions is set. */
+  tls?: boolean | TlsOptions | undefined;
+  /** It needs a password. Default: APEX_USER, or `default`. */
+  user?: string | undefined;
+  /** Default: the content of `passwordFile`, or APEX_PASSWORD. */
+  password?: string | undefined;
+  /** Read for each new connection, without a BOM and final line ends. Default: APEX_PASSWORD_FILE. */
+  passwordFile?: string | undefined;
+  /** False ignores the APEX_ variables. Default: true. */
+  environment?: boolean | undefined;
+}
+
+export interface ClientOptions extends AccessOptions {
   /** The database of all calls, 0 to 15. Others than 0 need feature level 4. Default: 0. */
   db?: number | undefined;
   /** The deadline of a call, over all its attempts. Default: 15,000. */
@@ -334,6 +359,12 @@ export type ErrorCode =
   | 'UNKNOWN_COMMAND'
   | 'BAD_FRAME'
   | 'WRONG_VERSION'
+  | 'AUTH_REQUIRED'
+  | 'AUTH_FAILED'
+  | 'FORBIDDEN'
+  | 'TLS_REQUIRED'
+  | 'TLS_FAILED'
+  | 'BAD_CERTIFICATE'
   | 'BAD_ARGUMENT'
   | 'CANCELLED'
   | 'CLOSED'

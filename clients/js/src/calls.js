@@ -55,6 +55,7 @@ class Call {
 /**
  * @typedef {object} Owner
  * @property {((event: ClientEvent) => void) | null} emit
+ * @property {() => Failure | null} rejection of the login or of TLS; it explains all other failures
  * @property {() => Failure | null} trouble why the lane does not get through, if it knows
  * @property {() => void} abandoned calls have ended without the lane's doing
  */
@@ -175,7 +176,7 @@ class Calls {
   /** @param {Call} call */
   #timeOut(call) {
     const late = `no result within ${call.timeoutMs} ms`;
-    const cause = call.lastFailure ?? this.#owner.trouble();
+    const cause = this.#owner.rejection() ?? call.lastFailure ?? this.#owner.trouble();
     if (cause === null) this.giveUp(call, failure('UNAVAILABLE', late));
     else this.giveUp(call, { ...cause, message: `${late}: ${cause.message}` });
   }

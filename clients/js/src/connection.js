@@ -1,21 +1,25 @@
 /**
- * One TCP connection to a node. It greets the node, matches replies to requests and notices
+ * One connection to a node. It greets the node, logs in, matches replies to requests and notices
  * silence. It never retries or reopens.
  */
-const { Dialer } = require('./dialer.js');
-const { parseAddress } = require('./options.js');
+const { Dialer, failureOf, silenceOf } = require('./dialer.js');
+const { DURATION_MS_MAX, parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
+const { refusedGreeting } = require('./refusals.js');
 const { ReplyParser } = require('./replies.js');
-const { COMMAND, encodeFrames, hello } = require('./requests.js');
+const { auth, COMMAND, encodeFrames, hello } = require('./requests.js');
 
+/** @import { Login } from './access.js' */
+/** @import { Failure } from './errors.js' */
 /** @import { Address, Options } from './options.js' */
 /** @import { Reply } from './replies.js' */
 /** @import { Frame } from './requests.js' */
 
 const TYPED_REPLIES = 4;
-const HELLO = encodeFrames([
-  { ...hello(TYPED_REPLIES, 'apex-kv-js'), flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 },
-]);
+const GREETING = { flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 };
+const HELLO = encodeFrames([{ ...hello(TYPED_REPLIES, 'apex-kv-js'), ...GREETING }]);
+/** A login waits for the node to hash passwords. It may take this many stall timeouts. */
+const LOGIN_STALLS = 3;
 /** Large writes go in pieces, so that a slow link shows progress. */
 const PIECE_BYTES = 256 * 1024;
 /** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */
@@ -27,13 +31,17 @@ const ANSWER = { [COMMAND.PING]: 'pong', [COMMAND.METRICS]: 'metrics' };
  * @property {() => void} opened
  * @property {(sent: T, reply: Reply) => void} replied
  * @property {() => void} idled after a batch of replies
- * @property {(reason: string, unanswered: T[]) => void} lost not called after `close`
+ * @property {(reason: string, unanswered: T[], refusal: Failure | null) => void} lost not called
+ *   after `close`. `refusal` says why it did not open, unless the network was the cause.
  */
 
 /** @template {Frame} T */
 class Connection {
-  /** WELCOME has arrived. */
+  /** WELCOME has arrived, and the login has succeeded. */
   isOpen = false;
+  #isLoggingIn = false;
+  /** @type {Login | null} */
+  #login = null;
   /** @type {Queue<T>} */
   inFlight = new Queue();
   inFlightBytes = 0;
@@ -57,13 +65,18 @@ class Connection {
     this.#listener = listener;
     // The deadline timer of the unfinished calls keeps the process alive, not the socket.
     this.#socket = dialer
-      .connect(/** @type {Address} */ (parseAddress(address)), options.connectTimeoutMs)
+      .connect(/** @type {Address} */ (parseAddress(address)), options, (login) => {
+        this.#login = login;
+        this.#socket.write(HELLO);
+      })
       .unref()
       .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
       .on('drain', () => this.#drained())
-      .on('error', (error) => this.#lose(reasonOf(error)))
+      .on('error', (error) => {
+        const cause = failureOf(error, this.#socket);
+        this.#lose(cause.code === 'UNAVAILABLE' ? cause.message : cause);
+      })
       .on('close', () => this.#lose('the node closed the connection'));
-    this.#socket.write(HELLO);
     this.#watch();
   }
 
@@ -132,10 +145,22 @@ class Connection {
 
   /** Returns why the reply does not fit, or null. @param {Reply} reply */
   #greeted(reply) {
-    if (reply.kind !== 'welcome') return unexpected(reply);
-    this.isOpen = true;
+    if (reply.kind === 'failure') {
+      return refusedGreeting(reply, this.#isLoggingIn) ?? unexpected(reply);
+    }
+    if (reply.kind !== (this.#isLoggingIn ? 'result' : 'welcome')) return unexpected(reply);
     if (this.#watchdog !== null) clearTimeout(this.#watchdog);
     this.#watchdog = null;
+    if (this.#login !== null) {
+      // Only now, so that a node which requires TLS never gets a password without it.
+      this.#socket.write(encodeFrames([{ ...auth(this.#login), ...GREETING }]));
+      this.#login = null;
+      this.#isLoggingIn = true;
+      this.#heardAt = performance.now();
+      this.#watch();
+      return null;
+    }
+    this.isOpen = true;
     this.#listener.opened();
     return null;
   }
@@ -156,18 +181,25 @@ class Connection {
   #watch(isConfirmed = false) {
     this.#watchdog = null;
     if (this.#socket.destroyed || (this.isOpen && this.inFlight.length === 0)) return;
-    const limitMs = this.isOpen ? this.#options.stallTimeoutMs : this.#options.connectTimeoutMs;
+    const { stallTimeoutMs, connectTimeoutMs } = this.#options;
+    const greetingMs = this.#isLoggingIn ? LOGIN_STALLS * stallTimeoutMs : connectTimeoutMs;
+    const limitMs = this.isOpen ? stallTimeoutMs : Math.min(greetingMs, DURATION_MS_MAX);
     const leftMs = this.#heardAt + limitMs - performance.now();
-    if (leftMs <= 0 && isConfirmed) this.#lose(`no answer within ${limitMs} ms`);
+    if (leftMs <= 0 && isConfirmed) this.#lose(silenceOf(this.#socket, limitMs));
     // If this process was busy, the reply may be waiting in the socket.
     else this.#watchdog = setTimeout(() => this.#watch(leftMs <= 0), Math.max(1, leftMs)).unref();
   }
 
-  /** @param {string} reason */
-  #lose(reason) {
+  /** @param {string | Failure} cause */
+  #lose(cause) {
     const listener = this.#listener;
+    const unanswered = this.inFlight.toArray();
     this.close();
-    listener.lost(reason, this.inFlight.toArray());
+    if (typeof cause === 'string') listener.lost(cause, unanswered, null);
+    else {
+      const refusal = { ...cause, message: `${this.address}: ${cause.message}` };
+      listener.lost(`${cause.code} ${cause.message}`, unanswered, refusal);
+    }
   }
 }
 
@@ -175,12 +207,6 @@ class Connection {
 function unexpected(reply) {
   if (reply.kind === 'failure') return `the node answered ${reply.code} ${reply.message}`;
   return `the node sent a reply that fits no request (${reply.kind}, seq ${reply.seq})`;
-}
-
-/** A name with several addresses fails with a list, which has no message. @param {Error} error */
-function reasonOf(error) {
-  const [first] = error instanceof AggregateError ? error.errors : [];
-  return first instanceof Error ? first.message : error.message;
 }
 
 module.exports = { Connection };

@@ -12,6 +12,7 @@ const { errorOf, failure } = require('./errors.js');
 const { parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
 const { actionOf, explained } = require('./refusals.js');
+const { Rejections } = require('./rejections.js');
 const { bare, COMMAND, FLAG } = require('./requests.js');
 const { Route } = require('./route.js');
 const { Session } = require('./session.js');
@@ -29,6 +30,7 @@ const { Session } = require('./session.js');
  *
  * @typedef {object} Drain what the refusals since the last pause ask for
  * @property {Failure} cause the first refusal
+ * @property {Failure | null} refusal the latest that may be a rejection of the login or of TLS
  * @property {Call[]} held
  * @property {string | null} leader
  * @property {boolean} mustMove
@@ -47,6 +49,7 @@ class Lane {
   #emit;
   #route;
   #calls;
+  #rejections;
   #dialer = new Dialer();
   /** @type {Queue<Call>} */
   #waiting = new Queue();
@@ -85,8 +88,10 @@ class Lane {
     this.#options = options;
     this.#emit = emit;
     this.#route = new Route(addresses, options);
+    this.#rejections = new Rejections(addresses);
     this.#calls = new Calls({
       emit,
+      rejection: () => this.#rejections.latest,
       trouble: () => this.#trouble(),
       abandoned: () => this.#abandoned(),
     });
@@ -183,16 +188,20 @@ class Lane {
       opened: () => {
         wasOpen = true;
         this.#route.connected();
+        this.#rejections.opened();
         this.#unreachable.delete(address);
         this.#emit?.({ kind: 'connect', address });
       },
       replied: (attempt, reply) => this.#replied(attempt, reply),
       idled: () => this.#advanceSoon(),
-      lost: (reason, unanswered) => {
+      lost: (reason, unanswered, refusal) => {
         this.#disconnect(reason);
         if (!wasOpen) {
           this.#unreachable.set(address, reason);
-          this.#hold(null, this.#trouble() ?? failure('UNAVAILABLE', reason)).mustMove = true;
+          // A busy node's answer to a login is a refusal like any other.
+          if (refusal?.code === 'OVERLOADED') this.#refusal = refusal;
+          const cause = refusal ?? this.#trouble() ?? failure('UNAVAILABLE', reason);
+          Object.assign(this.#hold(null, cause), { mustMove: true, refusal });
         }
         const lost = failure('UNCERTAIN', `${address}: ${reason}`, 'unknown');
         for (const { call } of unanswered) this.#refused(call, lost);
@@ -276,6 +285,7 @@ class Lane {
     this.#isProven = true;
     this.#refusal = null;
     if (this.#unreachable.size > 0) this.#unreachable.clear();
+    this.#rejections.clear();
     this.#route.served(isLeader);
   }
 
@@ -309,7 +319,7 @@ class Lane {
     }
     const drain = this.#hold(call, cause);
     if (action === 'renew') drain.mustRenew = true;
-    else if (action !== 'wait') drain.mustMove = true;
+    else if (action !== 'wait') Object.assign(drain, { mustMove: true, refusal: cause });
   }
 
   /** The session may have kept a result that did not fit a reply. @param {Call} call @param {Failure} refusal */
@@ -339,6 +349,7 @@ class Lane {
   #hold(call, cause) {
     this.#drain ??= {
       cause,
+      refusal: null,
       held: [],
       leader: null,
       mustMove: false,
@@ -354,13 +365,16 @@ class Lane {
   }
 
   /** @param {Drain} drain */
-  #endDrain({ cause, held, leader, mustMove, mustRenew, retryAfterMs }) {
+  #endDrain({ cause, refusal, held, leader, mustMove, mustRenew, retryAfterMs }) {
     this.#drain = null;
     if (mustRenew) this.#dropSession();
     for (const call of this.#options.ordered ? held : []) {
       const isOvertaken = !call.isInDoubt && call.order < this.#lastWritten;
       if (isOvertaken) this.#calls.giveUp(call, call.lastFailure ?? cause);
     }
+    const rejection = this.#rejections.note(this.#route.target, refusal);
+    if (rejection !== null)
+      for (const call of this.#calls.all()) this.#calls.giveUp(call, rejection);
     this.#requeue(held);
     if (leader !== null) {
       this.#disconnect('the node is not the leader');
@@ -397,7 +411,10 @@ class Lane {
     this.#failures++;
     for (const call of attempts === 0 ? [] : this.#calls.all()) {
       if (this.#failures - call.failuresBefore < attempts) break;
-      this.#calls.giveUp(call, call.lastFailure ?? this.#refusal ?? cause);
+      this.#calls.giveUp(
+        call,
+        this.#rejections.latest ?? call.lastFailure ?? this.#refusal ?? cause,
+      );
     }
   }
 

@@ -1,16 +1,22 @@
 /** Checks the addresses and options of a client, and fills in the defaults. */
+const { Access } = require('./access.js');
 const { badArgument } = require('./errors.js');
 
-/** @import { ClientOptions } from '../apex_kv.js' */
+/** @import { AccessOptions, ClientOptions } from '../apex_kv.js' */
 /** @typedef {{ host: string, port: number }} Address */
-/** @typedef {{ [Name in keyof ClientOptions]-?: NonNullable<ClientOptions[Name]> }} Options */
+/** @typedef {Exclude<keyof ClientOptions, keyof AccessOptions>} Setting */
+/** @typedef {{ [Name in Setting]-?: NonNullable<ClientOptions[Name]> }} Settings */
+/** @typedef {Settings & { access: Access }} Options */
 
 const ADDRESS = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:,/[\]]+)):(\d{1,5})$/;
 /** The longest delay of `setTimeout`. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 const DATABASE_MAX = 15;
 
-/** @type {Options} */
+const TLS_NAMES = ['caFile', 'certFile', 'keyFile', 'serverName'];
+const ACCESS_NAMES = ['tls', 'user', 'password', 'passwordFile', 'environment'];
+
+/** @type {Settings} */
 const DEFAULTS = {
   db: 0,
   timeoutMs: 15_000,
@@ -56,6 +62,7 @@ function checkAddresses(given) {
   }
   const texts = list.map((item) => {
     const text = typeof item?.host === 'string' ? addressText(item) : String(item).trim();
+    if (text.includes('@')) throw badArgument('an address takes no login; use user and password');
     if (parseAddress(text) === null) throw badArgument(`"${text}" is not HOST:PORT`);
     return text;
   });
@@ -64,16 +71,31 @@ function checkAddresses(given) {
 
 /** @param {ClientOptions} [given] @returns {Options} */
 function checkOptions(given = {}) {
-  checkNames(given, Object.keys(DEFAULTS));
-  const entries = Object.entries(given).filter(([, value]) => value !== undefined);
+  checkNames(given, [...Object.keys(DEFAULTS), ...ACCESS_NAMES]);
+  const { tls, user, password, passwordFile, environment, ...settings } = given;
+  checkTypes({ user, password, passwordFile }, 'string');
+  checkTypes({ environment }, 'boolean');
+  if (tls !== undefined && typeof tls !== 'boolean') {
+    checkNames(tls, TLS_NAMES);
+    checkTypes(tls, 'string');
+  }
+  const entries = Object.entries(settings).filter(([, value]) => value !== undefined);
   for (const [name, value] of entries) {
-    const type = typeof DEFAULTS[/** @type {keyof Options} */ (name)];
+    const type = typeof DEFAULTS[/** @type {Setting} */ (name)];
     if (typeof value !== type) throw badArgument(`${name} must be a ${type}`);
     const bounds = COUNTS[name];
     if (bounds !== undefined) checkInteger(name, value, ...bounds);
     else if (type === 'number') checkDuration(name, value);
   }
-  return { ...DEFAULTS, ...Object.fromEntries(entries) };
+  return { ...DEFAULTS, ...Object.fromEntries(entries), access: new Access(given) };
+}
+
+/** @param {object} given @param {string} type of each value that is set */
+function checkTypes(given, type) {
+  for (const [name, value] of Object.entries(given)) {
+    if (value !== undefined && typeof value !== type)
+      throw badArgument(`${name} must be a ${type}`);
+  }
 }
 
 /**
@@ -109,6 +131,7 @@ function checkDatabase(db) {
 }
 
 module.exports = {
+  DURATION_MS_MAX,
   checkDatabase,
   parseAddress,
   checkAddresses,

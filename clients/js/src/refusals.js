@@ -17,6 +17,7 @@ const { COMMAND, DATABASE_SHIFT } = require('./requests.js');
 /** @type {[Action, string][]} */
 const CODES = [
   ['move', 'NOT_LEADER NO_LEADER QUORUM_LOST UNAVAILABLE STATE_DIVERGED STORES_MISSING CLOCK_SKEW'],
+  ['move', 'AUTH_REQUIRED AUTH_FAILED TLS_REQUIRED'],
   ['doubt', 'UNCERTAIN DISK_FAILED'],
   ['wait', 'OVERLOADED SEQUENCE_BEYOND_WINDOW'],
   ['renew', 'SESSION_EXPIRED'],
@@ -48,4 +49,16 @@ function explained(refusal, command, flags) {
   return { ...refusal, message: `${refusal.message} (${hint})` };
 }
 
-module.exports = { actionOf, explained };
+/**
+ * What a refused HELLO or login means for the calls. Null if it only makes the node unavailable.
+ * @param {Failure} refusal @param {boolean} isLogin @returns {Failure | null}
+ */
+function refusedGreeting({ code, message, retryAfterMs }, isLogin) {
+  if (isLogin && code === 'UNKNOWN_COMMAND') {
+    return failure('FEATURE_LEVEL_TOO_LOW', 'a login needs feature level 4; upgrade the cluster');
+  }
+  const isTold = isLogin || /^(TLS|AUTH)_/.test(code);
+  return isTold ? { ...failure(code, message), retryAfterMs } : null;
+}
+
+module.exports = { actionOf, explained, refusedGreeting };

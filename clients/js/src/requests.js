@@ -26,6 +26,7 @@ const COMMAND = {
   TRANSACTION: 0x26,
   READ: 0x27,
   CALL: 0x28,
+  AUTH: 0x2a,
 };
 const FLAG = { SESSION: 1, STALE: 2, REDIRECT: 4 };
 /** The upper four bits of the flags are the database. */
@@ -134,6 +135,13 @@ function hello(features, name) {
   return { ...bare(COMMAND.HELLO), payload };
 }
 
+/** @param {{ user: string, password: Buffer }} login @returns {Request} */
+function auth({ user, password }) {
+  const payload = Buffer.alloc(8 + Buffer.byteLength(user) + password.length);
+  putString(payload, putString(payload, 0, user), password);
+  return { ...bare(COMMAND.AUTH), payload };
+}
+
 /** @param {Frame} frame */
 function frameLength({ flags, payload }) {
   return HEADER_BYTES + (flags & FLAG.SESSION ? SESSION_BYTES : 0) + payload.length;
@@ -174,5 +182,6 @@ module.exports = {
   withValue,
   swap,
   hello,
+  auth,
   encodeFrames,
 };

@@ -6,8 +6,18 @@
  */
 import { availableParallelism } from 'node:os';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { EXIT, type ExitStatus, errorRow, type Failure, failure } from '../base/errors.ts';
+import {
+  EXIT,
+  type ExitStatus,
+  errorRow,
+  type Failure,
+  failure,
+  isErrorCode,
+} from '../base/errors.ts';
+import type { Access } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
+import { ConnectionLost } from '../client/resp-connection.ts';
+import { openResp } from '../client/resp-login.ts';
 import { VALUE_BYTES_MAX } from '../core/types.ts';
 import type { Addon } from '../runtime/native/addon.ts';
 import {
@@ -16,6 +26,7 @@ import {
   IMPLEMENTATIONS,
   type Implementation,
 } from '../runtime/native/choice.ts';
+import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
 import { addresses, integerWithin, timeoutOption } from './arguments.ts';
 import { DISTRIBUTIONS, type Distribution } from './bench/keys.ts';
 import { runNativeShares } from './bench/native-run.ts';
@@ -31,7 +42,7 @@ import {
 } from './bench/plan.ts';
 import { jsonLine, tableReport } from './bench/report.ts';
 import { type Finding, runShares } from './bench/run.ts';
-import { exitOnClosedStdout } from './output.ts';
+import { exitOnClosedStdout, printFailure } from './output.ts';
 
 const CONNECTIONS_MAX = 1024;
 const OPERATIONS_MAX = 1_000_000_000;
@@ -41,7 +52,7 @@ const PIPELINE_MAX = 4096;
 const TIMEOUT_MS = 30_000;
 const LOAD_THREADS_MAX = 64;
 
-interface BenchFlags {
+interface BenchFlags extends AccessFlags {
   readonly threads: number;
   readonly ops: number;
   readonly pipeline: number;
@@ -79,7 +90,7 @@ export function register(program: Command): void {
     const parse = integerWithin(flags.includes('value') ? 0 : 1, highest);
     command.addOption(new Option(flags, description).argParser(parse).default(otherwise));
   }
-  command
+  withAccess(command)
     .addOption(
       new Option('--mix <weights>', 'weights of the operations: get, put, del')
         .argParser(mix)
@@ -119,12 +130,26 @@ export function register(program: Command): void {
         .default('client'),
     )
     .option('--json', 'print one JSON object as the last line')
-    .action(async (to: readonly Address[], flags: BenchFlags) => {
-      exitOnClosedStdout();
-      const choice = choiceOf(flags);
-      if ('code' in choice) command.error(`error: ${choice.detail}`, { exitCode: EXIT.USAGE });
-      else process.exitCode = await bench(planOf(to, flags), flags, runnerOf(choice.addon));
-    });
+    .action(run);
+}
+
+async function run(to: readonly Address[], flags: BenchFlags, command: Command): Promise<void> {
+  exitOnClosedStdout();
+  const access = await accessOf(flags);
+  const isPlain = access.tls === null && access.login === null;
+  const choice = choiceOf(isPlain ? flags : { ...flags, load: 'node' });
+  if ('code' in choice) command.error(`error: ${choice.detail}`, { exitCode: EXIT.USAGE });
+  if (!isPlain) await Promise.all(to.map((node) => tryAccess(node, access, flags.timeout)));
+  process.exitCode = await bench({ ...planOf(to, flags), access }, flags, runnerOf(choice.addon));
+}
+
+/** Throws AccessError. The load reports a node that cannot be reached. */
+async function tryAccess(node: Address, access: Access, timeoutMs: number): Promise<void> {
+  try {
+    (await openResp(node, access, timeoutMs)).close();
+  } catch (error) {
+    if (!(error instanceof ConnectionLost)) throw error;
+  }
 }
 
 function mix(text: string): Mix {
@@ -184,6 +209,8 @@ function threadsFor(asked: number | null): Plan['threads'] {
 async function bench(plan: Plan, { fill, json }: BenchFlags, runThem: Runner): Promise<ExitStatus> {
   if (fill === true) {
     const filled = await runThem(plan, fillSharesOf(plan));
+    const denial = denialOf(filled);
+    if (denial !== null) return printFailure(denial);
     const problem = problemOf(filled);
     if (problem !== null) return printError(`filling: ${problem}`);
   }
@@ -192,8 +219,25 @@ async function bench(plan: Plan, { fill, json }: BenchFlags, runThem: Runner): P
   const report = tableReport(plan, finding);
   if (json === true) process.stderr.write(report);
   process.stdout.write(json === true ? `${jsonLine(finding)}\n` : report);
+  const denial = denialOf(finding);
+  if (denial !== null) return printFailure(denial);
   if (finding.problem !== null) return printError(finding.problem);
   return finding.tally.total().errors === 0 ? EXIT.OK : EXIT.ERROR;
+}
+
+const CODE_OF_REDIS: Readonly<Record<string, string>> = {
+  NOAUTH: 'AUTH_REQUIRED',
+  NOPERM: 'FORBIDDEN',
+};
+
+/** The first refusal for lack of TLS, a login or a right. */
+function denialOf(finding: Finding | string): Failure | null {
+  if (typeof finding === 'string') return null;
+  const codes = [...finding.tally.reasons.keys()].map((reason) => CODE_OF_REDIS[reason] ?? reason);
+  const code = codes
+    .filter(isErrorCode)
+    .find((each) => errorRow(each).exit === EXIT.NOT_AUTHORISED);
+  return code === undefined ? null : failure(code, errorRow(code).meaning);
 }
 
 /** Null: every key was written. */

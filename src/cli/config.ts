@@ -6,17 +6,26 @@
  *
  * A quota below the stored size refuses every write that adds data, so it requires `--force`.
  */
-import http from 'node:http';
+
 import type { Command } from 'commander';
-import { type ErrorCode, errorRow, isErrorCode } from '../base/errors.ts';
+import { type ErrorCode, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
+import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { endpointsOf } from '../client/endpoints.ts';
 import { DURABILITIES, FEATURE_LEVEL_MAX } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
+import { type AccessFlags, accessOf } from './access-flags.ts';
 import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
-import { HTTP_HINT, type HttpResponse, httpGet, readMetric, reasonOf } from './http-client.ts';
+import {
+  denialIn,
+  HTTP_HINT,
+  type HttpResponse,
+  httpAsk,
+  httpGet,
+  readMetric,
+} from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';
-import { tableText } from './output.ts';
+import { printFailure, tableText } from './output.ts';
 import { parseSize } from './quantities.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -24,10 +33,14 @@ const PATH = '/api/v1/config';
 /** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
 const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
 
-interface ConfigFlags {
-  readonly http: readonly Address[];
+interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
   readonly output?: OutputForm;
+}
+
+interface Target extends ConfigFlags {
+  readonly http: readonly Address[];
+  readonly access: Access;
 }
 
 interface SetFlags extends ConfigFlags {
@@ -40,8 +53,10 @@ export function register(program: Command): void {
     .description("show or change the cluster's replicated settings");
   withFlags(command.command('get').description('show the settings')).action(
     async (_, given: ConfigFlags, get: Command) => {
-      const flags = { ...given, http: nodesOf(get) };
-      await requestAndPrint(flags, (address) => httpGet(address, PATH, flags.timeout));
+      const flags = { ...given, http: nodesOf(get), access: await accessOf(given) };
+      await requestAndPrint(flags, (address) =>
+        httpGet(address, PATH, flags.timeout, flags.access),
+      );
     },
   );
   const set = command
@@ -54,7 +69,7 @@ export function register(program: Command): void {
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
   withFlags(set).action(async (name: string, text: string, _, given: SetFlags) => {
-    const flags = { ...given, http: nodesOf(set) };
+    const flags = { ...given, http: nodesOf(set), access: await accessOf(given) };
     const value = settingOf(name, text);
     if (value === null) return printError('BAD_SETTING', `${name} ${text}: ${helpFor(name)}`);
     if (name === 'quota' && flags.force !== true) {
@@ -62,7 +77,7 @@ export function register(program: Command): void {
       if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
     }
     const body = JSON.stringify({ [name === 'feature-level' ? 'featureLevel' : name]: value });
-    await requestAndPrint(flags, (address) => post(address, body, flags.timeout));
+    await requestAndPrint(flags, (address) => post(address, body, flags));
   });
 }
 
@@ -96,9 +111,9 @@ const tooSmall = (text: string, stored: number): string =>
   `quota ${text}: ${stored} bytes are stored, so writes would be refused; --force sets it anyway`;
 
 /** The bytes that count against the quota. 0 without a leader: the change then reports why. */
-async function storedBytes({ http: nodes, timeout }: ConfigFlags): Promise<number> {
+async function storedBytes({ http: nodes, timeout, access }: Target): Promise<number> {
   for await (const address of endpointsOf(nodes)) {
-    const page = await httpGet(address, '/metrics', timeout);
+    const page = await httpGet(address, '/metrics', timeout, access);
     const text = typeof page === 'string' ? '' : page.body;
     if (readMetric(text, 'apex_raft_role', 'role="leader"') !== 1) continue;
     return readMetric(text, 'apex_store_bytes') || 0;
@@ -108,10 +123,11 @@ async function storedBytes({ http: nodes, timeout }: ConfigFlags): Promise<numbe
 
 /** Tries each node and prints the first definite answer. Skips nodes that answer 503. */
 async function requestAndPrint(
-  { http: nodes, output }: ConfigFlags,
+  { http: nodes, output }: Target,
   ask: (address: Address) => Promise<HttpResponse | string>,
 ): Promise<void> {
   let refusal: { code: ErrorCode; detail: string } | null = null;
+  let denial: Failure | null = null;
   const reasons: string[] = [];
   for await (const address of endpointsOf(nodes)) {
     const page = await ask(address);
@@ -122,11 +138,21 @@ async function requestAndPrint(
       continue;
     }
     if (page.status === 200) return print(body, output);
+    const denied = denialIn(page);
+    if (denied !== null) {
+      denial = { ...denied, detail: `${addressText(address)}: ${denied.detail}` };
+      // Another node may have a better certificate.
+      if (denied.code === 'TLS_FAILED') continue;
+      break;
+    }
     const { code, detail } = body;
     refusal = { code: code as ErrorCode, detail: `${detail}` };
-    if (page.status !== 503) break;
+    if (page.status === 503) continue;
+    denial = null;
+    break;
   }
-  if (refusal !== null) printError(refusal.code, refusal.detail);
+  if (denial !== null) process.exitCode = printFailure(denial);
+  else if (refusal !== null) printError(refusal.code, refusal.detail);
   else printError('UNAVAILABLE', `no node answers (${reasons.join('; ')})\n  ${HTTP_HINT}`);
 }
 
@@ -160,40 +186,15 @@ function printError(code: ErrorCode, detail: string): void {
 }
 
 /** A string says why the change was not sent. */
-function post(
-  { host, port }: Address,
+async function post(
+  address: Address,
   body: string,
-  timeoutMs: number,
+  { timeout: timeoutMs, access }: Target,
 ): Promise<HttpResponse | string> {
-  return new Promise((resolve) => {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const options = { host, port, path: PATH, method: 'POST', headers: HEADERS, signal };
-    let isConnected = false;
-    const failed = (error: Error): void => {
-      const reason = reasonOf(error, timeoutMs);
-      resolve(isConnected ? unanswered(reason) : reason);
-    };
-    const request = http.request({ ...options, agent: false }, (response) => {
-      let text = '';
-      response.setEncoding('utf8').on('data', (chunk: string) => {
-        text += chunk;
-      });
-      response.on('end', () => {
-        const page = { status: response.statusCode ?? 0, body: text };
-        // A proxy may have forwarded the change before it failed.
-        const isUnknown = page.status >= 500 && bodyOf(page) === null;
-        resolve(isUnknown ? unanswered(`HTTP ${page.status}`) : page);
-      });
-      response.on('error', failed);
-    });
-    request.on('socket', (socket) => {
-      socket.once('connect', () => {
-        isConnected = true;
-      });
-    });
-    request.on('error', failed);
-    request.end(body);
-  });
+  const page = await httpAsk(address, { path: PATH, headers: HEADERS, body, timeoutMs, access });
+  if ('reason' in page) return page.wasSent ? unanswered(page.reason) : page.reason;
+  // A proxy may have forwarded the change before it failed.
+  return page.status >= 500 && bodyOf(page) === null ? unanswered(`HTTP ${page.status}`) : page;
 }
 
 /** Builds the response that a node gives when a change has an unknown outcome. */

@@ -1,37 +1,46 @@
 /**
  * `kv healthcheck HOST:PORT`: checks that a node is ready, for containers and scripts. Prints
  * nothing on success and exits with 9 on failure. With --wait it asks until the node is ready.
+ *
+ * Health routes need neither TLS nor a login. In a node's container the variables of TLS are the
+ * node's own, and its certificate may lack the loopback address. So only a flag turns them on.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT, errorRow, type Failure, failure } from '../base/errors.ts';
+import { type Access, ANONYMOUS } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
+import { type AccessFlags, accessOf, hasAccessFlag, withAccess } from './access-flags.ts';
 import { addresses, duration, timeoutOption } from './arguments.ts';
-import { readinessOf } from './http-client.ts';
+import { denialIn, httpGet, readinessIn } from './http-client.ts';
 import { httpAddressOrExit } from './http-nodes.ts';
 
 const TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
 
-interface HealthFlags {
+interface HealthFlags extends AccessFlags {
   readonly http?: true;
   readonly timeout: number;
   readonly wait?: number;
 }
 
 export function register(program: Command): void {
-  program
-    .command('healthcheck')
+  withAccess(program.command('healthcheck'))
     .description('exit with 0 if the node is ready, with 9 if not')
     .argument('<address>', "the node's client address, HOST:PORT", addresses)
     .option('--http', 'the address is the HTTP address (default: client port + 2000)')
     .option('--wait <duration>', 'keep asking for this long, until the node is ready', duration)
     .addOption(timeoutOption(TIMEOUT_MS))
+    .addHelpText(
+      'after',
+      '\nThe variables count only if one of the flags of TLS and login is given.',
+    )
     .action(async (nodes: readonly Address[], flags: HealthFlags, command: Command) => {
       const endpoints = flags.http ? nodes : nodes.map((node) => httpAddressOrExit(node, command));
-      const failures = await problemsOf(endpoints, flags);
-      for (const problem of failures) process.stderr.write(`CLUSTER_UNHEALTHY ${problem}\n`);
-      process.exitCode = failures.length === 0 ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      const access = hasAccessFlag(flags) ? await accessOf(flags) : ANONYMOUS;
+      const failures = await problemsOf(endpoints, flags, access);
+      for (const { code, detail } of failures) process.stderr.write(`${code} ${detail}\n`);
+      process.exitCode = failures.length === 0 ? EXIT.OK : errorRow(failures[0]!.code).exit;
     });
 }
 
@@ -39,10 +48,13 @@ export function register(program: Command): void {
 async function problemsOf(
   endpoints: readonly Address[],
   { timeout, wait = 0 }: HealthFlags,
-): Promise<string[]> {
+  access: Access,
+): Promise<Failure[]> {
   const deadline = performance.now() + wait;
   for (;;) {
-    const answers = await Promise.all(endpoints.map((endpoint) => problemOf(endpoint, timeout)));
+    const answers = await Promise.all(
+      endpoints.map((endpoint) => problemOf(endpoint, timeout, access)),
+    );
     const problems = answers.filter((problem) => problem !== null);
     if (problems.length === 0 || performance.now() >= deadline) return problems;
     await sleep(RETRY_MS);
@@ -50,9 +62,15 @@ async function problemsOf(
 }
 
 /** Null: the node is ready. */
-async function problemOf(address: Address, timeoutMs: number): Promise<string | null> {
-  const readiness = await readinessOf(address, timeoutMs);
-  if (typeof readiness === 'string') return `${addressText(address)}: ${readiness}`;
-  if (readiness.isReady) return null;
-  return `${addressText(address)}: ${readiness.notes.join('; ') || 'not ready'}`;
+async function problemOf(
+  address: Address,
+  timeoutMs: number,
+  access: Access,
+): Promise<Failure | null> {
+  const page = await httpGet(address, '/readyz?verbose', timeoutMs, access);
+  const readiness = readinessIn(page);
+  if (typeof readiness !== 'string' && readiness.isReady) return null;
+  const why = typeof readiness === 'string' ? readiness : readiness.notes.join('; ') || 'not ready';
+  const { code, detail } = denialIn(page) ?? failure('CLUSTER_UNHEALTHY', why);
+  return failure(code, `${addressText(address)}: ${detail}`);
 }

@@ -1,5 +1,8 @@
 /** Queries a node's HTTP endpoint (client port + 2000) and parses the responses. */
 import http from 'node:http';
+import https from 'node:https';
+import { EXIT, errorRow, type Failure, isErrorCode } from '../base/errors.ts';
+import { type Access, ANONYMOUS, basicOf, tlsFailureOf, tlsOptionsOf } from '../client/access.ts';
 import type { Address } from '../client/address.ts';
 import type { Endpoint } from '../client/endpoints.ts';
 import { reasonOf as socketReasonOf } from '../client/socket-error.ts';
@@ -21,34 +24,91 @@ export function httpAddressOf({ host, port }: Address): Address | null {
   return port + HTTP_PORT_OFFSET > PORT_MAX ? null : { host, port: port + HTTP_PORT_OFFSET };
 }
 
-/** Returns the response or an error message. */
-export function httpGet(
+export interface HttpRequest {
+  readonly path: string;
+  readonly timeoutMs: number;
+  readonly access: Access;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** With a body it is a POST. */
+  readonly body?: string;
+}
+
+export interface Unanswered {
+  readonly reason: string;
+  /** The node may have got the request. */
+  readonly wasSent: boolean;
+}
+
+/** A failed handshake is returned like a node's refusal, with the code TLS_FAILED. */
+export function httpAsk(
   address: Address | Endpoint,
-  path: string,
-  timeoutMs: number,
-): Promise<HttpResponse | string> {
+  { path, timeoutMs, access: { tls, login }, headers: own, body }: HttpRequest,
+): Promise<HttpResponse | Unanswered> {
+  const headers = {
+    ...('name' in address ? { host: address.name } : {}),
+    ...(login === null ? {} : { authorization: basicOf(login) }),
+    ...own,
+  };
+  const { host, port } = address;
+  const method = body === undefined ? 'GET' : 'POST';
+  const signal = AbortSignal.timeout(timeoutMs);
+  const options = { host, port, path, method, headers, signal, agent: false };
+  const request =
+    tls === null
+      ? http.request(options)
+      : https.request({ ...tlsOptionsOf(tls, address), ...options });
   return new Promise((resolve) => {
-    const signal = AbortSignal.timeout(timeoutMs);
-    const { host, port } = address;
-    const headers = 'name' in address ? { host: address.name } : {};
-    const request = http.get({ host, port, path, headers, signal, agent: false }, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on('data', (chunk: Buffer) => {
-        chunks.push(chunk);
-        bytes += chunk.length;
-        if (bytes > BODY_BYTES_MAX) request.destroy(new Error('the response is too long'));
+    let wasSent = false;
+    const failed = (error: Error): void => {
+      const detail = tls === null || wasSent ? null : tlsFailureOf(error);
+      if (detail === null) resolve({ reason: reasonOf(error, timeoutMs), wasSent });
+      else resolve({ status: 403, body: JSON.stringify({ code: 'TLS_FAILED', detail }) });
+    };
+    request.on('socket', (socket) => {
+      socket.once(tls === null ? 'connect' : 'secureConnect', () => {
+        wasSent = true;
       });
-      response.on('error', (error) => resolve(reasonOf(error, timeoutMs)));
-      response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() }),
-      );
     });
-    request.on('error', (error) => resolve(reasonOf(error, timeoutMs)));
+    request.on('response', (response) => readWhole(response).then(resolve, failed));
+    request.on('error', failed).end(body);
   });
 }
 
-export function reasonOf(error: Error, timeoutMs: number): string {
+async function readWhole(response: http.IncomingMessage): Promise<HttpResponse> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > BODY_BYTES_MAX) throw new Error('the response is too long');
+  }
+  return { status: response.statusCode ?? 0, body: Buffer.concat(chunks).toString() };
+}
+
+/** Returns the response or an error message. */
+export async function httpGet(
+  address: Address | Endpoint,
+  path: string,
+  timeoutMs: number,
+  access = ANONYMOUS,
+): Promise<HttpResponse | string> {
+  const answer = await httpAsk(address, { path, timeoutMs, access });
+  return 'reason' in answer ? answer.reason : answer;
+}
+
+/** The refusal, if TLS failed, or if TLS, a login or a right is missing. */
+export function denialIn(page: HttpResponse | string): Failure | null {
+  if (typeof page === 'string' || page.status < 400 || page.status >= 500) return null;
+  try {
+    const { code, detail } = JSON.parse(page.body);
+    const isDenial = isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED;
+    return isDenial ? { code, detail: `${detail}` } : null;
+  } catch {
+    return null;
+  }
+}
+
+function reasonOf(error: Error, timeoutMs: number): string {
   if (error.name === 'AbortError' || error.name === 'TimeoutError') {
     return `no answer within ${timeoutMs} ms`;
   }
@@ -84,9 +144,15 @@ export function readMetric(text: string, name: string, label: string | null = nu
 export async function readinessOf(
   address: Address,
   timeoutMs: number,
+  access = ANONYMOUS,
 ): Promise<Readiness | string> {
-  const page = await httpGet(address, '/readyz?verbose', timeoutMs);
+  return readinessIn(await httpGet(address, '/readyz?verbose', timeoutMs, access));
+}
+
+export function readinessIn(page: HttpResponse | string): Readiness | string {
   if (typeof page === 'string') return page;
+  const denial = denialIn(page);
+  if (denial !== null) return `${denial.code} ${denial.detail}`;
   const isOurs = page.status === 200 || page.status === 503;
   return isOurs ? readReadiness(page) : `HTTP status ${page.status}`;
 }

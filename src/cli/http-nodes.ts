@@ -1,31 +1,31 @@
 /** How a command names the nodes that it asks over HTTP: by client address, or with --http. */
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import { type Address, addressText } from '../client/address.ts';
+import { nodesOption, withAccess } from './access-flags.ts';
 import { addresses } from './arguments.ts';
 import { httpAddressOf } from './http-client.ts';
 
-/** The HTTP ports of the cluster that `npm start` boots. */
-const DEFAULT_ADDRESSES = '127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003';
-
-/** Call it after adding the command's other arguments. */
+/** Call it after adding the command's other arguments. It also adds the flags of TLS and login. */
 export function withNodes(command: Command): Command {
-  return command
-    .argument('[addresses]', 'client addresses, HOST:PORT with commas', addresses)
-    .addOption(
-      new Option('--http <addresses>', 'HTTP addresses, HOST:PORT with commas: client ports + 2000')
-        .argParser(addresses)
-        .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
-    );
+  command
+    .argument('[addresses]', 'client addresses, as for --nodes', addresses)
+    .addOption(nodesOption())
+    .option('--http <addresses>', 'HTTP addresses in their place: client ports + 2000', addresses);
+  return withAccess(command);
 }
 
 /** The HTTP addresses that a command `withNodes` was given. */
 export function nodesOf(command: Command): readonly Address[] {
   const clients: readonly Address[] | undefined = command.processedArgs.at(-1);
-  if (clients === undefined) return command.getOptionValue('http');
-  if (command.getOptionValueSource('http') !== 'default') {
+  const { http, nodes } = command.opts<{ http?: Address[]; nodes: Address[] }>();
+  const hasNodes = command.getOptionValueSource('nodes') === 'cli';
+  if (http !== undefined && (clients !== undefined || hasNodes)) {
     command.error('error: give client addresses or --http, not both. Join addresses with commas.');
   }
-  return clients.map((node) => httpAddressOrExit(node, command));
+  if (clients !== undefined && hasNodes) {
+    command.error('error: give the addresses once. Join them with commas.');
+  }
+  return http ?? (clients ?? nodes).map((node) => httpAddressOrExit(node, command));
 }
 
 export function httpAddressOrExit(node: Address, command: Command): Address {

@@ -7,7 +7,14 @@
 import { type Command, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { Address } from '../client/address.ts';
-import { addresses, databaseNumber, timeoutOption } from './arguments.ts';
+import {
+  ACCESS_HEADING,
+  type AccessFlags,
+  accessOf,
+  nodesOption,
+  withAccess,
+} from './access-flags.ts';
+import { databaseNumber, timeoutOption } from './arguments.ts';
 import { escapeControls, printable } from './client/quoting.ts';
 import { aheadMs, differenceText } from './import/clocks.ts';
 import { planOf } from './import/databases.ts';
@@ -19,11 +26,11 @@ import { parseRedisUrl, URL_FORM } from './import/url.ts';
 import { exitOnClosedStdout } from './output.ts';
 
 const TIMEOUT_MS = 30_000;
-/** The cluster that `npm start` boots. */
-const DEFAULT_ADDRESSES = '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003';
+
 const PROGRESS_MS = { terminal: 100, log: 2000 };
 
-interface ImportFlags extends TlsFlags {
+interface ImportFlags extends TlsFlags, Omit<AccessFlags, 'tls'> {
+  readonly toTls?: true;
   readonly to: readonly Address[];
   readonly db?: number;
   readonly match: string;
@@ -35,15 +42,14 @@ export function register(program: Command): void {
     .command('import')
     .description('copy the strings of a running Redis, with their expiry')
     .argument('<url>', `${URL_FORM}; REDISCLI_AUTH may hold the password`)
-    .addOption(
-      new Option('--to <addresses>', "the cluster's nodes, HOST:PORT with commas")
-        .argParser(addresses)
-        .default(addresses(DEFAULT_ADDRESSES), DEFAULT_ADDRESSES),
-    )
+    .addOption(nodesOption('--to <addresses>'))
     .option('--db <number>', "copy only the URL's database, or 0, into this one", databaseNumber)
     .option('--match <pattern>', 'copy only the keys that match this Redis pattern', '*')
     .addOption(timeoutOption(TIMEOUT_MS));
-  addTlsFlags(command).action(async (url: string, flags: ImportFlags) => {
+  // Here --tls is redis-cli's flag, for the source.
+  const toTls = new Option('--to-tls', 'connect to the cluster with TLS (env: APEX_TLS)');
+  addTlsFlags(command).addOption(toTls.helpGroup(ACCESS_HEADING));
+  withAccess(command, ['tls']).action(async (url: string, flags: ImportFlags) => {
     exitOnClosedStdout(EXIT.ERROR);
     const progress = new Progress();
     try {
@@ -51,6 +57,7 @@ export function register(program: Command): void {
       progress.finish();
       process.exitCode = progress.skipped === 0 ? EXIT.OK : EXIT.ERROR;
     } catch (error) {
+      progress.erase();
       if (!(error instanceof ImportFailure)) throw error;
       progress.fail(error.message);
       process.exitCode = error.exit;
@@ -62,8 +69,12 @@ async function copy(text: string, flags: ImportFlags, progress: Progress): Promi
   const url = parseRedisUrl(text);
   // The message leaves out the text, which may hold a password.
   if (url === null) throw new ImportFailure(EXIT.USAGE, `the source must be ${URL_FORM}.`);
+  const target = new Target(
+    flags.to,
+    flags.timeout,
+    await accessOf({ ...flags, tls: flags.toTls }),
+  );
   const source = new Source(url, tlsOptionsOf(flags, url.usesTls), flags.timeout);
-  const target = new Target(flags.to, flags.timeout);
   try {
     const { REDISCLI_AUTH = '' } = process.env;
     const survey = await source.open(REDISCLI_AUTH);

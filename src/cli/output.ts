@@ -1,4 +1,6 @@
-/** Output helpers: tables, colours and closed pipes. */
+/** Output helpers: tables, colours, errors and closed pipes. */
+import { type ExitStatus, errorRow, type Failure } from '../base/errors.ts';
+import { escapeControls } from './client/quoting.ts';
 
 export interface Column {
   readonly title: string;
@@ -50,6 +52,15 @@ export function coloured(
   const { NO_COLOR = '' } = environment;
   const useColour = stream.isTTY === true && NO_COLOR === '';
   return useColour ? `\x1b[${isGood ? GREEN : RED}m${text}\x1b[0m` : text;
+}
+
+/** Prints an error with its remedy, and returns its exit status. */
+export function printFailure({ code, detail }: Failure): ExitStatus {
+  const { remedy, exit } = errorRow(code);
+  // The remedy of BAD_FLAG is about `kv serve`.
+  const advice = code === 'BAD_FLAG' ? '' : `  ${remedy}\n`;
+  process.stderr.write(`${code} ${escapeControls(detail)}\n${advice}`);
+  return exit;
 }
 
 /** Exits quietly when a reader such as `head` closes stdout. Pass a status if work is left. */

@@ -1,7 +1,9 @@
 /** The `kv` program: registers commands and handles usage errors. */
 import { Command, CommanderError } from 'commander';
 import { EXIT } from '../base/errors.ts';
+import { AccessError } from '../client/access.ts';
 import { withCommand } from './command-aliases.ts';
+import { printFailure } from './output.ts';
 import { VERSION } from './version.ts';
 
 /** A command's module. It sets `process.exitCode` on failure. */
@@ -30,6 +32,7 @@ export async function runProgram(
     await program.parseAsync(withCommand(args, commands), { from: 'user' });
     return null;
   } catch (error) {
+    if (error instanceof AccessError) return printFailure(error);
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
   }

@@ -1,22 +1,27 @@
 /**
  * `kv status`: prints one line per node. Exits with 9 unless all are ready.
  *
- * All data comes from public routes of each node: /readyz?verbose, /metrics and /api/v1/config.
+ * All data comes from each node's /readyz?verbose, /metrics and /api/v1/config. If a node refuses
+ * the caller, it exits with 7.
  */
 import type { Command } from 'commander';
-import { EXIT } from '../base/errors.ts';
+import { EXIT, type Failure } from '../base/errors.ts';
+import type { Access } from '../client/access.ts';
 import { type Address, addressText } from '../client/address.ts';
 import { FEATURE_LEVEL_MAX } from '../core/settings.ts';
+import { type AccessFlags, accessOf } from './access-flags.ts';
 import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
 import { escapeControls, printableJson } from './client/quoting.ts';
-import { HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
+import { denialIn, HTTP_HINT, httpGet, readinessOf, readMetric } from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';
-import { type Column, exitOnClosedStdout, tableText } from './output.ts';
+import { type Column, exitOnClosedStdout, printFailure, tableText } from './output.ts';
 
 const TIMEOUT_MS = 2000;
+/** A node may take seconds for the first check of a password. */
+const LOGIN_TIMEOUT_MS = 10_000;
 const ROLES = ['follower', 'pre-candidate', 'candidate', 'leader', 'learner', 'removed'] as const;
 
-interface StatusFlags {
+interface StatusFlags extends AccessFlags {
   readonly timeout: number;
   readonly output?: OutputForm;
 }
@@ -40,30 +45,41 @@ export function register(program: Command): void {
     .description("show each node's readiness, role and progress")
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('table on a terminal, else raw'))
-    .action(async (_, { timeout, output }: StatusFlags, command: Command) => {
+    .action(async (_, flags: StatusFlags, command: Command) => {
       const http = nodesOf(command);
+      const access = await accessOf(flags);
+      const { output } = flags;
+      const mayBeSlow = access.login !== null && command.getOptionValueSource('timeout') !== 'cli';
+      const timeout = mayBeSlow ? LOGIN_TIMEOUT_MS : flags.timeout;
       exitOnClosedStdout();
-      const nodes = await Promise.all(http.map((address) => statusOf(address, timeout)));
+      const found = await Promise.all(http.map((address) => statusOf(address, timeout, access)));
+      const nodes = found.map(({ status }) => status);
+      const denial = found.find((each) => each.denial !== null)?.denial ?? null;
       const form = output ?? (process.stdout.isTTY ? 'table' : 'raw');
       process.stdout.write(statusText(nodes, form, process.stdout));
-      if (nodes.every(({ state }) => state === 'unreachable'))
+      if (denial === null && nodes.every(({ state }) => state === 'unreachable'))
         process.stderr.write(`${HTTP_HINT}\n`);
       const note = levelNote(nodes);
       if (note !== null) process.stderr.write(`note: ${note}\n`);
       const allReady = nodes.every(({ state }) => state === 'ready');
       process.exitCode = allReady ? EXIT.OK : EXIT.CLUSTER_UNHEALTHY;
+      if (denial !== null) process.exitCode = printFailure(denial);
     });
 }
 
-async function statusOf(address: Address, timeoutMs: number): Promise<NodeStatus> {
+async function statusOf(
+  address: Address,
+  timeoutMs: number,
+  access: Access,
+): Promise<{ status: NodeStatus; denial: Failure | null }> {
   const [readiness, metrics, config] = await Promise.all([
-    readinessOf(address, timeoutMs),
-    httpGet(address, '/metrics', timeoutMs),
-    httpGet(address, '/api/v1/config', timeoutMs),
+    readinessOf(address, timeoutMs, access),
+    httpGet(address, '/metrics', timeoutMs, access),
+    httpGet(address, '/api/v1/config', timeoutMs, access),
   ]);
   const text = typeof metrics === 'string' || metrics.status !== 200 ? '' : metrics.body;
   const isReached = typeof readiness !== 'string';
-  return {
+  const status: NodeStatus = {
     address: addressText(address),
     state: isReached ? (readiness.isReady ? 'ready' : 'not ready') : 'unreachable',
     role: ROLES.find((role) => readMetric(text, 'apex_raft_role', `role="${role}"`) === 1) ?? null,
@@ -75,6 +91,8 @@ async function statusOf(address: Address, timeoutMs: number): Promise<NodeStatus
     featureLevel: typeof config === 'string' ? null : levelIn(config.body),
     notes: isReached ? readiness.notes : [readiness],
   };
+  const denial = denialIn(metrics);
+  return { status, denial: denial && { ...denial, detail: `${status.address}: ${denial.detail}` } };
 }
 
 function levelIn(settings: string): number | null {

@@ -25,8 +25,8 @@ export async function* endpointsOf(addresses: readonly Address[]): AsyncGenerato
 }
 
 /** Looks up every name before it returns. */
-export async function allEndpointsOf(addresses: readonly Address[]): Promise<Address[]> {
-  const all: Address[] = [];
-  for await (const { host, port } of endpointsOf(addresses)) all.push({ host, port });
+export async function allEndpointsOf(addresses: readonly Address[]): Promise<Endpoint[]> {
+  const all: Endpoint[] = [];
+  for await (const endpoint of endpointsOf(addresses)) all.push(endpoint);
   return all;
 }

@@ -7,6 +7,7 @@ import {
   type RespReply,
   type Word,
 } from '../core/protocol/resp/client.ts';
+import { tlsFailureOf } from './access.ts';
 import type { Address } from './address.ts';
 import { reasonOf } from './socket-error.ts';
 
@@ -29,6 +30,8 @@ export class ConnectionLost extends Error {
 }
 
 export class RespConnection {
+  /** Why TLS failed, or null. */
+  tlsFailure: string | null = null;
   readonly #socket: net.Socket;
   readonly #reader = new RespReader();
   readonly #replies: RespReply[] = [];
@@ -51,7 +54,10 @@ export class RespConnection {
       this.#wake();
     });
     socket.on('timeout', () => this.#lose(`no reply within ${timeoutMs} ms`));
-    socket.on('error', (error: NodeJS.ErrnoException) => this.#lose(reasonOf(error), error.code));
+    socket.on('error', (error: NodeJS.ErrnoException) => {
+      this.tlsFailure ??= tlsFailureOf(error);
+      this.#lose(reasonOf(error), error.code);
+    });
     socket.on('close', () => this.#lose('it closed the connection'));
   }
 

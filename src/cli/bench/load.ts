@@ -10,15 +10,17 @@
  * 3. Refused requests, and those in flight on a lost connection, count as errors and are not timed.
  *    The number of reconnects is bounded.
  */
-import net from 'node:net';
+import type net from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { newPrng, nextBelow, type Prng } from '../../base/prng.ts';
+import { ANONYMOUS } from '../../client/access.ts';
 import { reasonOf } from '../../client/socket-error.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { NO_STATUS, ReplyReader, readRefusal } from '../../core/protocol/replies.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { STATUS } from '../../core/types.ts';
+import { dial } from './dial.ts';
 import { KEY_BYTES, type KeyDraw, newKeyDraw, writeKey } from './keys.ts';
 import { OPERATIONS, type Plan, type Share } from './plan.ts';
 import { Tally } from './tally.ts';
@@ -64,17 +66,14 @@ export class Load {
   }
 
   /** The connection error, or null. */
-  connect(): Promise<string | null> {
-    const { host, port } = this.#share.address;
-    const socket = net.connect({ host, port });
-    return new Promise((resolve) => {
-      socket.setTimeout(this.#plan.timeoutMs, () => socket.destroy(new Error('no connection')));
-      socket.on('error', (error) => resolve(reasonOf(error)));
-      socket.once('connect', () => {
-        this.#adopt(socket);
-        resolve(null);
-      });
-    });
+  async connect(): Promise<string | null> {
+    const { access = ANONYMOUS, timeoutMs } = this.#plan;
+    try {
+      this.#adopt(await dial(this.#share.address, access, timeoutMs));
+      return null;
+    } catch (error) {
+      return reasonOf(error as Error);
+    }
   }
 
   /** Does the share's work. Resolves to null, or to why it could not be finished. */

@@ -1,4 +1,5 @@
 /** A benchmark's parameters, and how the work is split among connections and threads. */
+import type { Access } from '../../client/access.ts';
 import type { Address } from '../../client/address.ts';
 import type { Implementation } from '../../runtime/native/choice.ts';
 import type { Distribution } from './keys.ts';
@@ -14,6 +15,8 @@ export const WIRES: readonly Wire[] = ['client', 'resp'];
 
 export interface Plan {
   readonly addresses: readonly Address[];
+  /** Absent: no TLS and no login. */
+  readonly access?: Access;
   /** Set by `--threads`. */
   readonly connections: number;
   readonly operations: number;

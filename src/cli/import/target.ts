@@ -4,9 +4,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT } from '../../base/errors.ts';
+import { type Access, AccessError, ANONYMOUS } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { allEndpointsOf } from '../../client/endpoints.ts';
-import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
+import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
+import { accessErrorOf, openResp } from '../../client/resp-login.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
 import { clockByKey, type Reading } from './clocks.ts';
 import { ImportFailure } from './failure.ts';
@@ -26,10 +28,14 @@ export class Target {
   #selected = 0;
   #addresses: readonly Address[];
   readonly #timeoutMs: number;
+  readonly #access: Access;
   #failovers = 0;
+  /** Why TLS failed at some node, or null. Another node may have a better certificate. */
+  #tlsError: AccessError | null = null;
   #connection: RespConnection | null = null;
 
-  constructor(addresses: readonly Address[], timeoutMs: number) {
+  constructor(addresses: readonly Address[], timeoutMs: number, access = ANONYMOUS) {
+    this.#access = access;
     this.#addresses = addresses;
     this.#timeoutMs = timeoutMs;
   }
@@ -43,6 +49,7 @@ export class Target {
       if (typeof fault !== 'string') return;
       faults.push(fault);
     }
+    if (this.#tlsError !== null) throw this.#tlsError;
     const message = `no node can be reached (${faults.join('; ')}). Name the cluster with --to.`;
     throw new ImportFailure(EXIT.UNAVAILABLE, message);
   }
@@ -55,6 +62,8 @@ export class Target {
       await this.#persist(() => probe);
       return true;
     } catch (error) {
+      // A user with rights on some keys only may not count them. Users need level 4.
+      if (error instanceof AccessError && error.code === 'FORBIDDEN') return true;
       if (error instanceof ImportFailure && NO_DATABASES.test(error.message)) return false;
       throw error;
     }
@@ -92,16 +101,17 @@ export class Target {
   /** Returns the replies. Otherwise it returns the failure and moves to the next address. */
   async #attempt(commands: Commands): Promise<RespReply[] | string> {
     const address = this.#addresses[this.#failovers % this.#addresses.length]!;
-    this.#connection ??= new RespConnection(address, { timeoutMs: this.#timeoutMs });
     let fault: string;
     try {
+      this.#connection ??= await openResp(address, this.#access, this.#timeoutMs);
       const replies = await this.#send(this.#connection, commands);
       const refused = replies.find(({ kind }) => kind === '-');
       if (refused === undefined) return replies;
       fault = textOf(refused)!;
-      if (!PASSING.test(fault)) throw refusal(fault);
+      if (!PASSING.test(fault)) throw accessErrorOf(refused) ?? refusal(fault);
     } catch (error) {
-      if (!(error instanceof ConnectionLost)) throw error;
+      if (error instanceof AccessError && error.code === 'TLS_FAILED') this.#tlsError = error;
+      else if (!(error instanceof ConnectionLost)) throw error;
       fault = error.message;
     }
     this.close();

@@ -1,0 +1,136 @@
+/**
+ * How a tool reaches a cluster: with or without TLS, and as which user.
+ *
+ * It is plain data, so it can be sent to a worker. Files are read for each new connection.
+ */
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import type { ErrorCode, Failure } from '../base/errors.ts';
+import type { Address } from './address.ts';
+import type { Endpoint } from './endpoints.ts';
+import { reasonOf } from './socket-error.ts';
+
+export interface TlsFiles {
+  /** Null: the system's authorities. */
+  readonly caFile: string | null;
+  readonly certFile: string | null;
+  /** Null: the key is in the certificate's file. */
+  readonly keyFile: string | null;
+  /** Null: the host that is dialled. */
+  readonly serverName: string | null;
+}
+
+export type Login =
+  | { readonly user: string; readonly password: string }
+  | { readonly user: string; readonly passwordFile: string };
+
+export interface Access {
+  readonly tls: TlsFiles | null;
+  readonly login: Login | null;
+}
+
+export const ANONYMOUS: Access = { tls: null, login: null };
+
+/** Ends a command. The program prints it with its remedy, and exits with the code's status. */
+export class AccessError extends Error implements Failure {
+  readonly code: ErrorCode;
+  readonly detail: string;
+
+  constructor(code: ErrorCode, detail: string) {
+    super(`${code} ${detail}`);
+    this.code = code;
+    this.detail = detail;
+  }
+}
+
+/** Throws AccessError. A line end at the end of the file is not a part of the password. */
+export function passwordOf(login: Login): string {
+  if ('password' in login) return login.password;
+  const password = read(login.passwordFile, 'BAD_FLAG').replace(/\r?\n$/, '');
+  if (password !== '') return password;
+  throw new AccessError('BAD_FLAG', `the password file ${login.passwordFile} is empty`);
+}
+
+/** The value of HTTP's Authorization header. */
+export const basicOf = (login: Login): string =>
+  `Basic ${Buffer.from(`${login.user}:${passwordOf(login)}`).toString('base64')}`;
+
+/** For `tls.connect` and `https.request`. Throws AccessError. */
+export function tlsOptionsOf(tls: TlsFiles, address: Address | Endpoint): ConnectionOptions {
+  const name = tls.serverName ?? hostNameOf(address);
+  return {
+    ...pemsOf(tls),
+    // The handshake cannot name an IP address, but a certificate can.
+    servername: isIP(name) === 0 ? name : '',
+    checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),
+  };
+}
+
+/** An endpoint is one IP address of a name, and the certificate has the name. */
+function hostNameOf(address: Address | Endpoint): string {
+  return 'name' in address ? address.name.replace(/^\[|\]?:\d+$/g, '') : address.host;
+}
+
+/** Throws AccessError. */
+export function pemsOf({ caFile, certFile, keyFile }: TlsFiles) {
+  const ca = caFile === null ? {} : { ca: certificatesIn(caFile).text };
+  if (certFile === null) return ca;
+  const { text: cert, first } = certificatesIn(certFile);
+  if (first.validToDate.getTime() < Date.now()) {
+    throw bad(certFile, `expired on ${first.validToDate.toISOString()}`);
+  }
+  const file = keyFile ?? certFile;
+  const key = read(file, 'BAD_CERTIFICATE');
+  if (key.includes('ENCRYPTED')) throw bad(file, 'has an encrypted key; use `openssl pkey` on it');
+  const parsed = attempt(() => createPrivateKey(key));
+  if (parsed === null) throw bad(file, 'has no private key in PEM format');
+  if (!first.checkPrivateKey(parsed)) throw bad(file, `is not the key of ${certFile}`);
+  return { ...ca, cert, key };
+}
+
+/** OpenSSL would skip an authority in another format in silence. */
+function certificatesIn(file: string): { text: string; first: X509Certificate } {
+  const text = read(file, 'BAD_CERTIFICATE').replace(/^\ufeff/, '');
+  const first = attempt(() => new X509Certificate(text));
+  if (first === null) throw bad(file, 'has no certificate in PEM format');
+  return { text, first };
+}
+
+function attempt<T>(parse: () => T): T | null {
+  try {
+    return parse();
+  } catch {
+    return null;
+  }
+}
+
+function read(file: string, code: ErrorCode): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    throw new AccessError(code, `cannot read ${file}: ${(error as NodeJS.ErrnoException).code}`);
+  }
+}
+
+const bad = (file: string, cause: string): AccessError =>
+  new AccessError('BAD_CERTIFICATE', `${file} ${cause}`);
+
+const TLS_CODE = /^(ERR_(SSL|TLS)_|EPROTO$|UNABLE_TO_|INVALID_(CA|PURPOSE)$)|CERT/;
+
+/** Why the handshake failed. Null: the error is not about TLS. */
+export function tlsFailureOf(error: NodeJS.ErrnoException): string | null {
+  const { code = '', message } = error;
+  if (/wrong version number|packet length too long|before secure TLS/.test(message)) {
+    return 'it ended the handshake; does the node run with --tls?';
+  }
+  if (!TLS_CODE.test(code)) return null;
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const names = (error as { cert?: { subjectaltname?: string } }).cert?.subjectaltname;
+    return `its certificate is for other names (${names ?? 'none'}); give one with --tls-server-name`;
+  }
+  const isUnknown = /^UNABLE_TO_|SELF_SIGNED|SIGNATURE_FAILURE/.test(code);
+  if (isUnknown) return `its certificate is from another authority; give that with --tls-ca`;
+  return /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? reasonOf(error);
+}

@@ -7,6 +7,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
+import type { AccessOptions } from '../../clients/js/apex_kv.mjs';
 import type { ErrorCode, Failure } from '../base/errors.ts';
 import type { Address } from './address.ts';
 import type { Endpoint } from './endpoints.ts';
@@ -45,12 +46,23 @@ export class AccessError extends Error implements Failure {
   }
 }
 
-/** Throws AccessError. A line end at the end of the file is not a part of the password. */
+/** Throws AccessError. A byte-order mark and final line ends are not a part of the password. */
 export function passwordOf(login: Login): string {
   if ('password' in login) return login.password;
-  const password = read(login.passwordFile, 'BAD_FLAG').replace(/\r?\n$/, '');
+  const password = read(login.passwordFile, 'BAD_FLAG').replace(/^\ufeff|[\r\n]+$/g, '');
   if (password !== '') return password;
   throw new AccessError('BAD_FLAG', `the password file ${login.passwordFile} is empty`);
+}
+
+/** The same for the JavaScript library. */
+export function clientOptionsOf({ tls, login }: Access): AccessOptions {
+  const files = tls && {
+    caFile: tls.caFile ?? '',
+    certFile: tls.certFile ?? '',
+    keyFile: tls.keyFile ?? tls.certFile ?? '',
+    serverName: tls.serverName ?? '',
+  };
+  return { environment: false, tls: files ?? false, ...login };
 }
 
 /** The value of HTTP's Authorization header. */

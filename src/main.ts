@@ -17,6 +17,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['bench', () => import('./cli/bench.ts')],
   ['config', () => import('./cli/config.ts')],
   ['import', () => import('./cli/import.ts')],
+  ['tls', () => import('./cli/tls.ts')],
   ['status', () => import('./cli/status.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],

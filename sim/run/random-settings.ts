@@ -20,6 +20,8 @@ type First = Omit<Settings, 'clusterId' | 'tableSeed'>;
 
 const NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
 const MALFORMED_PERMILLE = 150;
+/** Small, so that a runaway script ends soon. */
+export const SCRIPT_BUDGETS = [100_000, 200_000];
 
 /** The value of a SETTINGS command. `first` holds the cluster's initial settings. */
 export function drawSettings(stream: Stream, first: First): Uint8Array {
@@ -48,6 +50,8 @@ function drawChange(stream: Stream, name: SettingName, first: First): SettingCha
     case 'featureLevel':
       // The level only rises. The store refuses a lower one.
       return { name, value: stream.pick([1, 2, 3, 3, 4]) };
+    case 'scriptBudget':
+      return { name, value: stream.pick(SCRIPT_BUDGETS) };
   }
 }
 
@@ -58,7 +62,7 @@ function malformed(stream: Stream, good: Uint8Array): Uint8Array {
     case 0:
       return bytes.subarray(0, bytes.length - 1 - stream.below(8));
     case 1:
-      putU16(bytes, 0, stream.pick([0, 7, 0xffff]));
+      putU16(bytes, 0, stream.pick([0, 8, 0xffff]));
       return bytes;
     case 2:
       bytes[2 + stream.below(6)] = 1;

@@ -146,6 +146,16 @@ const REQUESTS = {
     'The request exceeds 16 MiB, its result 15 MiB, or the data that it writes or lists 128 MiB.',
     'Split it into several requests.',
   ),
+  SCRIPT_WORK_LIMIT: notApplied(
+    EXIT.ERROR,
+    'A script exceeded its budget of work. The request changed nothing.',
+    'Do less in one script, or raise the budget with `kv config set script-budget`.',
+  ),
+  SCRIPT_MEMORY_LIMIT: notApplied(
+    EXIT.ERROR,
+    'A script needed too much memory or nested too deeply. The request changed nothing.',
+    'Keep less data in the script, and check its recursion.',
+  ),
   FEATURE_LEVEL_TOO_LOW: notApplied(
     EXIT.ERROR,
     'The cluster runs at a feature level that lacks this. Expiry and transactions need 3; databases, bitmaps and generic calls need 4.',

@@ -1,5 +1,5 @@
 /**
- * `kv config get`, `kv config set quota|durability|feature-level VALUE`: the replicated settings.
+ * `kv config get` and `kv config set NAME VALUE`: the replicated settings.
  *
  * Tries each node's HTTP endpoint until the leader accepts the change, then prints the settings in
  * effect. An unanswered change may still take effect, so it is not sent to another node.
@@ -26,12 +26,17 @@ import {
 } from './http-client.ts';
 import { nodesOf, withNodes } from './http-nodes.ts';
 import { printFailure, tableText } from './output.ts';
-import { parseSize } from './quantities.ts';
+import { parseCount, parseSize } from './quantities.ts';
 
 const TIMEOUT_MS = 10_000;
 const PATH = '/api/v1/config';
 /** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
 const HEADERS = { 'x-apex-kv': 'config', 'content-type': 'application/json', host: 'localhost' };
+
+const JSON_NAMES: Readonly<Record<string, string>> = {
+  'feature-level': 'featureLevel',
+  'script-budget': 'scriptBudget',
+};
 
 interface ConfigFlags extends AccessFlags {
   readonly timeout: number;
@@ -64,7 +69,7 @@ export function register(program: Command): void {
     .description('change one setting')
     .argument(
       '<setting>',
-      `quota (a size, like 2GiB), durability (unsafe, durable, strict) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back)`,
+      `quota (a size, like 2GiB), durability (unsafe, durable, strict), script-budget (steps, like 20M) or feature-level (up to ${FEATURE_LEVEL_MAX}; it cannot go back)`,
     )
     .argument('<value>', 'the new value')
     .option('--force', 'allow a quota below the stored size');
@@ -76,7 +81,7 @@ export function register(program: Command): void {
       const stored = await storedBytes(flags);
       if (stored > Number(value)) return printError('BAD_SETTING', tooSmall(text, stored));
     }
-    const body = JSON.stringify({ [name === 'feature-level' ? 'featureLevel' : name]: value });
+    const body = JSON.stringify({ [JSON_NAMES[name] ?? name]: value });
     await requestAndPrint(flags, (address) => post(address, body, flags));
   });
 }
@@ -90,6 +95,7 @@ function withFlags(command: Command): Command {
 /** Null: no such setting, or no such value. */
 function settingOf(name: string, text: string): number | string | null {
   if (name === 'quota') return parseSize(text);
+  if (name === 'script-budget') return parseCount(text);
   if (name === 'feature-level') return /^\d{1,5}$/.test(text) ? Number(text) : null;
   return name === 'durability' && DURABILITIES.includes(text as Durability) ? text : null;
 }
@@ -102,8 +108,10 @@ function helpFor(name: string): string {
       return `durability is one of ${DURABILITIES.join(', ')}`;
     case 'feature-level':
       return `a feature level is a whole number; this version knows up to ${FEATURE_LEVEL_MAX}`;
+    case 'script-budget':
+      return 'a script budget is a number of steps, like 500k or 20M';
     default:
-      return 'the settings are quota, durability and feature-level';
+      return 'the settings are quota, durability, script-budget and feature-level';
   }
 }
 

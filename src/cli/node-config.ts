@@ -31,10 +31,11 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
 }
 
 /** The replicated settings that a flag names. */
-export function askedOf({ durability, quota }: ServeFlags): Partial<Settings> {
+export function askedOf({ durability, quota, scriptBudget }: ServeFlags): Partial<Settings> {
   return {
     ...(durability === null ? {} : { durability }),
     ...(quota === null ? {} : { quotaBytes: quota }),
+    ...(scriptBudget === null ? {} : { scriptBudget }),
   };
 }
 

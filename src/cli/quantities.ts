@@ -27,6 +27,13 @@ export function parseSize(text: string): number | null {
   return Number.isSafeInteger(bytes) ? bytes : null;
 }
 
+/** Parses a count such as `20000`, `500k` or `20M`. */
+export function parseCount(text: string): number | null {
+  const match = /^(\d{1,12})([kM]?)$/.exec(text);
+  if (match === null) return null;
+  return Number(match[1]) * (match[2] === 'M' ? 1e6 : match[2] === 'k' ? 1e3 : 1);
+}
+
 /** A decimal integer within the bounds, both included. */
 export function parseInteger(text: string, low: number, high: number): number | null {
   if (!/^\d{1,15}$/.test(text)) return null;

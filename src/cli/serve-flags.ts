@@ -6,7 +6,12 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import { IDS_MAX } from '../core/formation/codec.ts';
-import { DEFAULT_SETTINGS, DURABILITIES } from '../core/settings.ts';
+import {
+  checkBounds,
+  DEFAULT_SETTINGS,
+  DURABILITIES,
+  SCRIPT_BUDGET_DEFAULT,
+} from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
 import { LOG_FORMATS, type LogFormat } from '../runtime/log/formats.ts';
 import {
@@ -23,7 +28,7 @@ import {
   PORT_MAX,
   parsePeers,
 } from './peer-list.ts';
-import { parseInteger, parseSize } from './quantities.ts';
+import { parseCount, parseInteger, parseSize } from './quantities.ts';
 
 export interface ServeFlags {
   readonly id: NodeId;
@@ -37,6 +42,7 @@ export interface ServeFlags {
   /** Null: not set. */
   readonly durability: Durability | null;
   readonly quota: number | null;
+  readonly scriptBudget: number | null;
   readonly logFormat: LogFormat;
   readonly raftTrace: string | null;
   /** Null: native if it is built. */
@@ -89,6 +95,10 @@ function serveOptions(): Option[] {
       '--quota <size>',
       `storage quota of a new cluster (default: ${defaultQuota()})`,
     ).argParser(size),
+    new Option(
+      '--script-budget <steps>',
+      `work that one script may do in a new cluster (default: "${SCRIPT_BUDGET_DEFAULT / 1e6}M")`,
+    ).argParser(scriptSteps),
     new Option('--log-format <format>', 'format of log lines').choices(LOG_FORMATS).default('json'),
     new Option('--raft-trace <file>', 'append Raft events as JSON lines, for an external checker'),
     new Option('--net <kind>', 'network implementation (default: native if it is built)').choices(
@@ -113,12 +123,13 @@ export function readServeFlags(command: Command): ServeFlags {
     peerPort = null,
     durability = null,
     quota = null,
+    scriptBudget = null,
     raftTrace = null,
     disk = null,
     net = null,
     ...rest
   } = command.opts<Partial<ServeFlags>>();
-  const flags = { ...(rest as ServeFlags), advertise, peerPort, durability, quota };
+  const flags = { ...(rest as ServeFlags), advertise, peerPort, durability, quota, scriptBudget };
   const others = flags.peers.filter(({ id }) => id !== flags.id);
   if (others.length >= IDS_MAX) {
     const message = `error: --peers names ${others.length} other nodes; a cluster has ${IDS_MAX} at most`;
@@ -135,6 +146,12 @@ function integer(text: string, low: number, high: number): number {
   const value = parseInteger(text, low, high);
   if (value === null) throw new InvalidArgumentError(`Expected an integer from ${low} to ${high}.`);
   return value;
+}
+
+function scriptSteps(text: string): number {
+  const steps = parseCount(text);
+  if (steps !== null && checkBounds('scriptBudget', steps) === null) return steps;
+  throw new InvalidArgumentError('Expected a multiple of 1,000 from 10k to 1000M, like 20M.');
 }
 
 function size(text: string): number {

@@ -54,6 +54,7 @@ const anySettings: fc.Arbitrary<Settings> = fc.record({
   sessionIdleMs: safe(1),
   sessionResultBytesMax: safe(4096),
   featureLevel: fc.nat(0xffff),
+  scriptBudget: fc.constant(DEFAULT_SETTINGS.scriptBudget),
 });
 const anyChange: fc.Arbitrary<SettingChange> = fc.oneof(
   fc.record({ name: fc.constant<SettingName>('durability'), value: fc.nat(2) }),
@@ -130,7 +131,11 @@ describe('an encoded formation', () => {
     ['no group', (bytes: Uint8Array) => putU32(bytes, 24, 0)],
     ['257 groups', (bytes: Uint8Array) => putU32(bytes, 24, 257)],
     ['an unknown durability', (bytes: Uint8Array) => putU32(bytes, 28, 3)],
-    ['padding that is not zero', (bytes: Uint8Array) => putU32(bytes, 28, 0x101)],
+    ['a script budget of 1,000', (bytes: Uint8Array) => putU32(bytes, 28, 0x101)],
+    [
+      'the default script budget as a number',
+      (bytes: Uint8Array) => putU32(bytes, 28, 20_000 << 8),
+    ],
     ['a quota of zero', (bytes: Uint8Array) => putU64(bytes, 32, 0)],
     ['a quota of 2^53', (bytes: Uint8Array) => putU32(bytes, 36, 0x200000)],
     ['no session', (bytes: Uint8Array) => putU32(bytes, 40, 0)],
@@ -174,6 +179,17 @@ describe('settings', () => {
       }),
       { seed: 1, numRuns: 500 },
     );
+  });
+
+  test('have another script budget only at feature level 4, in thousands', () => {
+    const change = (value: number): SettingChange[] => [{ name: 'scriptBudget', value }];
+    const changed = changeSettings(SETTINGS, change(50_000));
+    expect(toHex(encodeSettings(changed).subarray(28, 32))).toBe('01320000');
+    expect(decodeSettings(encodeSettings(changed), 0, 64)).toEqual(changed);
+    expect(checkChanges(SETTINGS, change(50_001))!.detail).toContain('not a multiple of 1000');
+    const level3 = { ...SETTINGS, featureLevel: 3 };
+    expect(checkChanges(level3, change(50_000))!.detail).toContain('raise the feature level');
+    expect(checkSettings({ ...changed, featureLevel: 3 })).not.toBeNull();
   });
 
   test('never lower the feature level, and stay within bounds', () => {

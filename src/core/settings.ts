@@ -5,7 +5,7 @@
  *    0  16 bytes cluster id                    0  u16 field (SETTING_FIELD)
  *   16  u64 table seed                         2  u16 zero
  *   24  u32 group count                        4  u32 zero
- *   28  u8  durability, u8 zero, u16 zero      8  u64 value
+ *   28  u8  durability, u24 script budget      8  u64 value
  *   32  u64 quota bytes
  *   40  u32 sessions at most                  formation: settings, then a configuration
  *   44  u32 feature level                     (members.ts) of voters only
@@ -20,6 +20,8 @@
  *    again, because it reads only the entry and the state, and trusts neither proposer nor flags.
  * 4. A requested quota is at most QUOTA_BYTES_MAX. Logs of earlier versions may have larger ones,
  *    which are still applied. node/storage/disk-space.ts keeps their states within the same bound.
+ * 5. The script budget is stored in thousands, and its default as 0. Earlier versions accept only 0
+ *    there, so it can differ from the default only at feature level 4.
  *
  * Decoders return null for invalid input. User errors are Failures. The CLI parses human-readable
  * sizes and durations.
@@ -62,6 +64,7 @@ export const SETTING_FIELD = {
   sessionIdleMs: 4,
   sessionResultBytesMax: 5,
   featureLevel: 6,
+  scriptBudget: 7,
 } as const;
 export type SettingName = keyof typeof SETTING_FIELD;
 
@@ -92,6 +95,10 @@ export const COMMANDS_LEVEL = 4;
 /** A higher level needs a later version: see node/replication/feature-level.ts. */
 export const FEATURE_LEVEL_MAX = 4;
 
+/** It is part of the format (rule 5). */
+export const SCRIPT_BUDGET_DEFAULT = 20_000_000;
+const SCRIPT_BUDGET_UNIT = 1_000;
+
 /**
  * Initial values unless a flag overrides them. Formation generates the cluster id and table seed.
  */
@@ -103,6 +110,7 @@ export const DEFAULT_SETTINGS: Omit<Settings, 'clusterId' | 'tableSeed'> = {
   sessionIdleMs: 60 * 60 * 1000,
   sessionResultBytesMax: 64 * 1024 * 1024,
   featureLevel: FEATURE_LEVEL_MAX,
+  scriptBudget: SCRIPT_BUDGET_DEFAULT,
 };
 
 /**
@@ -128,6 +136,7 @@ const BOUNDS = {
   // One result of the largest size must fit.
   sessionResultBytesMax: { low: SESSION_RESULT_BYTES_MAX, high: Number.MAX_SAFE_INTEGER },
   featureLevel: { low: 0, high: 0xffff },
+  scriptBudget: { low: 10_000, high: 1_000_000_000 },
 } as const satisfies Record<SettingName | 'groupCount', Bounds>;
 
 const CHANGEABLE = Object.keys(SETTING_FIELD) as readonly SettingName[];
@@ -147,7 +156,12 @@ export function checkSettings(settings: Settings): Failure | null {
     const problem = checkBounds(name, settingValue(settings, name));
     if (problem !== null) return problem;
   }
-  return null;
+  return settings.scriptBudget === SCRIPT_BUDGET_DEFAULT ? null : checkScriptLevel(settings);
+}
+
+function checkScriptLevel({ featureLevel }: Settings): Failure | null {
+  if (featureLevel >= COMMANDS_LEVEL) return null;
+  return badSetting(`scriptBudget: raise the feature level to ${COMMANDS_LEVEL} first`);
 }
 
 /** Why `changes` may not be made to `settings`, or null. */
@@ -156,7 +170,8 @@ export function checkChanges(
   changes: readonly SettingChange[],
 ): Failure | null {
   for (const { name, value } of changes) {
-    const problem = checkBounds(name, value);
+    const problem =
+      checkBounds(name, value) ?? (name === 'scriptBudget' ? checkScriptLevel(settings) : null);
     if (problem !== null) return problem;
     if (name === 'featureLevel' && value < settings.featureLevel) {
       return badSetting(`featureLevel: ${settings.featureLevel} cannot go back to ${value}`);
@@ -186,13 +201,16 @@ export function changeSettings(settings: Settings, changes: readonly SettingChan
     sessionIdleMs: after('sessionIdleMs'),
     sessionResultBytesMax: after('sessionResultBytesMax'),
     featureLevel: after('featureLevel'),
+    scriptBudget: after('scriptBudget'),
   };
 }
 
-function checkBounds(name: keyof typeof BOUNDS, value: number): Failure | null {
+export function checkBounds(name: keyof typeof BOUNDS, value: number): Failure | null {
   const { low, high } = BOUNDS[name];
-  if (Number.isInteger(value) && value >= low && value <= high) return null;
-  return badSetting(`${name}: ${value} is not a whole number in ${low}…${high}`);
+  const unit = name === 'scriptBudget' ? SCRIPT_BUDGET_UNIT : 1;
+  if (Number.isInteger(value) && value % unit === 0 && value >= low && value <= high) return null;
+  const kind = unit === 1 ? 'a whole number' : `a multiple of ${unit}`;
+  return badSetting(`${name}: ${value} is not ${kind} in ${low}…${high}`);
 }
 
 function badSetting(detail: string): Failure {
@@ -207,7 +225,9 @@ export function encodeSettings(settings: Settings): Uint8Array {
   putU32(bytes, 16, Number.parseInt(settings.tableSeed.slice(8), 16));
   putU32(bytes, 20, Number.parseInt(settings.tableSeed.slice(0, 8), 16));
   putU32(bytes, 24, settings.groupCount);
-  putU32(bytes, 28, DURABILITIES.indexOf(settings.durability));
+  const { scriptBudget } = settings;
+  const thousands = scriptBudget === SCRIPT_BUDGET_DEFAULT ? 0 : scriptBudget / SCRIPT_BUDGET_UNIT;
+  putU32(bytes, 28, DURABILITIES.indexOf(settings.durability) | (thousands << 8));
   putU64(bytes, 32, settings.quotaBytes);
   putU32(bytes, 40, settings.sessionsMax);
   putU32(bytes, 44, settings.featureLevel);
@@ -219,9 +239,9 @@ export function encodeSettings(settings: Settings): Uint8Array {
 /** The settings in the 64 bytes at `at`, or null: malformed, out of bounds, or not within `end`. */
 export function decodeSettings(bytes: Uint8Array, at: number, end: number): Settings | null {
   if (end - at < SETTINGS_BYTES) return null;
-  // Byte 28 is the durability; the three after it are zero, so all four read as one number.
-  const durability = DURABILITIES[getU32(bytes, at + 28)];
-  if (durability === undefined) return null;
+  const durability = DURABILITIES[bytes[at + 28]!];
+  const scriptBudget = (getU32(bytes, at + 28) >>> 8) * SCRIPT_BUDGET_UNIT;
+  if (durability === undefined || scriptBudget === SCRIPT_BUDGET_DEFAULT) return null;
   if (!isSafeU64(bytes, at + 32) || !isSafeU64(bytes, at + 48) || !isSafeU64(bytes, at + 56)) {
     return null;
   }
@@ -235,6 +255,7 @@ export function decodeSettings(bytes: Uint8Array, at: number, end: number): Sett
     sessionIdleMs: getU64(bytes, at + 48),
     sessionResultBytesMax: getU64(bytes, at + 56),
     featureLevel: getU32(bytes, at + 44),
+    scriptBudget: scriptBudget === 0 ? SCRIPT_BUDGET_DEFAULT : scriptBudget,
   };
   return checkSettings(settings) === null ? settings : null;
 }

@@ -56,6 +56,8 @@ export interface Settings {
   /** Bound of the bytes that session results may hold in a group. */
   readonly sessionResultBytesMax: number;
   readonly featureLevel: number;
+  /** The steps (fuel) that one script may use. A multiple of 1,000. */
+  readonly scriptBudget: number;
 }
 
 /** One WAL record. Recovery must return records in write order. */
@@ -167,6 +169,11 @@ export const STATUS = {
   TRANSACTION_TOO_LARGE: 28,
   /** The command did not run, because its session must first acknowledge earlier results. */
   RESULTS_FULL: 29,
+  /** After these three, the whole request has changed nothing. */
+  SCRIPT_WORK_LIMIT: 40,
+  SCRIPT_MEMORY_LIMIT: 41,
+  /** A request with the flag NO_GROWTH would have added data. */
+  DISK_FULL: 42,
 } as const;
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 

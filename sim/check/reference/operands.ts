@@ -68,6 +68,7 @@ const FIELDS = [
   { name: 'sessionIdleMs', low: 1, high: LARGEST },
   { name: 'sessionResultBytesMax', low: 4_096, high: LARGEST },
   { name: 'featureLevel', low: 0, high: 65_535 },
+  { name: 'scriptBudget', low: 10_000, high: 1_000_000_000 },
 ] as const;
 const ROW_BYTES = 16;
 
@@ -85,6 +86,8 @@ export function settingsAfter(before: Settings, value: string): Settings | null 
     const amount = Number(view.getBigUint64(at + 8, true));
     if (field === null || number <= last || amount < field.low || amount > field.high) return null;
     if (field.name === 'featureLevel' && amount < before.featureLevel) return null;
+    const mayBeBudget = amount % 1_000 === 0 && before.featureLevel >= LEVEL.COMMANDS;
+    if (field.name === 'scriptBudget' && !mayBeBudget) return null;
     const setting = field.name === 'durability' ? DURABILITIES[amount] : amount;
     after = { ...after, [field.name]: setting };
     last = number;

@@ -15,7 +15,12 @@ import { allMembers } from '../../core/members.ts';
 import { CHANNEL } from '../../core/protocol/peer-frame.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { encodeFormation, SESSIONS_LEVEL } from '../../core/settings.ts';
+import {
+  COMMANDS_LEVEL,
+  encodeFormation,
+  SCRIPT_BUDGET_DEFAULT,
+  SESSIONS_LEVEL,
+} from '../../core/settings.ts';
 import type { Configuration, Member, Settings } from '../../core/types.ts';
 import { hasFlush } from '../../core/wal/state.ts';
 import { ensureGroup } from '../lifecycle/create-group.ts';
@@ -113,7 +118,9 @@ function writeFormation(node: NodeState, clusterId: ClusterId, voters: readonly 
   const tableSeed = randomHex(node, 2);
   const levels = voters.map((member) => levelKnownBy(node, member) ?? SESSIONS_LEVEL);
   const featureLevel = Math.min(node.config.settings.featureLevel, ...levels);
-  const settings: Settings = { ...node.config.settings, clusterId, tableSeed, featureLevel };
+  const asked = node.config.settings;
+  const scriptBudget = featureLevel < COMMANDS_LEVEL ? SCRIPT_BUDGET_DEFAULT : asked.scriptBudget;
+  const settings: Settings = { ...asked, clusterId, tableSeed, featureLevel, scriptBudget };
   for (let id = 0; id < settings.groupCount; id++) {
     const group = ensureGroup(node, id as GroupId);
     const body = encodeFormation({ settings, configuration });

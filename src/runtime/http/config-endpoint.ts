@@ -2,8 +2,8 @@
  * /api/v1/config: the cluster's settings, the only thing that HTTP may change.
  *
  * 1. GET returns the settings in force on this node.
- * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n}, any of them, proposes a change
- *    at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
+ * 2. POST {"quota": bytes, "durability": "…", "featureLevel": n, "scriptBudget": n}, any of them,
+ *    proposes a change at the leader and replies when it is in force there. Errors: 400 BAD_SETTING, 503 with the leader's id if this
  *    node is not the leader, 504 UNCERTAIN if the proposal was not applied in time. Matching
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
  *    must be applied in the term in which it was made.
@@ -80,6 +80,7 @@ const settingsJson = ({ quotaBytes, durability, groupCount, ...rest }: Settings)
   sessionIdleMs: rest.sessionIdleMs,
   sessionResultBytesMax: rest.sessionResultBytesMax,
   featureLevel: rest.featureLevel,
+  scriptBudget: rest.scriptBudget,
 });
 
 function refusal(status: number, code: ErrorCode, detail: string): Answer {
@@ -116,7 +117,8 @@ function parsed(body: string): object | null {
 
 function changeOf(name: string, value: unknown): SettingChange | null {
   if (name === 'quota' && typeof value === 'number') return { name: 'quotaBytes', value };
-  if (name === 'featureLevel' && typeof value === 'number') return { name, value };
+  const isNumber = name === 'featureLevel' || name === 'scriptBudget';
+  if (isNumber && typeof value === 'number') return { name, value };
   const place = DURABILITIES.indexOf(value as Durability);
   return name === 'durability' && place >= 0 ? { name, value: place } : null;
 }

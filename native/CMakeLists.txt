@@ -64,13 +64,14 @@ endif()
 
 include_directories(${CMAKE_CURRENT_SOURCE_DIR})
 
-# One test program: apex_test(base crc32c) builds base/crc32c_test.cc. Exit code 0 is a pass.
+# One test program: apex_test(base crc32c) builds base/crc32c_test.cc. Exit code 0 is a pass,
+# and 77 says that the machine lacks something that the test needs.
 function(apex_test folder name)
   if(APEX_TESTS)
     add_executable(${folder}_${name}_test ${folder}/${name}_test.cc)
     target_link_libraries(${folder}_${name}_test PRIVATE apex_${folder})
     add_test(NAME ${folder}/${name} COMMAND ${folder}_${name}_test)
-    set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 120)
+    set_tests_properties(${folder}/${name} PROPERTIES TIMEOUT 120 SKIP_RETURN_CODE 77)
   endif()
 endfunction()
 
@@ -84,6 +85,7 @@ endfunction()
 
 enable_testing()
 include(base/sources.cmake)
+include(tls/sources.cmake)
 include(net/sources.cmake)
 include(disk/sources.cmake)
 include(load/sources.cmake)

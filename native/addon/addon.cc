@@ -1,6 +1,6 @@
 // The addon: binds the libraries to Node. Only this folder uses Node-API.
 //
-// 1. It has no global state, because several worker threads of one process may load it.
+// 1. It has no global state that changes, because several worker threads of one process may load it.
 // 2. It throws no exceptions (-fno-exceptions).
 #include "addon/bindings.h"
 #include "addon/napi.h"
@@ -13,5 +13,6 @@ NAPI_MODULE_INIT() {
   register_disk(env, exports);
   register_load(env, exports);
   register_net(env, exports);
+  register_tls(env, exports);
   return exports;
 }

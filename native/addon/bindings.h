@@ -9,5 +9,6 @@ void register_base(napi_env env, napi_value exports);
 void register_disk(napi_env env, napi_value exports);
 void register_load(napi_env env, napi_value exports);
 void register_net(napi_env env, napi_value exports);
+void register_tls(napi_env env, napi_value exports);
 
 }  // namespace apex::addon

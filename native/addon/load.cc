@@ -1,13 +1,14 @@
 // The binding of native/load: a threaded load generator (src/cli/bench/native-run.ts).
 //
-//   loadStart(plan, shares, hosts, onEnd)  → a handle, or an errno
+//   loadStart(plan, shares, hosts, access, onEnd)  → a handle, an errno, or a problem of TLS
 //   loadAnswered(handle)                   requests completed so far
 //   loadLatencies(handle, into)            the latency buckets of all requests so far
 //   loadRead(handle, into)                 → texts; call once, after `onEnd`
 //   loadClose(handle)                      stops the load; `onEnd` is no longer called
 //
 // 1. `plan` is a Float64Array of kPlanNumbers. `shares` has kShareNumbers per share, and `hosts`
-//    one IP address per share. See `plan_of` and `shares_of` for the layouts.
+//    one IP address per share. See `plan_of` and `shares_of` for the layouts. `access` is a
+//    `LoadAccess` (src/runtime/native/addon.ts).
 // 2. `into` is a Float64Array. `loadRead` writes seconds, CPU seconds, threads, has begun; then for
 //    each operation misses, errors, total, maximum and the buckets. `texts` is flat: the fatal
 //    error, then each error reason with its count.
@@ -16,13 +17,13 @@
 
 #include <uv.h>
 
-#include <array>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "addon/bindings.h"
 #include "addon/napi.h"
+#include "addon/tls.h"
 
 namespace apex::addon {
 namespace {
@@ -76,18 +77,14 @@ load::Plan plan_of(const double* numbers) {
 }
 
 // number, port, operations, nanoseconds between two requests, first key to fill or -1
-std::vector<load::Share> shares_of(napi_env env, Numbers rows, napi_value hosts) {
+std::vector<load::Share> shares_of(napi_env env, Numbers rows, napi_value hosts, napi_value names) {
   std::vector<load::Share> shares(rows.count / kShareNumbers);
   for (std::size_t at = 0; at < shares.size(); at++) {
     const double* const row = rows.data + at * kShareNumbers;
     load::Share& share = shares[at];
-    napi_value host = nullptr;
-    must(napi_get_element(env, hosts, static_cast<std::uint32_t>(at), &host), "loadStart");
-    std::array<char, 64> text = {};
-    std::size_t size = 0;
-    must(napi_get_value_string_utf8(env, host, text.data(), text.size(), &size), "loadStart");
+    share.server_name = text_of(env, element(env, names, at));
     const auto port = static_cast<std::uint16_t>(row[1]);
-    if (!net::parse_address({text.data(), size}, port, &share.address)) {
+    if (!net::parse_address(text_of(env, element(env, hosts, at)), port, &share.address)) {
       die("loadStart", "a host is not an IP address");
     }
     share.number = static_cast<std::uint32_t>(row[0]);
@@ -140,15 +137,25 @@ LoadBinding& binding_of(napi_env env, napi_value handle) {
 }
 
 napi_value load_start(napi_env env, napi_callback_info info) {
-  const Arguments<4> arguments(env, info, "loadStart");
-  const Numbers plan = numbers_of(env, arguments[0]);
-  if (plan.count != kPlanNumbers) die("loadStart", "wrong plan length");
+  const Arguments<5> arguments(env, info, "loadStart");
+  const Numbers numbers = numbers_of(env, arguments[0]);
+  if (numbers.count != kPlanNumbers) die("loadStart", "wrong plan length");
+  load::Plan plan = plan_of(numbers.data);
+  napi_value access = arguments[3];
+  const Span login = bytes_of(env, property(env, access, "login"));
+  plan.login.assign(login.data, login.data + login.size);
+  if (napi_value settings = property(env, access, "tls"); !is_null(env, settings)) {
+    std::string problem;
+    plan.tls = context_of(env, settings, &problem);
+    if (plan.tls == nullptr) return text(env, problem);
+  }
+  napi_value names = property(env, access, "serverNames");
   auto binding = std::make_unique<LoadBinding>();
   LoadBinding* const opened = binding.get();
-  const auto threads = static_cast<std::size_t>(plan.data[kPlanNumbers - 1]);
+  const auto threads = static_cast<std::size_t>(numbers.data[kPlanNumbers - 1]);
   binding->env = env;
   binding->load = std::make_unique<load::Load>(
-      plan_of(plan.data), shares_of(env, numbers_of(env, arguments[1]), arguments[2]), threads,
+      plan, shares_of(env, numbers_of(env, arguments[1]), arguments[2], names), threads,
       [opened] { uv_async_send(&opened->wake); });
   uv_loop_t* loop = nullptr;
   must(napi_get_uv_event_loop(env, &loop), "loadStart");
@@ -156,7 +163,7 @@ napi_value load_start(napi_env env, napi_callback_info info) {
     return number(env, -error);
   }
   binding->wake.data = opened;
-  must(napi_create_reference(env, arguments[3], 1, &binding->on_end), "loadStart");
+  must(napi_create_reference(env, arguments[4], 1, &binding->on_end), "loadStart");
   napi_value name = nullptr;
   must(napi_create_string_utf8(env, "apex-load", NAPI_AUTO_LENGTH, &name), "loadStart");
   must(napi_async_init(env, nullptr, name, &binding->context), "loadStart");
@@ -218,14 +225,9 @@ napi_value load_read(napi_env env, napi_callback_info info) {
   const auto add = [&](napi_value value) {
     must(napi_set_element(env, texts, at++, value), "loadRead");
   };
-  const auto add_text = [&](std::string_view text) {
-    napi_value value = nullptr;
-    must(napi_create_string_utf8(env, text.data(), text.size(), &value), "loadRead");
-    add(value);
-  };
-  add_text(result.failure);
+  add(text(env, result.failure));
   for (std::size_t reason = 0; reason < result.tally.reasons_used; reason++) {
-    add_text(result.tally.reasons[reason].name());
+    add(text(env, result.tally.reasons[reason].name()));
     add(number(env, static_cast<double>(result.tally.reasons[reason].times)));
   }
   return texts;

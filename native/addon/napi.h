@@ -8,6 +8,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
+#include <string_view>
 
 namespace apex::addon {
 
@@ -55,6 +57,38 @@ inline napi_value number(napi_env env, double value) {
 inline napi_value boolean(napi_env env, bool value) {
   napi_value result = nullptr;
   must(napi_get_boolean(env, value, &result), "boolean");
+  return result;
+}
+
+inline std::string text_of(napi_env env, napi_value value) {
+  std::size_t size = 0;
+  must(napi_get_value_string_utf8(env, value, nullptr, 0, &size), "text_of");
+  std::string result(size, '\0');
+  must(napi_get_value_string_utf8(env, value, result.data(), size + 1, &size), "text_of");
+  return result;
+}
+
+inline napi_value text(napi_env env, std::string_view value) {
+  napi_value result = nullptr;
+  must(napi_create_string_utf8(env, value.data(), value.size(), &result), "text");
+  return result;
+}
+
+inline bool is_null(napi_env env, napi_value value) {
+  napi_valuetype type = napi_undefined;
+  must(napi_typeof(env, value, &type), "is_null");
+  return type == napi_null;
+}
+
+inline napi_value property(napi_env env, napi_value object, const char* name) {
+  napi_value result = nullptr;
+  must(napi_get_named_property(env, object, name, &result), name);
+  return result;
+}
+
+inline napi_value element(napi_env env, napi_value array, std::size_t at) {
+  napi_value result = nullptr;
+  must(napi_get_element(env, array, static_cast<std::uint32_t>(at), &result), "element");
   return result;
 }
 

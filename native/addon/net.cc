@@ -12,13 +12,14 @@
 
 #include "addon/bindings.h"
 #include "addon/napi.h"
+#include "addon/tls.h"
 #include "net/net_thread.h"
 #include "net/poller.h"
 
 namespace apex::addon {
 namespace {
 
-constexpr std::size_t kConfigNumbers = 14;
+constexpr std::size_t kConfigNumbers = 17;
 constexpr std::size_t kTables = 4;
 
 struct NetBinding {
@@ -53,13 +54,6 @@ net::Net& poller_of(napi_env env, napi_value value) {
   return *binding.poller;
 }
 
-std::string text_of(napi_env env, napi_value value) {
-  std::array<char, 128> text = {};
-  std::size_t size = 0;
-  must(napi_get_value_string_utf8(env, value, text.data(), text.size(), &size), "text_of");
-  return {text.data(), size};
-}
-
 bool is_true(napi_env env, napi_value value) {
   bool result = false;
   must(napi_get_value_bool(env, value, &result), "is_true");
@@ -81,6 +75,9 @@ net::PollerConfig config_of(const double* numbers) {
   config.peer_version = static_cast<std::uint8_t>(numbers[11]);
   config.accepted_keep_alive_seconds = static_cast<std::uint16_t>(numbers[12]);
   config.dialled_keep_alive_seconds = static_cast<std::uint16_t>(numbers[13]);
+  config.handshakes_max = u32(14);
+  config.handshake_ms = u32(15);
+  config.handshake_wake_ms = u32(16);
   return config;
 }
 
@@ -256,6 +253,16 @@ napi_value set_target(napi_env env, napi_callback_info info) {
   return number(env, 0);
 }
 
+// setTls(poller, settings) → why they cannot be used, or ''
+napi_value set_tls(napi_env env, napi_callback_info info) {
+  const Arguments<2> arguments(env, info, "net.setTls");
+  std::string problem;
+  if (auto context = context_of(env, arguments[1], &problem)) {
+    poller_of(env, arguments[0]).set_tls(std::move(context));
+  }
+  return text(env, problem);
+}
+
 // isUp(poller) → whether its thread still runs
 napi_value is_up(napi_env env, napi_callback_info info) {
   const Arguments<1> arguments(env, info, "net.isUp");
@@ -313,6 +320,7 @@ void register_net(napi_env env, napi_value exports) {
   set_function(env, net, "closeGossip", close_gossip);
   set_function(env, net, "isGossipOpen", is_gossip_open);
   set_function(env, net, "setTarget", set_target);
+  set_function(env, net, "setTls", set_tls);
   set_function(env, net, "isUp", is_up);
   set_function(env, net, "exchange", exchange);
   set_function(env, net, "release", release);

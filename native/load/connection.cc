@@ -22,6 +22,12 @@ constexpr uint64_t kNanosPerMilli = 1'000'000;
 constexpr int kKeepAliveSeconds = 60;
 // The send buffer's size. Further requests wait, but one request always fits.
 constexpr size_t kOutBytes = 256 * 1024;
+constexpr size_t kSliceBytes = 4 * tls::kRecordBytes;
+
+// Whether the same login may succeed a little later.
+bool is_passing(std::string_view code) {
+  return code == "OVERLOADED" || code == "UNAVAILABLE" || code == "TRYAGAIN" || code == "LOADING";
+}
 
 }  // namespace
 
@@ -32,7 +38,13 @@ Connection::Connection(Shared& shared, const Share& share)
       keys_(shared.plan.keys, share.number, shared.plan.is_zipfian ? &shared.plan.zipf : nullptr),
       sent_at_(shared.plan.pipeline),
       operation_of_(shared.plan.pipeline),
-      out_(std::max(kOutBytes, shared.requests.bytes_max())) {}
+      out_(std::max({kOutBytes, shared.requests.bytes_max(), shared.plan.login.size()})) {}
+
+template <typename Take>
+bool Connection::parse(std::span<const uint8_t> bytes, Take&& take) {
+  return shared_.plan.wire == Wire::client ? frames_.receive(bytes.data(), bytes.size(), take)
+                                           : resp_.receive(bytes.data(), bytes.size(), take);
+}
 
 // ---- lifecycle
 
@@ -52,19 +64,73 @@ int Connection::connect(uint64_t now) {
 
 void Connection::connected(uint64_t now) {
   if (const int error = net::connect_result(fd_.get()); error != 0) {
-    set_failure(std::strerror(-error));
-    if (may_try_again()) return lose(now);
-    return finish();
+    return give_up(std::strerror(-error), now);
   }
   net::tune(fd_.get(), kKeepAliveSeconds);
   frames_ = FrameReplies();
   resp_ = RespReplies();
   out_from_ = out_to_ = 0;
+  heard_at_ = now;
+  if (shared_.plan.tls == nullptr) return log_in(now);
+  phase_ = Phase::handshaking;
+  session_ = tls::Session::dial_host(shared_.plan.tls, share_.server_name);
+  session_->shake();
+  if (session_->state() == tls::Session::State::failed) return give_up(session_->problem(), now);
+  send();
+}
+
+// An event during the handshake or the login.
+void Connection::prepare() {
+  send();
+  std::span<const uint8_t> plain;
+  const bool is_alive = read(&plain);
+  const uint64_t now = now_ns();
+  if (!is_alive) {
+    const bool has_reason = session_ != nullptr && !session_->problem().empty();
+    return give_up(has_reason ? "TLS: " + session_->problem() : "the connection was closed", now);
+  }
+  if (phase_ == Phase::logging_in) return take_verdict(plain, now);
+  if (session_->state() == tls::Session::State::handshaking) return send();
+  log_in(now);
+}
+
+void Connection::log_in(uint64_t now) {
+  const std::vector<uint8_t>& login = shared_.plan.login;
+  if (login.empty()) return open(now);
+  phase_ = Phase::logging_in;
+  std::copy(login.begin(), login.end(), out_.begin());
+  out_to_ = login.size();
+  send();
+}
+
+void Connection::take_verdict(std::span<const uint8_t> bytes, uint64_t now) {
+  bool is_answered = false;
+  std::string refusal;
+  const bool is_valid = parse(bytes, [&](const Reply& reply) {
+    if (reply.answer == Answer::refused) refusal = reply.code.empty() ? "no code" : reply.code;
+    return !std::exchange(is_answered, true);
+  });
+  if (!is_valid) return give_up("the answer to the login is invalid", now);
+  if (!is_answered) return;
+  if (refusal.empty()) return open(now);
+  failure_ = "the login was refused: " + refusal;
+  if (!is_passing(refusal) || reconnects_ >= kReconnectsMax) return finish();
+  pause(now);
+}
+
+void Connection::open(uint64_t now) {
   failure_.clear();
   heard_at_ = now;
   phase_ = Phase::open;
-  watch(false);
-  if (has_begun()) fill(now);
+  if (has_begun()) return fill(now);
+  send();
+}
+
+// This attempt to connect has failed.
+void Connection::give_up(const std::string& reason, uint64_t now) {
+  failure_ = reason;
+  if (may_try_again()) return lose(now);
+  finish();
 }
 
 void Connection::begin(uint64_t now) {
@@ -78,6 +144,7 @@ void Connection::on_event(uint32_t events) {
     if ((events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) != 0) connected(now_ns());
     return;
   }
+  if (phase_ == Phase::handshaking || phase_ == Phase::logging_in) return prepare();
   // Before the first request only a close can arrive, and the first send detects that too.
   if (phase_ != Phase::open || !has_begun()) return;
   if ((events & EPOLLOUT) != 0) {
@@ -96,17 +163,19 @@ void Connection::tick(uint64_t now) {
       if (phase_ == Phase::open && is_silent && sent_ > answered_) lose(now);
       return;
     case Phase::connecting:
-      if (!is_silent) return;
-      set_failure("no connection");
-      if (may_try_again()) return lose(now);
-      return finish();
+      if (is_silent) give_up("no connection", now);
+      return;
+    case Phase::handshaking:
+      if (is_silent) give_up("TLS: no answer to the handshake", now);
+      return;
+    case Phase::logging_in:
+      if (is_silent) give_up("no answer to the login", now);
+      return;
     case Phase::pausing: {
       if (now < retry_at_) return;
       const int error = connect(now);
-      if (error == 0) return;
-      set_failure(std::strerror(-error));
-      if (may_try_again()) return lose(now);
-      return finish();
+      if (error != 0) give_up(std::strerror(-error), now);
+      return;
     }
     case Phase::idle:
     case Phase::done:
@@ -116,7 +185,6 @@ void Connection::tick(uint64_t now) {
 
 // Fails the requests in flight on a lost connection, and reconnects after a pause.
 void Connection::lose(uint64_t now) {
-  fd_.reset(-1);
   for (; answered_ < sent_; answered_++) {
     shared_.tally.fail(operation_of_[answered_slot_], "connection lost");
     if (++answered_slot_ == sent_at_.size()) answered_slot_ = 0;
@@ -125,9 +193,14 @@ void Connection::lose(uint64_t now) {
   }
   if (answered_ == share_.operations) return finish();
   if (!may_try_again()) {
-    if (failure_.empty()) set_failure("the connection was lost too often");
+    if (failure_.empty()) failure_ = "the connection was lost too often";
     return finish();
   }
+  pause(now);
+}
+
+void Connection::pause(uint64_t now) {
+  fd_.reset(-1);
   reconnects_++;
   retry_at_ = now + kReconnectPauseNs;
   phase_ = Phase::pausing;
@@ -136,11 +209,9 @@ void Connection::lose(uint64_t now) {
 // A failed first connect is not retried, because it means a wrong address.
 bool Connection::may_try_again() { return has_begun() && reconnects_ < kReconnectsMax; }
 
-void Connection::set_failure(const char* reason) { failure_ = reason; }
-
 void Connection::finish() {
   fd_.reset(-1);
-  if (answered_ == share_.operations) failure_.clear();
+  if (has_begun() && answered_ == share_.operations) failure_.clear();
   phase_ = Phase::done;
 }
 
@@ -195,6 +266,7 @@ size_t Connection::draw_operation() {
 }
 
 void Connection::send() {
+  if (session_ != nullptr) return send_encrypted();
   while (out_from_ < out_to_) {
     iovec piece = {out_.data() + out_from_, out_to_ - out_from_};
     const ssize_t sent = net::send_gathered(fd_.get(), &piece, 1);
@@ -209,6 +281,23 @@ void Connection::send() {
   watch(out_from_ < out_to_);
 }
 
+void Connection::send_encrypted() {
+  base::ByteQueue& output = session_->output();
+  while (!output.is_empty() || out_from_ < out_to_) {
+    if (output.is_empty()) {
+      const size_t size = std::min(out_to_ - out_from_, kSliceBytes);
+      session_->encrypt({out_.data() + out_from_, size});
+      out_from_ += size;
+      continue;
+    }
+    iovec piece = {const_cast<uint8_t*>(output.data()), output.size()};
+    const ssize_t sent = net::send_gathered(fd_.get(), &piece, 1);
+    if (sent == -EAGAIN) break;
+    output.take(sent < 0 ? output.size() : static_cast<size_t>(sent));
+  }
+  watch(!output.is_empty());
+}
+
 void Connection::watch(bool wants_writable) {
   if (wants_writable == is_watching_writable_) return;
   epoll_event event = {};
@@ -220,18 +309,28 @@ void Connection::watch(bool wants_writable) {
 
 // ---- replies
 
-void Connection::receive() {
+// False: the stream has ended or broken, and no plain bytes came with that.
+bool Connection::read(std::span<const uint8_t>* plain) {
   const ssize_t got = net::receive(fd_.get(), shared_.input.data(), shared_.input.size());
-  if (got == -EAGAIN) return;
+  if (got <= 0) return got == -EAGAIN;
+  *plain = {shared_.input.data(), static_cast<size_t>(got)};
+  if (session_ == nullptr) return true;
+  session_->feed(*plain);
+  session_->shake();
+  *plain = {shared_.decrypted.data(), session_->decrypt(shared_.decrypted)};
+  return !plain->empty() || session_->state() != tls::Session::State::failed;
+}
+
+void Connection::receive() {
+  std::span<const uint8_t> plain;
+  const bool is_alive = read(&plain);
   const uint64_t now = now_ns();
-  if (got <= 0) return lose(now);
+  if (!is_alive) return lose(now);
+  if (plain.empty()) return;
   heard_at_ = now;
-  const auto take = [this, now](const Reply& reply) { return count(reply, now); };
-  const auto size = static_cast<size_t>(got);
-  const bool is_valid = shared_.plan.wire == Wire::client
-                            ? frames_.receive(shared_.input.data(), size, take)
-                            : resp_.receive(shared_.input.data(), size, take);
-  if (!is_valid) return lose(now);
+  if (!parse(plain, [this, now](const Reply& reply) { return count(reply, now); })) {
+    return lose(now);
+  }
   if (answered_ == share_.operations) return finish();
   fill(now);
 }

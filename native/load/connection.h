@@ -6,11 +6,13 @@
 // 2. With a rate, a request is timed from when it was due. This avoids coordinated omission.
 // 3. Refused requests, and those in flight when a connection ends, are errors and are not timed.
 //    The connection then reconnects, a limited number of times.
+// 4. A connection is open once its handshake and its login are done. Neither is timed.
 //
 // One thread owns and drives it (worker.h). Nothing here blocks.
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -21,6 +23,7 @@
 #include "load/requests.h"
 #include "load/resp_replies.h"
 #include "load/tally.h"
+#include "tls/session.h"
 
 namespace apex::load {
 
@@ -31,6 +34,8 @@ struct Shared {
   Tally& tally;
   // One shared read buffer is enough, because input is parsed at once.
   std::vector<uint8_t>& input;
+  // With TLS: what `input` decrypts to.
+  std::vector<uint8_t>& decrypted;
   int epoll;
   // Completed requests, for progress reports.
   uint64_t answered = 0;
@@ -62,7 +67,7 @@ class Connection final {
   uint64_t next_due() const;
 
  private:
-  enum class Phase : uint8_t { idle, connecting, open, pausing, done };
+  enum class Phase : uint8_t { idle, connecting, handshaking, logging_in, open, pausing, done };
 
   bool has_begun() const { return started_at_ != 0; }
   uint64_t due_at(uint64_t request) const;
@@ -70,11 +75,20 @@ class Connection final {
   void append(uint64_t due_at);
   size_t draw_operation();
   void send();
+  void send_encrypted();
   void receive();
+  bool read(std::span<const uint8_t>* plain);
+  template <typename Take>
+  bool parse(std::span<const uint8_t> bytes, Take&& take);
   bool count(const Reply& reply, uint64_t now);
   void connected(uint64_t now);
+  void prepare();
+  void log_in(uint64_t now);
+  void take_verdict(std::span<const uint8_t> bytes, uint64_t now);
+  void open(uint64_t now);
+  void give_up(const std::string& reason, uint64_t now);
   void lose(uint64_t now);
-  void set_failure(const char* reason);
+  void pause(uint64_t now);
   void finish();
   bool may_try_again();
   void watch(bool wants_writable);
@@ -86,6 +100,7 @@ class Connection final {
   FrameReplies frames_;
   RespReplies resp_;
   base::UniqueFd fd_;
+  std::unique_ptr<tls::Session> session_;
   Phase phase_ = Phase::idle;
   bool is_watching_writable_ = false;
   uint64_t sent_ = 0;

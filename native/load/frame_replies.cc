@@ -13,6 +13,10 @@ constexpr uint8_t kOk = 0x10;
 constexpr uint8_t kValue = 0x11;
 constexpr uint8_t kNotFound = 0x12;
 constexpr uint8_t kError = 0x13;
+// Only a login gets these two.
+constexpr uint8_t kResult = 0x31;
+constexpr uint8_t kFailure = 0x32;
+constexpr size_t kCodeAt = 12;
 
 }  // namespace
 
@@ -61,6 +65,18 @@ bool FrameReplies::finish(Reply* reply) {
       const size_t bytes = used_ - kHeadBytes < 4 ? 0 : used_ - kHeadBytes - 4;
       const auto* text = reinterpret_cast<const char*>(kept_.data() + kHeadBytes + 4);
       reply->code = first_word({text, bytes});
+      break;
+    }
+    case kResult:
+      reply->answer = Answer::done;
+      break;
+    case kFailure: {
+      reply->answer = Answer::refused;
+      is_valid = payload_bytes_ >= kCodeAt;
+      if (!is_valid) break;
+      const size_t from = kHeadBytes + kCodeAt;
+      const size_t bytes = std::min<size_t>(u32_at(from - 4), used_ - from);
+      reply->code = first_word({reinterpret_cast<const char*>(kept_.data() + from), bytes});
       break;
     }
     default: {

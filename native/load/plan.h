@@ -5,9 +5,13 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
 
 #include "load/keys.h"
 #include "net/address.h"
+#include "tls/context.h"
 
 namespace apex::load {
 
@@ -32,12 +36,18 @@ struct Plan {
   std::array<uint32_t, kOperations> weights;
   // Over all connections; a part of the seed.
   uint32_t operations;
+  // Null: plain connections.
+  std::shared_ptr<const tls::Context> tls;
+  // The request that each connection starts with; empty: none.
+  std::vector<uint8_t> login;
 };
 
 // One connection's part.
 struct Share {
   uint32_t number;
   net::Address address;
+  // What the server's certificate must name.
+  std::string server_name;
   uint64_t operations;
   // Between two requests; 0: as fast as answers come.
   double interval_ns;

@@ -85,6 +85,13 @@ TEST("client frames mean the same however they are cut") {
                                            {Answer::refused, "reply 20", 7}});
 }
 
+TEST("a login's answer is a result, or a failure with its code") {
+  const std::string failure = std::string(8, '\0') + text("AUTH_FAILED") + text("no");
+  holds_however_cut<FrameReplies>(frame(0x31, 0, std::string(20, '\0')) + frame(0x32, 0, failure),
+                                  {{Answer::done, "", 0}, {Answer::refused, "AUTH_FAILED", 0}});
+  breaks_however_cut<FrameReplies>(frame(0x32, 0, "short"), 0);
+}
+
 TEST("a malformed frame fails the stream after the valid replies") {
   const std::string sound = frame(0x10, 1, "");
   breaks_however_cut<FrameReplies>(sound + "*2\r\n$3\r\nGET\r\n$1\r\nx\r\n", 1);

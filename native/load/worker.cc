@@ -26,9 +26,10 @@ Worker::Worker(const Plan& plan, const std::vector<Share>& shares, std::atomic<b
                std::atomic<uint64_t>* answered, std::mutex* tally_mutex)
     : requests_(plan),
       input_(kInputBytes),
+      decrypted_(plan.tls == nullptr ? 0 : kInputBytes + tls::kRecordBytes),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       timer_(timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC)),
-      shared_{plan, requests_, tally_, input_, epoll_.get(), 0},
+      shared_{plan, requests_, tally_, input_, decrypted_, epoll_.get(), 0},
       is_stopping_(is_stopping),
       answered_(answered),
       tally_mutex_(tally_mutex) {

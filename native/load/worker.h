@@ -44,6 +44,7 @@ class Worker final {
   Requests requests_;
   Tally tally_;
   std::vector<uint8_t> input_;
+  std::vector<uint8_t> decrypted_;
   base::UniqueFd epoll_;
   // Wakes at a due time, more exactly than epoll's milliseconds.
   base::UniqueFd timer_;

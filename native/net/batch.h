@@ -21,7 +21,7 @@ namespace apex::net {
 enum class RecordKind : uint8_t {
   connected = 1,         // id; a, b: offset and size of its address, as text
   received = 2,          // id; a, b: offset and size of the bytes
-  closed = 3,            // id
+  closed = 3,            // id; a: 1 if only the client ends, and `peer_opened` follows
   unsent = 4,            // id; a: bytes that the kernel has not taken
   peer_opened = 5,       // id; a: the node that calls
   peer_received = 6,     // id; a, b: offset and size of the bytes
@@ -30,7 +30,27 @@ enum class RecordKind : uint8_t {
   gossip_failed = 9,     // a: errno
   listener_failed = 10,  // id: which listener; a: errno
   half_closed = 11,      // id; the client sends no more, and stays until `close` or `reset`
+  // The first record of a TLS connection. id; a, b: offset and size of OpenSSL's verify error
+  // (u16 BE) and the other end's certificates (Session::chain)
+  secured = 12,
+  // id, perhaps a new one; a, b: offset and size of its address, a space and the reason, as text
+  tls_failed = 13,
 };
+
+inline bool has_bytes(RecordKind kind) {
+  switch (kind) {
+    case RecordKind::connected:
+    case RecordKind::received:
+    case RecordKind::peer_received:
+    case RecordKind::link_up:
+    case RecordKind::gossip:
+    case RecordKind::secured:
+    case RecordKind::tls_failed:
+      return true;
+    default:
+      return false;
+  }
+}
 
 enum class OrderKind : uint8_t {
   send = 1,    // id; a, b: offset and size of the bytes
@@ -40,6 +60,8 @@ enum class OrderKind : uint8_t {
   reset = 5,   // id
   gossip = 6,  // id: the target; a, b: offset and size of the datagram
   dial = 7,    // id: from kDialledIds on; a, b: offset and size of port (u16 BE) and IP (text)
+  // Like `dial`. `secured` comes before `link_up`.
+  dial_tls = 8,
 };
 
 inline constexpr uint64_t kDialledIds = uint64_t{1} << 40;

@@ -3,39 +3,62 @@
 //   sniffed ──first frame──► client | peer      accepted, and not yet identified
 //   link                                        dialled; it receives answers to our greeting
 //
+// With TLS on, before that:
+//
+//   undecided ──first byte──► plain | waiting ──► handshaking ──► established
+//
 // Plain data that only the poller uses.
 #pragma once
 
 #include <sys/uio.h>
 
 #include <cstdint>
+#include <memory>
 #include <vector>
 
+#include "base/byte_queue.h"
 #include "base/unique_fd.h"
-#include "net/byte_queue.h"
 #include "net/delimiter.h"
+#include "tls/session.h"
 
 namespace apex::net {
 
 enum class Role : uint8_t { sniffed, client, peer, link };
 
+// A link is `waiting` while it connects.
+enum class Security : uint8_t { plain, undecided, waiting, handshaking, established };
+
 struct Connection {
   Connection(uint64_t number, base::UniqueFd socket, Role first, DelimiterLimits limits)
       : id(number), fd(std::move(socket)), delimiter(Protocol::client, limits), role(first) {}
 
-  const uint64_t id;
+  bool is_before_tls() const {
+    return security == Security::waiting || security == Security::handshaking;
+  }
+  // What the kernel has not taken, encrypted or not.
+  size_t unsent_bytes() const {
+    return queue.size() + (session == nullptr ? 0 : session->output().size());
+  }
+
+  uint64_t id;
   base::UniqueFd fd;
   Delimiter delimiter;
   // What the delimiter held back.
   std::vector<uint8_t> held;
-  // What the kernel has not taken.
-  ByteQueue queue;
+  // Plain bytes that the kernel, or the session, has not taken.
+  base::ByteQueue queue;
+  std::unique_ptr<tls::Session> session;
   // Sent in the exchange under way, not yet tried; points into the order bytes.
   std::vector<iovec> gather;
   uint64_t reported_unsent = 0;
   uint32_t interest = 0;
   Role role;
-  // Its id has been reported to the driver.
+  Security security = Security::plain;
+  // It is in a queue of handshake steps, and is not read until its turn.
+  bool is_parked = false;
+  // Its first bytes have the server name that peers ask for. That proves nothing.
+  bool is_urgent = false;
+  // It has been reported to the driver as a client or a peer, or the driver has dialled it.
   bool is_known = false;
   bool is_connecting = false;
   bool is_paused = false;

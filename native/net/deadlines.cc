@@ -40,7 +40,7 @@ void Deadlines::arm() {
   // Reading clears the timerfd, whether or not it has fired.
   (void)!read(fd_.get(), &rings, sizeof rings);
   uint64_t next = 0;
-  for (const Queue* queue : {&silent, &linger, &pause}) {
+  for (const Queue* queue : {&silent, &linger, &pause, &handshake}) {
     if (queue->entries.empty()) continue;
     const uint64_t due_at = queue->entries.front().first;
     next = next == 0 ? due_at : std::min(next, due_at);

@@ -20,8 +20,11 @@ class Deadlines final {
     std::deque<std::pair<uint64_t, uint64_t>> entries;  // due at, id
   };
 
-  Deadlines(uint32_t silent_ms, uint32_t linger_ms, uint32_t pause_ms)
-      : silent{silent_ms, {}}, linger{linger_ms, {}}, pause{pause_ms, {}} {}
+  Deadlines(uint32_t silent_ms, uint32_t linger_ms, uint32_t pause_ms, uint32_t handshake_ms)
+      : silent{silent_ms, {}},
+        linger{linger_ms, {}},
+        pause{pause_ms, {}},
+        handshake{handshake_ms, {}} {}
 
   // 0, or a negative errno.
   int open();
@@ -38,6 +41,7 @@ class Deadlines final {
   Queue silent;
   Queue linger;
   Queue pause;
+  Queue handshake;
 
  private:
   void set(uint64_t delay_ns);

@@ -8,10 +8,12 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 
 #include "net/address.h"
 #include "net/batch.h"
 #include "net/delimiter.h"
+#include "tls/context.h"
 
 namespace apex::net {
 
@@ -35,6 +37,12 @@ struct PollerConfig {
   uint8_t peer_version;
   uint16_t accepted_keep_alive_seconds;
   uint16_t dialled_keep_alive_seconds;
+  // TLS handshakes of accepted connections under way. Further connections wait.
+  uint32_t handshakes_max;
+  // A handshake that takes longer fails. The wait before it does not count.
+  uint32_t handshake_ms;
+  // After this time on handshakes, a wake-up leaves the rest to the next one.
+  uint32_t handshake_wake_ms;
 };
 
 enum class ListenerName : uint8_t { clients = 0, peers = 1 };
@@ -71,6 +79,8 @@ class Net {
   virtual bool is_gossip_open() const = 0;
   // Where orders of kind gossip with this number go.
   virtual void set_target(uint32_t number, const Address& address) = 0;
+  // From now on a connection may start with a TLS handshake, which uses `context`.
+  virtual void set_tls(std::shared_ptr<const tls::Context> context) = 0;
   virtual void start() = 0;
 
   // Adds records for the sockets that are ready.

@@ -13,19 +13,6 @@ namespace {
 // How often a waiting caller checks that the thread still runs.
 constexpr auto kCheckInterval = std::chrono::milliseconds(50);
 
-bool has_in_bytes(double kind) {
-  switch (static_cast<RecordKind>(kind)) {
-    case RecordKind::connected:
-    case RecordKind::received:
-    case RecordKind::peer_received:
-    case RecordKind::link_up:
-    case RecordKind::gossip:
-      return true;
-    default:
-      return false;
-  }
-}
-
 }  // namespace
 
 int NetThread::open(const PollerConfig& config, const Tables& tables, std::unique_ptr<Net>* net) {
@@ -105,6 +92,13 @@ void NetThread::set_target(uint32_t number, const Address& address) {
   });
 }
 
+void NetThread::set_tls(std::shared_ptr<const tls::Context> context) {
+  call([&] {
+    poller_->set_tls(std::move(context));
+    return 0;
+  });
+}
+
 void NetThread::start() {
   call([&] {
     poller_->start();
@@ -162,7 +156,7 @@ void NetThread::show(const InBatch& batch) {
   const auto moved = static_cast<double>(used_bytes_);
   for (size_t at = 0; moved > 0 && at < batch.count; at++) {
     double* const row = rows + at * kRecordDoubles;
-    if (has_in_bytes(row[0])) row[2] += moved;
+    if (has_bytes(static_cast<RecordKind>(row[0]))) row[2] += moved;
   }
   count_ += batch.count;
   used_bytes_ += batch.used_bytes;
@@ -183,8 +177,8 @@ std::unique_ptr<NetThread::OutBatch> NetThread::copy_of(size_t orders) {
   for (size_t at = 0; at < orders; at++) {
     const double* row = rows + at * kRecordDoubles;
     const auto kind = static_cast<OrderKind>(row[0]);
-    const bool has_bytes =
-        kind == OrderKind::send || kind == OrderKind::gossip || kind == OrderKind::dial;
+    const bool has_bytes = kind == OrderKind::send || kind == OrderKind::gossip ||
+                           kind == OrderKind::dial || kind == OrderKind::dial_tls;
     if (has_bytes) end = std::max(end, static_cast<size_t>(row[2]) + static_cast<size_t>(row[3]));
   }
   end = std::min(end, tables_.out_bytes_max);

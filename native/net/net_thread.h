@@ -48,6 +48,7 @@ class NetThread final : public Net {
   void close_gossip() override;
   bool is_gossip_open() const override;
   void set_target(uint32_t number, const Address& address) override;
+  void set_tls(std::shared_ptr<const tls::Context> context) override;
   void start() override;
   size_t poll() override;
   size_t exchange(size_t orders) override;

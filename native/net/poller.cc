@@ -34,7 +34,7 @@ Poller::Poller(const PollerConfig& config, const Tables& tables)
     : config_(config),
       batch_({tables.records, tables.records_max, tables.in_bytes, tables.in_bytes_max}),
       tables_(tables),
-      deadlines_(config.silent_ms, config.linger_ms, config.accept_pause_ms) {}
+      deadlines_(config.silent_ms, config.linger_ms, config.accept_pause_ms, config.handshake_ms) {}
 
 int Poller::watch(int fd, uint64_t id, uint32_t interest, bool is_new) {
   epoll_event event = {};
@@ -46,10 +46,17 @@ int Poller::watch(int fd, uint64_t id, uint32_t interest, bool is_new) {
 
 size_t Poller::poll() {
   if (!batch_.has_record_space()) return batch_.count();
+  // Steps left from the last wake-up go first, or busy connections could fill every batch.
+  uint64_t handshakes_ns = 0;
+  if (tls_ != nullptr) run_handshakes(&handshakes_ns);
   epoll_event events[kEventsPerWake];
   // EINTR: nothing was ready as far as we know; the descriptor stays readable if something was.
   const int ready = epoll_wait(epoll_.get(), events, kEventsPerWake, 0);
   for (int at = 0; at < ready; at++) dispatch(events[at].data.u64, events[at].events);
+  if (tls_ != nullptr) {
+    run_handshakes(&handshakes_ns);
+    if (has_handshake_steps()) deadlines_.arm_now();
+  }
   return batch_.count();
 }
 
@@ -69,6 +76,10 @@ void Poller::dispatch(uint64_t id, uint32_t events) {
 void Poller::dispatch_connection(Connection& connection, uint32_t events) {
   if (connection.is_connecting) {
     finish_connecting(connection);
+    return;
+  }
+  if (connection.is_before_tls()) {
+    dispatch_handshake(connection, events);
     return;
   }
   const bool is_broken = (events & kBroken) != 0;
@@ -95,15 +106,18 @@ Connection& Poller::insert(uint64_t id, base::UniqueFd fd, Role role) {
 
 // Reports the close and removes the connection, so no record can follow.
 void Poller::drop(Connection& connection) {
-  if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
+  if (connection.is_known || connection.security == Security::established) {
+    batch_.add(RecordKind::closed, connection.id);
+  }
+  end_handshake(connection);
   connections_.erase(connection.id);
 }
 
 void Poller::update_interest(Connection& connection) {
   uint32_t wanted = 0;
-  if (connection.is_connecting || !connection.queue.is_empty()) wanted |= EPOLLOUT;
-  const bool is_read_stopped =
-      connection.is_read_ended || (connection.is_paused && !connection.is_closing);
+  if (connection.is_connecting || connection.unsent_bytes() > 0) wanted |= EPOLLOUT;
+  const bool is_read_stopped = connection.is_read_ended || connection.is_parked ||
+                               (connection.is_paused && !connection.is_closing);
   if (!connection.is_connecting && !is_read_stopped) wanted |= EPOLLIN;
   if (wanted == connection.interest) return;
   connection.interest = wanted;
@@ -148,7 +162,14 @@ void Poller::run_deadlines() {
   while ((has_space = batch_.has_record_space()) &&
          deadlines_.take_due(deadlines_.silent, now, &id)) {
     Connection* connection = find(id);
-    if (connection != nullptr && !connection->is_known) announce(*connection);
+    if (connection == nullptr || connection->is_known || connection->is_before_tls()) continue;
+    announce(*connection);
+  }
+  while (has_space && (has_space = batch_.has_record_space()) &&
+         deadlines_.take_due(deadlines_.handshake, now, &id)) {
+    Connection* connection = find(id);
+    if (connection == nullptr || !connection->is_before_tls()) continue;
+    fail_tls(*connection, "the handshake took too long");
   }
   while (deadlines_.take_due(deadlines_.linger, now, &id)) {
     if (Connection* connection = find(id)) drop(*connection);
@@ -250,7 +271,8 @@ void Poller::adopt(int fd, bool may_be_peer) {
     return;
   }
   stats_.accepted++;
-  if (may_be_peer) {
+  if (tls_ != nullptr) connection.security = Security::undecided;
+  if (may_be_peer || tls_ != nullptr) {
     deadlines_.add(deadlines_.silent, connection.id);
   } else {
     announce(connection);
@@ -259,33 +281,36 @@ void Poller::adopt(int fd, bool may_be_peer) {
 
 void Poller::announce(Connection& connection) {
   connection.is_known = true;
+  batch_.add_text(RecordKind::connected, connection.id, address_of(connection));
+}
+
+std::string Poller::address_of(const Connection& connection) {
   Address address;
-  std::string text = "?:0";
-  if (remote_address(connection.fd.get(), &address)) {
-    text = ip_of(address) + ":" + std::to_string(port_of(address));
-  }
-  batch_.add_text(RecordKind::connected, connection.id, text);
+  if (!remote_address(connection.fd.get(), &address)) return "?:0";
+  return ip_of(address) + ":" + std::to_string(port_of(address));
 }
 
 // ---- links
 
 // Two bytes of port, then the address as text.
-void Poller::dial(uint64_t id, const uint8_t* bytes, size_t size) {
+void Poller::dial(uint64_t id, const uint8_t* bytes, size_t size, Security security) {
   if (id < kDialledIds || find(id) != nullptr) return;
   Address address;
   const std::string ip(reinterpret_cast<const char*>(bytes) + 2, size < 2 ? 0 : size - 2);
   const auto port = static_cast<uint16_t>(size < 2 ? 0 : bytes[0] << 8 | bytes[1]);
-  const bool is_begun = parse_address(ip, port, &address) && begin_dial(id, address) == 0;
+  const bool is_begun = (security == Security::plain || tls_ != nullptr) &&
+                        parse_address(ip, port, &address) && begin_dial(id, address, security) == 0;
   if (!is_begun) batch_.add(RecordKind::closed, id);
 }
 
-int Poller::begin_dial(uint64_t id, const Address& address) {
+int Poller::begin_dial(uint64_t id, const Address& address, Security security) {
   base::UniqueFd fd;
   if (const int error = open_connection(address, &fd); error != 0) return error;
   const int raw = fd.get();
   tune(raw, config_.dialled_keep_alive_seconds);
   Connection& connection = insert(id, std::move(fd), Role::link);
   connection.is_connecting = true;
+  connection.security = security;
   connection.interest = EPOLLOUT;
   const int error = watch(raw, connection.id, EPOLLOUT, true);
   if (error != 0) {
@@ -302,9 +327,19 @@ void Poller::finish_connecting(Connection& connection) {
     return;
   }
   connection.is_connecting = false;
+  if (connection.security == Security::plain) {
+    update_interest(connection);
+    report_link(connection);
+    return;
+  }
+  begin_handshake(connection, tls::Session::dial_peer(tls_));
+  connection.session->shake();
+  flush(connection);
+}
+
+void Poller::report_link(Connection& connection) {
   Address address;
   const bool is_known = remote_address(connection.fd.get(), &address);
-  update_interest(connection);
   batch_.add_text(RecordKind::link_up, connection.id, is_known ? ip_of(address) : "");
 }
 

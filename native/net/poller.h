@@ -11,12 +11,16 @@
 // 4. It never blocks or throws. Lack of descriptors closes the new connection, never the listener.
 // 5. Only one thread uses it at a time.
 // 6. It numbers accepted connections from 1. The driver numbers dialled ones from kDialledIds.
+// 7. It encrypts and decrypts (poller_tls.cc), and reports the other end's certificates. The driver
+//    decides whom to trust, and whether to serve plain connections.
 #pragma once
 
 #include <sys/epoll.h>
 
 #include <cstdint>
+#include <deque>
 #include <memory>
+#include <string>
 #include <unordered_map>
 #include <vector>
 
@@ -49,6 +53,7 @@ class Poller final : public Net {
   void close_gossip() override { gossip_.reset(-1); }
   bool is_gossip_open() const override { return gossip_.is_open(); }
   void set_target(uint32_t number, const Address& address) override;
+  void set_tls(std::shared_ptr<const tls::Context> context) override;
   void start() override;
 
   size_t poll() override;
@@ -88,26 +93,44 @@ class Poller final : public Net {
   void adopt(int fd, bool may_be_peer);
   Connection& insert(uint64_t id, base::UniqueFd fd, Role role);
   void announce(Connection& connection);
+  static std::string address_of(const Connection& connection);
 
   // False: the connection is gone.
   bool read_some(Connection& connection);
   bool discard(Connection& connection);
+  void take_bytes(Connection& connection, size_t size);
   void deliver(Connection& connection, size_t size);
   size_t sniff(Connection& connection, const uint8_t* bytes, size_t size);
   bool end_reading(Connection& connection);
 
   Connection* find(uint64_t id);
   void apply_order(const double* order, const Orders& orders);
-  void dial(uint64_t id, const uint8_t* bytes, size_t size);
-  int begin_dial(uint64_t id, const Address& address);
+  void dial(uint64_t id, const uint8_t* bytes, size_t size, Security security);
+  int begin_dial(uint64_t id, const Address& address, Security security);
   void enqueue(Connection& connection, const uint8_t* bytes, size_t size);
   void send_datagram(uint64_t target, const uint8_t* bytes, size_t size);
   bool flush(Connection& connection);
   bool write_queued(Connection& connection);
   void start_closing(Connection& connection);
   void finish_connecting(Connection& connection);
+  void report_link(Connection& connection);
   void update_interest(Connection& connection);
   void drop(Connection& connection);
+
+  bool decide(Connection& connection);
+  void renumber(Connection& connection);
+  void park(Connection& connection, std::deque<uint64_t>& queue);
+  bool has_handshake_steps() const;
+  bool has_space_for_step() const;
+  void run_handshakes(uint64_t* spent_ns);
+  void begin_handshake(Connection& connection, std::unique_ptr<tls::Session> session);
+  void end_handshake(Connection& connection);
+  void dispatch_handshake(Connection& connection, uint32_t events);
+  void step_handshake(Connection& connection);
+  void fail_tls(Connection& connection, const std::string& problem);
+  bool read_encrypted(Connection& connection);
+  bool take_decrypted(Connection& connection);
+  bool write_encrypted(Connection& connection);
 
   void receive_datagrams();
   void run_deadlines();
@@ -124,6 +147,14 @@ class Poller final : public Net {
   std::unordered_map<uint32_t, Address> targets_;
   std::unordered_map<uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<uint64_t> touched_;
+  // Null: TLS is off.
+  std::shared_ptr<const tls::Context> tls_;
+  // Holds received bytes until they are decrypted, or plain bytes until they are encrypted.
+  std::vector<uint8_t> scratch_;
+  // Accepted connections that wait to begin a handshake, and those that wait for its next step.
+  std::deque<uint64_t> waiting_;
+  std::deque<uint64_t> stepping_;
+  uint32_t handshakes_ = 0;
   NetStats stats_;
   uint64_t last_id_ = 0;
   bool is_started_ = false;

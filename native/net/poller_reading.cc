@@ -33,28 +33,38 @@ bool is_datagram_error(ssize_t error) {
 // Leaves a gap for the held bytes before the new ones, so that a completed frame is contiguous.
 // While the frame is incomplete, only the new bytes are copied.
 bool Poller::read_some(Connection& connection) {
+  if (connection.security != Security::plain) {
+    if (connection.security == Security::established) return read_encrypted(connection);
+    // Deciding may announce the connection, which takes bytes of the batch.
+    if (batch_.bytes_left() < kReadBytesMin || !decide(connection)) return true;
+  }
   const size_t gap = connection.held.size();
   const size_t wanted = std::max(connection.delimiter.wanted_bytes(), gap);
   // This batch is too full. epoll will report the connection again.
   if (batch_.bytes_left() < wanted + kReadBytesMin) return true;
   const size_t capacity = std::min<size_t>(batch_.bytes_left() - gap,
                                            std::max<size_t>(config_.read_bytes_max, wanted - gap));
-  uint8_t* base = batch_.cursor();
-  const ssize_t got = receive(connection.fd.get(), base + gap, capacity);
+  const ssize_t got = receive(connection.fd.get(), batch_.cursor() + gap, capacity);
   if (got == -EAGAIN) return true;
   if (got == 0) return end_reading(connection);
   if (got < 0) {
     drop(connection);
     return false;
   }
-  const auto size = static_cast<size_t>(got);
+  take_bytes(connection, static_cast<size_t>(got));
+  return true;
+}
+
+// The `size` new bytes follow the gap at the cursor.
+void Poller::take_bytes(Connection& connection, size_t size) {
+  const size_t gap = connection.held.size();
+  uint8_t* base = batch_.cursor();
   if (gap + size < connection.delimiter.wanted_bytes()) {
     connection.held.insert(connection.held.end(), base + gap, base + gap + size);
-    return true;
+    return;
   }
   if (gap > 0) std::memcpy(base, connection.held.data(), gap);
   deliver(connection, gap + size);
-  return true;
 }
 
 // The `size` bytes at the cursor start where the delimiter left off.
@@ -85,7 +95,7 @@ size_t Poller::sniff(Connection& connection, const uint8_t* bytes, size_t size) 
   connection.role = Role::peer;
   connection.delimiter = Delimiter(Protocol::peer, config_.peer_limits);
   // A slow peer was announced as a client, so report that client as closed.
-  if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
+  if (connection.is_known) batch_.add(RecordKind::closed, connection.id, 1);
   connection.is_known = true;
   batch_.add(RecordKind::peer_opened, connection.id, hello.node);
   return hello.bytes;
@@ -97,7 +107,7 @@ bool Poller::end_reading(Connection& connection) {
   connection.held = std::vector<uint8_t>();
   const bool is_client =
       connection.is_known && (connection.role == Role::client || connection.role == Role::sniffed);
-  if (!is_client || (connection.is_closing && connection.queue.is_empty())) {
+  if (!is_client || (connection.is_closing && connection.unsent_bytes() == 0)) {
     drop(connection);
     return false;
   }

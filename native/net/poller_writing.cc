@@ -42,8 +42,9 @@ void Poller::apply_order(const double* order, const Orders& orders) {
     if (is_within) send_datagram(id, orders.bytes + at, size);
     return;
   }
-  if (kind == OrderKind::dial) {
-    if (is_within) dial(id, orders.bytes + at, size);
+  if (kind == OrderKind::dial || kind == OrderKind::dial_tls) {
+    const Security security = kind == OrderKind::dial ? Security::plain : Security::waiting;
+    if (is_within) dial(id, orders.bytes + at, size, security);
     return;
   }
   Connection* connection = find(id);
@@ -70,13 +71,15 @@ void Poller::apply_order(const double* order, const Orders& orders) {
 }
 
 void Poller::enqueue(Connection& connection, const uint8_t* bytes, size_t size) {
-  if (connection.is_closing || connection.is_connecting || size == 0) return;
+  const bool is_ready = !connection.is_connecting && !connection.is_before_tls();
+  if (connection.is_closing || !is_ready || size == 0) return;
   if (connection.gather.empty()) touched_.push_back(connection.id);
   connection.gather.push_back({const_cast<uint8_t*>(bytes), size});
 }
 
 // Sends the queued bytes, then a FIN. The other end has the linger time to read them.
 void Poller::start_closing(Connection& connection) {
+  if (connection.is_before_tls()) return drop(connection);
   if (connection.is_closing) return;
   connection.is_closing = true;
   deadlines_.add(deadlines_.linger, connection.id);
@@ -85,30 +88,31 @@ void Poller::start_closing(Connection& connection) {
 
 // Writes queued bytes, then new ones. False: the connection is gone.
 bool Poller::flush(Connection& connection) {
-  if (!write_queued(connection)) {
+  if (!(connection.session == nullptr ? write_queued(connection) : write_encrypted(connection))) {
     drop(connection);
     return false;
   }
-  ByteQueue& queue = connection.queue;
+  base::ByteQueue& queue = connection.queue;
   for (const iovec& piece : connection.gather) {
     queue.append(static_cast<const uint8_t*>(piece.iov_base), piece.iov_len);
   }
   connection.gather.clear();
-  if (queue.size() > config_.queue_bytes_max) {
+  const size_t unsent = connection.unsent_bytes();
+  if (unsent > config_.queue_bytes_max) {
     stats_.queues_overflowed++;
     reset_on_close(connection.fd.get());
     drop(connection);
     return false;
   }
-  if (queue.is_empty() && connection.is_read_ended && connection.is_closing) {
+  if (unsent == 0 && connection.is_read_ended && connection.is_closing) {
     drop(connection);
     return false;
   }
-  if (queue.size() != connection.reported_unsent) {
-    connection.reported_unsent = queue.size();
-    if (connection.is_known) batch_.add(RecordKind::unsent, connection.id, queue.size());
+  if (unsent != connection.reported_unsent) {
+    connection.reported_unsent = unsent;
+    if (connection.is_known) batch_.add(RecordKind::unsent, connection.id, unsent);
   }
-  if (queue.is_empty() && connection.is_closing && !connection.is_shut) {
+  if (unsent == 0 && connection.is_closing && !connection.is_shut) {
     connection.is_shut = true;
     shutdown(connection.fd.get(), SHUT_WR);
   }
@@ -118,7 +122,7 @@ bool Poller::flush(Connection& connection) {
 
 // Writes until done or until the kernel's buffer is full. False: the write failed.
 bool Poller::write_queued(Connection& connection) {
-  ByteQueue& queue = connection.queue;
+  base::ByteQueue& queue = connection.queue;
   std::vector<iovec>& gather = connection.gather;
   size_t first = 0;
   bool is_full = false;

@@ -49,6 +49,14 @@ bool is_connection_error(int error) {
   }
 }
 
+ssize_t receive_with(int flags, int fd, uint8_t* bytes, size_t size) {
+  for (;;) {
+    const ssize_t got = recv(fd, bytes, size, flags);
+    if (got >= 0) return got;
+    if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
+  }
+}
+
 }  // namespace
 
 int open_listening(const Address& address, base::UniqueFd* fd) {
@@ -102,13 +110,9 @@ int accept_one(int listener, Address* address) {
   }
 }
 
-ssize_t receive(int fd, uint8_t* bytes, size_t size) {
-  for (;;) {
-    const ssize_t got = recv(fd, bytes, size, 0);
-    if (got >= 0) return got;
-    if (errno != EINTR) return errno == EWOULDBLOCK ? -EAGAIN : -errno;
-  }
-}
+ssize_t receive(int fd, uint8_t* bytes, size_t size) { return receive_with(0, fd, bytes, size); }
+
+ssize_t peek(int fd, uint8_t* bytes, size_t size) { return receive_with(MSG_PEEK, fd, bytes, size); }
 
 ssize_t send_gathered(int fd, iovec* pieces, size_t count) {
   msghdr message = {};

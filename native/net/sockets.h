@@ -33,6 +33,9 @@ int accept_one(int listener, Address* address);
 // Bytes read, 0 at the end of the stream, or a negative errno.
 ssize_t receive(int fd, uint8_t* bytes, size_t size);
 
+// Like `receive`, but the bytes stay in the kernel.
+ssize_t peek(int fd, uint8_t* bytes, size_t size);
+
 // Bytes taken, perhaps fewer than given, or a negative errno. Never raises SIGPIPE.
 ssize_t send_gathered(int fd, iovec* pieces, size_t count);
 

@@ -42,6 +42,9 @@ inline PollerConfig test_config() {
   config.peer_version = 1;
   config.accepted_keep_alive_seconds = 60;
   config.dialled_keep_alive_seconds = 10;
+  config.handshakes_max = 1024;
+  config.handshake_ms = 60'000;
+  config.handshake_wake_ms = 4;
   return config;
 }
 
@@ -79,7 +82,7 @@ inline Bytes peer_hello(uint16_t node) {
 }
 
 // Drives a poller manually and keeps all its records.
-class Bench final {
+class Bench {
  public:
   explicit Bench(const PollerConfig& config = test_config(), size_t in_bytes = 1 << 20)
       : records_(4096 * kRecordDoubles),
@@ -149,12 +152,12 @@ class Bench final {
   }
 
   // Starts a link. Returns its id.
-  uint64_t dial(uint16_t port) {
+  uint64_t dial(uint16_t port, OrderKind kind = OrderKind::dial) {
     Bytes where = {static_cast<uint8_t>(port >> 8), static_cast<uint8_t>(port)};
     for (const char letter : std::string("127.0.0.1"))
       where.push_back(static_cast<uint8_t>(letter));
     const uint64_t id = kDialledIds + dialled_++;
-    order(OrderKind::dial, id, where);
+    order(kind, id, where);
     exchange();
     return id;
   }
@@ -227,11 +230,8 @@ class Bench final {
 
   void note_one(const double* row) {
     const auto kind = static_cast<RecordKind>(row[0]);
-    const bool has_bytes = kind == RecordKind::received || kind == RecordKind::peer_received ||
-                           kind == RecordKind::connected || kind == RecordKind::gossip ||
-                           kind == RecordKind::link_up;
     Seen one = {kind, static_cast<uint64_t>(row[1]), static_cast<uint64_t>(row[2]), {}};
-    if (has_bytes) {
+    if (has_bytes(kind)) {
       const auto* from = in_.data() + static_cast<size_t>(row[2]);
       one.bytes.assign(from, from + static_cast<size_t>(row[3]));
       one.number = 0;

@@ -26,6 +26,7 @@ import {
   IMPLEMENTATIONS,
   type Implementation,
 } from '../runtime/native/choice.ts';
+import { type LoadedAddon, loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
 import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
 import { addresses, integerWithin, timeoutOption } from './arguments.ts';
 import { DISTRIBUTIONS, type Distribution } from './bench/keys.ts';
@@ -137,7 +138,7 @@ async function run(to: readonly Address[], flags: BenchFlags, command: Command):
   exitOnClosedStdout();
   const access = await accessOf(flags);
   const isPlain = access.tls === null && access.login === null;
-  const choice = choiceOf(isPlain ? flags : { ...flags, load: 'node' });
+  const choice = choiceOf(flags, access.tls === null ? loadAddon : loadAddonWithTls);
   if ('code' in choice) command.error(`error: ${choice.detail}`, { exitCode: EXIT.USAGE });
   if (!isPlain) await Promise.all(to.map((node) => tryAccess(node, access, flags.timeout)));
   process.exitCode = await bench({ ...planOf(to, flags), access }, flags, runnerOf(choice.addon));
@@ -159,11 +160,11 @@ function mix(text: string): Mix {
 }
 
 /** Chooses the load generator. Fails if the flags or this machine rule it out. */
-function choiceOf({ load, wire, read }: BenchFlags): Choice | Failure {
-  if (wire === 'client') return chooseImplementation('--load', load ?? null);
+function choiceOf({ load, wire, read }: BenchFlags, find: () => LoadedAddon): Choice | Failure {
+  if (wire === 'client') return chooseImplementation('--load', load ?? null, find);
   if (load === 'node') return failure('BAD_FLAG', '--wire resp requires --load native');
   if (read === 'stale') return failure('BAD_FLAG', 'RESP has no stale reads');
-  return chooseImplementation('--load', 'native');
+  return chooseImplementation('--load', 'native', find);
 }
 
 type Runner = (plan: Plan, shares: readonly Share[]) => Promise<Finding | string>;

@@ -35,7 +35,7 @@ export function dial(address: Address, access: Access, timeoutMs: number): Promi
   });
 }
 
-function authFrame(login: Login): Uint8Array {
+export function authFrame(login: Login): Uint8Array {
   const [user, password] = [Buffer.from(login.user), Buffer.from(passwordOf(login))];
   const writer = new FrameWriter(0);
   const at = writer.frame(AUTH, 0, 0, 8 + user.length + password.length);

@@ -4,10 +4,14 @@
  * flat numbers, in the order that native/addon/load.cc defines.
  */
 import net from 'node:net';
+import { getCACertificates } from 'node:tls';
 import { getSystemErrorMessage } from 'node:util';
+import { ANONYMOUS, type Login, passwordOf, pemsOf } from '../../client/access.ts';
 import { type Address, addressText } from '../../client/address.ts';
 import { reasonOf } from '../../client/socket-error.ts';
-import type { Addon, LoadHandle } from '../../runtime/native/addon.ts';
+import type { Addon, LoadAccess, LoadHandle } from '../../runtime/native/addon.ts';
+import { clientSettings } from '../../runtime/native/tls.ts';
+import { authFrame } from './dial.ts';
 import { BUCKETS } from './histogram.ts';
 import { zipfOf } from './keys.ts';
 import { OPERATIONS, type Plan, type Share, WIRES } from './plan.ts';
@@ -32,6 +36,7 @@ export async function runNativeShares(
 ): Promise<Finding | string> {
   const hosts = await addressesOf(shares, plan.timeoutMs);
   if (typeof hosts === 'string') return hosts;
+  const access = loadAccess(plan, shares);
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | null = null;
     const onEnd = () => {
@@ -39,7 +44,11 @@ export async function runNativeShares(
       resolve(read(addon, handle as LoadHandle));
       addon.loadClose(handle as LoadHandle);
     };
-    const handle = addon.loadStart(planNumbers(plan), shareNumbers(shares), hosts, onEnd);
+    const handle = addon.loadStart(planNumbers(plan), shareNumbers(shares), hosts, access, onEnd);
+    if (typeof handle === 'string') {
+      resolve(`the native load cannot use TLS: ${handle}`);
+      return;
+    }
     if (typeof handle === 'number') {
       resolve(`no threads for the load: ${getSystemErrorMessage(-handle)}`);
       return;
@@ -51,6 +60,24 @@ export async function runNativeShares(
     };
     timer = setInterval(() => onProgress(addon.loadAnswered(handle), latencies), PROGRESS_EVERY_MS);
   });
+}
+
+/** Files are read once for the whole load. Throws AccessError. */
+function loadAccess({ access = ANONYMOUS, wire }: Plan, shares: readonly Share[]): LoadAccess {
+  const { tls, login } = access;
+  const pems: { ca?: string; cert?: string; key?: string } | null = tls && pemsOf(tls);
+  const encode = wire === 'resp' ? authCommand : authFrame;
+  return {
+    tls: pems && clientSettings(pems.ca ?? getCACertificates().join('\n'), pems.cert, pems.key),
+    serverNames: shares.map(({ address }) => tls?.serverName ?? address.host),
+    login: login === null ? new Uint8Array(0) : encode(login),
+  };
+}
+
+function authCommand(login: Login): Uint8Array {
+  const words = ['AUTH', login.user, passwordOf(login)];
+  const bulks = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`);
+  return Buffer.from(`*${words.length}\r\n${bulks.join('')}`);
 }
 
 /** An IP address for each share, or why one cannot be reached. */

@@ -5,6 +5,7 @@
 
 import type { FoundKeys, KeyLookup, LookupTable } from '../../base/key-lookup.ts';
 import type { NetBinding } from './net-binding.ts';
+import type { NativeTlsSettings } from './tls.ts';
 
 declare const diskHandle: unique symbol;
 /** A disk that the addon has opened. */
@@ -13,6 +14,15 @@ export type DiskHandle = { readonly [diskHandle]: true };
 declare const loadHandle: unique symbol;
 /** A running load generator. */
 export type LoadHandle = { readonly [loadHandle]: true };
+
+/** How each connection of a load begins. */
+export interface LoadAccess {
+  readonly tls: NativeTlsSettings | null;
+  /** For each share: what its server's certificate must name. */
+  readonly serverNames: readonly string[];
+  /** The first request; empty: no login. */
+  readonly login: Uint8Array;
+}
 
 /** The arguments of the key lookup's `find` that describe the keys. */
 type SoughtKeys =
@@ -62,13 +72,14 @@ export interface Addon {
   diskDirectWrites(handle: DiskHandle): number;
   /** Waits for running operations. The handle is invalid afterwards. */
   diskClose(handle: DiskHandle): void;
-  /** Returns an errno on failure. native/addon/load.cc describes the arrays. */
+  /** Returns an errno, or why TLS cannot be used, on failure. native/addon/load.cc describes the arrays. */
   loadStart(
     plan: Float64Array,
     shares: Float64Array,
     hosts: readonly string[],
+    access: LoadAccess,
     onEnd: () => void,
-  ): LoadHandle | number;
+  ): LoadHandle | number | string;
   /** Requests completed so far. */
   loadAnswered(handle: LoadHandle): number;
   /** Fills `into` with the latency buckets of all requests so far. */
@@ -77,5 +88,7 @@ export interface Addon {
   loadRead(handle: LoadHandle, into: Float64Array): readonly (string | number)[];
   /** Stops the load. The handle is invalid afterwards. */
   loadClose(handle: LoadHandle): void;
+  /** Why the helper cannot use this Node's OpenSSL; '': it can. */
+  tlsProblem(): string;
   readonly net: NetBinding;
 }

@@ -13,7 +13,7 @@ import type { Addon } from './addon.ts';
 import { platformName } from './platform.ts';
 
 /** native/addon/version.h has the same number. */
-const ADDON_VERSION = 13;
+const ADDON_VERSION = 14;
 
 const inNative = (path: string): string =>
   fileURLToPath(new URL(`../../../native/${path}`, import.meta.url));
@@ -31,6 +31,12 @@ export function loadAddon(): LoadedAddon {
   const platform = platformName();
   const prebuilt = inNative(`prebuilt/${platform}/apex.node`);
   return existsSync(prebuilt) ? loadAddonFrom(prebuilt) : none(`it is not built for ${platform}`);
+}
+
+/** The addon, unless it cannot use this Node's OpenSSL. */
+export function loadAddonWithTls(loaded = loadAddon()): LoadedAddon {
+  const problem = loaded.addon?.tlsProblem() ?? '';
+  return problem === '' ? loaded : none(`it cannot do TLS: ${problem}`);
 }
 
 export function loadAddonFrom(file: string): LoadedAddon {

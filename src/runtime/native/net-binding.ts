@@ -12,6 +12,8 @@
 import { PEER_FRAME_BYTES_MAX, PEER_VERSION } from '../../core/protocol/peer-frame.ts';
 import { KEPT_FRAME_BYTES_MAX, PAYLOAD_BYTES_MAX } from '../../core/protocol/wire.ts';
 import { KEEP_ALIVE_MS, SOCKETS_MAX } from '../net/listeners.ts';
+import { HANDSHAKE_WITHIN_MS } from '../tls/node-tls.ts';
+import type { NativeTlsSettings } from './tls.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -22,6 +24,7 @@ export const RECORD = {
   CONNECTED: 1,
   /** id; a, b: bytes */
   RECEIVED: 2,
+  /** id; a: 1 if only the client ends, and PEER_OPENED follows */
   CLOSED: 3,
   /** id; a: bytes that the kernel has not taken */
   UNSENT: 4,
@@ -38,6 +41,10 @@ export const RECORD = {
   /** id: a LISTENER; a: errno */
   LISTENER_FAILED: 10,
   HALF_CLOSED: 11,
+  /** id; a, b: what the handshake has shown (tls.ts). The first record of a TLS connection. */
+  SECURED: 12,
+  /** id, perhaps a new one; a, b: the address, a space and the reason, as text */
+  TLS_FAILED: 13,
 } as const;
 
 export const ORDER = {
@@ -52,6 +59,8 @@ export const ORDER = {
   GOSSIP: 6,
   /** id: from DIALLED_IDS on; a, b: port (u16 BE) and address (text). LINK_UP or CLOSED follows. */
   DIAL: 7,
+  /** Like DIAL. SECURED comes before LINK_UP. */
+  DIAL_TLS: 8,
 } as const;
 
 /** The caller numbers dialled connections from here. The poller numbers accepted ones. */
@@ -102,6 +111,9 @@ export const pollerConfig = (silentMs: number, lingerMs: number): Float64Array =
     PEER_VERSION,
     KEEP_ALIVE_MS / 1000,
     LINK_KEEP_ALIVE_SECONDS,
+    512, // TLS handshakes under way
+    HANDSHAKE_WITHIN_MS,
+    4, // milliseconds of handshakes per wake-up
   );
 
 /** A poller's handle, valid until `close`. */
@@ -135,6 +147,8 @@ export interface NetBinding {
   closeGossip(poller: PollerHandle): void;
   isGossipOpen(poller: PollerHandle): boolean;
   setTarget(poller: PollerHandle, target: number, ip: string, port: number): number;
+  /** New connections may use TLS, with these settings. Returns why they are unusable, or ''. */
+  setTls(poller: PollerHandle, settings: NativeTlsSettings): string;
   /** False: the thread has died, and all I/O has stopped. */
   isUp(poller: PollerHandle): boolean;
   /** Executes the first `orders` rows. Returns the number of records. */

@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-namespace apex::net {
+namespace apex::base {
 
 class ByteQueue final {
  public:
@@ -40,4 +40,4 @@ class ByteQueue final {
   size_t head_ = 0;
 };
 
-}  // namespace apex::net
+}  // namespace apex::base

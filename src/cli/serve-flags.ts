@@ -29,6 +29,7 @@ import {
   parsePeers,
 } from './peer-list.ts';
 import { parseCount, parseInteger, parseSize } from './quantities.ts';
+import { readServeTls, type ServeTls, serveTlsOptions } from './serve-tls.ts';
 
 export interface ServeFlags {
   readonly id: NodeId;
@@ -49,6 +50,7 @@ export interface ServeFlags {
   readonly disk: Implementation | null;
   readonly net: Implementation | null;
   readonly netThread: NetThread;
+  readonly tls: ServeTls | null;
 }
 
 export function addServeFlags(command: Command): Command {
@@ -88,6 +90,7 @@ function serveOptions(): Option[] {
       host,
     ),
     new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
+    ...serveTlsOptions(),
     new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
       DURABILITIES,
     ),
@@ -135,7 +138,7 @@ export function readServeFlags(command: Command): ServeFlags {
     const message = `error: --peers names ${others.length} other nodes; a cluster has ${IDS_MAX} at most`;
     command.error(message, { exitCode: EXIT.USAGE });
   }
-  return { ...flags, raftTrace, disk, net };
+  return { ...flags, raftTrace, disk, net, tls: readServeTls(command, others.length > 0) };
 }
 
 const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '_').toUpperCase()}`;

@@ -5,7 +5,7 @@
  * 2. SIGINT and SIGTERM start a graceful stop. After `STOP_WITHIN_MS`, or on a second signal, the
  *    process exits immediately. The log survives that like any crash.
  * 3. The last log line and the exit status give the reason for the exit.
- * 4. SIGHUP and SIGUSR1 are logged and ignored.
+ * 4. SIGHUP reloads the certificates. Without TLS it is logged and ignored, like SIGUSR1.
  * 5. Status 2 tells a service manager not to restart, so it is not for a fault that may pass.
  */
 import { existsSync } from 'node:fs';
@@ -29,10 +29,12 @@ import {
 import type { NativeListeners } from '../runtime/native/listeners.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
 import { openListenersFor } from '../runtime/net/open-listeners.ts';
+import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
 import { askedOf, endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
+import { openTls } from './serve-tls.ts';
 import { ignoreSignals } from './signals.ts';
 import { SERVICE, VERSION } from './version.ts';
 
@@ -54,19 +56,28 @@ export function register(program: Command): void {
 async function serve(flags: ServeFlags): Promise<number> {
   const { id: node, debug, logFormat: format } = flags;
   const log = DaemonLog.open({ format, debug, service: SERVICE, version: VERSION, node });
-  ignoreSignals((signal) => {
+  const opening = openTls(flags, log);
+  ignoreSignals(async (signal) => {
+    const tls = await opening;
+    if (signal === 'SIGHUP' && tls !== null && 'mode' in tls) return tls.certificates.reload();
     const line = { component: 'node', event: 'node.signal-ignored', signal } as const;
     log.info(line, `ignored ${signal}; send SIGTERM to stop the node`);
   });
-  const status = await run(flags, log);
+  const tls = await opening;
+  const status = tls !== null && 'code' in tls ? logFailure(log, tls) : await run(flags, log, tls);
   await log.close();
   return status;
 }
 
-async function run(flags: ServeFlags, log: DaemonLog): Promise<number> {
+/** The native net does not speak TLS yet. */
+function netFor({ net, netThread, tls }: ServeFlags): NetChoice | Failure {
+  return chooseNet(tls === null ? net : 'node', netThread, availableParallelism());
+}
+
+async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Promise<number> {
   const disk = chooseImplementation('--disk', flags.disk);
   if ('code' in disk) return logFailure(log, disk);
-  const net = chooseNet(flags.net, flags.netThread, availableParallelism());
+  const net = netFor(flags);
   if ('code' in net) return logFailure(log, net);
   const directory = openDataDirectory(flags.walDir, flags.id);
   if ('code' in directory) return logFailure(log, directory);
@@ -75,7 +86,7 @@ async function run(flags: ServeFlags, log: DaemonLog): Promise<number> {
     if (problem !== null) return logFailure(log, problem);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
     if ('code' in listeners) return logListenFailure(log, listeners);
-    return await runTraced(flags, { log, disk, net, directory, listeners });
+    return await runTraced(flags, { log, disk, net, directory, listeners, tls });
   } finally {
     directory.release();
   }
@@ -108,6 +119,7 @@ interface Opened {
   readonly log: DaemonLog;
   readonly disk: Choice;
   readonly net: NetChoice;
+  readonly tls: NodeTls | null;
   readonly directory: DataDirectory;
   readonly listeners: Listeners | NativeListeners;
 }
@@ -132,6 +144,7 @@ async function runNode(
     clock: SYSTEM_CLOCK,
     warnings,
     asked: askedOf(flags),
+    tls: opened.tls,
     journal: null,
     grammar: { commands: COMMANDS, complete, open: (client) => new Console(client) },
     raftTrace,
@@ -152,6 +165,7 @@ function logStart(opened: Opened, warnings: readonly string[]): void {
     net: net.implementation,
     netThread: net.isThreaded,
     disk: disk.implementation,
+    tls: opened.tls?.mode ?? 'off',
   } as const;
   log.info(
     line,

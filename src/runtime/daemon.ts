@@ -51,6 +51,7 @@ import { openNet } from './net/open.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
+import type { NodeTls } from './tls/node-tls.ts';
 import { TurnLoop } from './turn-loop.ts';
 
 /** Builds the node on ports that it may wrap, and returns what the turn loop drives. */
@@ -83,6 +84,8 @@ export interface DaemonOptions {
   readonly raftTrace: RaftTraceFile | null;
   /** The commands of the dashboard's console. Without them it has none. */
   readonly grammar?: Grammar;
+  /** The daemon closes it. Without it, all connections are plain. */
+  readonly tls?: NodeTls | null;
 }
 
 export type DaemonEnd =
@@ -100,6 +103,7 @@ const stopwatch = (): number => Math.floor(performance.now() * 1000);
 export class Daemon {
   readonly node: Node;
   readonly net: DaemonNet;
+  readonly tls: NodeTls | null;
   /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
   readonly ended: Promise<DaemonEnd>;
   readonly #options: DaemonOptions;
@@ -120,6 +124,7 @@ export class Daemon {
 
   constructor(options: DaemonOptions) {
     this.#options = options;
+    this.tls = options.tls ?? null;
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
@@ -134,6 +139,7 @@ export class Daemon {
     });
     this.net = openNet(listeners, {
       self: config.id,
+      tls: this.tls,
       peers,
       deliver: (event) => this.#accept(event),
       reportNoise: (peer) => this.#reportNoise(peer),
@@ -169,6 +175,12 @@ export class Daemon {
     return this.#supervisor.statuses();
   }
 
+  /** Whether this node, and each peer by its last answer, refuses peers without a certificate. */
+  peersRequireTls(): boolean {
+    const isRequiredHere = this.tls?.isRequiredOfPeers ?? false;
+    return isRequiredHere && this.net.links.every((link) => link.isTlsRequiredThere);
+  }
+
   /** Asks the node to stop and refuses new connections. `ended` resolves when it has stopped. */
   stop(): void {
     this.#supervisor.stop(['clients', 'peers']);
@@ -182,6 +194,7 @@ export class Daemon {
   async close(): Promise<void> {
     this.#end({ kind: 'stopped' });
     this.#supervisor.stopAll();
+    this.tls?.close();
     this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
@@ -224,6 +237,7 @@ export class Daemon {
       version,
       node,
       net: this.net,
+      tls: this.tls,
       log,
       watch: this.#watch,
       helpers: () => this.helpers(),
@@ -240,6 +254,7 @@ export class Daemon {
       version,
       node,
       metrics,
+      tls: this.tls,
       listeners,
       clock,
       grammar: this.#options.grammar,
@@ -252,6 +267,7 @@ export class Daemon {
         ...this.#options.warnings,
         ...this.#watch.warnings,
         ...this.#memory.warnings,
+        ...(this.tls?.certificates.warnings ?? []),
         ...shortageWarnings(node),
       ],
     });
@@ -266,6 +282,7 @@ export class Daemon {
       linksDown: this.#linksDown(),
       diagnosis: this.net.diagnosePeers(),
       helpers: this.helpers(),
+      peersRequireTls: this.peersRequireTls(),
     };
   }
 

@@ -19,6 +19,7 @@ const around = {
   lastSyncedAt: null,
   lastAppliedAt: null,
   linksDown: [],
+  peersRequireTls: false,
   helpers: [],
   diagnosis,
 };

@@ -7,23 +7,27 @@
  *   /metrics          Prometheus' text format
  *   /api/v1/config    the cluster's settings (config-endpoint.ts)
  *
- * api/ has the dashboard and the rest of /api/v1.
+ * api/ has the dashboard and the rest of /api/v1. Under `--tls require` only the first three
+ * answer without TLS.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
-import { type Answer, json, text } from '../api/answer.ts';
+import { type Answer, json, refusal, text, withHeaders } from '../api/answer.ts';
 import { Api, type ApiSources } from '../api/api.ts';
 import { Transfer } from '../api/transfer.ts';
 import { type Check, checksOf, isReady } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { Metrics } from '../metrics/registry.ts';
+import { acceptTls, tlsRefusal } from '../tls/http.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
 
 export interface HttpSources extends ConfigEndpoint, ApiSources {
   readonly metrics: Metrics;
+  readonly tls: NodeTls | null;
 }
 
 const CONFIG_PATH = '/api/v1/config';
@@ -33,10 +37,18 @@ const IDLE_MS_MAX = 60_000;
 /** Returns a function that closes the API's own connections. */
 export function serveHttp(server: Server, sources: HttpSources): () => void {
   const api = new Api(sources);
+  const { tls } = sources;
+  const closeHandshakes = tls === null ? null : acceptTls(server, tls);
   const serve = (response: ServerResponse, awaitsContinue: boolean): void => {
     const request = response.req;
     const transfer = new Transfer(response, sources.clock, awaitsContinue);
     const [, path = '', search = ''] = /^([^?]*)(.*)$/s.exec(request.url ?? '/')!;
+    const refused = tls === null ? null : tlsRefusal(tls, request, path);
+    if (refused !== null) {
+      const answer = refusal(403, refused.code, refused.detail);
+      transfer.send(withHeaders(answer, { connection: 'close' }));
+      return;
+    }
     const route = api.find(path);
     const query = new URLSearchParams(search);
     const rest = route === null ? '' : path.slice(route.path.length - 1);
@@ -53,7 +65,10 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
   // Without this listener Node invites every body, before a route has seen the request.
   server.on('checkContinue', (_, response) => serve(response, true));
   server.timeout = IDLE_MS_MAX;
-  return () => api.close();
+  return () => {
+    closeHandshakes?.();
+    api.close();
+  };
 }
 
 async function respond(

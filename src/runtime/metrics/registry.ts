@@ -21,8 +21,10 @@ import type { Watch } from '../log/state-changes.ts';
 import { memoryLimitBytes } from '../memory/limit.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 import { registerHelperMetrics } from './helper-metrics.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
+import { registerTlsMetrics } from './tls-metrics.ts';
 
 const FSYNC_BUCKETS = [1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.1, 0.25, 1];
 const LAG_BUCKETS = [1e-3, 2e-3, 5e-3, 0.01, 0.02, 0.05, 0.1, 0.25, 1];
@@ -34,6 +36,7 @@ export interface MetricSources {
   readonly version: string;
   readonly node: NodeState;
   readonly net: DaemonNet;
+  readonly tls: NodeTls | null;
   readonly log: DaemonLog;
   readonly watch: Watch;
   readonly helpers: () => readonly HelperStatus[];
@@ -60,6 +63,7 @@ export class Metrics {
     this.#perPeer();
     registerNodeMetrics(this.registry, sources.node);
     registerHelperMetrics(this.registry, sources.helpers);
+    if (sources.tls !== null) registerTlsMetrics(this.registry, sources.tls);
     this.#fsync = this.#histogram(
       'apex_wal_fsync_duration_seconds',
       'Duration of file data syncs.',

@@ -240,6 +240,9 @@ export class NativeNet implements DaemonNet {
 
   #adopt(id: ConnectionId, node: NodeId): void {
     const incoming = {
+      address: '',
+      handshake: null,
+      end: () => this.#poller.order(ORDER.CLOSE, id),
       unsentBytes: () => this.#poller.unsentBytes(id),
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
       destroy: () => this.#poller.order(ORDER.RESET, id),

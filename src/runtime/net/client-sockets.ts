@@ -85,17 +85,22 @@ class ClientSocket {
   close(reset: boolean): void {
     if (reset) {
       this.#isClosing = true;
-      this.#socket.resetAndDestroy();
+      // Node can reset only a TCP socket.
+      if ('encrypted' in this.#socket) this.#socket.destroy();
+      else this.#socket.resetAndDestroy();
       return;
     }
     if (this.#isClosing) return;
     this.#isClosing = true;
     this.#socket.resume();
     this.#endOnceSent();
-    const timer = setTimeout(() => this.#socket.destroy(), LINGER_MS);
-    timer.unref();
-    this.#socket.once('close', () => clearTimeout(timer));
+    destroyAfterLinger(this.#socket);
   }
+}
+
+export function destroyAfterLinger(socket: Socket): void {
+  const timer = setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  socket.once('close', () => clearTimeout(timer));
 }
 
 export class ClientSockets {

@@ -8,6 +8,7 @@ import type { Implementation } from '../native/choice.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { PeerLink } from '../peers/link.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 import type { PeerEndpoint } from './endpoints.ts';
 
 export interface GossipStatus {
@@ -47,4 +48,6 @@ export interface DaemonNetOptions {
   readonly deliver: (event: NetEvent) => void;
   /** A peer's connection carried no frames; it was closed. */
   readonly reportNoise: (node: NodeId) => void;
+  /** Without it, all connections are plain. */
+  readonly tls?: NodeTls | null;
 }

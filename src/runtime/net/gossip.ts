@@ -10,6 +10,7 @@ import type { Socket } from 'node:dgram';
 import { isIP, isIPv4 } from 'node:net';
 import type { NetEvent } from '../../ports/net.ts';
 import type { PeerLink } from '../peers/link.ts';
+import type { GossipKeys } from '../tls/gossip-keys.ts';
 import { plainBytes } from './endpoints.ts';
 
 /** Errors about an earlier datagram, such as a closed remote port. The socket still works. */
@@ -19,6 +20,7 @@ const DATAGRAM_ERRORS = new Set([
 
 export class Gossip {
   readonly #deliver: (event: NetEvent) => void;
+  readonly #keys: GossipKeys | null;
   #socket: Socket | null = null;
   #isIPv6 = false;
   /** Called when the socket stops working. */
@@ -26,7 +28,8 @@ export class Gossip {
   datagramsSent = 0;
   datagramsDropped = 0;
 
-  constructor(socket: Socket, deliver: (event: NetEvent) => void) {
+  constructor(socket: Socket, deliver: (event: NetEvent) => void, keys: GossipKeys | null = null) {
+    this.#keys = keys;
     this.#deliver = deliver;
     this.adopt(socket);
   }
@@ -46,7 +49,9 @@ export class Gossip {
     this.#socket = socket;
     this.#isIPv6 = socket.address().family === 'IPv6';
     socket.on('message', (message) => {
-      this.#deliver({ kind: 'gossip', bytes: plainBytes(message) });
+      const received = plainBytes(message);
+      const bytes = this.#keys === null ? received : this.#keys.open(received);
+      if (bytes !== null) this.#deliver({ kind: 'gossip', bytes });
     });
     socket.on('error', (error) => this.#onError(socket, error));
     socket.on('close', () => {
@@ -55,9 +60,10 @@ export class Gossip {
   }
 
   send(link: PeerLink, datagram: Uint8Array): void {
-    const { host, gossipPort } = link.endpoint;
+    const { id, host, gossipPort } = link.endpoint;
+    const bytes = this.#keys === null ? datagram : this.#keys.seal(id, datagram);
     const address = isIP(host) > 0 ? host : link.remoteAddress;
-    if (address === null || this.#socket === null) {
+    if (address === null || bytes === null || this.#socket === null) {
       this.datagramsDropped++;
       return;
     }
@@ -65,7 +71,7 @@ export class Gossip {
     const target = this.#isIPv6 && isIPv4(address) ? `::ffff:${address}` : address;
     this.datagramsSent++;
     try {
-      this.#socket.send(datagram, gossipPort, target, (error) => {
+      this.#socket.send(bytes, gossipPort, target, (error) => {
         if (error !== null) this.datagramsDropped++;
       });
     } catch (error) {

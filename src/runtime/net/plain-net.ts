@@ -3,10 +3,11 @@
  *
  *   accepted ──first bytes──► client: bytes to the node and back        (client-sockets.ts)
  *                        └──► peer: frames to the node                  (peers/streams.ts)
+ *                        └──► TLS: a handshake, then the same again     (tls/sockets.ts)
  *   dialled, one per peer ──► frames from the node                      (peers/link.ts)
  *
  * 1. A connection that sends nothing for `SILENT_MS` is announced as a client, so that the node
- *    counts it. If it turns out to be a slow peer, the node sees that client close.
+ *    counts it. If it turns out to be a slow peer or TLS, the node sees that client close.
  * 2. This file decides nothing. It moves, splits and counts bytes.
  */
 import type { Server, Socket } from 'node:net';
@@ -21,7 +22,10 @@ import type { PeerLink } from '../peers/link.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
-import { ClientSockets } from './client-sockets.ts';
+import { type Handshake, type NodeTls, type Remote, TLS_FIRST_BYTE } from '../tls/node-tls.ts';
+import { refusalFor } from '../tls/refusal.ts';
+import { addressOf, handshakeOf, TlsSockets } from '../tls/sockets.ts';
+import { ClientSockets, destroyAfterLinger } from './client-sockets.ts';
 import type { DaemonNet, DaemonNetOptions } from './contract.ts';
 import { plainBytes } from './endpoints.ts';
 import { Gossip } from './gossip.ts';
@@ -36,6 +40,9 @@ export interface PlainNetOptions extends DaemonNetOptions {
 /** An accepted connection. */
 interface Accepted {
   readonly socket: Socket;
+  readonly mayBePeer: boolean;
+  /** Null: `socket` is not encrypted. */
+  readonly handshake: Handshake | null;
   /** The bytes received so far, too few to tell a peer from a client. */
   unread: Uint8Array;
   connection: ConnectionId | null;
@@ -52,20 +59,27 @@ export class PlainNet implements DaemonNet {
   readonly #servers: readonly Server[];
   readonly #accepted = new Set<Accepted>();
   readonly #listeners: Listeners;
+  readonly #deliver: (event: NetEvent) => void;
+  readonly #tls: NodeTls | null;
+  readonly #tlsSockets: TlsSockets | null;
   /** Resolves when the last client has gone after shutdown. */
   readonly #clientsGone = Promise.withResolvers<void>();
   socketsRefused = 0;
   #isClosed = false;
 
   constructor(options: PlainNetOptions) {
-    const { listeners } = options;
+    const { listeners, tls = null } = options;
     const deliver = (event: NetEvent): void => {
       if (!this.#isClosed) options.deliver(event);
     };
     this.#listeners = listeners;
     this.clients = new ClientSockets(deliver);
-    this.gossip = new Gossip(listeners.gossip, deliver);
-    this.#links = new PeerLinks(options, plainDial(new NameLookup().lookup), deliver);
+    this.#deliver = deliver;
+    this.#tls = tls;
+    this.#tlsSockets = tls === null ? null : new TlsSockets(tls);
+    this.gossip = new Gossip(listeners.gossip, deliver, tls?.gossip);
+    const dial = plainDial(new NameLookup().lookup, this.#tlsSockets);
+    this.#links = new PeerLinks(options, dial, deliver);
     this.#servers =
       listeners.peers === null ? [listeners.clients] : [listeners.clients, listeners.peers];
     const isShared = listeners.peers === null;
@@ -143,28 +157,55 @@ export class PlainNet implements DaemonNet {
     if (this.#isClosed && this.clients.count === 0) this.#clientsGone.resolve();
   }
 
-  #accept(socket: Socket, mayBePeer: boolean): void {
-    const accepted: Accepted = { socket, unread: new Uint8Array(0), connection: null, timer: null };
+  #accept(socket: Socket, mayBePeer: boolean, handshake: Handshake | null = null): void {
+    const unread = new Uint8Array(0);
+    const accepted: Accepted = {
+      socket,
+      mayBePeer,
+      handshake,
+      unread,
+      connection: null,
+      timer: null,
+    };
     this.#accepted.add(accepted);
     // `close` follows every error.
     socket.on('error', () => {});
     socket.once('close', () => this.#closed(accepted));
-    if (!mayBePeer) {
+    if (!mayBePeer && this.#tls === null) {
       this.#becomeClient(accepted);
       return;
     }
     accepted.timer = setTimeout(() => this.#announce(accepted), SILENT_MS);
-    socket.on('data', (chunk: Buffer) => this.#sniff(accepted, plainBytes(chunk)));
+    socket.on('data', (chunk: Buffer) => this.#sniff(accepted, chunk));
   }
 
-  #sniff(accepted: Accepted, chunk: Uint8Array): void {
-    accepted.unread = accepted.unread.length === 0 ? chunk : concatBytes([accepted.unread, chunk]);
+  #sniff(accepted: Accepted, chunk: Buffer): void {
+    const isFirst = accepted.unread.length === 0;
+    accepted.unread = isFirst ? plainBytes(chunk) : concatBytes([accepted.unread, chunk]);
     const greeting = readGreeting(accepted.unread);
     if (greeting.kind === 'more') return;
     stopTimer(accepted);
     accepted.socket.removeAllListeners('data');
-    if (greeting.kind === 'client') this.#becomeClient(accepted);
+    const mayBeTls = this.#tls !== null && accepted.handshake === null;
+    if (mayBeTls && accepted.unread[0] === TLS_FIRST_BYTE) this.#secure(accepted, chunk);
+    else if (greeting.kind === 'client' || !accepted.mayBePeer) this.#becomeClient(accepted);
     else this.#becomePeer(accepted, greeting.node, greeting.bytes);
+  }
+
+  #secure(accepted: Accepted, first: Buffer): void {
+    this.#withdraw(accepted);
+    this.#tlsSockets!.accept(accepted.socket, first, (socket) => {
+      this.#accepted.delete(accepted);
+      if (this.#isClosed) socket.destroy();
+      else this.#accept(socket, accepted.mayBePeer, handshakeOf(socket));
+    });
+  }
+
+  /** It is no client after all. */
+  #withdraw(accepted: Accepted): void {
+    if (accepted.connection !== null) this.clients.gone(accepted.connection);
+    accepted.connection = null;
+    accepted.unread = new Uint8Array(0);
   }
 
   #announce(accepted: Accepted): void {
@@ -173,22 +214,34 @@ export class PlainNet implements DaemonNet {
   }
 
   #becomeClient(accepted: Accepted): void {
+    const { socket, unread } = accepted;
+    const admitted = this.#tls?.admitClient(remoteOf(accepted)) ?? null;
+    if (admitted !== null && 'code' in admitted) {
+      this.#withdraw(accepted);
+      socket.write(refusalFor(unread, this.#tls!.self, admitted));
+      end(socket);
+      return;
+    }
     this.#announce(accepted);
     const id = accepted.connection!;
+    if (admitted !== null) {
+      const { user, closed } = admitted;
+      socket.once('close', closed);
+      if (user !== null) this.#deliver({ kind: 'identified', connection: id, user });
+    }
     if (accepted.unread.length > 0) this.clients.received(id, accepted.unread);
     accepted.unread = new Uint8Array(0);
     accepted.socket.on('data', (chunk: Buffer) => this.clients.received(id, plainBytes(chunk)));
   }
 
   #becomePeer(accepted: Accepted, node: NodeId, greetingBytes: number): void {
-    const { socket, connection, unread } = accepted;
-    if (connection !== null) this.clients.gone(connection);
-    accepted.connection = null;
-    accepted.unread = new Uint8Array(0);
+    const { socket, unread } = accepted;
+    this.#withdraw(accepted);
     const incoming = {
+      ...remoteOf(accepted),
       unsentBytes: () => socket.writableLength,
       write: (bytes: Uint8Array) => void socket.write(bytes),
-      destroy: () => void socket.destroy(),
+      end: () => end(socket),
     };
     const stream = this.#links.adopt(incoming, node);
     socket.once('close', stream.closed);
@@ -202,6 +255,16 @@ export class PlainNet implements DaemonNet {
     if (accepted.connection !== null) this.clients.gone(accepted.connection);
     this.#resolveIfNoClients();
   }
+}
+
+function remoteOf({ socket, handshake }: Accepted): Remote {
+  return { address: addressOf(socket), handshake, destroy: () => void socket.destroy() };
+}
+
+/** Reads on: closing with unread bytes sends a reset, which may overtake the last bytes. */
+function end(socket: Socket): void {
+  socket.resume().end();
+  destroyAfterLinger(socket);
 }
 
 function stopTimer(accepted: Accepted): void {

@@ -1,9 +1,12 @@
 /** A node's connections with its peers, on either net: a link to each, and the streams from them. */
-import { randomInt } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
 import type { NodeId } from '../../base/units.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import type { DaemonNetOptions } from '../net/contract.ts';
 import type { HttpListener } from '../net/listeners.ts';
+import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
+import { refusalFrame } from '../tls/refusal.ts';
 import { diagnosePeers, type HostPort, hostPortText, type PeerDiagnosis } from './diagnosis.ts';
 import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
@@ -14,6 +17,7 @@ import { type IncomingSocket, type PeerStream, PeerStreams } from './streams.ts'
 const LOOK_MS = 1000;
 /** A running peer dials at least once in this time. */
 const CALLED_WITHIN_MS = 4000;
+const REFUSED: PeerStream = { push: () => {}, closed: () => {} };
 
 export class PeerLinks {
   /** Sorted by id. */
@@ -22,6 +26,7 @@ export class PeerLinks {
   readonly #streams: PeerStreams;
   readonly #firstContact: FirstContact;
   readonly #self: Instance;
+  readonly #tls: NodeTls | null;
   readonly #listening: HostPort;
   readonly #listed: HostPort | null;
   /** When this node started; null once a peer has connected. */
@@ -35,12 +40,14 @@ export class PeerLinks {
       peers,
       listeners,
       reportNoise,
+      tls = null,
     }: DaemonNetOptions & { readonly listeners: HttpListener },
     dial: DialLink,
     deliver: (event: NetEvent) => void,
   ) {
     const { host, ports } = listeners;
     this.#self = { node: self, nonce: randomInt(1, 2 ** 32) };
+    this.#tls = tls;
     this.#listening = { host, port: ports.peerPort ?? ports.port };
     this.#listed = peers.find(({ id }) => id === self) ?? null;
     const greeting = peerGreeting(self);
@@ -52,11 +59,12 @@ export class PeerLinks {
           if (up) this.#firstContact.update(performance.now());
           deliver({ kind: 'peer-link', peer: endpoint.id, up });
         };
-        return new PeerLink({ endpoint, greeting, dial, changed });
+        return new PeerLink({ endpoint, greeting, dial, tls, changed });
       });
     this.#byId = new Map(this.all.map((link) => [link.endpoint.id, link]));
     this.#streams = new PeerStreams({
-      answerFor: (node) => this.#answerFor(node),
+      answerFor: (node, gossipKey) => this.#answerFor(node, gossipKey),
+      reportForgery: ({ address }, node, sender) => tls?.forgedFrame(address, node, sender),
       deliver: (bytes) => deliver({ kind: 'peer-frame', bytes }),
       heard: (node) => this.find(node)?.heard(),
       called: (node) => this.find(node)?.called(performance.now()),
@@ -79,12 +87,22 @@ export class PeerLinks {
     this.#byId.get(target)?.send(frame, performance.now());
   }
 
-  /** `node` has greeted on `socket`. */
+  /** `node` has greeted on `socket`. If it is refused, it is told why, and its bytes are dropped. */
   adopt(socket: IncomingSocket, node: NodeId): PeerStream {
+    const admitted = this.#tls?.admitPeer(socket, node) ?? null;
+    if (admitted !== null && 'code' in admitted) {
+      socket.write(refusalFrame(new Uint8Array(0), this.#self.node, admitted));
+      socket.end();
+      return REFUSED;
+    }
     this.#uncalledSince = null;
-    const stream = this.#streams.adopt(socket, node);
+    const stream = this.#streams.adopt(socket, node, this.#newGossipKey(socket, node));
     this.#firstContact.update(performance.now());
-    return stream;
+    const closed = (): void => {
+      admitted?.closed();
+      stream.closed();
+    };
+    return { push: stream.push, closed };
   }
 
   diagnose(): PeerDiagnosis {
@@ -105,19 +123,34 @@ export class PeerLinks {
     for (const link of this.all) link.close(reset);
   }
 
-  #answerFor(caller: NodeId): Uint8Array {
+  #newGossipKey({ handshake }: IncomingSocket, node: NodeId): Uint8Array | null {
+    const tls = this.#tls;
+    if (tls === null || !this.#byId.has(node)) return null;
+    if (handshake === null) {
+      tls.gossip.stopSigning(node);
+      return null;
+    }
+    const key = randomBytes(GOSSIP_KEY_BYTES);
+    tls.gossip.add(node, key, () => tls.isTrusted(handshake));
+    return key;
+  }
+
+  #answerFor(caller: NodeId, gossipKey: Uint8Array | null): Uint8Array {
     const link = this.find(caller);
+    const offer = this.#tls?.isRequiredOfPeers ? 'require' : 'allow';
     return encodeAnswer({
       from: this.#self,
       address: link === undefined ? null : hostPortText(link.endpoint),
       isUnreachable: link?.isUnreachable ?? false,
       reached: link?.answer?.from ?? null,
+      tls: this.#tls === null ? 'off' : offer,
+      gossipKey,
     });
   }
 
   #look(): void {
     this.#streams.repeatAnswers();
     const now = performance.now();
-    for (const link of this.all) link.recycleIfSilent(now);
+    for (const link of this.all) link.look(now);
   }
 }

@@ -175,7 +175,7 @@ test('a node that no peer answers or calls checks its own flags', () => {
     listed: null,
     isNeverCalled: true,
     awaited: [],
-    links: [{ endpoint, answer: null, isUnreachable: false, remoteAddress: null }],
+    links: [{ endpoint, answer: null, isUnreachable: false, remoteAddress: null, refusal: null }],
   };
   const message = (change: Partial<PeerView>) =>
     diagnosePeers({ ...view, ...change }).problems.join();

@@ -21,7 +21,7 @@ export interface PeerView {
   readonly links: readonly Link[];
 }
 
-type Link = Pick<PeerLink, 'endpoint' | 'answer' | 'isUnreachable' | 'remoteAddress'>;
+type Link = Pick<PeerLink, 'endpoint' | 'answer' | 'isUnreachable' | 'remoteAddress' | 'refusal'>;
 
 export interface PeerDiagnosis {
   /** Each gives a cause and what to do. */
@@ -60,6 +60,9 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
 function outgoingProblem({ self, links }: PeerView, link: Link): string | null {
   const { id } = link.endpoint;
   const address = hostPortText(link.endpoint);
+  if (link.refusal !== null) {
+    return `${link.refusal.code}: the link to node ${id} at ${address}: ${link.refusal.detail}`;
+  }
   if (link.isUnreachable) {
     return (
       `node ${id} is running but cannot be reached at ${address}; ` +
@@ -101,7 +104,7 @@ function remedyFor({ host, port }: HostPort, address: string): string {
 
 /** What this node's own flags suggest when no peer answers: all are cut off, or are older. */
 function localProblem({ listening, listed, links }: PeerView): string | null {
-  if (links.length === 0) return null;
+  if (links.length === 0 || links.some(({ refusal }) => refusal !== null)) return null;
   const alone = `no peer has connected to this node, which listens on ${hostPortText(listening)}`;
   if (listed !== null && listed.port !== listening.port) {
     return `${alone} while --peers has it at ${hostPortText(listed)}; correct --port or --peers`;

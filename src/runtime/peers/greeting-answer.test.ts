@@ -4,8 +4,18 @@ import { nodeId } from '../../base/units.ts';
 import { AnswerReader, encodeAnswer, type GreetingAnswer } from './greeting-answer.ts';
 
 const from = { node: nodeId(2), nonce: 0xf1f2f3f4 };
-const bare: GreetingAnswer = { from, address: null, isUnreachable: false, reached: null };
-const full = { from, address: 'a:1', isUnreachable: true, reached: { node: nodeId(3), nonce: 9 } };
+const plain = { from, tls: 'off', gossipKey: null } as const;
+const bare: GreetingAnswer = { ...plain, address: null, isUnreachable: false, reached: null };
+const reached = { node: nodeId(3), nonce: 9 };
+const full = { ...plain, address: 'a:1', isUnreachable: true, reached };
+
+test('the offer of TLS is in the flags, and the gossip key follows the address', () => {
+  const secure = { ...full, tls: 'require', gossipKey: new Uint8Array(32).fill(7) } as const;
+  const hex = `a9414e53 0039 000f 0002 f1f2f3f4 0003 00000009 0003 613a31 ${'07'.repeat(32)}`;
+  expect(Buffer.from(encodeAnswer(secure)).toString('hex')).toBe(hex.replaceAll(' ', ''));
+  expect(new AnswerReader().push(encodeAnswer(secure))).toEqual(secure);
+  expect(new AnswerReader().push(encodeAnswer({ ...bare, tls: 'allow' }))?.tls).toBe('allow');
+});
 
 test('an answer has the documented layout', () => {
   const hex = 'a9414e53 0019 0001 0002 f1f2f3f4 0003 00000009 0003 613a31';

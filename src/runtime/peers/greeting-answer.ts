@@ -1,15 +1,24 @@
 /**
  * The answer to a peer's greeting: which node accepted it, and what it knows of the caller.
- * docs/formats/peer-frame.md has the layout. Answers serve diagnosis and keep-alive, never Raft.
+ * docs/formats/peer-frame.md has the layout. Answers serve diagnosis, keep-alive and TLS, never
+ * Raft. A node that refuses the caller sends a FAILURE frame of the client protocol instead.
  */
 import { concatBytes, getU16BE, getU32BE, putU16BE, putU32BE } from '../../base/bytes.ts';
+import { type Failure, isErrorCode } from '../../base/errors.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/text.ts';
 import type { NodeId } from '../../base/units.ts';
+import { FRAME_HEADER_BYTES, FRAME_MAGIC, REPLY } from '../../core/protocol/wire.ts';
+import { GOSSIP_KEY_BYTES } from '../tls/gossip-keys.ts';
 
 const MAGIC = 0xa9414e53;
 const FIXED_BYTES = 22;
 const ANSWER_BYTES_MAX = 1024;
+const ADDRESS_BYTES_MAX = ANSWER_BYTES_MAX - FIXED_BYTES - GOSSIP_KEY_BYTES;
 const FLAG_UNREACHABLE = 1;
+const TLS_FLAGS = { off: 0, allow: 2, require: 2 | 4 } as const;
+const FLAG_GOSSIP_KEY = 8;
+/** Where a FAILURE frame has its code. */
+const CODE_AT = FRAME_HEADER_BYTES + 12;
 
 export interface Instance {
   readonly node: NodeId;
@@ -25,24 +34,33 @@ export interface GreetingAnswer {
   readonly isUnreachable: boolean;
   /** The node that answers the sender at `address`; null: none. */
   readonly reached: Instance | null;
+  /** What the sender asks of its peers. */
+  readonly tls: keyof typeof TLS_FLAGS;
+  /** Only over TLS. */
+  readonly gossipKey: Uint8Array | null;
 }
 
 export function encodeAnswer(answer: GreetingAnswer): Uint8Array {
-  const address = encodeUtf8(answer.address ?? '').subarray(0, ANSWER_BYTES_MAX - FIXED_BYTES);
-  const bytes = new Uint8Array(FIXED_BYTES + address.length);
+  const address = encodeUtf8(answer.address ?? '').subarray(0, ADDRESS_BYTES_MAX);
+  const { gossipKey } = answer;
+  const bytes = new Uint8Array(FIXED_BYTES + address.length + (gossipKey?.length ?? 0));
+  const flags = TLS_FLAGS[answer.tls] | (gossipKey === null ? 0 : FLAG_GOSSIP_KEY);
   putU32BE(bytes, 0, MAGIC);
   putU16BE(bytes, 4, bytes.length);
-  putU16BE(bytes, 6, answer.isUnreachable ? FLAG_UNREACHABLE : 0);
+  putU16BE(bytes, 6, flags | (answer.isUnreachable ? FLAG_UNREACHABLE : 0));
   putInstance(bytes, 8, answer.from);
   if (answer.reached !== null) putInstance(bytes, 14, answer.reached);
   putU16BE(bytes, 20, address.length);
   bytes.set(address, FIXED_BYTES);
+  if (gossipKey !== null) bytes.set(gossipKey, FIXED_BYTES + address.length);
   return bytes;
 }
 
 /** Reads the answers of one connection. After bytes that are no answer it ignores the rest. */
 export class AnswerReader {
   #unread: Uint8Array | null = new Uint8Array(0);
+  /** The peer has refused the greeting. */
+  refusal: Failure | null = null;
 
   /** The newest answer that `chunk` completes, or null. */
   push(chunk: Uint8Array): GreetingAnswer | null {
@@ -50,8 +68,13 @@ export class AnswerReader {
     let bytes = concatBytes([this.#unread, chunk]);
     let newest: GreetingAnswer | null = null;
     while (bytes.length >= FIXED_BYTES) {
+      if (isFailureFrame(bytes)) {
+        if (bytes.length < FRAME_HEADER_BYTES + getU32BE(bytes, 8)) break;
+        this.refusal = decodeRefusal(bytes);
+      }
       const size = getU16BE(bytes, 4);
-      const used = FIXED_BYTES + getU16BE(bytes, 20);
+      const keyBytes = getU16BE(bytes, 6) & FLAG_GOSSIP_KEY ? GOSSIP_KEY_BYTES : 0;
+      const used = FIXED_BYTES + getU16BE(bytes, 20) + keyBytes;
       if (getU32BE(bytes, 0) !== MAGIC || size < used || size > ANSWER_BYTES_MAX) {
         this.#unread = null;
         return newest;
@@ -67,14 +90,34 @@ export class AnswerReader {
 
 function decodeAnswer(bytes: Uint8Array): GreetingAnswer {
   const reached = getInstance(bytes, 14);
+  const flags = getU16BE(bytes, 6);
+  const keyAt = FIXED_BYTES + getU16BE(bytes, 20);
   // The address ends up in log lines.
-  const address = decodeUtf8(bytes.subarray(FIXED_BYTES)).replace(/[^!-~]/g, '?');
+  const address = decodeUtf8(bytes.subarray(FIXED_BYTES, keyAt)).replace(/[^!-~]/g, '?');
+  const has = (wanted: number): boolean => (flags & wanted) === wanted;
   return {
     from: getInstance(bytes, 8),
     address: address === '' ? null : address,
-    isUnreachable: (getU16BE(bytes, 6) & FLAG_UNREACHABLE) !== 0,
+    isUnreachable: has(FLAG_UNREACHABLE),
     reached: reached.nonce === 0 ? null : reached,
+    tls: (['require', 'allow'] as const).find((mode) => has(TLS_FLAGS[mode])) ?? 'off',
+    gossipKey: has(FLAG_GOSSIP_KEY) ? bytes.slice(keyAt) : null,
   };
+}
+
+const isFailureFrame = (bytes: Uint8Array): boolean =>
+  getU32BE(bytes, 0) === FRAME_MAGIC &&
+  bytes[4] === REPLY.FAILURE &&
+  getU32BE(bytes, 8) <= ANSWER_BYTES_MAX;
+
+/** Null: it is no refusal of TLS. */
+function decodeRefusal(frame: Uint8Array): Failure | null {
+  if (frame.length < CODE_AT) return null;
+  const codeEnd = CODE_AT + getU32BE(frame, CODE_AT - 4);
+  const code = decodeUtf8(frame.subarray(CODE_AT, codeEnd));
+  if (!isErrorCode(code) || !code.startsWith('TLS_')) return null;
+  const detail = frame.subarray(codeEnd + 4, FRAME_HEADER_BYTES + getU32BE(frame, 8));
+  return { code, detail: decodeUtf8(detail).replace(/[^ -~]/g, '?') };
 }
 
 function putInstance(bytes: Uint8Array, at: number, { node, nonce }: Instance): void {

@@ -11,16 +11,22 @@
  *    dead, so it reconnects too, unless it is new.
  * 4. A name is resolved at each dial: a node may have moved.
  * 5. Rules 2 and 3 are precautions: the link is reported down only if the new connection fails.
+ * 6. Under `--tls allow` a link starts plain. If the peer's answer offers TLS, a second connection
+ *    is made, and takes over once it works. So the switch loses no frame, and a bad certificate
+ *    does not break the link.
  *
  * A `LinkSocket` of Node (dial.ts) or of the native helper carries the bytes.
  */
+import type { Failure } from '../../base/errors.ts';
 import { PEER_FRAME_BYTES_MAX } from '../../core/protocol/peer-frame.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
-import { AnswerReader, type GreetingAnswer } from './greeting-answer.ts';
+import type { Handshake } from '../tls/node-tls.ts';
+import { Attempt, type AttemptEvents, type AttemptOptions } from './attempt.ts';
+import type { GreetingAnswer } from './greeting-answer.ts';
 
 /** Two frames of the largest size. */
 const QUEUE_BYTES_MAX = 2 * PEER_FRAME_BYTES_MAX;
-const DIAL_WITHIN_MS = 3000;
+const UPGRADE_AGAIN_MS = 3000;
 const SILENCE_MS_MAX = 4000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 1000;
@@ -42,29 +48,36 @@ export interface LinkSocket {
 
 /** The events of one attempt. None fires before `dial` has returned. */
 export interface LinkEvents {
-  /** `address` is the remote address, without the port. */
-  readonly connected: (address: string | null) => void;
+  /** `address` is the remote address, without the port. With TLS it follows the handshake. */
+  readonly connected: (address: string | null, handshake?: Handshake | null) => void;
+  /** TCP has connected, but the handshake has failed. `closed` follows. */
+  readonly failed: (reason: string) => void;
   /** `bytes` are valid only during the call. */
   readonly received: (bytes: Uint8Array) => void;
   /** Comes once, last, whether it was connected or not. */
   readonly closed: () => void;
 }
 
-export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents) => LinkSocket;
+export type DialLink = (endpoint: PeerEndpoint, events: LinkEvents, isTls: boolean) => LinkSocket;
 
-export interface PeerLinkOptions {
-  readonly endpoint: PeerEndpoint;
-  /** Sent first on every connection. */
-  readonly greeting: Uint8Array;
-  readonly dial: DialLink;
+export interface PeerLinkOptions extends AttemptOptions {
   readonly changed: (up: boolean) => void;
 }
 
 export class PeerLink {
   readonly endpoint: PeerEndpoint;
   readonly #options: PeerLinkOptions;
-  #socket: LinkSocket | null = null;
-  #dialTimer: NodeJS.Timeout | null = null;
+  readonly #events: AttemptEvents = {
+    ready: (attempt) => this.#ready(attempt),
+    answered: (attempt, answer) => this.#answered(attempt, answer),
+    closed: (attempt) => this.#closed(attempt),
+  };
+  #current: Attempt | null = null;
+  /** The TLS connection that will replace a plain one. */
+  #upgrade: Attempt | null = null;
+  #upgradeAfter = 0;
+  /** TLS has worked last time, or the peer has asked for it. */
+  #prefersTls = false;
   #redial: NodeJS.Timeout | null = null;
   #failures = 0;
   #failuresSinceHeard = 0;
@@ -86,6 +99,10 @@ export class PeerLink {
   remoteAddress: string | null = null;
   /** The newest answer on this connection; null: none. Older versions never answer. */
   answer: GreetingAnswer | null = null;
+  /** Why the last connection was refused, by either side. */
+  refusal: Failure | null = null;
+  /** The peer's last answer came over TLS, and said that it refuses plain peers. */
+  isTlsRequiredThere = false;
 
   constructor(options: PeerLinkOptions) {
     this.#options = options;
@@ -104,18 +121,13 @@ export class PeerLink {
 
   dial(): void {
     if (this.#isClosed) return;
-    const answers = new AnswerReader();
-    const socket = this.#options.dial(this.endpoint, {
-      connected: (address) => this.#connected(socket, address),
-      received: (bytes) => this.#answered(answers.push(bytes)),
-      closed: () => this.#lost(),
-    });
-    this.#socket = socket;
-    this.#dialTimer = setTimeout(() => socket.destroy(), DIAL_WITHIN_MS);
+    const isTls = this.#prefersTls || (this.#options.tls?.isRequiredOfPeers ?? false);
+    const plain = this.refusal === null ? 'plain' : 'answered-plain';
+    this.#current = new Attempt(this.#options, isTls ? 'tls' : plain, this.#events);
   }
 
   send(frame: Uint8Array, now: number): void {
-    const socket = this.#socket;
+    const socket = this.#current?.socket ?? null;
     if (socket === null || !this.isUp || socket.unsentBytes + frame.length > QUEUE_BYTES_MAX) {
       this.framesDropped++;
       return;
@@ -136,8 +148,9 @@ export class PeerLink {
     if (this.isUp && now - this.#upSince >= SILENCE_MS_MAX) this.#recycle();
   }
 
-  /** Called now and then: rule 2. */
-  recycleIfSilent(now: number): void {
+  /** Called now and then: rules 2 and 6. */
+  look(now: number): void {
+    this.#upgradeIfOffered(now);
     if (this.#unansweredSince === null || now - this.#unansweredSince < SILENCE_MS_MAX) return;
     this.#unansweredSince = null;
     this.#recycle();
@@ -147,43 +160,78 @@ export class PeerLink {
   close(reset: boolean): void {
     this.#isClosed = true;
     if (this.#redial !== null) clearTimeout(this.#redial);
-    if (reset || !this.isUp) this.#socket?.destroy();
-    else this.#socket?.end();
+    this.#dropUpgrade();
+    if (reset || !this.isUp) this.#current?.abandon();
+    else this.#current?.socket.end();
   }
 
   #recycle(): void {
     this.#isRecycling = true;
-    this.#socket?.destroy();
+    this.#current?.abandon();
   }
 
-  #answered(answer: GreetingAnswer | null): void {
-    if (answer === null) return;
+  #answered(attempt: Attempt, answer: GreetingAnswer): void {
+    if (attempt !== this.#current) return;
     this.answer = answer;
     // A link to the wrong node must keep reconnecting: the name may lead to the right one by now.
-    if (this.reachesPeer) this.heard();
+    if (!this.reachesPeer) return;
+    this.heard();
+    this.isTlsRequiredThere = attempt.kind === 'tls' && answer.tls === 'require';
+    // The refusal of an upgrade stays until one succeeds.
+    if (attempt.kind === 'tls' || !this.#isTlsOffered()) this.refusal = null;
+    this.#upgradeIfOffered(performance.now());
   }
 
-  #connected(socket: LinkSocket, address: string | null): void {
-    this.#clearDialTimer();
-    socket.write(this.#options.greeting);
-    this.remoteAddress = address;
+  #isTlsOffered(): boolean {
+    return this.#options.tls !== null && this.reachesPeer && (this.answer?.tls ?? 'off') !== 'off';
+  }
+
+  #upgradeIfOffered(now: number): void {
+    const isDue = this.#upgrade === null && now >= this.#upgradeAfter && !this.#isClosed;
+    if (!isDue || this.#current?.kind === 'tls' || !this.#isTlsOffered()) return;
+    this.#upgrade = new Attempt(this.#options, 'tls', this.#events);
+  }
+
+  #dropUpgrade(): void {
+    this.#upgrade?.abandon();
+    this.#upgrade = null;
+  }
+
+  #ready(attempt: Attempt): void {
+    this.#prefersTls = attempt.kind === 'tls';
+    this.remoteAddress = attempt.address;
+    this.#upSince = performance.now();
+    if (attempt === this.#upgrade) {
+      this.#current!.socket.end();
+      this.#current = attempt;
+      this.#upgrade = null;
+      this.#isRecycling = false;
+      return;
+    }
     this.#failures = 0;
     this.#failuresSinceHeard = 0;
     this.#failuresWhileRunning = 0;
     this.isUp = true;
     this.#isReportedUp = true;
-    this.#upSince = performance.now();
     this.#options.changed(true);
   }
 
-  #clearDialTimer(): void {
-    if (this.#dialTimer !== null) clearTimeout(this.#dialTimer);
-    this.#dialTimer = null;
+  #closed(attempt: Attempt): void {
+    if (attempt !== this.#current && attempt !== this.#upgrade) return;
+    this.refusal = attempt.refusal;
+    if (attempt.refusal !== null) {
+      this.#prefersTls = this.#options.tls !== null && attempt.refusal.code === 'TLS_REQUIRED';
+    }
+    if (attempt === this.#current) this.#lost();
+    else {
+      this.#upgrade = null;
+      this.#upgradeAfter = performance.now() + UPGRADE_AGAIN_MS;
+    }
   }
 
   #lost(): void {
-    this.#clearDialTimer();
-    this.#socket = null;
+    this.#dropUpgrade();
+    this.#current = null;
     this.#unansweredSince = null;
     if (!this.isUp && ++this.#failuresSinceHeard >= GONE_AFTER_DIALS)
       this.#failuresWhileRunning = 0;

@@ -129,6 +129,7 @@ describe('a link', () => {
       endpoint: { id: nodeId(2), host, port, gossipPort: 1 },
       greeting: peerGreeting(nodeId(1)),
       dial: plainDial(new NameLookup().lookup),
+      tls: null,
       changed: (up) => changes.push(up),
     });
     link.dial();
@@ -185,14 +186,14 @@ describe('a link', () => {
     const { server, sockets } = await listen(0);
     const { link } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);
-    link.recycleIfSilent(1_000_000);
+    link.look(1_000_000);
     link.send(frame(8), 0);
     link.heard();
-    link.recycleIfSilent(1_000_000);
+    link.look(1_000_000);
     link.send(frame(8), 0);
-    link.recycleIfSilent(3_999);
+    link.look(3_999);
     expect(link.isUp).toBe(true);
-    link.recycleIfSilent(4_000);
+    link.look(4_000);
     await until(() => sockets.length === 2 && link.isUp);
   });
 
@@ -211,7 +212,7 @@ describe('a link', () => {
     const { link, changes } = dial(portOf(server));
     await until(() => sockets.length === 1 && link.isUp);
     link.send(frame(8), 0);
-    link.recycleIfSilent(4_000);
+    link.look(4_000);
     await until(() => sockets.length === 2 && link.isUp);
     expect(changes).toEqual([true, true]);
     server.close();

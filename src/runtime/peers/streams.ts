@@ -10,7 +10,10 @@
  *    leave a dead one behind until keep-alive detects it.
  * 5. A greeting is answered at once. The answer is repeated when it changes or more bytes have
  *    come, so the caller knows that its link works even if its frames need no reply.
+ * 6. Over TLS the greeting was checked against the certificate. A frame of another sender closes
+ *    the connection.
  */
+import { getU16 } from '../../base/bytes.ts';
 import type { NodeId } from '../../base/units.ts';
 import {
   emptyGather,
@@ -21,7 +24,10 @@ import {
 } from '../../core/protocol/gather.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from '../../core/protocol/peer-frame.ts';
 
+import type { Remote } from '../tls/node-tls.ts';
+
 const STREAMS_PER_NODE_MAX = 4;
+const SENDER_AT = 16;
 
 /** Cuts one connection's bytes into frames. */
 export class FrameCutter {
@@ -76,24 +82,27 @@ export interface PeerStream {
   readonly closed: () => void;
 }
 
-export interface IncomingSocket {
+export interface IncomingSocket extends Remote {
   readonly unsentBytes: () => number;
   readonly write: (bytes: Uint8Array) => void;
-  readonly destroy: () => void;
+  /** Sends what is queued, then closes. */
+  readonly end: () => void;
 }
 
 interface Incoming {
   readonly socket: IncomingSocket;
+  readonly gossipKey: Uint8Array | null;
   /** The last answer; null: bytes have come since. */
   answered: Uint8Array | null;
 }
 
 export interface PeerStreamsOptions {
-  readonly answerFor: (node: NodeId) => Uint8Array;
+  readonly answerFor: (node: NodeId, gossipKey: Uint8Array | null) => Uint8Array;
   readonly deliver: (frame: Uint8Array) => void;
   /** Something came from `node`: it is there, and it reaches us. */
   readonly heard: (node: NodeId) => void;
   readonly reportNoise: (node: NodeId) => void;
+  readonly reportForgery: (socket: IncomingSocket, node: NodeId, sender: number) => void;
   /** `node` has dialled us. */
   readonly called: (node: NodeId) => void;
 }
@@ -108,14 +117,16 @@ export class PeerStreams {
   }
 
   /** From now on `socket` carries frames of `node`. */
-  adopt(socket: IncomingSocket, node: NodeId): PeerStream {
+  adopt(socket: IncomingSocket, node: NodeId, gossipKey: Uint8Array | null): PeerStream {
     const { deliver, heard, reportNoise } = this.#options;
-    const incoming: Incoming = { socket, answered: null };
+    const incoming: Incoming = { socket, gossipKey, answered: null };
     this.#keep(incoming, node);
     heard(node);
     this.#options.called(node);
     this.#answer(incoming, node);
-    const cutter = new FrameCutter(deliver);
+    const cutter = new FrameCutter(
+      socket.handshake === null ? deliver : this.#onlyOf(node, socket),
+    );
     let isNoise = false;
     const push = (bytes: Uint8Array): void => {
       heard(node);
@@ -132,6 +143,21 @@ export class PeerStreams {
     return this.#incoming.has(node);
   }
 
+  /** Rule 6. */
+  #onlyOf(node: NodeId, socket: IncomingSocket): (frame: Uint8Array) => void {
+    const { deliver, reportForgery } = this.#options;
+    let isForged = false;
+    return (frame) => {
+      if (isForged) return;
+      const sender = getU16(frame, SENDER_AT);
+      isForged = sender !== node;
+      if (isForged) {
+        reportForgery(socket, node, sender);
+        socket.destroy();
+      } else deliver(frame);
+    };
+  }
+
   /** Rule 5. */
   repeatAnswers(): void {
     for (const [node, all] of this.#incoming) {
@@ -142,7 +168,7 @@ export class PeerStreams {
   #answer(incoming: Incoming, node: NodeId): void {
     // At most one answer is queued for a caller that does not read.
     if (incoming.socket.unsentBytes() > 0) return;
-    const answer = this.#options.answerFor(node);
+    const answer = this.#options.answerFor(node, incoming.gossipKey);
     if (incoming.answered !== null && Buffer.compare(answer, incoming.answered) === 0) return;
     incoming.answered = answer;
     incoming.socket.write(answer);

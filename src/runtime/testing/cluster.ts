@@ -22,6 +22,8 @@ import type { RaftTraceFile } from '../log/raft-trace-file.ts';
 import { bestImplementation, type Choice } from '../native/choice.ts';
 import type { NativeListeners } from '../native/listeners.ts';
 import { type HttpListener, type Listeners, openListeners } from '../net/listeners.ts';
+import { NodeTls, type TlsMode } from '../tls/node-tls.ts';
+import type { TestAuthority, TestFiles } from './certificates.ts';
 import { Journal } from './journal/journal.ts';
 
 const HOST = '127.0.0.1';
@@ -83,6 +85,18 @@ export interface BootOptions {
   readonly disk?: Choice;
   /** Overrides of the daemon's defaults. */
   readonly knobs?: Partial<NodeConfig>;
+  readonly tls?: { readonly mode: TlsMode; readonly authority: TestAuthority };
+}
+
+export async function openTestTls(
+  mode: TlsMode,
+  node: number,
+  { cert, key, ca }: TestFiles,
+  log = DaemonLog.silent(),
+): Promise<NodeTls> {
+  const files = { node: { cert, key }, public: null, ca };
+  const holder = { node, hasPeers: true, advertised: null };
+  return good(await NodeTls.open(mode, { files, holder, log }));
 }
 
 /** Boots `count` nodes on plain Node's sockets below `walDirectory`, each with a journal. */
@@ -99,14 +113,20 @@ export async function bootCluster(
 export async function bootOn<Opened extends Listeners | NativeListeners>(
   walDirectory: string,
   listeners: readonly Opened[],
-  { clock = SYSTEM_CLOCK, traces = [], disk = bestImplementation(), knobs = {} }: BootOptions = {},
+  options: BootOptions = {},
 ): Promise<Member<Opened>[]> {
+  const { clock = SYSTEM_CLOCK, traces = [], disk = bestImplementation(), knobs, tls } = options;
   const ids = listeners.map((_, at) => nodeId(at + 1));
   const ports = new Map(ids.map((id, at) => [id, listeners[at]!.ports.port]));
   const peers = ids.map((id, at) => {
     const { port, gossipPort } = listeners[at]!.ports;
     return { id, host: HOST, port, gossipPort };
   });
+  const secured =
+    tls &&
+    (await Promise.all(
+      ids.map(async (id) => openTestTls(tls.mode, id, await tls.authority.node(id))),
+    ));
   const members: Member<Opened>[] = [];
   for (const [at, id] of ids.entries()) {
     const directory = good(openDataDirectory(walDirectory, id));
@@ -125,6 +145,7 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
       asked: {},
       journal,
       raftTrace: traces[at] ?? null,
+      tls: secured?.[at] ?? null,
     });
     members.push({ id, listeners: listeners[at]!, directory, daemon, journal, recorded });
   }

@@ -119,6 +119,10 @@ export class NodeTls {
     this.refusals.add('handshake', `TLS_FAILED: the handshake failed: ${reason}`, address);
   }
 
+  forgedFrame(address: string, node: number, sender: number): void {
+    this.#refuse('identity', `node ${node}`, address, `it sent a frame as node ${sender}`);
+  }
+
   /** Whether today's authorities vouch for a handshake that was accepted earlier. */
   isTrusted({ chain: [leaf, ...others] }: Handshake): boolean {
     if (leaf === undefined) return true;

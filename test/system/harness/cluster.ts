@@ -6,10 +6,14 @@
  * bypass them; no decision depends on gossip.
  */
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import https from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Address } from '../../../src/client/address.ts';
+import type { TestAuthority } from '../../../src/runtime/testing/certificates.ts';
 import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import type { TlsMode } from '../../../src/runtime/tls/node-tls.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { CURRENT, type Ended, NodeProcess, type Program } from './node-process.ts';
 import { CheckFailed, demand } from './verdict.ts';
@@ -55,6 +59,8 @@ export interface ClusterNode {
   readonly port: number;
   /** What the next start runs. */
   program: Program;
+  /** The `--tls` of the next start; null: no TLS flags. */
+  tls: TlsMode | null;
   process: NodeProcess | null;
 }
 
@@ -65,6 +71,8 @@ export interface ClusterPlan {
   /** Default: 3. */
   readonly size?: number;
   readonly env?: NodeJS.ProcessEnv;
+  /** Makes an authority and the nodes' certificates in `folder`/tls. `off` does not use them yet. */
+  readonly tls?: TlsMode | 'off';
   /** A node's arguments, given its `--id`, `--port` and `--peers`. Default: `serve` in `folder`. */
   readonly argsOf?: (flags: readonly string[], id: number) => readonly string[];
 }
@@ -73,6 +81,7 @@ export class Cluster {
   readonly name: string;
   readonly folder: string;
   readonly members: readonly ClusterNode[];
+  #authority: TestAuthority | null = null;
   readonly #plan: ClusterPlan;
   readonly #proxies: ReadonlyMap<string, LinkProxy>;
 
@@ -98,7 +107,8 @@ export class Cluster {
     const members: ClusterNode[] = [];
     for (let id = 1; id <= (plan.size ?? 3); id++) {
       const program = programs[id - 1] ?? CURRENT;
-      members.push({ id, port: await freePort(taken), program, process: null });
+      const tls = plan.tls === 'off' ? null : (plan.tls ?? null);
+      members.push({ id, port: await freePort(taken), program, tls, process: null });
     }
     const proxies = new Map<string, LinkProxy>();
     for (const from of isProxied ? members : []) {
@@ -108,6 +118,7 @@ export class Cluster {
     }
     mkdirSync(plan.folder, { recursive: true });
     const cluster = new Cluster(plan, members, proxies);
+    if (plan.tls !== undefined) await cluster.#makeCertificates();
     for (const { id } of members) cluster.start(id);
     try {
       await cluster.untilReady(cluster.ids, BOOT_WITHIN_MS);
@@ -116,6 +127,12 @@ export class Cluster {
       throw error;
     }
     return cluster;
+  }
+
+  /** Only with `tls` in the plan. */
+  get authority(): TestAuthority {
+    demand(this.#authority !== null, 'the plan has no TLS');
+    return this.#authority!;
   }
 
   get ids(): number[] {
@@ -154,6 +171,12 @@ export class Cluster {
   argsOf(id: number): readonly string[] {
     const flags = ['--id', `${id}`, '--port', `${this.member(id).port}`];
     if (this.members.length > 1) flags.push('--peers', this.#peersOf(id));
+    const { tls } = this.member(id);
+    if (tls !== null) {
+      const base = join(this.folder, 'tls', `node-${id}`);
+      flags.push('--tls', tls, '--tls-ca', this.authority.ca);
+      flags.push('--tls-cert', `${base}.crt`, '--tls-key', `${base}.key`);
+    }
     return this.#plan.argsOf?.(flags, id) ?? ['serve', ...flags, '--wal-dir', this.folder];
   }
 
@@ -225,6 +248,7 @@ export class Cluster {
 
   /** The body of a successful response, or null. */
   async get(id: number, path: string): Promise<string | null> {
+    if (this.member(id).tls !== null) return await this.#getOverTls(id, path);
     try {
       const answer = await fetch(`http://${this.httpAddress(id)}${path}`);
       return answer.ok ? await answer.text() : null;
@@ -265,6 +289,24 @@ export class Cluster {
         throw new CheckFailed(`node ${lost} has ended; ${this.logFile(lost)} ends with:\n${last}`);
       }
       return (await this.healthOf(ids)).every((health) => health?.status === 'ready');
+    });
+  }
+
+  async #makeCertificates(): Promise<void> {
+    const { TestAuthority } = await import('../../../src/runtime/testing/certificates.ts');
+    this.#authority = await TestAuthority.create(join(this.folder, 'tls'));
+    for (const id of this.ids) await this.#authority.node(id);
+  }
+
+  #getOverTls(id: number, path: string): Promise<string | null> {
+    const options = { ca: readFileSync(this.authority.ca), agent: false };
+    return new Promise<string | null>((resolve) => {
+      https
+        .get(`https://${this.httpAddress(id)}${path}`, options, async (answer) => {
+          const body = await text(answer).catch(() => null);
+          resolve(answer.statusCode === 200 ? body : null);
+        })
+        .on('error', () => resolve(null));
     });
   }
 

@@ -68,6 +68,8 @@ function takeInput(node: NodeState, event: NodeEvent): void {
     case 'connected':
       node.connections.open(event.connection, node.now, event.address);
       break;
+    case 'identified':
+      break;
     case 'received':
       node.connections.receive(event.connection, event.bytes, node.now);
       break;

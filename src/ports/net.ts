@@ -35,6 +35,8 @@ export interface NetPort {
 
 export type NetEvent =
   | { readonly kind: 'connected'; readonly connection: ConnectionId; readonly address: string }
+  /** The client's certificate names a user. It comes before the first `received`. */
+  | { readonly kind: 'identified'; readonly connection: ConnectionId; readonly user: string }
   /** The port owns the bytes. They are valid until the end of the turn that receives them. */
   | { readonly kind: 'received'; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   /**

@@ -16,6 +16,7 @@ const KINDS = [
   'disk',
   'admin',
   'half-closed',
+  'identified',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -25,6 +26,9 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
   switch (event.kind) {
     case 'connected':
       writer.number(event.connection).text(event.address);
+      break;
+    case 'identified':
+      writer.number(event.connection).text(event.user);
       break;
     case 'received':
       writer.number(event.connection).bytes(event.bytes);
@@ -58,6 +62,8 @@ export function readEvent(reader: JournalReader): NodeEvent {
   switch (kind) {
     case 'connected':
       return { kind, connection: reader.number(), address: reader.text() };
+    case 'identified':
+      return { kind, connection: reader.number(), user: reader.text() };
     case 'received':
       return { kind, connection: reader.number(), bytes: reader.bytes() };
     case 'closed':

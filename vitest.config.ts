@@ -9,7 +9,7 @@ const { MUTANT } = process.env;
 const ALL = ['{src,sim,bench,test,deploy,ui/src,clients/js}/**/*.test.ts'];
 /** These open no socket, start no process and mock no module. */
 const MACHINES = [
-  'src/{base,core,node}/**/*.test.ts',
+  'src/{base,core,lua,node}/**/*.test.ts',
   'sim/{budgets,check,mutants,run,scenarios,swim,world}/**/*.test.ts',
 ];
 

@@ -24,7 +24,7 @@ function findings(folder: string, strictness: 'machine' | 'driver'): readonly st
 }
 
 describe('the machines and the simulated world', () => {
-  test.each(['src/base', 'src/core', 'src/ports', 'sim'])('%s is pure', (folder) => {
+  test.each(['src/base', 'src/core', 'src/lua', 'src/ports', 'sim'])('%s is pure', (folder) => {
     expect(findings(folder, 'machine')).toEqual([]);
   });
 

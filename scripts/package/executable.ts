@@ -65,7 +65,9 @@ function packageFiles(platform: string): string[] {
 }
 
 function dependencyFiles(): string[] {
-  const patterns = productionFolders().map((folder) => `${folder}/**/*.{js,cjs,mjs,json}`);
+  // Of Lua's package we use only the WebAssembly module.
+  const endings = (folder: string) => (folder.includes('wasmoon') ? 'wasm' : 'js,cjs,mjs');
+  const patterns = productionFolders().map((folder) => `${folder}/**/*.{${endings(folder)},json}`);
   return globSync(patterns).filter(
     (path) => !/\/(tests?|benchmarks?|examples?)\//.test(path) && statSync(path).isFile(),
   );

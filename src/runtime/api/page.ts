@@ -33,7 +33,9 @@ export class Page {
       .filter((url) => /^http:\/\/[a-z\d.-]+:\d+$/i.test(url));
     this.#policy = [
       "default-src 'none'",
-      ...['script', 'style', 'img', 'worker'].map((kind) => `${kind}-src 'self'`),
+      // The simulator runs Lua as WebAssembly.
+      "script-src 'self' 'wasm-unsafe-eval'",
+      ...['style', 'img', 'worker'].map((kind) => `${kind}-src 'self'`),
       `connect-src 'self' ${urls.join(' ')}`,
       ...['base-uri', 'form-action', 'frame-ancestors'].map((name) => `${name} 'none'`),
     ].join('; ');

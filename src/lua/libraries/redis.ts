@@ -1,0 +1,203 @@
+/** The table `redis`, by which a script reaches its host. */
+import { sha1Hex } from '../../base/sha1.ts';
+import { Arguments } from '../../core/commands/arguments.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
+import { ABORT_SCRIPT, SCRIPT_OUTCOME, type ScriptHost } from '../../core/script-engine.ts';
+import { copyFuel, FUEL } from '../limits.ts';
+import { type Lua, TYPE } from '../lua.ts';
+import { Stop } from '../machine.ts';
+import { formatExact, numberFuel } from '../numbers.ts';
+import { type Names, pushError, ReplyReader } from '../replies.ts';
+
+const ABORTED = new Stop(SCRIPT_OUTCOME.ABORTED);
+const LOG_LINE_BYTES_MAX = 1024;
+const WRONG_ARGUMENTS = 'ERR wrong number or type of arguments';
+
+const CONSTANTS = {
+  ...{ LOG_DEBUG: 0, LOG_VERBOSE: 1, LOG_NOTICE: 2, LOG_WARNING: 3 },
+  ...{ REPL_NONE: 0, REPL_AOF: 1, REPL_SLAVE: 2, REPL_REPLICA: 2, REPL_ALL: 3 },
+  ...{ REDIS_VERSION: '7.2.0', REDIS_VERSION_NUM: 0x07_02_00 },
+};
+
+export class RedisLibrary {
+  readonly #lua: Lua;
+  readonly #names: Names;
+  readonly #reader: ReplyReader;
+  readonly #words = new Arguments();
+  readonly #reply = new RespWriter();
+  #host: ScriptHost | null = null;
+
+  constructor(lua: Lua, names: Names) {
+    this.#lua = lua;
+    this.#names = names;
+    this.#reader = new ReplyReader(lua, names);
+  }
+
+  get isResp3(): boolean {
+    return this.#reply.isResp3;
+  }
+
+  begin(host: ScriptHost): void {
+    this.#host = host;
+    this.#reply.isResp3 = false;
+  }
+
+  end(): void {
+    this.#host = null;
+    this.#reply.arena.rewind();
+  }
+
+  /** Fills the table on top. */
+  define(): void {
+    const lua = this.#lua;
+    const answer = (value: boolean) => () => {
+      lua.pushBoolean(value);
+      return 1;
+    };
+    lua.define({
+      ...CONSTANTS,
+      call: () => (this.#call() ? 1 : lua.raise()),
+      pcall: () => {
+        this.#call();
+        return 1;
+      },
+      acl_check_cmd: () => this.#checkRights(),
+      error_reply: () => this.#errorReply(),
+      status_reply: () => this.#statusReply(),
+      sha1hex: () => this.#sha1(),
+      setresp: () => this.#setVersion(),
+      set_repl: () => this.#setReplication(),
+      log: () => this.#log(),
+      replicate_commands: answer(true),
+      // Redis' debugger is never on.
+      breakpoint: answer(false),
+      debug: () => 0,
+    });
+  }
+
+  #fail(text: string): never {
+    pushError(this.#lua, this.#names, `ERR ${text}`);
+    return this.#lua.raise();
+  }
+
+  /** Pushes the reply. Returns false if it is an error. */
+  #call(): boolean {
+    if (!this.#readWords()) return false;
+    const { arena } = this.#reply;
+    arena.rewind();
+    const fuel = this.#host!.call(this.#words, this.#reply);
+    if (fuel === ABORT_SCRIPT) throw ABORTED;
+    this.#lua.c.burn(Math.min(fuel, 0x7fff_ffff));
+    this.#reader.push(arena.bytes, arena.start);
+    return arena.bytes[arena.start] !== 0x2d;
+  }
+
+  /** Pushes an error and returns false if the arguments are not words. */
+  #readWords(): boolean {
+    const lua = this.#lua;
+    const count = lua.top;
+    let problem = count === 0 ? 'Please specify at least one argument for this redis lib call' : '';
+    this.#words.begin(lua.bytes, count);
+    for (let index = 1; index <= count && problem === ''; index++) {
+      if (lua.type(index) === TYPE.NUMBER) this.#spell(index);
+      if (lua.type(index) === TYPE.STRING) {
+        lua.c.burn(FUEL.VALUE + copyFuel(lua.length(index)));
+        this.#words.push(lua.stringAt(index), lua.length(index));
+      } else problem = 'Lua redis lib command arguments must be strings or integers';
+    }
+    if (problem !== '') pushError(lua, this.#names, `ERR ${problem}`);
+    return problem === '';
+  }
+
+  /** Replaces a number by its text. Lua's own conversion would keep only 14 digits. */
+  #spell(index: number): void {
+    const lua = this.#lua;
+    const value = lua.number(index);
+    if (Number.isNaN(value)) lua.makeString(index);
+    else {
+      lua.c.burn(numberFuel(value));
+      lua.pushText(formatExact(value));
+      lua.c.lua_replace(lua.state, index);
+    }
+  }
+
+  #checkRights(): number {
+    if (!this.#readWords()) this.#lua.raise();
+    this.#lua.c.burn(FUEL.SLOW_NUMBER * this.#words.count);
+    const may = this.#host!.mayCall(this.#words);
+    if (may === null) this.#fail('Invalid command passed to redis.acl_check_cmd()');
+    this.#lua.pushBoolean(may);
+    return 1;
+  }
+
+  #errorReply(): number {
+    const lua = this.#lua;
+    const isValid = lua.top === 1 && lua.type(1) === TYPE.STRING;
+    const text = isValid ? lua.cText(lua.stringAt(1)).replace(/^-/, '') : WRONG_ARGUMENTS;
+    lua.c.burn(4 * text.length);
+    pushError(lua, this.#names, text);
+    return 1;
+  }
+
+  #statusReply(): number {
+    const lua = this.#lua;
+    if (lua.top === 1 && lua.type(1) === TYPE.STRING) {
+      lua.pushTable();
+      lua.pushInterned(this.#names.ok);
+      lua.pushCopy(1);
+      lua.setPair();
+    } else pushError(lua, this.#names, WRONG_ARGUMENTS);
+    return 1;
+  }
+
+  #sha1(): number {
+    const lua = this.#lua;
+    if (lua.top !== 1) this.#fail('wrong number of arguments');
+    if (!lua.makeString(1)) lua.pushText('');
+    const at = lua.stringAt(-1);
+    lua.c.burn(2 * FUEL.SLOW_NUMBER + 6 * lua.length(-1));
+    lua.pushText(sha1Hex(lua.bytes, at, at + lua.length(-1)));
+    return 1;
+  }
+
+  /** The first argument as an integer. What is not a number counts as 0. */
+  #choice(): number {
+    return Math.trunc(this.#lua.c.lua_tonumber(this.#lua.state, 1));
+  }
+
+  #setVersion(): number {
+    if (this.#lua.top !== 1) this.#fail('redis.setresp() requires one argument.');
+    const version = this.#choice();
+    if (version !== 2 && version !== 3) this.#fail('RESP version must be 2 or 3.');
+    this.#reply.isResp3 = version === 3;
+    return 0;
+  }
+
+  /** Only checks its argument: every replica runs the whole script. */
+  #setReplication(): number {
+    if (this.#lua.top !== 1) this.#fail('redis.set_repl() requires one argument.');
+    const flags = this.#choice();
+    if (flags >= 0 && flags <= CONSTANTS.REPL_ALL) return 0;
+    return this.#fail(
+      'Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.',
+    );
+  }
+
+  #log(): number {
+    const lua = this.#lua;
+    if (lua.top < 2) this.#fail('redis.log() requires two arguments or more.');
+    const isNumber = lua.c.lua_isnumber(lua.state, 1) !== 0;
+    if (!isNumber) this.#fail('First argument must be a number (log level).');
+    const level = this.#choice();
+    if (!(level >= 0 && level <= CONSTANTS.LOG_WARNING)) this.#fail('Invalid debug level.');
+    lua.c.burn(FUEL.LOG_LINE + FUEL.VALUE * lua.top);
+    let line = '';
+    for (let index = 2; index <= lua.top && line.length < LOG_LINE_BYTES_MAX; index++) {
+      if (!lua.makeString(index)) continue;
+      const length = Math.min(lua.length(index), LOG_LINE_BYTES_MAX);
+      line += (index > 2 ? ' ' : '') + lua.textAt(lua.stringAt(index), length);
+    }
+    this.#host!.log(level | 0, line.slice(0, LOG_LINE_BYTES_MAX));
+    return 0;
+  }
+}

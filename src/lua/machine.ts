@@ -1,0 +1,164 @@
+/** One instance of Lua's module: its memory, its imports, and the images that reset it. */
+import { concatBytes } from '../base/bytes.ts';
+import { sha1Hex } from '../base/sha1.ts';
+import { SCRIPT_OUTCOME, type ScriptOutcome } from '../core/script-engine.ts';
+import { copyFuel, DEPTH_MAX, FUEL } from './limits.ts';
+import { functionType, HEADER, name, SECTION, section } from './wasm/encoding.ts';
+import type { LuaExports } from './wasm/exports.ts';
+import { ADDRESS, MODULE_SHA1 } from './wasm/layout.ts';
+import { meter } from './wasm/meter.ts';
+
+type Imports = Record<string, Record<string, unknown>>;
+
+declare const WebAssembly: {
+  readonly Module: {
+    new (bytes: Uint8Array): object;
+    imports(module: object): readonly { readonly module: string; readonly name: string }[];
+  };
+  readonly Instance: new (module: object, imports: Imports) => { readonly exports: unknown };
+  readonly RuntimeError: new () => Error;
+};
+
+/** Thrown to end a run. Lua cannot catch it. */
+export class Stop {
+  readonly outcome: ScriptOutcome;
+
+  constructor(outcome: ScriptOutcome) {
+    this.outcome = outcome;
+  }
+}
+
+export const OUT_OF_MEMORY = new Stop(SCRIPT_OUTCOME.OUT_OF_MEMORY);
+
+/** Thrown for C's `longjmp`, by which Lua raises an error. */
+const LONG_JUMP = Symbol('longjmp');
+
+/** All memory that a run can read before it writes it. */
+export interface Image {
+  readonly variables: Uint8Array;
+  readonly heap: Uint8Array;
+}
+
+export class Machine {
+  readonly c: LuaExports;
+  readonly bytes: Uint8Array;
+  readonly words: Int32Array;
+  readonly doubles: Float64Array;
+  /** Modules that turn a JavaScript function into one for the table, by number of parameters. */
+  readonly #adapters: object[] = [];
+  /** Functions of the table, which is slow to read. */
+  readonly #callees: ((a: number, b: number) => void)[] = [];
+
+  constructor(binary: Uint8Array) {
+    if (sha1Hex(binary) !== MODULE_SHA1) {
+      throw new Error('liblua5.1.wasm is not the file that this version needs. Install it again.');
+    }
+    const module = new WebAssembly.Module(meter(binary));
+    this.c = new WebAssembly.Instance(module, this.#imports(module)).exports as LuaExports;
+    const { buffer } = this.c.memory;
+    this.bytes = new Uint8Array(buffer);
+    this.words = new Int32Array(buffer);
+    this.doubles = new Float64Array(buffer);
+    this.begin(0x7fff_ffff);
+    this.c.__wasm_call_ctors();
+  }
+
+  /** Makes `run` callable from C, and returns its pointer. */
+  addFunction(run: (a: number, b: number, c: number) => number): number {
+    this.#adapters[run.length] ??= new WebAssembly.Module(adapter(run.length));
+    const { exports } = new WebAssembly.Instance(this.#adapters[run.length]!, { host: { run } });
+    const table = this.c.__indirect_function_table;
+    const slot = table.grow(1);
+    table.set(slot, (exports as { readonly run: unknown }).run);
+    return slot;
+  }
+
+  capture(): Image {
+    return {
+      variables: this.bytes.slice(ADDRESS.VARIABLES, ADDRESS.STACK_LIMIT),
+      heap: this.bytes.slice(ADDRESS.HEAP, this.#heapEnd),
+    };
+  }
+
+  /** Also erases what the last run has left behind the image. Returns the bytes written. */
+  restore({ variables, heap }: Image): number {
+    const imageEnd = ADDRESS.HEAP + heap.length;
+    const usedEnd = this.#heapEnd;
+    if (usedEnd > imageEnd) this.bytes.fill(0, imageEnd, usedEnd);
+    this.bytes.set(variables, ADDRESS.VARIABLES);
+    this.bytes.set(heap, ADDRESS.HEAP);
+    return Math.max(usedEnd, imageEnd) - ADDRESS.HEAP;
+  }
+
+  /** Resets what is not in memory. A trap may have left it in any state. */
+  begin(fuel: number): void {
+    const { c } = this;
+    c.setDepth(DEPTH_MAX);
+    c.setFuel(1);
+    c.stackRestore(ADDRESS.HEAP);
+    c.setFuel(fuel);
+  }
+
+  /** Why the run ended. Anything else is thrown again: it must never become a result. */
+  outcomeOf(thrown: unknown): ScriptOutcome {
+    if (thrown instanceof Stop) return thrown.outcome;
+    if (!(thrown instanceof WebAssembly.RuntimeError)) throw thrown;
+    return this.c.fuel() < 0 ? SCRIPT_OUTCOME.OUT_OF_FUEL : SCRIPT_OUTCOME.OUT_OF_MEMORY;
+  }
+
+  get #heapEnd(): number {
+    return this.words[ADDRESS.HEAP_END >> 2]!;
+  }
+
+  /** All other imports, such as files, clocks and more memory, end the run. */
+  #imports(module: object): Imports {
+    const working: Record<string, unknown> = {
+      // Fails, so the C library starts with an empty environment.
+      environ_sizes_get: () => 1,
+      invoke_vii: (slot: number, a: number, b: number) => this.#protect(slot, a, b),
+      _emscripten_throw_longjmp: () => {
+        this.c.burn(FUEL.THROW);
+        throw LONG_JUMP;
+      },
+      emscripten_memcpy_js: (to: number, from: number, length: number) => {
+        this.c.burn(copyFuel(length));
+        this.bytes.copyWithin(to, from, from + length);
+      },
+    };
+    const refuse = (): never => {
+      throw OUT_OF_MEMORY;
+    };
+    const imports: Imports = {};
+    for (const { module: from, name: field } of WebAssembly.Module.imports(module)) {
+      imports[from] = { ...imports[from], [field]: working[field] ?? refuse };
+    }
+    return imports;
+  }
+
+  /** Calls a C function on behalf of `setjmp`. */
+  #protect(slot: number, a: number, b: number): void {
+    const { c } = this;
+    const stack = c.stackSave();
+    const depth = c.depth();
+    c.burn(FUEL.HOST_CALL);
+    this.#callees[slot] ??= c.__indirect_function_table.get(slot);
+    try {
+      this.#callees[slot]!(a, b);
+    } catch (thrown) {
+      if (thrown !== LONG_JUMP) throw thrown;
+      c.setDepth(depth);
+      c.stackRestore(stack);
+      c.setThrew(1, 0);
+    }
+  }
+}
+
+/** A module that exports its one import. */
+function adapter(parameters: number): Uint8Array {
+  return concatBytes([
+    Uint8Array.from(HEADER),
+    section(SECTION.TYPE, Uint8Array.of(1, ...functionType(parameters, 1))),
+    section(SECTION.IMPORT, Uint8Array.of(1, ...name('host'), ...name('run'), 0, 0)),
+    section(SECTION.EXPORT, Uint8Array.of(1, ...name('run'), 0, 0)),
+  ]);
+}

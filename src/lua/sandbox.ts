@@ -1,0 +1,211 @@
+/** The Lua state that scripts see, and how one script is compiled and called in it. */
+import type { RespWriter } from '../core/commands/writer.ts';
+import {
+  SCRIPT_OUTCOME,
+  type Script,
+  type ScriptHost,
+  type ScriptOutcome,
+  type ScriptRun,
+} from '../core/script-engine.ts';
+import { shebangBytes } from '../core/shebang.ts';
+import { addHooks } from './hooks.ts';
+import { compileText, defineBase, missingGlobal } from './libraries/base.ts';
+import { BIT } from './libraries/bit.ts';
+import { pushCjson } from './libraries/cjson.ts';
+import { cmsgpack } from './libraries/cmsgpack.ts';
+import { defineFormat } from './libraries/format.ts';
+import { Random } from './libraries/random.ts';
+import { RedisLibrary } from './libraries/redis.ts';
+import { struct } from './libraries/struct.ts';
+import { GLOBALS, Lua, SCRATCH, TYPE } from './lua.ts';
+import { type Machine, OUT_OF_MEMORY } from './machine.ts';
+import { Output } from './output.ts';
+import { internNames, type Names, ReplyWriter, trimLines } from './replies.ts';
+import { FIELD } from './wasm/layout.ts';
+
+const COLLECT = 2;
+const RUNTIME_ERROR = 2;
+const MEMORY_ERROR = 4;
+/** The error handler lies at the bottom of the stack, below the compiled script. */
+const HANDLER = 1;
+const ERROR_BYTES_MAX = 64 * 1024;
+
+export class Sandbox {
+  readonly #lua: Lua;
+  readonly #mainState: number;
+  readonly #names: Names;
+  readonly #redis: RedisLibrary;
+  readonly #random = new Random();
+  readonly #output: Output;
+  readonly #writer: ReplyWriter;
+  readonly #chunkName: number;
+  readonly #keysName: number;
+  readonly #argumentsName: number;
+  readonly #globals: number;
+  /** Where the error was raised that ended the script. */
+  #errorPlace = '';
+
+  constructor(machine: Machine) {
+    const lua = new Lua(machine);
+    this.#lua = lua;
+    addHooks(lua);
+    this.#mainState = lua.c.luaL_newstate();
+    lua.state = this.#mainState;
+    this.#names = internNames(lua);
+    this.#redis = new RedisLibrary(lua, this.#names);
+    this.#output = new Output(lua);
+    this.#writer = new ReplyWriter(lua, this.#names);
+    this.#chunkName = lua.intern('@user_script') + FIELD.STRING_BYTES;
+    this.#keysName = lua.intern('KEYS');
+    this.#argumentsName = lua.intern('ARGV');
+    this.#openLibraries();
+    lua.pushCopy(GLOBALS);
+    this.#globals = lua.pointer(-1);
+    lua.define({ KEYS: 0, ARGV: 0 });
+    lua.pushTable();
+    lua.define({ __index: missingGlobal });
+    lua.c.lua_setmetatable(lua.state, -2);
+    this.#freeze();
+    lua.pushText('');
+    this.#freeze();
+    lua.pushFunction(() => this.#notePlace());
+    lua.c.lua_gc(lua.state, COLLECT, 0);
+  }
+
+  /** Leaves the script on the stack, or returns the error. */
+  compile({ source }: Script): string | null {
+    const lua = this.#lua;
+    lua.state = this.#mainState;
+    const from = shebangBytes(source);
+    lua.pushBytes(source, from, source.length - from);
+    const status = compileText(lua, this.#chunkName);
+    if (status === MEMORY_ERROR) throw OUT_OF_MEMORY;
+    if (status !== 0) return this.#errorText();
+    lua.c.lua_replace(lua.state, -2);
+    lua.c.lua_gc(lua.state, COLLECT, 0);
+    return null;
+  }
+
+  /** Calls the script on the stack. `end` must follow, also after an exception. */
+  call(run: ScriptRun, host: ScriptHost, out: RespWriter): ScriptOutcome {
+    const lua = this.#lua;
+    lua.state = this.#mainState;
+    this.#redis.begin(host);
+    this.#random.seed(run.seed);
+    lua.setReadOnly(this.#globals, false);
+    this.#setList(this.#keysName, run, run.firstKey, run.firstKey + run.keys);
+    this.#setList(this.#argumentsName, run, run.firstKey + run.keys, run.args.count);
+    lua.setReadOnly(this.#globals, true);
+    const status = lua.protectedCall(0, 1, HANDLER);
+    if (status === MEMORY_ERROR) throw OUT_OF_MEMORY;
+    if (status === 0) {
+      this.#writer.hasBooleans = this.#redis.isResp3;
+      this.#writer.write(out);
+      return SCRIPT_OUTCOME.REPLY;
+    }
+    const place = status === RUNTIME_ERROR ? `, on ${this.#errorPlace}` : '';
+    out.error(`${trimLines(this.#raised())} script: ${run.script.sha}${place}.`);
+    return SCRIPT_OUTCOME.ERROR;
+  }
+
+  end(): void {
+    this.#redis.end();
+    this.#output.clear();
+  }
+
+  #openLibraries(): void {
+    const lua = this.#lua;
+    const { c, state } = lua;
+    c.luaopen_base(state);
+    c.luaopen_table(state);
+    c.luaopen_math(state);
+    this.#random.define(lua);
+    // It needs a stack of its own.
+    lua.pushFunction(() => c.luaopen_string(state));
+    c.lua_call(state, 0, 1);
+    defineFormat(lua, this.#output);
+    c.lua_settop(state, 0);
+
+    lua.pushCopy(GLOBALS);
+    defineBase(lua, this.#names);
+    const libraries = { bit: BIT, cmsgpack: cmsgpack(this.#output), struct: struct(this.#output) };
+    for (const [name, fields] of Object.entries(libraries)) {
+      lua.pushTable();
+      lua.define(fields);
+      this.#publish(name);
+    }
+    pushCjson(lua, this.#output);
+    this.#publish('cjson');
+    lua.pushTable();
+    this.#redis.define();
+    this.#publish('redis', 'server');
+    lua.pop();
+  }
+
+  /** Pops a value into globals. */
+  #publish(...names: readonly string[]): void {
+    const lua = this.#lua;
+    for (const name of names) {
+      lua.pushText(name);
+      lua.pushCopy(-2);
+      lua.c.lua_rawset(lua.state, GLOBALS);
+    }
+    lua.pop();
+  }
+
+  /** Pops a value, and makes all tables read-only that it leads to. */
+  #freeze(): void {
+    const lua = this.#lua;
+    const isTable = lua.type(-1) === TYPE.TABLE;
+    if (isTable && !lua.isReadOnly(lua.pointer(-1))) {
+      lua.setReadOnly(lua.pointer(-1), true);
+      for (lua.pushNil(); lua.next(); ) this.#freeze();
+      if (lua.c.lua_getmetatable(lua.state, -1) !== 0) this.#freeze();
+    } else if (!isTable && lua.c.lua_getmetatable(lua.state, -1) !== 0) this.#freeze();
+    lua.pop();
+  }
+
+  #setList(name: number, { args }: ScriptRun, from: number, to: number): void {
+    const lua = this.#lua;
+    lua.pushInterned(name);
+    lua.pushTable(to - from);
+    for (let word = from; word < to; word++) {
+      lua.pushBytes(args.source, args.at[word]!, args.bytes[word]!);
+      lua.setItem(word - from + 1);
+    }
+    lua.c.lua_rawset(lua.state, GLOBALS);
+  }
+
+  /** The error handler. The place is that of the function that raised, or of its caller if it is C. */
+  #notePlace(): number {
+    const lua = this.#lua;
+    const { c, state, machine } = lua;
+    const field = (offset: number): number => machine.words[(SCRATCH + offset) >> 2]!;
+    for (let level = 1; level <= 2 && c.lua_getstack(state, level, SCRATCH) !== 0; level++) {
+      c.lua_getinfo(state, lua.writeText(SCRATCH + 256, 'Sl'), SCRATCH);
+      const source = lua.cText(field(FIELD.DEBUG_SOURCE)).slice(0, ERROR_BYTES_MAX);
+      this.#errorPlace = `${source}:${field(FIELD.DEBUG_LINE)}`;
+      if (lua.cText(field(FIELD.DEBUG_WHAT)) !== 'C') break;
+    }
+    return 1;
+  }
+
+  /** The error reply for the value on top. */
+  #raised(): string {
+    const lua = this.#lua;
+    if (lua.type(-1) === TYPE.TABLE) {
+      lua.getField(this.#names.err);
+      return lua.makeString(-1) ? this.#errorText() : 'ERR unknown error';
+    }
+    lua.pushText('tostring');
+    lua.c.lua_rawget(lua.state, GLOBALS);
+    lua.pushCopy(-2);
+    lua.c.lua_call(lua.state, 1, 1);
+    return `ERR ${this.#errorText()}`;
+  }
+
+  #errorText(): string {
+    const lua = this.#lua;
+    return lua.textAt(lua.stringAt(-1), Math.min(lua.length(-1), ERROR_BYTES_MAX)).split('\0')[0]!;
+  }
+}

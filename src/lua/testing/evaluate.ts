@@ -1,0 +1,56 @@
+/** Runs scripts on an engine alone, with a host that knows a few commands. */
+import { sha1Hex } from '../../base/sha1.ts';
+import { Arguments, latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
+import {
+  ABORT_SCRIPT,
+  type Script,
+  type ScriptEngine,
+  type ScriptHost,
+  type ScriptOutcome,
+} from '../../core/script-engine.ts';
+import { luaEngine } from '../index.ts';
+
+export interface Options {
+  readonly engine: ScriptEngine;
+  readonly keys: readonly string[];
+  readonly args: readonly string[];
+  readonly isResp3: boolean;
+  readonly fuel: number;
+  readonly seed: number;
+}
+
+export interface Evaluated {
+  readonly outcome: ScriptOutcome;
+  readonly reply: string;
+  readonly fuel: number;
+  readonly log: readonly string[];
+}
+
+export function scriptOf(text: string): Script {
+  const source = latin1Bytes(text);
+  return { sha: sha1Hex(source), source };
+}
+
+/** ECHO is Redis' command. RAW answers with its argument as RESP, and ABORT ends the script. */
+export function evaluate(text: string, options: Partial<Options> = {}): Evaluated {
+  const { engine = luaEngine(), keys = [], args = [], fuel = 20_000_000, seed = 0 } = options;
+  const log: string[] = [];
+  const host: ScriptHost = {
+    call(words, reply) {
+      if (words.is(0, 'ABORT')) return ABORT_SCRIPT;
+      if (words.is(0, 'RAW')) reply.raw(words.text(1));
+      else if (words.is(0, 'ECHO')) reply.string(words.text(1));
+      else reply.error('ERR Unknown Redis command called from script');
+      return 300;
+    },
+    mayCall: (words) => (words.is(0, 'ECHO') ? true : null),
+    log: (level, line) => log.push(`${level} ${line}`),
+  };
+  const out = new RespWriter();
+  out.isResp3 = options.isResp3 ?? false;
+  const words = Arguments.of([...keys, ...args].map(latin1Bytes));
+  const run = { script: scriptOf(text), args: words, firstKey: 0, keys: keys.length, fuel, seed };
+  const outcome = engine.run(run, host, out);
+  return { outcome, reply: latin1(out.arena.take()), fuel: engine.fuelUsed, log };
+}

@@ -1,0 +1,50 @@
+/** Facts about the one build of Lua 5.1.5 that we run. Its hash guards them all. */
+
+/** A new module, or any change to what fuel counts, needs a new feature level. */
+export const MODULE_SHA1 = 'bbe5457fd6b5bcbf0da875655dc24126fd398391';
+
+export const MODULE = {
+  IMPORTED_FUNCTIONS: 27,
+  GLOBALS: 4,
+  TABLE_SLOTS: 177,
+} as const;
+
+/** Indexes of the functions that we patch or whose calls we replace. */
+export const FUNCTION = {
+  lua_tointeger: 48,
+  luaD_precall: 236,
+  luaO_str2d: 347,
+  luaH_set: 418,
+  luaH_setnum: 419,
+  luaV_tostring: 441,
+  sprintf: 498,
+} as const;
+
+/** constants | variables | C stack, which grows downwards | heap */
+export const ADDRESS = {
+  VARIABLES: 24_576,
+  /** The variable that holds the end of the heap. It only grows. */
+  HEAP_END: 26_556,
+  STACK_LIMIT: 30_272,
+  HEAP: 4_224_576,
+} as const;
+
+/** Offsets in Lua's structures (lobject.h, lstate.h, lua.h), with pointers of 32 bits. */
+export const FIELD = {
+  STATE_TOP: 8,
+  STATE_BASE: 12,
+  VALUE_TYPE: 8,
+  STRING_LENGTH: 12,
+  STRING_BYTES: 16,
+  TABLE_MARKS: 5,
+  PROTO_PARAMETERS: 73,
+  PROTO_STACK_SIZE: 75,
+  DEBUG_WHAT: 12,
+  DEBUG_SOURCE: 16,
+  DEBUG_LINE: 20,
+} as const;
+
+export const VALUE_BYTES = 16;
+
+/** The one bit of a table's marks that the collector neither reads nor changes. */
+export const READ_ONLY_MARK = 0x80;

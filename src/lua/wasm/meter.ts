@@ -1,0 +1,155 @@
+/**
+ * Rewrites Lua's module so that each run is bounded, and equal on all machines.
+ *
+ * 1. Each function entry and each round of a loop burns one unit of fuel.
+ * 2. Each function that calls another takes one level of depth until it returns.
+ * 3. A counter below zero traps. Lua cannot catch a trap.
+ * 4. Arithmetic gives one NaN, the one of x86-64. WebAssembly leaves its sign open.
+ * 5. The memory has a fixed size.
+ */
+import { assert } from '../../base/assert.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { MEMORY_BYTES } from '../limits.ts';
+import {
+  type Code,
+  f64,
+  functionType,
+  HEADER,
+  i32,
+  name,
+  OP,
+  Reader,
+  SECTION,
+  section,
+  sized,
+  TYPE,
+  unsigned,
+} from './encoding.ts';
+import { MODULE } from './layout.ts';
+import { HOOK_TYPES, type Patch, patches } from './patches.ts';
+
+const PAGE_BYTES = 65_536;
+const FUEL = MODULE.GLOBALS;
+const DEPTH = MODULE.GLOBALS + 1;
+const NAN = f64(0xfff8);
+
+const take = (counter: number, amount: Code): Code => [
+  ...[OP.GLOBAL_GET, counter, ...amount, OP.I32_SUB, OP.GLOBAL_SET, counter],
+  ...[OP.GLOBAL_GET, counter, ...i32(0), OP.I32_LT_S, OP.IF, TYPE.NONE, OP.UNREACHABLE, OP.END],
+];
+
+const BURN = take(FUEL, i32(1));
+const ENTER = take(DEPTH, i32(1));
+const LEAVE = [OP.GLOBAL_GET, DEPTH, ...i32(1), OP.I32_ADD, OP.GLOBAL_SET, DEPTH];
+const PARAMETER = [OP.LOCAL_GET, 0];
+
+/** The exports by which the host uses the counters: name, parameters and code. */
+const ACCESSORS: readonly (readonly [string, number, Code])[] = [
+  ['fuel', 0, [OP.GLOBAL_GET, FUEL]],
+  ['setFuel', 1, [...PARAMETER, OP.GLOBAL_SET, FUEL]],
+  ['burn', 1, take(FUEL, PARAMETER)],
+  ['depth', 0, [OP.GLOBAL_GET, DEPTH]],
+  ['setDepth', 1, [...PARAMETER, OP.GLOBAL_SET, DEPTH]],
+  ['descend', 1, take(DEPTH, PARAMETER)],
+];
+const ACCESSOR_TYPES = [functionType(0, 1), functionType(1, 0)];
+
+interface Signature {
+  readonly parameters: number;
+  /** As the type of a block. */
+  readonly result: number;
+}
+
+export function meter(module: Uint8Array): Uint8Array {
+  const sections = new Map<number, Uint8Array>();
+  for (const reader = new Reader(module.subarray(HEADER.length)); !reader.isDone; ) {
+    sections.set(reader.byte(), reader.sized());
+  }
+  const types = readList(sections.get(SECTION.TYPE)!, readSignature);
+  const signatures = readList(sections.get(SECTION.FUNCTION)!, (from) => types[from.unsigned()]!);
+  const patchOf = patches(types.length + ACCESSOR_TYPES.length);
+  const bodies = readList(sections.get(SECTION.CODE)!, (from) => from.sized()).map((body, at) =>
+    sized(meterBody(body, signatures[at]!, patchOf.get(MODULE.IMPORTED_FUNCTIONS + at))),
+  );
+  sections.set(SECTION.CODE, concatBytes([Uint8Array.from(unsigned(bodies.length)), ...bodies]));
+  const pages = unsigned(MEMORY_BYTES / PAGE_BYTES);
+  sections.set(SECTION.MEMORY, Uint8Array.of(1, 1, ...pages, ...pages));
+
+  const append = (id: number, ...items: readonly Code[]): void => {
+    sections.set(id, withItems(sections.get(id)!, items));
+  };
+  const counter = [TYPE.I32, 1, ...i32(0), OP.END];
+  const first = MODULE.IMPORTED_FUNCTIONS + bodies.length;
+  append(SECTION.GLOBAL, counter, counter);
+  append(SECTION.TYPE, ...ACCESSOR_TYPES, ...HOOK_TYPES);
+  append(SECTION.FUNCTION, ...ACCESSORS.map(([, parameters]) => [types.length + parameters]));
+  append(
+    SECTION.EXPORT,
+    ...ACCESSORS.map(([text], at) => [...name(text), 0, ...unsigned(first + at)]),
+  );
+  append(SECTION.CODE, ...ACCESSORS.map(([, , code]) => [code.length + 2, 0, ...code, OP.END]));
+  const parts = [...sections].map(([id, content]) => section(id, content));
+  return concatBytes([Uint8Array.from(HEADER), ...parts]);
+}
+
+function readList<Item>(content: Uint8Array, read: (from: Reader) => Item): Item[] {
+  const reader = new Reader(content);
+  return Array.from({ length: reader.unsigned() }, () => read(reader));
+}
+
+function readSignature(reader: Reader): Signature {
+  reader.byte();
+  return { parameters: reader.sized().length, result: reader.sized()[0] ?? TYPE.NONE };
+}
+
+function withItems(list: Uint8Array, items: readonly Code[]): Uint8Array {
+  const reader = new Reader(list);
+  const count = Uint8Array.from(unsigned(reader.unsigned() + items.length));
+  return concatBytes([count, list.subarray(reader.at), Uint8Array.from(items.flat())]);
+}
+
+function meterBody(body: Uint8Array, signature: Signature, patch: Patch | undefined): Uint8Array {
+  const reader = new Reader(body);
+  const groups = reader.unsigned();
+  const groupsAt = reader.at;
+  let locals = signature.parameters;
+  for (let group = 0; group < groups; group++, reader.byte()) locals += reader.unsigned();
+  const out = [...unsigned(groups + 1), ...body.subarray(groupsAt, reader.at), 1, TYPE.F64];
+  const spare = [OP.LOCAL_GET, ...unsigned(locals)];
+  const canonical = [OP.LOCAL_TEE, ...unsigned(locals), ...NAN, ...spare, ...spare, OP.F64_EQ];
+
+  const code = patched(body.subarray(reader.at), patch);
+  const calls = hasCall(code);
+  // The block takes the place of the function's own label, so branches keep their numbers.
+  out.push(...BURN, ...(calls ? ENTER : []), OP.BLOCK, signature.result);
+  for (const from = new Reader(code); !from.isDone; ) {
+    let { at } = from;
+    const op = from.instruction();
+    if (op === OP.RETURN && calls) out.push(...LEAVE);
+    while (at < from.at) out.push(code[at++]!);
+    if (op === OP.LOOP) out.push(...BURN);
+    else if (op >= OP.F64_CEIL && op <= OP.F64_MAX) out.push(...canonical, OP.SELECT);
+  }
+  out.push(...(calls ? LEAVE : []), OP.END);
+  return new Uint8Array(out);
+}
+
+function hasCall(code: Uint8Array): boolean {
+  for (const reader = new Reader(code); !reader.isDone; ) {
+    const op = reader.instruction();
+    if (op === OP.CALL || op === OP.CALL_INDIRECT) return true;
+  }
+  return false;
+}
+
+function patched(code: Uint8Array, patch: Patch | undefined): Uint8Array {
+  if (patch === undefined) return code;
+  const replaced = patch.replaces ?? [];
+  const reader = new Reader(code);
+  while (!replaced.every((byte, n) => code[reader.at + n] === byte)) {
+    reader.instruction();
+    assert(!reader.isDone, 'internal', 'a patch of Lua does not fit');
+  }
+  const rest = code.subarray(reader.at + replaced.length);
+  return concatBytes([code.subarray(0, reader.at), Uint8Array.from(patch.code), rest]);
+}

@@ -40,7 +40,7 @@ export interface RespReply {
 export const textOf = ({ value }: RespReply): string | null =>
   value === null ? null : latin1(value);
 
-const KINDS = '+-:_$=*~%';
+const KINDS = '+-:,#(_$=*~%';
 const DEPTH_MAX = 32;
 
 export class RespReader {
@@ -71,7 +71,7 @@ export class RespReader {
     if (end === 0) return null;
     const line = source.subarray(at + 1, end - 2);
     const items: RespReply[] = [];
-    let value = '+-:'.includes(kind) ? line : null;
+    let value = '+-:,#('.includes(kind) ? line : null;
     const size = value !== null || kind === '_' ? -1 : Number(latin1(line));
     if (!Number.isSafeInteger(size)) return this.#break();
     if (size >= 0 && (kind === '$' || kind === '=')) {

@@ -92,7 +92,7 @@ function load(lua: Lua): number {
   return loaded(lua, compileText(lua, name));
 }
 
-/** Gives the text of an error reply, not its table. */
+/** Gives the text of an error reply, not its table. Any other table is followed by its `err`. */
 function pcall(lua: Lua, names: Names): number {
   const values = lua.top;
   lua.pushBoolean(true);
@@ -102,7 +102,6 @@ function pcall(lua: Lua, names: Names): number {
   if (lua.type(-1) === TYPE.TABLE) {
     const type = lua.getField(names.err);
     if (type === TYPE.STRING || type === TYPE.NUMBER) lua.c.lua_replace(lua.state, -2);
-    else lua.pop();
   }
   lua.pushBoolean(false);
   lua.c.lua_replace(lua.state, 1);

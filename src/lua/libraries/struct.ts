@@ -141,9 +141,9 @@ function popLength(lua: Lua, before: number): number {
 function size(lua: Lua): number {
   let offset = 0;
   for (const fields = new Fields(lua); fields.next(); ) {
-    if (fields.letter === 's') lua.failArgument(1, "options 's' has no fixed size");
+    if (fields.letter === 's') lua.failArgument(1, "option 's' has no fixed size");
     if (fields.letter === 'c' && fields.size === 0) {
-      lua.failArgument(1, "options 'c0' has no fixed size");
+      lua.failArgument(1, "option 'c0' has no fixed size");
     }
     offset += fields.padding(offset) + fields.size;
   }

@@ -13,6 +13,8 @@ export const MODULE = {
 export const FUNCTION = {
   lua_tointeger: 48,
   luaD_precall: 236,
+  luaX_lexerror: 291,
+  read_long_string: 299,
   luaO_str2d: 347,
   luaH_set: 418,
   luaH_setnum: 419,
@@ -22,6 +24,8 @@ export const FUNCTION = {
 
 /** constants | variables | C stack, which grows downwards | heap */
 export const ADDRESS = {
+  /** The error for `[[` inside a long string. */
+  NESTING_TEXT: 5014,
   VARIABLES: 24_576,
   /** The variable that holds the end of the heap. It only grows. */
   HEAP_END: 26_556,

@@ -1,6 +1,6 @@
 /** Our changes to Lua's own code. Hooks are host functions, in the first free slots of the table. */
 import { type Code, f64, functionType, i32, OP, TYPE, unsigned } from './encoding.ts';
-import { FIELD, FUNCTION, MODULE, READ_ONLY_MARK } from './layout.ts';
+import { ADDRESS, FIELD, FUNCTION, MODULE, READ_ONLY_MARK } from './layout.ts';
 
 /** In the order of their slots. */
 export const HOOKS = ['refuseWrite', 'parseNumber', 'formatNumber'] as const;
@@ -9,7 +9,7 @@ export const HOOKS = ['refuseWrite', 'parseNumber', 'formatNumber'] as const;
 export const HOOK_TYPES: readonly Code[] = HOOKS.map((_, index) => functionType(index + 1, 1));
 
 export interface Patch {
-  /** The instruction whose first occurrence `code` replaces. If null, `code` runs first. */
+  /** The instructions whose first occurrence `code` replaces. If null, `code` runs first. */
   readonly replaces: Code | null;
   readonly code: Code;
 }
@@ -59,7 +59,16 @@ export function patches(firstType: number): ReadonlyMap<number, Patch> {
     replaces: stackSize,
     code: [...stackSize, ...get(11), ...loadByte(FIELD.PROTO_PARAMETERS), OP.I32_ADD],
   };
+  // Redis' Lua allows `[[` inside a long string or comment.
+  const allowBrackets: Patch = {
+    replaces: [
+      ...[...i32(ADDRESS.NESTING_TEXT), ...i32(0x5b)],
+      ...[OP.CALL, ...unsigned(FUNCTION.luaX_lexerror)],
+    ],
+    code: [OP.DROP],
+  };
   return new Map([
+    [FUNCTION.read_long_string, allowBrackets],
     [FUNCTION.luaH_set, refuseReadOnly],
     [FUNCTION.luaH_setnum, refuseReadOnly],
     [FUNCTION.luaO_str2d, parseNumber],

@@ -1,7 +1,7 @@
 /** `npm run bench -- …`: the project's benchmarks. Results are in docs/performance.md. */
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { type Mix, parseMix } from '../src/cli/bench/plan.ts';
 import { compare, PEER_NAMES, type PeerName } from './compare/compare.ts';
 import { compareJson, compareTable } from './compare/report.ts';
@@ -16,6 +16,8 @@ import { pathJson, pathTable } from './path-report.ts';
 import { PATH_TRANSACTIONS, type TransactionKind } from './path-requests.ts';
 import { type PathFinding, runPath } from './path-run.ts';
 import { profileTable, runProfile } from './profile.ts';
+import { runSecure } from './secure.ts';
+import { isWithinLimits, secureJson, secureTable } from './secure-report.ts';
 import { runThroughput } from './throughput.ts';
 import { hasErrors, throughputJson, throughputTable } from './throughput-report.ts';
 
@@ -188,6 +190,18 @@ withLoad(program.command('net'))
   .action(async ({ ops: operations, json, ...plan }) => {
     const rows = await runNet({ ...plan, operations });
     print(json, diskTable(rows), diskJson(rows, 'net'));
+  });
+
+withLoad(program.command('secure'))
+  .description('server CPU of a request with TLS, and as a restricted user: single nodes')
+  .option('--rounds <n>', 'rounds', integer(1, 1000), 9)
+  .addOption(new Option('--net-thread <when>', 'of the nodes').choices(['on', 'off']).default('off'))
+  .option('--json', 'print one JSON object as the last line', false)
+  .action(async ({ ops: operations, json, ...plan }) => {
+    const rows = await runSecure({ ...plan, operations });
+    if (typeof rows === 'string') say(rows);
+    else print(json, secureTable(rows), secureJson(rows));
+    process.exitCode = typeof rows !== 'string' && isWithinLimits(rows) ? 0 : 1;
   });
 
 withLoad(program.command('path'))

@@ -3,9 +3,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 
 const KIB = 1024;
 
-export function residentBytes(pid: number): number {
-  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
-  return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? 0) * KIB;
+export const residentBytes = (pid: number): number => statusBytes(pid, /^VmRSS:\s+(\d+) kB$/m);
+
+/** The peak since the process began. */
+export const residentBytesMax = (pid: number): number => statusBytes(pid, /^VmHWM:\s+(\d+) kB$/m);
+
+function statusBytes(pid: number, line: RegExp): number {
+  return Number(line.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) * KIB;
 }
 
 export const descriptors = (pid: number): number => readdirSync(`/proc/${pid}/fd`).length;

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { demand } from '../harness/verdict.ts';
 
 /** Matches the helper's stack frames, by binary or by source path. */
-const OURS = /apex\.node|\/native\/(addon|base|disk|load|net)\//;
+const OURS = /apex\.node|\/native\/(addon|base|disk|load|net|tls)\//;
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const BUILD = join(ROOT, 'native/build/addon-address');

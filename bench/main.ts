@@ -195,7 +195,9 @@ withLoad(program.command('net'))
 withLoad(program.command('secure'))
   .description('server CPU of a request with TLS, and as a restricted user: single nodes')
   .option('--rounds <n>', 'rounds', integer(1, 1000), 9)
-  .addOption(new Option('--net-thread <when>', 'of the nodes').choices(['on', 'off']).default('off'))
+  .addOption(
+    new Option('--net-thread <when>', 'of the nodes').choices(['on', 'off']).default('off'),
+  )
   .option('--json', 'print one JSON object as the last line', false)
   .action(async ({ ops: operations, json, ...plan }) => {
     const rows = await runSecure({ ...plan, operations });

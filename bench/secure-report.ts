@@ -30,7 +30,9 @@ export const isWithinLimits = (rows: readonly SecureRow[]): boolean =>
 export function secureTable(rows: readonly SecureRow[]): string {
   const title = ['LOAD', 'CASE', 'CPU µs', 'PLAIN', 'RATIO', 'LOWEST', 'HIGHEST', 'LIMIT'];
   const lines = figuresOf(rows).map((figures) =>
-    Object.values(figures).map((cell) => (typeof cell === 'number' ? cell.toFixed(2) : (cell ?? ''))),
+    Object.values(figures).map((cell) =>
+      typeof cell === 'number' ? cell.toFixed(2) : (cell ?? ''),
+    ),
   );
   return [
     machineLine(machineAt('.')),

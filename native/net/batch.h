@@ -21,7 +21,7 @@ namespace apex::net {
 enum class RecordKind : uint8_t {
   connected = 1,         // id; a, b: offset and size of its address, as text
   received = 2,          // id; a, b: offset and size of the bytes
-  closed = 3,            // id; a: 1 if only the client ends, and `peer_opened` follows
+  closed = 3,            // id
   unsent = 4,            // id; a: bytes that the kernel has not taken
   peer_opened = 5,       // id; a: the node that calls
   peer_received = 6,     // id; a, b: offset and size of the bytes
@@ -35,6 +35,9 @@ enum class RecordKind : uint8_t {
   secured = 12,
   // id, perhaps a new one; a, b: offset and size of its address, a space and the reason, as text
   tls_failed = 13,
+  // Only with TLS on, for the driver to admit an accepted connection: its first `received` or its
+  // `peer_opened` follows. Only a silent one has had `connected`. id; a, b: its address, as text
+  spoke = 14,
 };
 
 inline bool has_bytes(RecordKind kind) {
@@ -46,6 +49,7 @@ inline bool has_bytes(RecordKind kind) {
     case RecordKind::gossip:
     case RecordKind::secured:
     case RecordKind::tls_failed:
+    case RecordKind::spoke:
       return true;
     default:
       return false;

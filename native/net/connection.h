@@ -54,6 +54,8 @@ struct Connection {
   uint32_t interest = 0;
   Role role;
   Security security = Security::plain;
+  // It has yet to be reported with `spoke`.
+  bool is_unheard = false;
   // It is in a queue of handshake steps, and is not read until its turn.
   bool is_parked = false;
   // Its first bytes have the server name that peers ask for. That proves nothing.

@@ -271,6 +271,7 @@ void Poller::adopt(int fd, bool may_be_peer) {
     return;
   }
   stats_.accepted++;
+  connection.is_unheard = tls_ != nullptr;
   if (tls_ != nullptr) connection.security = Security::undecided;
   if (may_be_peer || tls_ != nullptr) {
     deadlines_.add(deadlines_.silent, connection.id);

@@ -100,7 +100,8 @@ class Poller final : public Net {
   bool discard(Connection& connection);
   void take_bytes(Connection& connection, size_t size);
   void deliver(Connection& connection, size_t size);
-  size_t sniff(Connection& connection, const uint8_t* bytes, size_t size);
+  Hello sniff(Connection& connection, const uint8_t* bytes, size_t size);
+  void introduce(Connection& connection, const Hello& hello);
   bool end_reading(Connection& connection);
 
   Connection* find(uint64_t id);

@@ -35,8 +35,7 @@ bool is_datagram_error(ssize_t error) {
 bool Poller::read_some(Connection& connection) {
   if (connection.security != Security::plain) {
     if (connection.security == Security::established) return read_encrypted(connection);
-    // Deciding may announce the connection, which takes bytes of the batch.
-    if (batch_.bytes_left() < kReadBytesMin || !decide(connection)) return true;
+    if (!decide(connection)) return true;
   }
   const size_t gap = connection.held.size();
   const size_t wanted = std::max(connection.delimiter.wanted_bytes(), gap);
@@ -70,7 +69,9 @@ void Poller::take_bytes(Connection& connection, size_t size) {
 // The `size` bytes at the cursor start where the delimiter left off.
 void Poller::deliver(Connection& connection, size_t size) {
   const uint8_t* base = batch_.cursor();
-  const size_t greeting = connection.role == Role::sniffed ? sniff(connection, base, size) : 0;
+  const bool is_sniffed = connection.role == Role::sniffed;
+  const Hello hello = is_sniffed ? sniff(connection, base, size) : Hello{};
+  const size_t greeting = hello.bytes;
   const size_t rest = size - greeting;
   const size_t whole = connection.delimiter.take(base + greeting, rest);
   if (whole == rest) {
@@ -78,27 +79,35 @@ void Poller::deliver(Connection& connection, size_t size) {
   } else {
     connection.held.assign(base + greeting + whole, base + size);
   }
-  if (whole == 0) return;
+  if (greeting + whole == 0) return;
   const size_t at = batch_.keep(greeting + whole) + greeting;
-  if (connection.role == Role::sniffed) {
-    connection.role = Role::client;
-    if (!connection.is_known) announce(connection);
-  }
+  if (is_sniffed || connection.is_unheard) introduce(connection, hello);
+  if (whole == 0) return;
   const bool is_peer = connection.role == Role::peer;
   batch_.add(is_peer ? RecordKind::peer_received : RecordKind::received, connection.id, at, whole);
 }
 
-// How many bytes a peer's greeting takes, if that is what has come; 0 otherwise.
-size_t Poller::sniff(Connection& connection, const uint8_t* bytes, size_t size) {
+Hello Poller::sniff(Connection& connection, const uint8_t* bytes, size_t size) {
   const Hello hello = read_hello(bytes, size, config_.peer_version);
-  if (!hello.is_peer) return 0;
-  connection.role = Role::peer;
-  connection.delimiter = Delimiter(Protocol::peer, config_.peer_limits);
-  // A slow peer was announced as a client, so report that client as closed.
-  if (connection.is_known) batch_.add(RecordKind::closed, connection.id, 1);
+  if (hello.is_peer) connection.delimiter = Delimiter(Protocol::peer, config_.peer_limits);
+  return hello;
+}
+
+// The first bytes have shown a client or a peer.
+void Poller::introduce(Connection& connection, const Hello& hello) {
+  connection.role = hello.is_peer ? Role::peer : Role::client;
+  if (connection.is_unheard) {
+    batch_.add_text(RecordKind::spoke, connection.id, address_of(connection));
+  } else if (!hello.is_peer && !connection.is_known) {
+    announce(connection);
+  }
+  if (hello.is_peer) {
+    // A slow peer was announced as a client, so report that client as closed.
+    if (connection.is_known) batch_.add(RecordKind::closed, connection.id);
+    batch_.add(RecordKind::peer_opened, connection.id, hello.node);
+  }
   connection.is_known = true;
-  batch_.add(RecordKind::peer_opened, connection.id, hello.node);
-  return hello.bytes;
+  connection.is_unheard = false;
 }
 
 // An unfinished frame is dropped. A client may still wait for replies, so the driver closes it.

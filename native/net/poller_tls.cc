@@ -84,7 +84,6 @@ bool Poller::decide(Connection& connection) {
   if (got == -EAGAIN) return false;
   if (got <= 0 || scratch_[0] != tls::kHandshakeByte || !connection.queue.is_empty()) {
     connection.security = Security::plain;
-    if (got > 0 && connection.role == Role::client && !connection.is_known) announce(connection);
     return true;
   }
   if (connection.is_known) renumber(connection);
@@ -186,8 +185,6 @@ void Poller::step_handshake(Connection& connection) {
   batch_.add_text(RecordKind::secured, connection.id, head + chain);
   if (connection.role == Role::link) {
     report_link(connection);
-  } else if (connection.role == Role::client) {
-    announce(connection);
   } else {
     deadlines_.add(deadlines_.silent, connection.id);
   }

@@ -63,6 +63,7 @@ void Poller::apply_order(const double* order, const Orders& orders) {
       break;
     case OrderKind::reset:
       reset_on_close(connection->fd.get());
+      if (connection->security == Security::handshaking) return fail_tls(*connection, "no answer");
       drop(*connection);
       break;
     default:

@@ -81,6 +81,12 @@ struct Server : Bench {
     return id;
   }
 
+  // The connection that spoke last.
+  uint64_t speaker() const {
+    const std::vector<Seen> found = all(RecordKind::spoke);
+    return found.empty() ? 0 : found.back().id;
+  }
+
   std::string failure() {
     until([&] { return !all(RecordKind::tls_failed).empty(); });
     const Bytes text = all(RecordKind::tls_failed).front().bytes;
@@ -111,17 +117,18 @@ TEST("one port serves TLS and plain clients, and reports the certificate first")
   const uint64_t id = server.greet(caller);
   std::vector<RecordKind> kinds;
   for (const Seen& one : server.seen) {
-    if (one.id == id) kinds.push_back(one.kind);
+    // On a slow machine it is announced as silent too.
+    if (one.id == id && one.kind != RecordKind::connected) kinds.push_back(one.kind);
   }
-  CHECK(kinds == std::vector({RecordKind::secured, RecordKind::connected, RecordKind::received}));
+  CHECK(kinds == std::vector({RecordKind::secured, RecordKind::spoke, RecordKind::received}));
   CHECK(server.bytes_of(id, RecordKind::secured) ==
         verified(server.pki.user.der() + server.pki.authority.der()));
   CHECK(server.bytes_of(id) == client_frame(1));
 
   Caller plain(server.port);
   plain.say(client_frame(2));
-  server.until([&] { return server.bytes_of(server.newest()) == client_frame(2); });
-  CHECK(!server.has(RecordKind::secured, server.newest()));
+  server.until([&] { return server.bytes_of(server.speaker()) == client_frame(2); });
+  CHECK(!server.has(RecordKind::secured, server.speaker()));
 }
 
 TEST("a client that is silent at first gets a new id with its handshake") {
@@ -145,6 +152,7 @@ TEST("a link reports the certificate before it is up, and the other end sees a p
   const Seen frame = server.all(RecordKind::peer_received).front();
   CHECK(frame.bytes == peer_frame(200'000));
   CHECK(server.bytes_of(frame.id, RecordKind::secured) == chain);
+  CHECK_EQUAL(server.speaker(), frame.id);
 }
 
 TEST("no input is left behind when the batch is smaller than what has arrived") {
@@ -215,8 +223,8 @@ TEST("a client that ends its half, in TLS or only in TCP, still gets its reply")
     if (is_polite) caller.session->end();
     caller.write();
     if (!is_polite) caller.socket.half_close();
-    server.until([&] { return server.has(RecordKind::half_closed, server.newest()); });
-    const uint64_t id = server.newest();
+    server.until([&] { return server.has(RecordKind::half_closed, server.speaker()); });
+    const uint64_t id = server.speaker();
     CHECK(server.bytes_of(id) == client_frame(1));
     server.order(OrderKind::send, id, pattern(10));
     server.order(OrderKind::close, id);

@@ -6,11 +6,13 @@
 import { isIP } from 'node:net';
 import type { GossipStatus } from '../net/contract.ts';
 import type { PeerLink } from '../peers/link.ts';
+import type { GossipKeys } from '../tls/gossip-keys.ts';
 import { STAT } from './net-binding.ts';
 import { type NativePoller, systemError } from './poller.ts';
 
 export class NativeGossip implements GossipStatus {
   readonly #poller: NativePoller;
+  readonly #keys: GossipKeys | null;
   readonly #ip: string;
   /** The port that was bound first. A reopened socket binds it again. */
   readonly #port: number;
@@ -20,7 +22,12 @@ export class NativeGossip implements GossipStatus {
   /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
 
-  constructor(poller: NativePoller, { ip, port }: { readonly ip: string; readonly port: number }) {
+  constructor(
+    poller: NativePoller,
+    { ip, port }: { readonly ip: string; readonly port: number },
+    keys: GossipKeys | null,
+  ) {
+    this.#keys = keys;
     this.#poller = poller;
     this.#ip = ip;
     this.#port = port;
@@ -41,8 +48,14 @@ export class NativeGossip implements GossipStatus {
   send(link: PeerLink, datagram: Uint8Array): void {
     const { id, host } = link.endpoint;
     const address = isIP(host) > 0 ? host : link.remoteAddress;
-    if (address === null || !this.#aim(link, address)) this.#dropped++;
-    else this.#poller.sendGossip(id, datagram);
+    const bytes = this.#keys === null ? datagram : this.#keys.seal(id, datagram);
+    if (address === null || bytes === null || !this.#aim(link, address)) this.#dropped++;
+    else this.#poller.sendGossip(id, bytes);
+  }
+
+  /** The datagram in `received`; null: it is refused. */
+  open(received: Uint8Array): Uint8Array | null {
+    return this.#keys === null ? received : this.#keys.open(received);
   }
 
   /** Another socket on the same port. */

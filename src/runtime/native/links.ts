@@ -8,6 +8,7 @@ import { isIP } from 'node:net';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { DialLink, LinkEvents, LinkSocket } from '../peers/link.ts';
 import type { NameLookup } from '../peers/name-lookup.ts';
+import type { Handshake } from '../tls/node-tls.ts';
 import { ORDER } from './net-binding.ts';
 import type { NativePoller } from './poller.ts';
 
@@ -21,8 +22,8 @@ export class NativeLinks {
     this.#names = names;
   }
 
-  readonly dial: DialLink = (endpoint, events) => {
-    const socket = new NativeLinkSocket(this.#poller, this.#sockets, { endpoint, events });
+  readonly dial: DialLink = (endpoint, events, isTls) => {
+    const socket = new NativeLinkSocket(this.#poller, this.#sockets, { endpoint, events, isTls });
     if (isIP(endpoint.host) > 0) socket.attempt([endpoint.host]);
     else {
       this.#names.resolve(endpoint.host).then(
@@ -32,6 +33,14 @@ export class NativeLinks {
     }
     return socket;
   };
+
+  secured(id: number, handshake: Handshake): void {
+    this.#sockets.get(id)?.secured(handshake);
+  }
+
+  failed(id: number, reason: string): void {
+    this.#sockets.get(id)?.failed(reason);
+  }
 
   up(id: number, address: string): void {
     this.#sockets.get(id)?.up(address === '' ? null : address);
@@ -51,11 +60,19 @@ export class NativeLinks {
   }
 }
 
+interface Dialling {
+  readonly endpoint: PeerEndpoint;
+  readonly events: LinkEvents;
+  readonly isTls: boolean;
+}
+
 class NativeLinkSocket implements LinkSocket {
   readonly #poller: NativePoller;
   readonly #sockets: Map<number, NativeLinkSocket>;
   readonly #endpoint: PeerEndpoint;
   readonly #events: LinkEvents;
+  readonly #isTls: boolean;
+  #handshake: Handshake | null = null;
   /** The connection under way or up; null: none now. */
   #id: number | null = null;
   /** Addresses not tried yet. */
@@ -66,12 +83,13 @@ class NativeLinkSocket implements LinkSocket {
   constructor(
     poller: NativePoller,
     sockets: Map<number, NativeLinkSocket>,
-    { endpoint, events }: { readonly endpoint: PeerEndpoint; readonly events: LinkEvents },
+    { endpoint, events, isTls }: Dialling,
   ) {
     this.#poller = poller;
     this.#sockets = sockets;
     this.#endpoint = endpoint;
     this.#events = events;
+    this.#isTls = isTls;
   }
 
   get unsentBytes(): number {
@@ -99,9 +117,19 @@ class NativeLinkSocket implements LinkSocket {
     this.#next();
   }
 
+  secured(handshake: Handshake): void {
+    this.#handshake = handshake;
+  }
+
+  /** This address has answered, so no other is tried. */
+  failed(reason: string): void {
+    this.#left = [];
+    if (!this.#isUp) this.#events.failed(reason);
+  }
+
   up(address: string | null): void {
     this.#isUp = true;
-    this.#events.connected(address);
+    this.#events.connected(address, this.#handshake);
   }
 
   received(bytes: Uint8Array): void {
@@ -121,7 +149,7 @@ class NativeLinkSocket implements LinkSocket {
       this.#reportClosed();
       return;
     }
-    this.#id = this.#poller.dial(ip, this.#endpoint.port);
+    this.#id = this.#poller.dial(ip, this.#endpoint.port, this.#isTls);
     if (this.#id === null) this.#next();
     else this.#sockets.set(this.#id, this);
   }

@@ -24,7 +24,6 @@ export const RECORD = {
   CONNECTED: 1,
   /** id; a, b: bytes */
   RECEIVED: 2,
-  /** id; a: 1 if only the client ends, and PEER_OPENED follows */
   CLOSED: 3,
   /** id; a: bytes that the kernel has not taken */
   UNSENT: 4,
@@ -45,6 +44,8 @@ export const RECORD = {
   SECURED: 12,
   /** id, perhaps a new one; a, b: the address, a space and the reason, as text */
   TLS_FAILED: 13,
+  /** id; a, b: the address as text. With TLS on, before the first RECEIVED or PEER_OPENED. */
+  SPOKE: 14,
 } as const;
 
 export const ORDER = {

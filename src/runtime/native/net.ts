@@ -8,6 +8,7 @@
  * 1. It follows the rules of src/runtime/net/plain-net.ts. sim/conformance tests both.
  * 2. `received` bytes are not copied, and are valid until the turn ends. Peer frames and datagrams
  *    are copied, one wake-up's worth at a time, because the node keeps them.
+ * 3. With TLS the poller decrypts, and a connection is admitted at its first bytes (gate.ts).
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -20,11 +21,15 @@ import type { PeerLink } from '../peers/link.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
+import type { Handshake } from '../tls/node-tls.ts';
+import { refusalFor } from '../tls/refusal.ts';
+import { NativeGate, type Speaker } from './gate.ts';
 import { NativeGossip } from './gossip.ts';
 import { NativeLinks } from './links.ts';
 import type { NativeListeners } from './listeners.ts';
-import { LISTENER, type Listener, ORDER, RECORD, STAT } from './net-binding.ts';
+import { DIALLED_IDS, LISTENER, type Listener, ORDER, RECORD, STAT } from './net-binding.ts';
 import { type NativePoller, systemError } from './poller.ts';
+import { handshakeOf } from './tls.ts';
 
 export interface NativeNetOptions extends DaemonNetOptions {
   readonly listeners: NativeListeners;
@@ -35,6 +40,9 @@ interface Client {
 }
 
 type Failed = (name: HelperName, error: unknown) => void;
+
+/** Without TLS nothing asks who a peer is. */
+const UNKNOWN: Speaker = { address: '', handshake: null };
 
 const LISTENER_NAMES: Record<Listener, HelperName> = {
   [LISTENER.CLIENTS]: 'clients',
@@ -49,6 +57,8 @@ export class NativeNet implements DaemonNet {
   readonly #options: NativeNetOptions;
   readonly #poller: NativePoller;
   readonly #dialled: NativeLinks;
+  /** Null: TLS is off. */
+  readonly #gate: NativeGate | null;
   readonly #clients = new Map<ConnectionId, Client>();
   readonly #peers = new Map<ConnectionId, PeerStream>();
   #failed: Failed = () => {};
@@ -57,12 +67,13 @@ export class NativeNet implements DaemonNet {
   #isClosed = false;
 
   constructor(options: NativeNetOptions) {
-    const { listeners } = options;
+    const { listeners, tls = null } = options;
     const { poller, ip, ports } = listeners;
     this.#options = options;
     this.#poller = poller;
     const deliver = (event: NetEvent): void => this.#deliver(event);
-    this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort });
+    this.gossip = new NativeGossip(poller, { ip, port: ports.gossipPort }, tls?.gossip ?? null);
+    this.#gate = tls && new NativeGate(poller, tls);
     this.#dialled = new NativeLinks(poller, new NameLookup());
     this.#links = new PeerLinks(options, this.#dialled.dial, deliver);
     poller.start((kind, id, a, b) => this.#take(kind, id, a, b));
@@ -200,8 +211,7 @@ export class NativeNet implements DaemonNet {
         this.#peers.get(id)?.push(this.#poller.copy(a, b));
         break;
       case RECORD.CONNECTED:
-        this.#clients.set(id, { isClosing: false });
-        this.#deliver({ kind: 'connected', connection: id, address: this.#poller.text(a, b) });
+        this.#announce(id, this.#poller.text(a, b));
         break;
       case RECORD.HALF_CLOSED:
         if (this.#isOpen(id)) this.#deliver({ kind: 'half-closed', connection: id });
@@ -219,7 +229,16 @@ export class NativeNet implements DaemonNet {
         this.#dialled.up(id, this.#poller.text(a, b));
         break;
       case RECORD.GOSSIP:
-        this.#deliver({ kind: 'gossip', bytes: this.#poller.copy(a, b) });
+        this.#gossiped(this.gossip.open(this.#poller.copy(a, b)));
+        break;
+      case RECORD.SECURED:
+        this.#secured(id, handshakeOf(this.#poller.bytes(a, b)));
+        break;
+      case RECORD.SPOKE:
+        this.#gate!.spoke(id, this.#poller.text(a, b));
+        break;
+      case RECORD.TLS_FAILED:
+        this.#tlsFailed(id, this.#poller.text(a, b));
         break;
       case RECORD.GOSSIP_FAILED:
         this.gossip.ended(a);
@@ -232,16 +251,53 @@ export class NativeNet implements DaemonNet {
     }
   }
 
+  #gossiped(bytes: Uint8Array | null): void {
+    if (bytes !== null) this.#deliver({ kind: 'gossip', bytes });
+  }
+
+  #secured(id: number, handshake: Handshake): void {
+    if (id < DIALLED_IDS) this.#gate!.secured(id, handshake);
+    else this.#dialled.secured(id, handshake);
+  }
+
+  #tlsFailed(id: number, text: string): void {
+    const [address = '', ...words] = text.split(' ');
+    if (id < DIALLED_IDS) this.#gate!.tls.handshakeFailed(address, words.join(' '));
+    else this.#dialled.failed(id, words.join(' '));
+  }
+
+  #announce(connection: ConnectionId, address: string): void {
+    this.#clients.set(connection, { isClosing: false });
+    this.#deliver({ kind: 'connected', connection, address });
+  }
+
+  /** A client that was silent at first is announced already. */
+  #admit(connection: ConnectionId, speaker: Speaker, first: Uint8Array): void {
+    const gate = this.#gate!;
+    const destroy = (): void => this.close(connection, true);
+    const verdict = gate.admitClient(connection, { ...speaker, destroy });
+    if ('code' in verdict) {
+      this.#poller.send(connection, refusalFor(first, gate.tls.self, verdict));
+      this.#poller.order(ORDER.CLOSE, connection);
+      if (this.#clients.delete(connection)) this.#deliver({ kind: 'closed', connection });
+      return;
+    }
+    if (!this.#clients.has(connection)) this.#announce(connection, speaker.address);
+    const { user } = verdict;
+    if (user !== null) this.#deliver({ kind: 'identified', connection, user });
+  }
+
   #received(connection: ConnectionId, at: number, size: number): void {
     const bytes = this.#poller.bytes(at, size);
+    const speaker = this.#gate?.takeSpeaker() ?? null;
+    if (speaker !== null) this.#admit(connection, speaker, bytes);
     if (this.#isOpen(connection)) this.#deliver({ kind: 'received', connection, bytes });
     else this.#dialled.received(connection, bytes);
   }
 
   #adopt(id: ConnectionId, node: NodeId): void {
     const incoming = {
-      address: '',
-      handshake: null,
+      ...(this.#gate?.takeSpeaker() ?? UNKNOWN),
       end: () => this.#poller.order(ORDER.CLOSE, id),
       unsentBytes: () => this.#poller.unsentBytes(id),
       write: (bytes: Uint8Array) => this.#poller.send(id, bytes),
@@ -251,6 +307,7 @@ export class NativeNet implements DaemonNet {
   }
 
   #closed(id: ConnectionId): void {
+    this.#gate?.closed(id);
     if (this.#clients.delete(id)) {
       this.#deliver({ kind: 'closed', connection: id });
       return;

@@ -31,6 +31,7 @@ import {
   STAT,
   STAT_COUNT,
 } from './net-binding.ts';
+import type { NativeTlsSettings } from './tls.ts';
 
 /** Called with each record: its kind and its three numbers. */
 export type RecordHandler = (kind: number, id: number, a: number, b: number) => void;
@@ -64,6 +65,8 @@ export class NativePoller {
   #plannedRelease: NodeJS.Immediate | null = null;
   /** One function for all releases. */
   readonly #onRelease = (): void => this.#release();
+  /** OpenSSL frees its global state at exit, so the thread must be gone by then. */
+  readonly #onExit = (): void => this.#close();
   #isEnding = false;
   readonly #ended = Promise.withResolvers<void>();
   #dialled = 0;
@@ -125,12 +128,19 @@ export class NativePoller {
     return this.#handle !== null && this.#net.setTarget(this.#handle, target, ip, port) === 0;
   }
 
+  /** Returns why the settings are unusable, or ''. */
+  setTls(settings: NativeTlsSettings): string {
+    if (this.#handle === null) return '';
+    if (this.isThreaded) process.off('exit', this.#onExit).once('exit', this.#onExit);
+    return this.#net.setTls(this.#handle, settings);
+  }
+
   /** Returns the connection's id, or null after the end. LINK_UP or CLOSED follows. */
-  dial(ip: string, port: number): number | null {
+  dial(ip: string, port: number, isTls = false): number | null {
     if (this.#handle === null || this.#isEnding) return null;
     const id = DIALLED_IDS + this.#dialled++;
     const where = concatBytes([Uint8Array.of(port >>> 8, port & 255), encodeUtf8(ip)]);
-    this.#orderWhole(ORDER.DIAL, id, where);
+    this.#orderWhole(isTls ? ORDER.DIAL_TLS : ORDER.DIAL, id, where);
     return id;
   }
 
@@ -291,7 +301,12 @@ export class NativePoller {
   }
 
   #closeIfIdle(): void {
-    if (this.#handle === null || this.stat(STAT.CONNECTIONS) > 0) return;
+    if (this.stat(STAT.CONNECTIONS) === 0) this.#close();
+  }
+
+  #close(): void {
+    if (this.#handle === null) return;
+    process.off('exit', this.#onExit);
     this.#net.close(this.#handle);
     this.#handle = null;
     this.#ended.resolve();

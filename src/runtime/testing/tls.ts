@@ -7,7 +7,8 @@ import { onTestFinished } from 'vitest';
 import { nodeId } from '../../base/units.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import { DaemonLog } from '../log/log.ts';
-import type { NativeListeners } from '../native/listeners.ts';
+import { type NativeListeners, openNativeListeners } from '../native/listeners.ts';
+import { loadAddonWithTls } from '../native/load.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import { type ListenerPorts, type Listeners, openListeners } from '../net/listeners.ts';
@@ -26,9 +27,18 @@ export interface TlsNet {
 
 export const ANY_PORTS: ListenerPorts = { port: 0, peerPort: null, gossipPort: 0, httpPort: 0 };
 
+const { addon } = loadAddonWithTls();
+
+const nativeNet = (name: string, isThreaded: boolean): TlsNet => ({
+  name,
+  open: async (ports) =>
+    good(await openNativeListeners({ binding: addon!.net, isThreaded }, HOST, ports)),
+});
+
 /** The tests of TLS run on each. */
 export const TLS_NETS: readonly TlsNet[] = [
   { name: 'plain', open: async (ports) => good(await openListeners(HOST, ports)) },
+  ...(addon === null ? [] : [nativeNet('native', false), nativeNet('native, threaded', true)]),
 ];
 
 /** A folder that is removed after the test. */

@@ -14,11 +14,7 @@ import tls from 'node:tls';
 import { parseArgs } from 'node:util';
 import type { Address } from '../../../src/client/address.ts';
 import { loadAddonWithTls } from '../../../src/runtime/native/load.ts';
-import {
-  TestAuthority,
-  type TestFiles,
-  tlsFileFlags,
-} from '../../../src/runtime/testing/certificates.ts';
+import type { TestFiles } from '../../../src/runtime/testing/certificates.ts';
 import { Cluster, until } from '../harness/cluster.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { descriptorsMax, residentBytesMax } from '../storms/figures.ts';
@@ -50,27 +46,21 @@ async function main(): Promise<void> {
   const isKnown = nets.every((net) => Object.hasOwn(NETS, net));
   demand(isKnown, `--nets: a list of ${Object.keys(NETS).join(', ')}`);
   const folder = mkdtempSync(join(tmpdir(), 'apex-kv-handshakes-'));
-  const files = await (await TestAuthority.create(folder)).node('*');
   const { reason } = loadAddonWithTls();
   for (const net of nets) {
     const isMissing = net !== 'node' && reason !== null;
-    const result = isMissing ? `skipped: ${reason}` : await check(net, { folder, files, count });
+    const result = isMissing ? `skipped: ${reason}` : await check(net, join(folder, net), count);
     console.log(`${net.padEnd(7)} ${result}`);
   }
   rmSync(folder, { recursive: true });
 }
 
-interface Trial {
-  readonly folder: string;
-  readonly files: TestFiles;
-  readonly count: number;
-}
-
-async function check(net: string, { folder, files, count }: Trial): Promise<string> {
-  const own = [...NETS[net]!, '--tls', 'require', ...tlsFileFlags(files)];
-  const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...own];
-  const cluster = await Cluster.boot({ name: net, folder: join(folder, net), argsOf }, false);
+async function check(net: string, folder: string, count: number): Promise<string> {
+  const argsOf = (flags: readonly string[]) => ['serve', ...flags, ...NETS[net]!];
+  const cluster = await Cluster.boot({ name: net, folder, argsOf, tls: 'require' }, false);
   try {
+    // A node's certificate names no user, so its holder is an anonymous client.
+    const files = await cluster.authority.node('*');
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
       await cluster.untilReady();
       const leader = await cluster.untilLeader();

@@ -6,8 +6,8 @@
 
 const TEST = '\\.test\\.ts$';
 const BASE = '^src/base/';
-/** The protocol and the store both use the table of commands (ADR 0025). */
-const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/)';
+/** The protocol and the store both use the table of commands (ADR 0025), and rights. */
+const CORE_SHARED = '^src/core/([^/]+\\.ts$|commands/|access/)';
 const PORTS = '^src/ports/';
 /** What puts the runtime together: the command line and the library. */
 const COMPOSITION_ROOT = '^src/(main\\.ts$|index\\.ts$|cli/|embedded/)';

@@ -151,6 +151,7 @@ export class PathNode {
       disk: this.disk,
       net: this.#net(),
       memory: memoryOf(tree),
+      access: { checkPasswords() {}, report() {}, usersChanged() {} },
       entropy: { word: () => (word = (Math.imul(word, 1_664_525) + 1_013_904_223) >>> 0) },
     };
     this.driver = new tree.node.Node(config, ports);

@@ -22,7 +22,7 @@ const rows: readonly MutantRow[] = [
     violates: [],
     also: ['turn-budget'],
     note: 'a turn parses all input that has arrived',
-    edits: [{ file: 'src/core/protocol/state.ts', find: 'out.credit > 0 && ', replace: '' }],
+    edits: [{ file: 'src/core/protocol/state.ts', find: 'out.credit > 0 &&', replace: '' }],
   },
   {
     id: 'B3',

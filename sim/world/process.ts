@@ -20,6 +20,7 @@ import type { CrashKind, SimulatedDisk } from './disk.ts';
 import type { Failure, FaultLedger } from './faults.ts';
 import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
+import { answerTo } from './passwords.ts';
 import type { Scheduler } from './scheduler.ts';
 import type { Stream } from './streams.ts';
 import { eventKind } from './trace.ts';
@@ -27,6 +28,8 @@ import { eventKind } from './trace.ts';
 const TURN_EVENT = eventKind('turn');
 const WAKE_EVENT = eventKind('wake');
 const RESUME_EVENT = eventKind('resume');
+const PASSWORD_EVENT = eventKind('password');
+const PASSWORD_DELAY = { min: 100, spread: 100_000, max: 600_000 };
 const POISON_BYTE = 0xdb;
 
 export interface ProcessOptions {
@@ -331,6 +334,18 @@ export class SimulatedProcess {
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
+      access: {
+        checkPasswords: (job) => {
+          const { scheduler, timingStream } = this.options;
+          const event = { kind: 'passwords', connection: job.connection } as const;
+          const doneUs = scheduler.nowUs() + timingStream.delay(PASSWORD_DELAY);
+          scheduler.at(doneUs, PASSWORD_EVENT, node, () => {
+            if (isAlive()) this.accept({ ...event, answer: answerTo(job) });
+          });
+        },
+        report() {},
+        usersChanged() {},
+      },
       memory: {
         allocate(bytes) {
           allocated += bytes;

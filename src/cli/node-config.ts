@@ -67,16 +67,19 @@ function reachableHost(listen: string): string {
 }
 
 /** Warnings about flags that are valid but risky. */
-export function warningsOf({ listen, durability }: ServeFlags): string[] {
+export function warningsOf({ durability }: ServeFlags): string[] {
   const warnings: string[] = [];
-  if (!isLoopback(listen)) {
-    warnings.push(`anyone who reaches ${listen} can read and write: there is no authentication`);
-  }
   if (durability === 'unsafe') {
     warnings.push('durability is unsafe: acknowledged writes may be lost when machines fail');
   }
   return warnings;
 }
+
+/** The warning for a cluster that is open. Null: only this machine reaches the node. */
+export const exposureOf = ({ listen }: ServeFlags): string | null =>
+  isLoopback(listen)
+    ? null
+    : `anyone who reaches ${listen} can read and write: there is no authentication`;
 
 function isLoopback(address: string): boolean {
   if (isIP(address) === 4) return address.startsWith('127.');

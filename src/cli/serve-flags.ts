@@ -51,6 +51,7 @@ export interface ServeFlags {
   readonly net: Implementation | null;
   readonly netThread: NetThread;
   readonly tls: ServeTls | null;
+  readonly adminPasswordFile?: string;
 }
 
 export function addServeFlags(command: Command): Command {
@@ -91,6 +92,10 @@ function serveOptions(): Option[] {
     ),
     new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
     ...serveTlsOptions(),
+    new Option(
+      '--admin-password-file <file>',
+      'while the cluster has no users: create admin with this password, and turn default off',
+    ),
     new Option('--durability <mode>', `durability of a new cluster (default: "durable")`).choices(
       DURABILITIES,
     ),

@@ -32,7 +32,8 @@ import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
-import { askedOf, endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
+import { askedOf, endpointsOf, exposureOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
+import { firstUsersOf } from './serve-admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
 import { openTls } from './serve-tls.ts';
 import { ignoreSignals } from './signals.ts';
@@ -130,12 +131,16 @@ async function runNode(
   raftTrace: RaftTraceFile | null,
 ): Promise<number> {
   const { log, disk, directory, listeners } = opened;
+  const firstUsers = await firstUsersOf(flags.adminPasswordFile || null);
+  if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
   const warnings = warningsOf(flags);
-  logStart(opened, warnings);
+  const exposure = exposureOf(flags);
+  // With TLS it depends on the users, which the daemon learns later.
+  logStart(opened, exposure === null || opened.tls !== null ? warnings : [exposure, ...warnings]);
   if (!hasStore(directory)) logNewStore(flags, opened);
   const daemon = new Daemon({
     version: VERSION,
-    config: nodeConfigOf(flags, VERSION),
+    config: { ...nodeConfigOf(flags, VERSION), firstUsers },
     listeners,
     directory: directory.path,
     disk,
@@ -143,6 +148,7 @@ async function runNode(
     log,
     clock: SYSTEM_CLOCK,
     warnings,
+    exposure,
     asked: askedOf(flags),
     tls: opened.tls,
     journal: null,

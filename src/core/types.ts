@@ -178,6 +178,12 @@ export const STATUS = {
 export type Status = (typeof STATUS)[keyof typeof STATUS];
 
 export const DATABASES = 16;
+/** The tables after the databases. No client can name them, and FLUSHALL leaves them. */
+export const CATALOG = 16;
+export const SCRIPTS = 17;
+export const TABLES = 18;
+/** Only this group has a catalog. */
+export const CATALOG_GROUP = 0 as GroupId;
 export const KEY_BYTES_MAX = 64 * 1024;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** Limit on an entry's body. It fits the largest command, or a turn's batch. */

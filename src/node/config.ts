@@ -38,6 +38,8 @@ export interface NodeConfig extends RaftTuning {
   /** The server's name and version, for display. */
   readonly server: string;
   readonly settings: Omit<Settings, 'clusterId' | 'tableSeed'>;
+  /** The users until the cluster has some, as core/access/record.ts has them. Empty: only `default`. */
+  readonly firstUsers: string;
   readonly segmentBytes: number;
   /** With less free disk space than this, commands that grow the state are refused. */
   readonly diskReserveBytes: number;
@@ -94,6 +96,7 @@ const MIB = 1024 * 1024;
 export const NODE_DEFAULTS = {
   advertised: null,
   server: 'apex-kv',
+  firstUsers: '',
   electionTimeoutMs: 500,
   heartbeatMs: 100,
   appendBytesMax: MIB,

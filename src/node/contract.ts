@@ -12,6 +12,7 @@ import type { RaftEvent } from '../core/raft/event.ts';
 import type { RaftOut } from '../core/raft/out.ts';
 import type { RaftState } from '../core/raft/state.ts';
 import type { Member } from '../core/types.ts';
+import type { AccessPort, PasswordEvent } from '../ports/access.ts';
 import type { DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
 import type { MemoryPort } from '../ports/memory.ts';
@@ -19,6 +20,7 @@ import type { NetEvent, NetPort } from '../ports/net.ts';
 
 export type NodeEvent =
   | NetEvent
+  | PasswordEvent
   | { readonly kind: 'disk'; readonly completion: DiskCompletion }
   /** An operator's request. It has no reply; the result shows in the node's state. */
   | { readonly kind: 'admin'; readonly request: AdminRequest };
@@ -46,6 +48,7 @@ export interface NodePorts {
   readonly net: NetPort;
   readonly memory: MemoryPort;
   readonly entropy: EntropyPort;
+  readonly access: AccessPort;
 }
 
 export interface NodeDriver {

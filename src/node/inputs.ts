@@ -18,9 +18,11 @@ import { decodeStatus } from '../core/formation/codec.ts';
 import { allMembers } from '../core/members.ts';
 import {
   CHANNEL,
+  HAS_USERS,
   nextMessage,
   type PeerFrameView,
   peerFrameCluster,
+  peerFrameFlags,
   peerFrameFromStore,
   peerFrameLevel,
   peerFrameToStore,
@@ -69,6 +71,10 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       node.connections.open(event.connection, node.now, event.address);
       break;
     case 'identified':
+      node.connections.logins.identify(event.connection, event.user);
+      break;
+    case 'passwords':
+      node.connections.logins.answer(event.connection, event.answer);
       break;
     case 'received':
       node.connections.receive(event.connection, event.bytes, node.now);
@@ -181,6 +187,7 @@ function receiveStatus(node: NodeState, view: PeerFrameView, from: Member): void
 }
 
 function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): void {
+  if ((peerFrameFlags(view) & HAS_USERS) !== 0) node.userWatch.exist = true;
   while (nextMessage(view)) {
     if (view.group >= GROUPS_MAX) {
       node.counters.badFrames++;

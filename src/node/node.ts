@@ -28,6 +28,7 @@ import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
 import { newThrottle } from './requests/throttle.ts';
+import { newUserWatch } from './requests/users.ts';
 import type { Counters, NodeState } from './state.ts';
 import { DiskRouter } from './storage/disk-router.ts';
 import { newDiskSpace } from './storage/disk-space.ts';
@@ -80,6 +81,7 @@ export class Node implements NodeDriver {
       connections: new Connections({
         nodeId: config.id,
         net: ports.net,
+        access: ports.access,
         limits: config.limits,
         turnWorkMax: config.turnWorkMax,
         estimate: (requests, row) => estimator.estimate(state, requests, row),
@@ -91,6 +93,7 @@ export class Node implements NodeDriver {
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
+      userWatch: newUserWatch(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),
@@ -122,6 +125,9 @@ export class Node implements NodeDriver {
       ),
     };
     this.state = state;
+    const { logins } = state.connections;
+    logins.load(config.firstUsers, 0);
+    logins.users.isKnown = false;
     startIdentity(state);
   }
 

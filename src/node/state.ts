@@ -27,6 +27,7 @@ import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { Throttle } from './requests/throttle.ts';
+import type { UserWatch } from './requests/users.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
@@ -119,6 +120,7 @@ export interface NodeState {
   /** The highest feature level that each peer knows, by its last frame. */
   readonly levels: PeerLevels;
   readonly connections: Connections;
+  readonly userWatch: UserWatch;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;

@@ -23,6 +23,7 @@ import { sendReplies } from './requests/requester.ts';
 import { routeRequests } from './requests/route.ts';
 import { throttleWriters } from './requests/throttle.ts';
 import { expireRequests } from './requests/timeouts.ts';
+import { doubtUsers, followUsers } from './requests/users.ts';
 import { takeSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState } from './state.ts';
 import { watchDiskSpace } from './storage/disk-space.ts';
@@ -49,12 +50,14 @@ export function turn(node: NodeState, time: TurnTime): void {
   tickMachines(node); // run the timers that are due
   transferIfDiskStalled(node); // a leader with a stalled disk transfers leadership
   watchDiskSpace(node); // poll free disk space
+  doubtUsers(node); // admit nobody if the users may have changed unseen
   routeRequests(node); // batch, forward, park or refuse each request
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   applySettings(node); // put changed settings into effect
+  followUsers(node); // put changed users into effect
   takeSnapshots(node); // save one slice of each running snapshot
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers

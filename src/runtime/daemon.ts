@@ -23,6 +23,7 @@ import type { NodeDriver, NodePorts } from '../node/contract.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
+import { AccessHost } from './access/host.ts';
 import type { Grammar } from './api/consoles.ts';
 import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
@@ -76,6 +77,8 @@ export interface DaemonOptions {
   readonly clock: Clock;
   /** Warnings for the operator that do not affect readiness. */
   readonly warnings: readonly string[];
+  /** One more, for a node that other machines reach. It holds until users and TLS close the cluster. */
+  readonly exposure?: string | null;
   /** Replicated settings given by flags. Those that differ from the cluster's are reported. */
   readonly asked: Partial<Settings>;
   /** Lets a test record the run; null: no recording. */
@@ -98,11 +101,15 @@ export type DaemonEnd =
  */
 const HANG_UP_MS = 1000;
 
+const PEERS_OPEN =
+  'anyone who reaches a node can speak as a peer, which needs no login: use --tls require on all nodes';
+
 const stopwatch = (): number => Math.floor(performance.now() * 1000);
 
 export class Daemon {
   readonly node: Node;
   readonly net: DaemonNet;
+  readonly access: AccessHost;
   readonly tls: NodeTls | null;
   /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
   readonly ended: Promise<DaemonEnd>;
@@ -143,6 +150,13 @@ export class Daemon {
       peers,
       deliver: (event) => this.#accept(event),
       reportNoise: (peer) => this.#reportNoise(peer),
+    });
+    this.access = new AccessHost({
+      directory,
+      log,
+      clock: SYSTEM_CLOCK,
+      deliver: (event) => this.#loop.accept(event),
+      gate: () => this.node.state.connections.logins.gate,
     });
     const { node, driver } = this.#build();
     this.node = node;
@@ -210,6 +224,7 @@ export class Daemon {
       net: this.net,
       memory: openMemory(disk.addon),
       entropy: new SystemEntropy(),
+      access: this.access,
     };
     const newNode = (own: NodeConfig, tapped: NodePorts): Node =>
       new Node(own, tapped, stopwatch, observer);
@@ -264,6 +279,7 @@ export class Daemon {
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
       surroundings: () => this.#surroundings(),
       warnings: () => [
+        ...this.#exposure(),
         ...this.#options.warnings,
         ...this.#watch.warnings,
         ...this.#memory.warnings,
@@ -272,6 +288,14 @@ export class Daemon {
       ],
     });
     return metrics;
+  }
+
+  #exposure(): string[] {
+    const { exposure = null } = this.#options;
+    const { users } = this.node.state.connections.logins;
+    if (exposure === null) return [];
+    if (users.anonymous !== null) return users.anonymous.rights.isAll ? [exposure] : [];
+    return this.peersRequireTls() ? [] : [PEERS_OPEN];
   }
 
   #surroundings(): Surroundings {
@@ -334,6 +358,7 @@ export class Daemon {
     this.#loop.end();
     this.#metrics.end();
     this.#history.close();
+    this.access.passwords.close();
     this.#stopReleasing();
     this.#supervisor.stop(['clients', 'peers', 'gossip']);
     const isClean = this.node.failure === null && end.kind !== 'violated';

@@ -16,6 +16,8 @@ const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
   OUT_OF_RANGE: 'ERR increment or decrement would overflow',
   VALUE_TOO_LARGE: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
   CROSSSLOT: "CROSSSLOT Keys in request don't hash to the same slot",
+  AUTH_REQUIRED: 'NOAUTH Authentication required.',
+  AUTH_FAILED: 'WRONGPASS invalid username-password pair or user is disabled.',
   QUOTA_EXCEEDED: "OOM command not allowed when used memory > 'maxmemory'.",
 };
 
@@ -28,6 +30,7 @@ const WORDS: Partial<Record<ErrorCode, string>> = {
   STATE_DIVERGED: 'CLUSTERDOWN',
   OVERLOADED: 'TRYAGAIN',
   DISK_FULL: 'MISCONF',
+  FORBIDDEN: 'NOPERM',
 };
 
 function describe(code: ErrorCode): string {

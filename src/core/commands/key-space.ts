@@ -14,6 +14,10 @@ export interface StringKey {
 export interface KeySpace {
   /** The key that a word names. */
   string(args: Arguments, word: number): StringKey;
+  /** A record of the catalog. `name` must not change. */
+  catalog(name: Uint8Array): StringKey;
+  /** The revision that the request gets if it changes anything. */
+  readonly revision: number;
   /** 0 for a missing key. */
   length(key: StringKey): number;
   /** The value, which the caller must not change. It is empty for a missing key. */

@@ -20,7 +20,9 @@ import {
 } from './replies.ts';
 import {
   ALL_KEYS,
+  BLIND,
   CHANGES,
+  COMMAND,
   EXPANDS,
   FREES,
   GROWS,
@@ -120,8 +122,9 @@ const usage: Translate = ({ args, payload }) => {
 
 // biome-ignore format: a table
 export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
-  ['DEL key [key ...]', -2, FREES | NATIVE | SHALLOW, ALL_KEYS, forEachKey(TX.DELETE, COUNT), 'Deletes keys'],
-  ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+  ['DEL key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
+    'Deletes keys'],
+  ['UNLINK key [key ...]', -2, FREES | NATIVE | SHALLOW | BLIND, ALL_KEYS, forEachKey(TX.DELETE, COUNT),
     'The same as DEL'],
   ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
     'Counts the keys that exist'],
@@ -130,7 +133,7 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['RENAME key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, rename,
     'Moves a value and its expiry to another key'],
   ['RENAMENX key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],
-  ['COPY source destination [DB database] [REPLACE]', -3, GROWS | EXPANDS, TWO_KEYS, copy,
+  ['COPY source destination [DB database] [REPLACE]', -3, GROWS | EXPANDS | COMMAND.MOVES, TWO_KEYS, copy,
     'Copies a value and its expiry to another key'],
   ['FLUSHDB [ASYNC | SYNC]', -1, FREES | SPANS_KEYS, NO_KEY, flush(),
     'Deletes all keys of the database'],
@@ -143,5 +146,12 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
 ]);
 
 export const DATABASE_COMMANDS = translated('generic', COMMANDS_LEVEL, [
-  ['MOVE key database', 3, CHANGES | SHALLOW, ONE_KEY, move, 'Moves a key to another database'],
+  [
+    'MOVE key database',
+    3,
+    CHANGES | SHALLOW | COMMAND.MOVES,
+    ONE_KEY,
+    move,
+    'Moves a key to another database',
+  ],
 ]);

@@ -9,6 +9,8 @@
 import { getU32BE, getU64BE, putU32BE, putU64BE } from '../../base/bytes.ts';
 import { Copier } from '../../base/copier.ts';
 import { copyBytes } from '../../base/copy.ts';
+import { RIGHTS_BYTES_MAX, RightsDecoder } from '../access/encoding.ts';
+import { ALL_RIGHTS } from '../access/rights.ts';
 import { DATABASES, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../types.ts';
 import { Arguments, COMMAND_WORDS_MAX, latin1Bytes } from './arguments.ts';
 import type { Command } from './row.ts';
@@ -85,10 +87,31 @@ export class CommandList {
     this.flags |= other.flags;
   }
 
-  /** Writes the head. */
-  finish(): void {
+  /** Starts over with a copy of a valid payload that has no rights. */
+  adopt(source: Uint8Array, at: number, length: number): void {
+    this.clear();
+    this.keep(source, at + LIST_HEAD_BYTES, length - LIST_HEAD_BYTES);
+    this.conditions = getU32BE(source, at);
+    this.commands = getU32BE(source, at + 4);
+  }
+
+  /** Appends bytes as they are, and returns their offset. */
+  keep(source: Uint8Array, from: number, length: number): number {
+    const at = this.#reserve(length);
+    copyBytes(this.bytes, at, source, from, length);
+    return at;
+  }
+
+  /** Writes the head. With `rights` (access/encoding.ts), call it only once. */
+  finish(rights: Uint8Array = NONE): void {
+    if (rights.length > 0) {
+      const end = this.#reserve(rights.length);
+      this.bytes.copyWithin(LIST_HEAD_BYTES + rights.length, LIST_HEAD_BYTES, end);
+      this.bytes.set(rights, LIST_HEAD_BYTES);
+    }
     putU32BE(this.bytes, 0, this.conditions);
     putU32BE(this.bytes, 4, this.commands);
+    putU32BE(this.bytes, 8, rights.length);
   }
 
   #reserve(size: number): number {
@@ -110,6 +133,9 @@ export class ListReader {
   bytes: Uint8Array = new Uint8Array(0);
   conditions = 0;
   commands = 0;
+  rightsBytes = 0;
+  /** After `validate`: what the caller's scripts may do. */
+  rights = ALL_RIGHTS;
   /** Of the current condition or command. */
   database = 0;
   /** The current condition. */
@@ -124,13 +150,15 @@ export class ListReader {
   flags = 0;
   #at = 0;
   #end = 0;
+  readonly #decoder = new RightsDecoder();
 
   /** The payload has at least LIST_HEAD_BYTES. */
   begin(bytes: Uint8Array, at: number, end: number): void {
     this.bytes = bytes;
     this.conditions = Math.min(getU32BE(bytes, at), end - at);
     this.commands = Math.min(getU32BE(bytes, at + 4), end - at);
-    this.#at = at + LIST_HEAD_BYTES;
+    this.rightsBytes = Math.min(getU32BE(bytes, at + 8), end - at);
+    this.#at = at + LIST_HEAD_BYTES + this.rightsBytes;
     this.#end = end;
   }
 
@@ -194,8 +222,12 @@ export class ListReader {
 
   /** Returns the first fault, or null. After UNKNOWN_COMMAND, `args` has the words. */
   validate(bytes: Uint8Array, at: number, end: number): ListFault | null {
-    if (end - at <= LIST_HEAD_BYTES || getU32BE(bytes, at + 8) !== 0) return 'MALFORMED';
+    if (end - at <= LIST_HEAD_BYTES) return 'MALFORMED';
     this.begin(bytes, at, end);
+    if (this.#at >= end || this.rightsBytes > RIGHTS_BYTES_MAX) return 'MALFORMED';
+    const rights = this.#decoder.decode(bytes, at + LIST_HEAD_BYTES, this.rightsBytes);
+    if (rights === null) return 'MALFORMED';
+    this.rights = rights;
     this.flags = 0;
     for (let left = this.conditions; left > 0; left--) {
       if (!this.nextCondition()) return 'MALFORMED';

@@ -33,9 +33,25 @@ export const COMMAND = {
   RANGE: 4096,
   /** Its work may be much more than its values' size. */
   SLOW: 8192,
+  /** It is for operators: it needs the right `admin`, and MONITOR omits it. */
+  ADMIN: 1 << 14,
+  /** Its arguments may hold a password. */
+  SECRET: 1 << 15,
+  /** A connection may send it without a login. */
+  BEFORE_LOGIN: 1 << 16,
+  /** It shows what other clients send, so it needs the right to read every key and channel. */
+  REVEALS: 1 << 17,
+  /** Its reply shows no value, so the right to write its keys is enough. */
+  BLIND: 1 << 18,
+  /** A number after its keys may be the database of the last key. */
+  MOVES: 1 << 19,
+  /** It acts on the catalog. It runs in group 0, and only alone. */
+  CATALOG: 1 << 20,
+  /** It runs other commands, so its entry carries the caller's rights. */
+  SCRIPT: 1 << 21,
 } as const;
 
-export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, RANGE, SLOW } = COMMAND;
+export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, RANGE, SLOW, BLIND } = COMMAND;
 export const CHANGES = COMMAND.WRITES;
 export const GROWS = COMMAND.WRITES | COMMAND.GROWS;
 export const FREES = COMMAND.WRITES | COMMAND.FREES;

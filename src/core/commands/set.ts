@@ -5,7 +5,7 @@ import { STATUS } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { invalidTime, readTime, type TimeUnit, UNITS } from './expiry.ts';
 import { COUNT, either, NULL, OK, type Reply, SYNTAX_ERROR, VALUE, wrongArity } from './replies.ts';
-import { FREES, GROWS, NATIVE, ONE_KEY, PAIRS, type Translate, translated } from './row.ts';
+import { BLIND, FREES, GROWS, NATIVE, ONE_KEY, PAIRS, type Translate, translated } from './row.ts';
 
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
@@ -140,17 +140,17 @@ const msetnx: Translate = (call) => {
 
 // biome-ignore format: a table
 export const SET_COMMANDS = translated('string', TRANSACTIONS_LEVEL, [
-  ['SET key value [NX | XX | IFEQ expected | IFNE expected] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE, ONE_KEY, set,
+  ['SET key value [NX | XX | IFEQ expected | IFNE expected] [GET] [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | KEEPTTL]', -3, GROWS | NATIVE | BLIND, ONE_KEY, set,
     'Sets a value, with an optional condition and expiry'],
   ['SETNX key value', 3, GROWS, ONE_KEY, setnx, 'Sets a value if the key is missing'],
-  ['SETEX key seconds value', 4, GROWS, ONE_KEY, setex(UNITS.EX),
+  ['SETEX key seconds value', 4, GROWS | BLIND, ONE_KEY, setex(UNITS.EX),
     'Sets a value that lives for some seconds'],
-  ['PSETEX key milliseconds value', 4, GROWS, ONE_KEY, setex(UNITS.PX),
+  ['PSETEX key milliseconds value', 4, GROWS | BLIND, ONE_KEY, setex(UNITS.PX),
     'Sets a value that lives for milliseconds'],
   ['GETSET key value', 3, GROWS, ONE_KEY, getset, 'Sets a value and returns the previous one'],
   ['GETEX key [EX seconds | PX milliseconds | EXAT unix-seconds | PXAT unix-milliseconds | PERSIST]', -2, FREES, ONE_KEY, getex,
     'Returns a value and changes its expiry'],
-  ['MSET key value [key value ...]', -3, GROWS, PAIRS, mset, 'Sets several values at once'],
+  ['MSET key value [key value ...]', -3, GROWS | BLIND, PAIRS, mset, 'Sets several values at once'],
   ['MSETNX key value [key value ...]', -3, GROWS, PAIRS, msetnx,
     'Sets several values if all keys are missing'],
 ]);

@@ -11,6 +11,7 @@ import { CommandIndex, hasArity } from './lookup.ts';
 import { type Command, someKey } from './row.ts';
 import { SET_COMMANDS } from './set.ts';
 import { STRING_COMMANDS } from './strings.ts';
+import { USER_COMMANDS } from './users.ts';
 
 export const STORE_COMMANDS: readonly Command[] = [
   ...STRING_COMMANDS,
@@ -22,6 +23,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LISTING_COMMANDS,
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
+  ...USER_COMMANDS,
 ];
 
 const INDEX = new CommandIndex(STORE_COMMANDS);

@@ -117,6 +117,7 @@ const REQUESTS: readonly [string, Partial<RequestView>][] = [
     { command: REQUEST.CALL, flags: FLAG.SESSION, ...IN_SESSION, value: SETBIT },
   ],
   ['READ_CALL', { command: REQUEST.READ_CALL, value: GETBIT }],
+  ['AUTH', { command: REQUEST.AUTH, key: text('default'), value: text('secret') }],
 ];
 
 function requestVector([name, parts]: readonly [string, Partial<RequestView>], n: number) {

@@ -5,7 +5,7 @@
  *   0  u32 magic                      24  16 bytes cluster id
  *   4  u8  version (1)                40  16 bytes store of the sender
  *   5  u8  kind (1: messages)         56  16 bytes store of the receiver, zeros if not known
- *   6  u16 zero                       72  u32 CRC32C of bytes 0…71
+ *   6  u16 flags                      72  u32 CRC32C of bytes 0…71
  *   8  u32 bytes of the whole frame   76  u32 CRC32C of bytes 80…
  *  12  u32 message count              80  messages, back to back
  *  16  u16 from node
@@ -49,6 +49,10 @@ export const CHANNEL = {
   REPAIR: 6,
 } as const;
 
+/** The sender's catalog has users. It is never set below feature level 4. */
+export const HAS_USERS = 1;
+
+const FLAGS_AT = 6;
 const LEVEL_AT = 20;
 /** The versions that write 0 for their highest feature level know this one. */
 const UNNAMED_LEVEL = 2;
@@ -86,7 +90,7 @@ export class PeerFrameWriter {
   }
 
   /** Begins a frame. The one before must have been finished. */
-  begin(address: PeerAddress): void {
+  begin(address: PeerAddress, flags = 0): void {
     assert(this.#arena.pendingBytes === 0, 'internal', 'a peer frame is open');
     this.#count = 0;
     const at = this.#arena.reserve(PEER_HEADER_BYTES);
@@ -95,6 +99,7 @@ export class PeerFrameWriter {
     putU32(bytes, at, PEER_MAGIC);
     bytes[at + 4] = PEER_VERSION;
     bytes[at + 5] = PEER_KIND.MESSAGES;
+    putU16(bytes, at + FLAGS_AT, flags);
     putU16(bytes, at + 16, address.from);
     putU16(bytes, at + 18, address.to);
     putU32(bytes, at + LEVEL_AT, FEATURE_LEVEL_MAX);
@@ -163,6 +168,8 @@ export interface PeerFrameView {
 
 /** The message count in the header of a complete frame. */
 export const peerFrameCount = (frame: Uint8Array): number => getU32(frame, 12);
+
+export const peerFrameFlags = ({ bytes }: PeerFrameView): number => getU16(bytes, FLAGS_AT);
 
 export function newPeerFrameView(): PeerFrameView {
   return {

@@ -25,6 +25,7 @@ import {
 } from '../command.ts';
 import type { Reply } from '../commands/replies.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
+import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
 import type { Trace } from './resp/activity/slow-log.ts';
 import { type Clients, NO_CLIENTS, NO_SERVER, type Server } from './resp/server.ts';
@@ -250,7 +251,8 @@ export class ProtocolOut {
   #chargedRows = 0;
 
   constructor(server: Server = NO_SERVER, clients: Clients = NO_CLIENTS) {
-    this.call = new Call({ server, activity: new Activity(clients), ignoredSettings: new Map() });
+    const activity = new Activity(clients);
+    this.call = new Call({ server, activity, gate: new Gate(), ignoredSettings: new Map() });
   }
 
   /** Call it after each request, and after other input that was consumed. */

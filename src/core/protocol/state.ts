@@ -10,6 +10,7 @@
  */
 import type { ErrorCode } from '../../base/errors.ts';
 import { emptyGather, type Gather, newGather } from './gather.ts';
+import { type Login, newLogin } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 import type { RespState } from './resp/state.ts';
 
@@ -39,6 +40,7 @@ export interface ProtocolState {
   readonly tail: Gather;
   /** Later input, which waits for a `resume` event. */
   backlog: Uint8Array;
+  readonly login: Login;
   /** Not null: the client speaks Redis' protocol. */
   resp: RespState | null;
 }
@@ -48,7 +50,7 @@ export type ProtocolEvent =
   | { readonly kind: 'received'; readonly bytes: Uint8Array }
   /** The node cannot buffer the partial request. A frame's header must have arrived. */
   | { readonly kind: 'buffer-full' }
-  /** There is credit again, or the node has written the reply to a blocking RESP request. */
+  /** There is credit again, a blocking RESP request has its reply, or a password its answer. */
   | { readonly kind: 'resume' };
 
 export function initProtocol(config: ProtocolConfig): ProtocolState {
@@ -61,17 +63,23 @@ export function initProtocol(config: ProtocolConfig): ProtocolState {
     skipBytes: 0,
     tail: newGather(),
     backlog: NO_BYTES,
+    login: newLogin(config.connection),
     resp: null,
   };
 }
 
-export const mayParse = ({ mode, resp }: ProtocolState, out: ProtocolOut): boolean =>
-  out.credit > 0 && mode !== 'closed' && (resp === null || resp.flow === 'open');
+export const mayParse = ({ mode, resp, login }: ProtocolState, out: ProtocolOut): boolean =>
+  out.credit > 0 &&
+  mode !== 'closed' &&
+  login.wait === null &&
+  (resp === null || resp.flow === 'open');
 
 /** Whether a `resume` event with credit would go on. */
-export const isResumable = ({ backlog, resp, mode }: ProtocolState): boolean =>
-  mode !== 'closed' &&
-  (resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked'));
+export function isResumable({ backlog, resp, mode, login }: ProtocolState): boolean {
+  if (mode === 'closed') return false;
+  if (login.wait !== null) return login.wait.isAnswered;
+  return resp?.flow === 'answered' || (backlog.length > 0 && resp?.flow !== 'blocked');
+}
 
 export function closeProtocol(state: ProtocolState, reason: ErrorCode, out: ProtocolOut): void {
   state.mode = 'closed';

@@ -11,9 +11,10 @@ import { concatBytes } from '../../base/bytes.ts';
 import { type Millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkProtocol } from './check.ts';
+import type { Wait } from './logins.ts';
 import type { ProtocolOut } from './requests.ts';
 import { newRespState } from './resp/state.ts';
-import { receiveResp, refuseHeld, resumeResp } from './resp/stream.ts';
+import { receiveResp, refuseHeld, repeatResp, resumeResp } from './resp/stream.ts';
 import {
   initProtocol,
   mayParse,
@@ -22,7 +23,7 @@ import {
   type ProtocolEvent,
   type ProtocolState,
 } from './state.ts';
-import { receive, refusePartialFrame } from './stream.ts';
+import { receive, refusePartialFrame, repeatFrame } from './stream.ts';
 import { FRAME_FIRST_BYTE } from './wire.ts';
 
 export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, ProtocolOut> = {
@@ -38,6 +39,7 @@ export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, Protoc
         else refusePartialFrame(state, out);
         break;
       case 'resume':
+        if (state.login.wait?.isAnswered === true) endWait(state, state.login.wait, out);
         if (state.mode === 'resp') resumeResp(state, out);
         if (state.backlog.length > 0) state.backlog = parse(state, state.backlog, out);
         break;
@@ -48,6 +50,14 @@ export const protocol: Core<ProtocolConfig, ProtocolState, ProtocolEvent, Protoc
   deadline: () => NEVER,
   check: checkProtocol,
 };
+
+/** Runs the request that has waited for its password. It may have to wait again. */
+function endWait(state: ProtocolState, wait: Wait, out: ProtocolOut): void {
+  if (state.mode === 'closed') return;
+  if (wait.request instanceof Uint8Array) repeatFrame(state, wait.request, out);
+  else repeatResp(state, wait.request, out);
+  if (state.login.wait === wait) state.login.wait = null;
+}
 
 function receiveBytes(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): void {
   const rest = state.backlog.length > 0 ? bytes : parse(state, bytes, out);
@@ -64,5 +74,5 @@ function parse(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8
 
 function detect(state: ProtocolState, first: number, now: Millis): void {
   state.mode = first === FRAME_FIRST_BYTE ? 'frames' : 'resp';
-  if (state.mode === 'resp') state.resp = newRespState(state.connection, now);
+  if (state.mode === 'resp') state.resp = newRespState(state.login, now);
 }

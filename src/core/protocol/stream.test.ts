@@ -251,7 +251,9 @@ describe('splits', () => {
     name: text('x'),
   });
   for (let seq = 2; seq < 24; seq++) {
-    const row = COMMAND_ROWS[seq % COMMAND_ROWS.length]!;
+    // AUTH would wait for its password.
+    const rows = COMMAND_ROWS.filter(({ command }) => command !== REQUEST.AUTH);
+    const row = rows[seq % rows.length]!;
     const flags = row.flagsNeeded | (seq % 3 === 0 ? row.flagsAllowed : 0);
     const key = new Uint8Array(seq % 7).fill(seq);
     const bytes = new Uint8Array((seq * 5) % 23).fill(seq);

@@ -12,6 +12,7 @@ import { pushCall } from './call.ts';
 import { isOversized, readFrameHeader, readPayload } from './frame.ts';
 import { emptyGather, gatherUpTo, takeGathered } from './gather.ts';
 import { grantFeatures, readHello } from './hello.ts';
+import { pushAuth, pushChecked } from './native-rights.ts';
 import { PEER_HEADER_BYTES, peerFrameBytes } from './peer-frame.ts';
 import type { ProtocolOut } from './requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from './state.ts';
@@ -40,6 +41,11 @@ export function refusePartialFrame(state: ProtocolState, out: ProtocolOut): void
   state.greeted = true;
   state.skipBytes = FRAME_HEADER_BYTES + frame.payloadBytes - tail.used;
   emptyGather(tail);
+}
+
+export function repeatFrame(state: ProtocolState, frame: Uint8Array, out: ProtocolOut): void {
+  setFrameSource(out, frame, 0, frame.length);
+  consumeClient(state, out);
 }
 
 /** Consumes some of `bytes` from `at` and returns the next offset. */
@@ -130,8 +136,10 @@ function consumeClient(state: ProtocolState, out: ProtocolOut): number {
   frame.flags |= state.flags;
   if (verdict !== null) out.requests.pushError(state.connection, frame, verdict);
   else if (frame.command === REQUEST.HELLO) handleHello(state, out);
-  else if (isCall(frame.command)) pushCall(state.connection, out);
-  else out.requests.push(state.connection, frame);
+  else if (isCall(frame.command)) pushCall(state.login, out);
+  else if (frame.command === REQUEST.AUTH) pushAuth(state.login, out);
+  else if (state.login.rights.isAll) out.requests.push(state.connection, frame);
+  else pushChecked(state.login, out);
   state.greeted = true;
   out.charge();
   return FRAME_HEADER_BYTES + frame.payloadBytes;

@@ -31,6 +31,7 @@ export const REQUEST = {
   CALL: 0x28,
   /** A CALL that only reads. The node tells them apart, so a client need not send it. */
   READ_CALL: 0x29,
+  AUTH: 0x2a,
 } as const;
 
 export const REPLY = {
@@ -144,6 +145,7 @@ export const COMMAND_ROWS: readonly CommandRow[] = [
     needed: 0,
   }),
   row('READ_CALL', OPERATION.READ_COMMANDS, FIELD.COMMANDS, READ),
+  row('AUTH', 0, PAIR, NONE),
 ];
 
 /** COMMAND_ROWS by command byte; null: unknown. Filled while the module loads. */

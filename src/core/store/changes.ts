@@ -153,6 +153,7 @@ export function flushTable(state: StoreState): void {
 /** Replaces all tables, and selects database 0. */
 export function replaceTables(state: StoreState, tables: Table[]): void {
   for (const table of state.tables) retireTable(state, table);
+  state.catalogChanges++;
   state.tables = tables;
   state.table = tables[0]!;
 }

@@ -26,7 +26,7 @@ import {
   SESSIONS_LEVEL,
   SETTINGS_BYTES,
 } from '../settings.ts';
-import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
+import { type Configuration, type Settings, type SnapshotMeta, TABLES } from '../types.ts';
 
 export const SNAPSHOT_VERSION = 1;
 export const BLOCK_HEADER_BYTES = 32;
@@ -39,7 +39,7 @@ const HEAD_BYTES = 80;
 const LOG_TIME_AT = 16;
 const SESSION_TIME_AT = HEAD_BYTES + SETTINGS_BYTES;
 const CLOCK_OFFSET_AT = SESSION_TIME_AT + 8;
-const DATABASE_KEYS_AT = Array.from({ length: DATABASES }, (_, at) => CLOCK_OFFSET_AT + 8 + 8 * at);
+const DATABASE_KEYS_AT = Array.from({ length: TABLES }, (_, at) => CLOCK_OFFSET_AT + 8 + 8 * at);
 
 /** Why a snapshot is refused. */
 export type SnapshotFault =

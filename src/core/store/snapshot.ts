@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { equalBytes } from '../../base/bytes.ts';
 import { encodeConfiguration } from '../members.ts';
-import { DATABASES, type SnapshotMeta } from '../types.ts';
+import { type SnapshotMeta, TABLES } from '../types.ts';
 import { replaceTables, retireTable } from './changes.ts';
 import type { SnapshotHead } from './snapshot-format.ts';
 import { SnapshotReader } from './snapshot-reader.ts';
@@ -122,7 +122,7 @@ function headOf(state: StoreState, meta: SnapshotMeta): SnapshotHead {
     chainHigh: state.chainHigh,
     keys: liveKeys(state),
     databaseKeys: Array.from(
-      { length: DATABASES },
+      { length: TABLES },
       (_, at) => state.tables.find(({ database }) => database === at)?.keys ?? 0,
     ),
     clockOffset: state.clockOffset,

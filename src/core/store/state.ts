@@ -11,7 +11,7 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import { type Headroom, ResultLane } from '../results.ts';
-import type { Configuration, Settings, SnapshotMeta } from '../types.ts';
+import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
 import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
 import { Sum } from './digest.ts';
@@ -127,6 +127,8 @@ export interface StoreState {
   changes: ChangeLane | null;
   /** Keys that this replica has removed because they expired. */
   expiredKeys: number;
+  /** Advances whenever the catalog may have changed. */
+  catalogChanges: number;
   /** Snapshots begun so far. */
   snapshotCount: number;
   /** The snapshot was abandoned since the last slice. */
@@ -250,6 +252,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     snapshot: null,
     changes: null,
     expiredKeys: 0,
+    catalogChanges: 0,
     snapshotCount: 0,
     snapshotAbandoned: false,
     loading: null,
@@ -289,7 +292,14 @@ function newScratch(budget: Budget): Scratch {
 
 type Tables = Pick<StoreState, 'tables'>;
 
-/** The number of keys, including expired ones that are not yet removed. */
+/** The number of keys in the databases, including expired ones that are not yet removed. */
+export function clientKeys({ tables }: Tables): number {
+  let keys = 0;
+  for (const table of tables) if (table.database < DATABASES) keys += table.keys;
+  return keys;
+}
+
+/** The same with the records of the other tables. */
 export function liveKeys({ tables }: Tables): number {
   let keys = 0;
   for (let at = 0; at < tables.length; at++) keys += tables[at]!.keys;

@@ -14,6 +14,7 @@ export function clientStatus(
   return {
     id,
     address,
+    user: protocol.login.user?.name ?? '',
     resp,
     isClosing,
     ageMs: now - connection.openedAt,

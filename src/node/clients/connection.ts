@@ -112,7 +112,8 @@ export function noteReplies(connection: Connection, bytes: number, now: Millis):
  */
 export function isFinished(connection: Connection, now: Millis): boolean {
   const { isHalfClosed, slots, unsent, countedAt } = connection;
-  if (!isHalfClosed || isResumable(connection.protocol)) return false;
+  const { protocol } = connection;
+  if (!isHalfClosed || isResumable(protocol) || protocol.login.wait !== null) return false;
   return slots.pending === 0 && unsent === 0 && now >= countedAt;
 }
 

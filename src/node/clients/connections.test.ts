@@ -17,6 +17,7 @@ const limits = {
   slowReaderMs: 1_000,
   openWorkMax: 1_000,
 };
+const access = { checkPasswords() {}, report() {}, usersChanged() {} };
 const BUDGET = { turnWorkMax: 1_000, estimate: () => 1 };
 const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
 
@@ -41,7 +42,7 @@ function bench(...ids: number[]) {
     status: NO_SERVER.status,
     level: () => 0,
   };
-  const connections = new Connections({ nodeId: 1, net, limits, local, ...BUDGET });
+  const connections = new Connections({ nodeId: 1, net, limits, local, access, ...BUDGET });
   for (const id of ids) connections.open(id, millis(0));
   const ask = (id: number): number => connections.find(id)!.slots.push(1, REQUEST.GET, 0, 0);
   const answer = (id: number, slot: number): void => {

@@ -15,6 +15,7 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { clearList } from '../../base/lists.ts';
 import type { Millis, NodeId } from '../../base/units.ts';
+import { mayMonitor } from '../../core/access/check.ts';
 import { latin1Bytes } from '../../core/commands/arguments.ts';
 import { isRetriedByClients } from '../../core/commands/failures.ts';
 import { type Estimate, ProtocolOut } from '../../core/protocol/requests.ts';
@@ -26,6 +27,7 @@ import { commandRow, FEATURE } from '../../core/protocol/wire.ts';
 import type { WireFailure } from '../../core/protocol/writer.ts';
 import type { ResultLane } from '../../core/results.ts';
 import { isRead } from '../../core/types.ts';
+import type { AccessPort } from '../../ports/access.ts';
 import type { ConnectionId, NetPort } from '../../ports/net.ts';
 import type { ConnectionLimits } from '../config.ts';
 import type { Latencies } from '../metrics/latencies.ts';
@@ -43,6 +45,7 @@ import {
   unsentLimit,
 } from './connection.ts';
 import { Intake } from './intake.ts';
+import { Logins } from './logins.ts';
 import { NativeCommands } from './native-commands.ts';
 import { PartialRequests } from './partial-requests.ts';
 import { ReplyCounter } from './reply-counter.ts';
@@ -59,6 +62,7 @@ export class Connections {
   readonly out: ProtocolOut;
   readonly stages: SlowStages;
   readonly intake: Intake;
+  readonly logins: Logins;
   readonly #activity: Activity;
   readonly #native: NativeCommands;
   readonly #local: LocalAnswers;
@@ -86,6 +90,7 @@ export class Connections {
   constructor(options: {
     readonly nodeId: number;
     readonly net: NetPort;
+    readonly access: AccessPort;
     readonly limits: ConnectionLimits;
     readonly local: LocalAnswers;
     readonly turnWorkMax: number;
@@ -93,6 +98,7 @@ export class Connections {
   }) {
     this.out = new ProtocolOut(options.local, this.#clients());
     this.out.estimate = options.estimate;
+    this.logins = new Logins(this, options.access);
     this.#local = options.local;
     this.#activity = this.out.call.activity;
     this.#native = new NativeCommands(this.#activity, this.out.requests);
@@ -183,7 +189,14 @@ export class Connections {
       return;
     }
     this.#activity.counts.connections++;
-    this.#rows.set(id, newConnection(new ClientRequester(this, id), now, address));
+    const connection = newConnection(new ClientRequester(this, id), now, address);
+    this.logins.users.resolve(connection.protocol.login);
+    this.#rows.set(id, connection);
+  }
+
+  /** After a change of its rights. False: it has asked for a stream that it may no longer get. */
+  mayStayOpen({ id, protocol: { login } }: Connection): boolean {
+    return mayMonitor(login.rights) || !this.#activity.monitors.connections.delete(id);
   }
 
   /** Parses received bytes into rows of `out.requests`. */

@@ -49,6 +49,7 @@ class Fixture {
       level: () => 0,
     };
     this.connections = new Connections({
+      access: { checkPasswords() {}, report() {}, usersChanged() {} },
       nodeId: 1,
       net,
       limits,

@@ -236,7 +236,9 @@ export class ReplyWriter {
   #writeLocal(connection: Connection, { seq, command }: Request): void {
     if (command === REQUEST.PING) writePong(this.#writer, seq);
     else if (command === REQUEST.METRICS) writeMetrics(this.#writer, seq, this.#local.metrics());
-    else if (connection.protocol.mode !== 'peer') {
+    else if (command === REQUEST.AUTH) {
+      writeResult(this.#writer, { ...newReplyView(), seq, command, status: STATUS.OK });
+    } else if (connection.protocol.mode !== 'peer') {
       const { features } = connection.protocol;
       writeWelcome(this.#writer, seq, { features, server: this.#local.server });
     }

@@ -10,6 +10,7 @@
  */
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
+import { mayChangeCatalog } from '../../core/store/catalog.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
@@ -92,6 +93,7 @@ function finishLoading(node: NodeState): void {
   if (node.loading.some(({ isDone }) => !isDone) || node.failure !== null) return;
   for (const loading of node.loading) {
     const group = addGroup(node, loading);
+    node.userWatch.hasPendingChange ||= mayChangeCatalog(loading.recovered.entries);
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
   }
   node.loading = [];

@@ -193,6 +193,7 @@ function newNode() {
   const tickets: number[] = [];
   const nothing = (): void => {};
   const ports: NodePorts = {
+    access: { checkPasswords() {}, report() {}, usersChanged() {} },
     disk: { submit: (ticket) => tickets.push(ticket), freeBytes: () => 1e9 },
     net: {
       keepsBytes: true,

@@ -15,6 +15,7 @@ function syncedReplicas({ raft }: Group): number {
 function databasesOf(groups: readonly Group[]): DatabaseStatus[] {
   const databases = Array.from({ length: DATABASES }, () => ({ keys: 0, expiringKeys: 0 }));
   for (const { database, keys, expiringKeys } of groups.flatMap(({ store }) => store.tables)) {
+    if (database >= DATABASES) continue;
     databases[database]!.keys += keys;
     databases[database]!.expiringKeys += expiringKeys;
   }
@@ -40,6 +41,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     connectionsRefused: connections.refused,
     connectionsEvicted: connections.evicted,
     slowReadersClosed: connections.slowReadersClosed,
+    usersRevision: connections.logins.users.revision,
     expiredKeys: sum(({ store }) => store.expiredKeys),
     databases: databasesOf(groups),
     storeBytes: sum(({ store }) => logicalBytes(store)),

@@ -20,6 +20,7 @@ import { FORWARD_TYPE } from '../../core/forward/codec.ts';
 import { encodeLeaderAddress } from '../../core/forward/leader-address.ts';
 import {
   CHANNEL,
+  HAS_USERS,
   type MessageHead,
   type PeerAddress,
   PeerFrameWriter,
@@ -51,6 +52,7 @@ export class Peers {
   #cluster: Uint8Array = UNKNOWN_ID;
   /** A short list with one item per target member. A replacement store is a new target. */
   readonly #outgoing: Outgoing[] = [];
+  hasUsers = false;
   framesSent = 0;
   messagesSent = 0;
 
@@ -82,7 +84,7 @@ export class Peers {
     for (const part of parts) bytes += part.length;
     if (outgoing.isOpen && outgoing.writer.wouldExceed(bytes)) this.#finish(outgoing);
     if (!outgoing.isOpen) {
-      outgoing.writer.begin(outgoing.address);
+      outgoing.writer.begin(outgoing.address, this.hasUsers ? HAS_USERS : 0);
       outgoing.isOpen = true;
     }
     outgoing.writer.addMessage(head, parts);

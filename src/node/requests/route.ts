@@ -84,7 +84,8 @@ function routeCommand(
     refuseOne(node, request.requester, slot, group);
     return;
   }
-  if (group === null || node.phase !== 'serving' || isClosing(node.stopping)) {
+  const isServing = node.phase === 'serving' && node.connections.logins.users.isKnown;
+  if (group === null || !isServing || isClosing(node.stopping)) {
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
     return;
   }

@@ -6,7 +6,7 @@ import { ListReader } from '../../core/commands/list.ts';
 import { COMMAND, hasFlag, someKey } from '../../core/commands/row.ts';
 import type { Ring } from '../../core/router/ring.ts';
 import { hasTarget, isWriting, TX, TxReader, usesKey } from '../../core/transaction.ts';
-import { OPERATION } from '../../core/types.ts';
+import { CATALOG_GROUP, OPERATION } from '../../core/types.ts';
 import type { RoutedRequest } from './batch.ts';
 
 const REMOVING: ReadonlySet<number> = new Set([TX.DELETE, TX.EXPIRE, TX.FLUSH]);
@@ -34,6 +34,7 @@ function listOf({ source, at, bytes }: RoutedRequest): ListReader | null {
 export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | null {
   const list = listOf(request)!;
   if ((list.flags & COMMAND.SPANS_KEYS) !== 0) return null;
+  if ((list.flags & COMMAND.CATALOG) !== 0) return CATALOG_GROUP;
   const owners = new Set<GroupId>();
   const isOther = (at: number, count: number): boolean =>
     owners.add(ring.ownerOf(request.source, at, at + count)).size > 1;

@@ -2,7 +2,7 @@
 import type { Distribution } from '../../base/distribution.ts';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
-import { liveKeys, logicalBytes } from '../../core/store/state.ts';
+import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Member } from '../../core/types.ts';
 import type { Group } from '../../node/group.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
@@ -37,7 +37,7 @@ export function statusOf(sources: StatusSources): NodeStatus {
     phase: phaseNames(node.phase).phaseName,
     startedAt: STARTED_AT,
     uptimeMs: Math.floor(performance.now()),
-    keys: sum(node.groups.map(({ store }) => liveKeys(store))),
+    keys: sum(node.groups.map(({ store }) => clientKeys(store))),
     bytes: sum(node.groups.map(({ store }) => logicalBytes(store))),
     connections: node.connections.count,
     memoryBytes: process.memoryUsage.rss(),

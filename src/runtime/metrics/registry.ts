@@ -10,7 +10,7 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { NOBODY } from '../../base/units.ts';
 import type { Role } from '../../core/raft/state.ts';
-import { liveKeys, logicalBytes } from '../../core/store/state.ts';
+import { clientKeys, logicalBytes } from '../../core/store/state.ts';
 import type { Durability } from '../../core/types.ts';
 import { reservedBytes } from '../../core/wal/state.ts';
 import type { NodeState } from '../../node/state.ts';
@@ -187,7 +187,7 @@ export class Metrics {
         'Entries proposed here that wait to be applied.',
         () => node.groups[0]?.proposals.waiting.length ?? 0,
       ],
-      ['apex_store_keys', 'Keys in the store.', () => mapped(store(), liveKeys)],
+      ['apex_store_keys', 'Keys in the store.', () => mapped(store(), clientKeys)],
       [
         'apex_store_bytes',
         'Bytes that count against the quota.',

@@ -9,7 +9,8 @@
  * 4. Plain GET and SET skip the table.
  */
 
-import type { Arguments } from '../../commands/arguments.ts';
+import { ACCESS, RIGHT } from '../../access/rights.ts';
+import { Arguments } from '../../commands/arguments.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
 import { hasLongKey } from '../../commands/table.ts';
@@ -23,7 +24,7 @@ import { COUNTED } from './activity/counts.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
 import { guardSteps, guardWords } from './commands/watch.ts';
-import type { AnyCommand } from './local.ts';
+import { type AnyCommand, refuse, WAIT } from './local.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
 import { findCommand, nameOf } from './table.ts';
 
@@ -39,20 +40,30 @@ const SET = 0x73_65_74;
 const PLAIN_GET: Shown = { name: 'get', flags: 0 };
 const PLAIN_SET: Shown = { name: 'set', flags: 0 };
 
+const NONE = new Uint8Array(0);
+
+const NOT_IN_MULTI = error('ERR Command not allowed inside a transaction');
 const EXEC_WITH_WORDS = error(
   "EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command",
 );
 
 /** Returns false if the connection must be closed. */
 export function dispatch(state: RespState, out: ProtocolOut): boolean {
-  const { call } = out;
-  const { args } = call;
+  const { args } = out.call;
   beginCommand(state);
   if (state.queue === null && state.watch === null && tryGetOrSet(state, out)) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
+  return runCommand(state, out);
+}
+
+/** The same for the words in `out.call`, also after they have waited for a password. */
+export function runCommand(state: RespState, out: ProtocolOut): boolean {
+  const { call } = out;
   call.begin(state);
-  submit(state, out, replyTo(call, state, findCommand(args)));
+  const reply = replyTo(call, state, findCommand(call.args));
+  if (reply === WAIT) call.gate.beginWait(state.login, call.args.copy());
+  else submit(state, out, reply);
   return !call.closes;
 }
 
@@ -66,7 +77,7 @@ function observe({ activity, args }: Call, state: RespState, number: number, com
   state.lastCommand = number;
   state.tag = number;
   if (!activity.wants(number, state.connection)) return;
-  activity.show(command, args, state);
+  if (state.login.wait === null) activity.show(command, args, state);
   state.trace = activity.trace(number, command, args, state.connection);
   if (state.trace !== null) state.tag |= TAG.TRACED;
 }
@@ -74,13 +85,15 @@ function observe({ activity, args }: Call, state: RespState, number: number, com
 function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Reply {
   const { args, activity } = call;
   if (typeof command === 'function') {
-    state.lastCommand = activity.counts.numberOf(nameOf(args));
-    state.tag = state.lastCommand | TAG.REJECTED;
-    abortQueue(state);
-    if (!args.is(0, 'EXEC')) return command;
-    endTransaction(state);
-    return EXEC_WITH_WORDS;
+    return reject(call, state, args.is(0, 'EXEC') ? EXEC_WITH_WORDS : command);
   }
+  if (call.gate.restricts(state.login)) {
+    const { database } = state.queue?.after ?? state;
+    const refused = call.gate.check(state.login, command, args, database);
+    if (refused !== null) return reject(call, state, refuse(call, refused));
+  }
+  const isOnCatalog = hasFlag(command, COMMAND.CATALOG);
+  if (isOnCatalog && state.queue !== null) return reject(call, state, NOT_IN_MULTI);
   const number = activity.counts.numberOf(command.name);
   if (state.queue !== null && !hasFlag(command, COMMAND.CONTROL)) {
     state.lastCommand = number;
@@ -90,10 +103,28 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
     return enqueue(call, state, command);
   }
   observe(call, state, number, command);
+  if (isOnCatalog) return onCatalog(call, state, command);
   if (!hasFlag(command, COMMAND.LOCAL)) return onKeys(call, state, command);
   const reply = command.translate!(call, state);
   call.blocks ||= !hasFlag(command, COMMAND.CONTROL) && args.spanBytes > LOCAL_BYTES_MAX;
   return reply;
+}
+
+/** The command does not run, and neither does its transaction. */
+function reject({ args, activity }: Call, state: RespState, reply: Reply): Reply {
+  state.lastCommand = activity.counts.numberOf(nameOf(args));
+  state.tag = state.lastCommand | TAG.REJECTED;
+  abortQueue(state);
+  if (args.is(0, 'EXEC')) endTransaction(state);
+  return reply;
+}
+
+function onCatalog(call: Call, state: RespState, command: AnyCommand): Reply {
+  const words = call.gate.prepareChange(state.login, command, call.args);
+  if (words === 'wait') return WAIT;
+  if (!(words instanceof Arguments)) return refuse(call, words);
+  call.list.add(words, command.flags, 0, state.isResp3);
+  return REPLIES;
 }
 
 /** Rules 2 and 3. */
@@ -132,6 +163,12 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   const name = (source[from]! << 16) | (source[from + 1]! << 8) | source[from + 2]! | 0x20_2020;
   const isGet = name === GET && count === 2;
   if (!isGet && (name !== SET || count !== 3)) return false;
+  const { rights } = state.login;
+  if (!rights.isAll) {
+    const access = isGet ? ACCESS.READ : ACCESS.WRITE;
+    if (!rights.has(isGet ? RIGHT.READ : RIGHT.WRITE)) return false;
+    if (!rights.allowsKey(access, state.database, source, at[1]!, bytes[1]!)) return false;
+  }
   frame.command = isGet ? REQUEST.GET : REQUEST.PUT;
   frame.flags = 0;
   frame.database = state.database;
@@ -149,7 +186,8 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
 export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const { call, frame } = out;
   const { payload, list } = call;
-  if (payload.hasLongKey || Math.max(payload.used, list.used) > TX_BYTES_MAX) {
+  const rights = (list.flags & COMMAND.SCRIPT) === 0 ? NONE : state.login.user!.encodedRights;
+  if (payload.hasLongKey || Math.max(payload.used, list.used + rights.length) > TX_BYTES_MAX) {
     const code = payload.hasLongKey ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE';
     if (call.blocks && state.watch !== null) state.watch.isBroken = true;
     state.tag |= TAG.REJECTED;
@@ -166,7 +204,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   frame.valueAt = 0;
   frame.valueBytes = 0;
   if (list.commands + list.conditions > 0) {
-    list.finish();
+    list.finish(rights);
     frame.command = (list.flags & COMMAND.WRITES) === 0 ? REQUEST.READ_CALL : REQUEST.CALL;
     frame.database = 0;
     frame.source = list.bytes;
@@ -178,6 +216,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     frame.valueBytes = payload.used;
   }
   push(state, out, reply);
+  if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
 }
 
 /** Adds a row that refuses input which is no command. */

@@ -1,13 +1,15 @@
 /** The rows of commands that a node answers by itself. */
 import type { Arguments } from '../../commands/arguments.ts';
-import { error, type Reply } from '../../commands/replies.ts';
-import { type Command, translated } from '../../commands/row.ts';
+import { isRetriedByClients } from '../../commands/failures.ts';
+import { error, type Reply, refusal } from '../../commands/replies.ts';
+import { COMMAND, type Command, translated } from '../../commands/row.ts';
+import type { Refusal } from '../logins.ts';
 import type { Call, RespState } from './state.ts';
 
-/** A flag of local rows, above the COMMAND bits: it is for operators, and MONITOR omits it. */
-export const ADMIN = 1 << 24;
-/** Another: its arguments may hold a password. */
-export const SECRET = 1 << 25;
+export const { ADMIN, SECRET, BEFORE_LOGIN, REVEALS } = COMMAND;
+
+/** The answer of a command whose password is being checked. It runs again later (logins.ts). */
+export const WAIT: Reply = () => {};
 
 /** It may change the connection's state, and add a request for the store to `call`. */
 export type Answer = (call: Call, state: RespState) => Reply;
@@ -24,6 +26,12 @@ export const localCommands = (group: string, rows: Rows): readonly AnyCommand[] 
 export function inOrder(call: Call, reply: Reply): Reply {
   call.blocks = true;
   return reply;
+}
+
+/** Clients retry some codes by themselves, so the node chooses their words (retry-words.ts). */
+export function refuse(call: Call, { code, text }: Refusal): Reply {
+  if (isRetriedByClients(code)) call.failure = code;
+  return text === null ? refusal(code) : error(text);
 }
 
 export function wrongSubcommand(args: Arguments, parent: string): Reply {

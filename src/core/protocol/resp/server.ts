@@ -20,6 +20,8 @@ export interface Clients {
 export interface ClientStatus {
   readonly id: number;
   readonly address: string;
+  /** Empty: it has not logged in, and must. */
+  readonly user: string;
   /** Null: a native client, or one that has sent nothing. */
   readonly resp: RespState | null;
   readonly isClosing: boolean;
@@ -64,6 +66,7 @@ export interface ServerStatus {
   readonly connectionsEvicted: number;
   readonly slowReadersClosed: number;
   /** The rest describes this node's replica, which may lag behind. */
+  readonly usersRevision: number;
   readonly expiredKeys: number;
   readonly databases: readonly DatabaseStatus[];
   readonly storeBytes: number;
@@ -94,6 +97,7 @@ export const NO_SERVER: Server = {
     connectionsRefused: 0,
     connectionsEvicted: 0,
     slowReadersClosed: 0,
+    usersRevision: 0,
     expiredKeys: 0,
     databases: [],
     storeBytes: 0,

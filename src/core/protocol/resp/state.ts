@@ -1,6 +1,8 @@
 /** What a RESP connection remembers, and the scratch space that all connections share. */
 
+import type { ErrorCode } from '../../../base/errors.ts';
 import { newPrng, nextWord, type Prng } from '../../../base/prng.ts';
+import type { Rights } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList, ListReader } from '../../commands/list.ts';
 import type { Reply } from '../../commands/replies.ts';
@@ -10,6 +12,7 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import { TxReader } from '../../transaction.ts';
 import { DATABASES } from '../../types.ts';
 import { type Gather, largeBytes } from '../gather.ts';
+import type { Gate, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
 import { Parser } from './parser.ts';
@@ -43,6 +46,8 @@ export interface Queue {
   bytes: number;
   /** Whether a command reads or changes the connection's own state. */
   hasLocal: boolean;
+  /** What the connection might do at MULTI. */
+  readonly rights: Rights;
   /** A command was rejected, so EXEC fails. */
   isAborted: boolean;
 }
@@ -69,6 +74,7 @@ export interface Listing {
 
 export interface RespState {
   readonly connection: number;
+  readonly login: Login;
   readonly parser: Parser;
   readonly random: Prng;
   isResp3: boolean;
@@ -95,9 +101,11 @@ export interface RespState {
   listing: Listing | null;
 }
 
-export function newRespState(connection: number, now: number): RespState {
+export function newRespState(login: Login, now: number): RespState {
+  const { connection } = login;
   return {
     connection,
+    login,
     parser: new Parser(),
     random: newPrng([connection, now]),
     isResp3: false,
@@ -129,6 +137,7 @@ export function heldBytes(tail: Gather, resp: RespState | null): number {
 export class Call implements Translation {
   readonly server: Server;
   readonly activity: Activity;
+  readonly gate: Gate;
   /** The values of Redis' settings that have no effect here. All calls of a node share them. */
   readonly ignoredSettings: Map<string, bigint>;
   readonly args: Arguments;
@@ -144,11 +153,17 @@ export class Call implements Translation {
   needsRows = false;
   blocks = false;
   closes = false;
+  /** The node refuses the command with this code, as if it had been routed. */
+  failure: ErrorCode | null = null;
   /** False if only the reply is used, as inside EXEC. A local command must not ask the store then. */
   mayAskStore = true;
   #random: Prng | null = null;
 
-  constructor(node: Pick<Call, 'server' | 'activity' | 'ignoredSettings'>, args = new Arguments()) {
+  constructor(
+    node: Pick<Call, 'server' | 'activity' | 'gate' | 'ignoredSettings'>,
+    args = new Arguments(),
+  ) {
+    this.gate = node.gate;
     this.server = node.server;
     this.activity = node.activity;
     this.ignoredSettings = node.ignoredSettings;
@@ -164,6 +179,7 @@ export class Call implements Translation {
     this.needsRows = false;
     this.blocks = false;
     this.closes = false;
+    this.failure = null;
     this.#random = random;
   }
 

@@ -8,13 +8,14 @@
  * 2. A protocol error gets one reply and closes the connection.
  */
 import type { ErrorCode } from '../../../base/errors.ts';
+import type { Arguments } from '../../commands/arguments.ts';
 import { error, refusal } from '../../commands/replies.ts';
 import { appendGather, dropGathered, takeGathered } from '../gather.ts';
 import type { ProtocolOut } from '../requests.ts';
 import { closeProtocol, mayParse, NO_BYTES, type ProtocolState } from '../state.ts';
 import { continueListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction } from './commands/multi.ts';
-import { answer, dispatch, submit } from './dispatch.ts';
+import { answer, dispatch, runCommand, submit } from './dispatch.ts';
 
 /** Returns the bytes that it may not parse yet. They are part of `bytes`, or nobody else has them. */
 export function receiveResp(state: ProtocolState, bytes: Uint8Array, out: ProtocolOut): Uint8Array {
@@ -40,6 +41,14 @@ export function resumeResp(state: ProtocolState, out: ProtocolOut): void {
   if (resp.listing === null) return;
   out.call.begin(resp);
   submit(resp, out, continueListing(out.call, resp, resp.listing));
+  out.charge();
+}
+
+export function repeatResp(state: ProtocolState, words: Arguments, out: ProtocolOut): void {
+  const { args } = out.call;
+  args.begin(words.source);
+  for (let word = 0; word < words.count; word++) args.push(words.at[word]!, words.bytes[word]!);
+  if (!runCommand(state.resp!, out)) close(state, 'BAD_FRAME', out);
   out.charge();
 }
 

@@ -4,6 +4,7 @@ import { CommandIndex, hasArity } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
+import { ACL_COMMANDS } from './commands/acl.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
 import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
@@ -22,6 +23,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...SERVER_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
+  ...ACL_COMMANDS,
   ...describingCommands(() => INDEX),
 ];
 

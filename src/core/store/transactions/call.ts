@@ -7,7 +7,7 @@ import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
-import { DATABASES } from '../../types.ts';
+import { CATALOG, DATABASES } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
@@ -59,6 +59,14 @@ export class StoreCall implements Translation, KeySpace {
     const key = draft.find(args.source, args.at[word]!, args.bytes[word]!, draft.database);
     draft.countLookup(key);
     return key;
+  }
+
+  catalog(name: Uint8Array): StringKey {
+    return this.#draft.find(name, 0, name.length, CATALOG);
+  }
+
+  get revision(): number {
+    return this.#draft.revision;
   }
 
   length(key: StringKey): number {

@@ -1,7 +1,7 @@
 /** Moves a draft into the tables. That cannot fail. Every changed key gets the same revision. */
 import { WORK } from '../../budget.ts';
 import type { ResultLane } from '../../results.ts';
-import { STATUS } from '../../types.ts';
+import { CATALOG, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
 import {
   flushTable,
@@ -84,6 +84,7 @@ function flushTables(state: StoreState, draft: Draft): void {
 
 function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   select(state, key.database);
+  if (key.database === CATALOG) state.catalogChanges++;
   const isStored = state.table.locateHashed(key);
   if (!key.exists) {
     if (isStored) removeRecord(state, key.wasExpired ? CHANGE.EXPIRE : CHANGE.DELETE);

@@ -8,7 +8,7 @@
  * 3. Key objects are reused, so that a small transaction allocates none.
  */
 import { type Budget, WORK } from '../../budget.ts';
-import { DATABASES, KEY_OVERHEAD_BYTES } from '../../types.ts';
+import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, TABLES } from '../../types.ts';
 import { tableOf } from '../databases.ts';
 import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
@@ -89,9 +89,9 @@ export class Draft {
   #usedDatabases = 0;
   #changedDatabases = 0;
   /** By database: keys created minus keys removed. */
-  readonly #addedKeys = new Int32Array(DATABASES);
+  readonly #addedKeys = new Int32Array(TABLES);
   /** By database: the unexpired keys in its table, if it has its bit in `#counted`. */
-  readonly #tableKeys = new Uint32Array(DATABASES);
+  readonly #tableKeys = new Uint32Array(TABLES);
   #counted = 0;
   readonly #record = newRecordView();
 
@@ -224,6 +224,7 @@ export class Draft {
     // Tables that only this replica has are empty, so they must not count as work or as changes.
     let databases = this.#changedDatabases;
     for (const { database, keys } of this.#state!.tables) if (keys > 0) databases |= 1 << database;
+    databases &= (1 << DATABASES) - 1;
     if (databases !== 0) this.#flush(databases);
   }
 
@@ -263,7 +264,8 @@ export class Draft {
 
   #noteChange(key: DraftKey, exists: boolean): void {
     const logicalBytes = exists ? key.keyBytes + key.valueBytes + KEY_OVERHEAD_BYTES : 0;
-    this.addedBytes += logicalBytes - key.logicalBytes;
+    // A full quota must not keep an operator from changing users.
+    if (key.database !== CATALOG) this.addedBytes += logicalBytes - key.logicalBytes;
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
     if (exists) this.workBytes += key.valueBytes;
     if (!key.isChanged) this.changed[this.changedCount++] = key;
@@ -332,7 +334,7 @@ export class Draft {
 
   /** Takes the keys of flushed databases out of the draft. Returns their numbers by database. */
   #forgetKeys(databases: number): Int32Array {
-    const forgotten = new Int32Array(DATABASES);
+    const forgotten = new Int32Array(TABLES);
     if ((databases & this.#usedDatabases) === 0) return forgotten;
     const keys = this.#keys;
     let kept = 0;

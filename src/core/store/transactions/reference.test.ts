@@ -7,6 +7,7 @@ import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
 import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
 import { drawTransaction } from '../../../../sim/run/random-transactions.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
+import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { TX } from '../../transaction.ts';
 import { encodeTransaction } from '../../transaction-objects.ts';
@@ -110,7 +111,8 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
 });
 
 test('the reference knows every command on keys, and the workload sends it', () => {
-  const names = STORE_COMMANDS.map(({ name }) => name.toUpperCase().replace('|', ' '));
+  const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.CATALOG));
+  const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   expect([...ROWS.keys()].sort()).toEqual(names.sort());
   const isSent = (name: string) => TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);

@@ -17,6 +17,7 @@ const KINDS = [
   'admin',
   'half-closed',
   'identified',
+  'passwords',
 ] as const satisfies NodeEvent['kind'][];
 
 const CODES = ['OK', 'EIO', 'ENOSPC', 'ENOENT'] as const satisfies DiskCode[];
@@ -48,6 +49,9 @@ export function writeEvent(writer: JournalWriter, event: NodeEvent): void {
     case 'disk':
       writeCompletion(writer, event.completion);
       break;
+    case 'passwords':
+      writer.number(event.connection).text(JSON.stringify(event.answer));
+      break;
     case 'admin':
       writer.text(JSON.stringify(event.request));
       break;
@@ -77,6 +81,8 @@ export function readEvent(reader: JournalReader): NodeEvent {
       return { kind, peer: reader.u32() as NodeId, up: reader.u8() === 1 };
     case 'disk':
       return { kind, completion: readCompletion(reader) };
+    case 'passwords':
+      return { kind, connection: reader.number(), answer: JSON.parse(reader.text()) };
     case 'admin':
       return { kind, request: JSON.parse(reader.text()) as AdminRequest };
     default:

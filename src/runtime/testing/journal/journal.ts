@@ -45,9 +45,10 @@ export function tappedPorts(
   ask: (answer: () => number) => number,
   digest: OutputDigest,
 ): NodePorts {
-  const { disk, net, memory, entropy } = ports;
+  const { disk, net, memory, entropy, access } = ports;
   return {
     memory,
+    access,
     entropy: { word: () => ask(() => entropy.word()) },
     disk: {
       freeBytes: () => ask(() => disk.freeBytes()),

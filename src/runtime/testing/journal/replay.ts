@@ -73,6 +73,7 @@ function silentPorts(): NodePorts {
   return {
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     entropy: { word: none },
+    access: { checkPasswords: nothing, report: nothing, usersChanged: nothing },
     disk: { submit: nothing, freeBytes: none },
     net: {
       keepsBytes: false,

@@ -1,10 +1,13 @@
 /** The commands that list, close and watch this node's clients. */
+
+import { mayMonitor } from '../../../access/check.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
-import { error, OK, type Reply, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import { error, OK, type Reply, refusal, SYNTAX_ERROR } from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
-import { ADMIN, type Answer, inOrder, localCommands } from '../local.ts';
+import { ADMIN, type Answer, inOrder, localCommands, REVEALS } from '../local.ts';
 import type { ClientStatus } from '../server.ts';
+import type { Call } from '../state.ts';
 
 type Filter = (client: ClientStatus) => boolean;
 
@@ -42,7 +45,7 @@ function describe(client: ClientStatus, activity: Activity): string {
     omem: client.unsentBytes,
     'tot-mem': client.unparsedBytes + (resp?.queue?.bytes ?? 0) + client.unsentBytes,
     cmd: activity.counts.commands[client.lastCommand]!.name || 'NULL',
-    user: 'default',
+    user: client.user,
     redir: -1,
     resp: resp === null ? 0 : 2 + Number(resp.isResp3),
     'lib-name': resp?.libraryName ?? '',
@@ -93,7 +96,7 @@ const info: Answer = (call, { connection }) => {
 };
 
 /** The filter that starts at `word`. A string is an error. */
-function killFilter(args: Arguments, word: number): Filter | string {
+function killFilter({ args, gate }: Call, word: number): Filter | string {
   const value = args.quoted(word + 1);
   switch (args.oneOf(word, ['ID', 'TYPE', 'ADDR', 'LADDR', 'USER'])) {
     case 'ID': {
@@ -107,7 +110,8 @@ function killFilter(args: Arguments, word: number): Filter | string {
     case 'LADDR':
       return 'ERR LADDR is not supported. Use ID, ADDR or TYPE.';
     case 'USER':
-      return value === 'default' ? () => true : `ERR No such user '${value}'`;
+      if (gate.users.find(value) === null) return `ERR No such user '${value}'`;
+      return ({ user }) => user === value;
     default:
       return 'ERR syntax error';
   }
@@ -134,7 +138,7 @@ const kill: Answer = (call, { connection }) => {
     if (word + 1 === args.count) return SYNTAX_ERROR;
     const skips = args.is(word, 'SKIPME') ? args.oneOf(word + 1, ['YES', 'NO']) : null;
     const skipMe: Filter = ({ id }) => skips === 'NO' || id !== connection;
-    const filter = skips === null ? killFilter(args, word) : skipMe;
+    const filter = skips === null ? killFilter(call, word) : skipMe;
     if (typeof filter === 'string') return error(filter);
     filters.set(args.text(word).toUpperCase(), filter);
   }
@@ -150,10 +154,12 @@ const reply: Answer = ({ args }, state) => {
   return OK;
 };
 
-const monitor: Answer = (call, { connection }) => {
+const monitor: Answer = (call, { connection, login }) => {
   if (!call.mayAskStore) return error("ERR MONITOR isn't allowed for DENY BLOCKING client");
   const { activity } = call;
   return inOrder(call, (out, rows) => {
+    // It may have waited for earlier replies.
+    if (!mayMonitor(login.rights)) return refusal('FORBIDDEN')(out, rows);
     (activity.monitors.connections.has(connection) ? NOTHING : OK)(out, rows);
     activity.monitors.connections.add(connection);
     activity.refresh();
@@ -172,6 +178,7 @@ export const CLIENT_COMMANDS = [
       'Turns replies on or off, or skips the next one'],
   ]),
   ...localCommands('server', [
-    ['MONITOR', 1, CONNECTION | ADMIN, NO_KEY, monitor, "Streams the commands of this node's clients"],
+    ['MONITOR', 1, CONNECTION | ADMIN | REVEALS, NO_KEY, monitor,
+      "Streams the commands of this node's clients"],
   ]),
 ];

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
+import { newLogin } from '../../logins.ts';
 import { ProtocolOut } from '../../requests.ts';
 import { RespAnswers } from '../answer.ts';
 import { RespReader, type RespReply, textOf } from '../client.ts';
@@ -12,7 +13,7 @@ const plain = (reply: RespReply): unknown => textOf(reply) ?? reply.items.map(pl
 
 function ask(line: string): unknown[] {
   const args = Arguments.of(line.split(' ').map(latin1Bytes));
-  const state = newRespState(1, 0);
+  const state = newRespState(newLogin(1), 0);
   const call = new ProtocolOut().call.answering(args, state);
   const reply = (findCommand(args) as AnyCommand).translate!(call, state);
   const replies = new RespReader().receive(new RespAnswers().localCall(reply));

@@ -1,6 +1,7 @@
 /** The commands about the connection itself. */
 
-import type { Arguments } from '../../../commands/arguments.ts';
+import { DEFAULT_USER } from '../../../access/record.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { readDatabase } from '../../../commands/databases.ts';
 import {
   error,
@@ -8,12 +9,13 @@ import {
   NULL,
   OK,
   type Reply,
+  refusal,
   SYNTAX_ERROR,
   wrongArity,
 } from '../../../commands/replies.ts';
 import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
-import { type Answer, inOrder, localCommands, SECRET } from '../local.ts';
-import type { RespState } from '../state.ts';
+import { type Answer, BEFORE_LOGIN, inOrder, localCommands, SECRET, WAIT } from '../local.ts';
+import type { Call, RespState } from '../state.ts';
 
 /** Programs choose commands by the version. This one promises none that are missing here. */
 export const REDIS_VERSION = '7.2.0';
@@ -21,7 +23,16 @@ const NAME_BYTES_MAX = 1024;
 
 const PONG = literal('+PONG\r\n');
 const BAD_NAME = error('ERR Client names cannot contain spaces, newlines or special characters.');
-const WRONG_USER = error('WRONGPASS invalid username-password pair or user is disabled.');
+const NO_PASSWORD = error(
+  'ERR AUTH <password> called without any password configured for the default user. ' +
+    'Are you sure your configuration is correct?',
+);
+const HELLO_WITHOUT_LOGIN = error(
+  'NOAUTH HELLO must be called with the client already authenticated, otherwise the ' +
+    'HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select ' +
+    'the RESP protocol version at the same time',
+);
+const DEFAULT_NAME = latin1Bytes(DEFAULT_USER);
 
 const echo: Answer = ({ args }) => {
   const text = new Uint8Array(args.view(1));
@@ -33,17 +44,28 @@ const ping: Answer = (call, state) => {
   return call.args.count === 1 ? PONG : echo(call, state);
 };
 
-/** There are no users yet. Like a Redis without a password, we accept any for `default`. */
-const isDefaultUser = (args: Arguments, word: number): boolean =>
-  args.is(word, 'DEFAULT') && args.text(word) === 'default';
+/** Returns OK, WAIT or an error. */
+function logIn(call: Call, { login }: RespState, name: Uint8Array, password: Uint8Array): Reply {
+  const { gate } = call;
+  // Inside EXEC there is no time to check a password, so only a login that changes nothing works.
+  if (!call.mayAskStore) {
+    const isSame = login.proof === 'none' && latin1(name.subarray(0, 8)) === DEFAULT_USER;
+    return isSame ? OK : error('ERR A login is not allowed inside a transaction');
+  }
+  const code = gate.logIn(login, name, password);
+  if (code === null || code === 'wait') return code === null ? OK : WAIT;
+  // Clients log in once, and go on whatever the reply. This makes them connect again.
+  call.closes = code !== 'AUTH_FAILED';
+  return refusal(code);
+}
 
-const auth: Answer = ({ args }) => {
+const auth: Answer = (call, state) => {
+  const { args, gate } = call;
   if (args.count > 3) return SYNTAX_ERROR;
-  if (args.count === 3) return isDefaultUser(args, 1) ? OK : WRONG_USER;
-  return error(
-    'ERR AUTH <password> called without any password configured for the default user. ' +
-      'Are you sure your configuration is correct?',
-  );
+  if (args.count === 3) return logIn(call, state, args.view(1), args.view(2));
+  if (gate.users.anonymous === null) return logIn(call, state, DEFAULT_NAME, args.view(1));
+  call.closes = !gate.users.isKnown;
+  return call.closes ? refusal('UNAVAILABLE') : NO_PASSWORD;
 };
 
 function isPrintable({ source, at, bytes }: Arguments, word: number): boolean {
@@ -62,7 +84,8 @@ function setName(state: RespState, args: Arguments, word: number): Reply {
   return OK;
 }
 
-const hello: Answer = ({ args }, state) => {
+const hello: Answer = (call, state) => {
+  const { args } = call;
   const version = args.count > 1 ? args.integer(1) : 2 + Number(state.isResp3);
   if (version === null) return error('ERR Protocol version is not an integer or out of range');
   if (version !== 2 && version !== 3) return error('NOPROTO unsupported protocol version');
@@ -77,7 +100,10 @@ const hello: Answer = ({ args }, state) => {
       if (!isPrintable(args, nameWord)) return BAD_NAME;
     } else return error(`ERR Syntax error in HELLO option '${args.quoted(word)}'`);
   }
-  if (userWord > 0 && !isDefaultUser(args, userWord)) return WRONG_USER;
+  const loggedIn =
+    userWord > 0 ? logIn(call, state, args.view(userWord), args.view(userWord + 1)) : OK;
+  if (loggedIn !== OK) return loggedIn;
+  if (state.login.user === null) return HELLO_WITHOUT_LOGIN;
   const named = nameWord > 0 ? setName(state, args, nameWord) : OK;
   if (named !== OK) return named;
   state.isResp3 = version === 3;
@@ -111,6 +137,8 @@ const quit: Answer = (call) => {
 };
 
 const reset: Answer = (call, state) => {
+  // A certificate belongs to the connection, so its user stays.
+  if (state.login.proof !== 'certificate') call.gate.logOut(state.login);
   state.replies = 'ON';
   state.isSilent = false;
   state.isNoEvict = false;
@@ -151,13 +179,12 @@ const noEvict: Answer = ({ args }, state) => {
 export const CONNECTION_COMMANDS = localCommands('connection', [
   ['PING [message]', -1, LOCAL, NO_KEY, ping, 'Returns PONG or its argument'],
   ['ECHO message', 2, LOCAL, NO_KEY, echo, 'Returns its argument'],
-  ['HELLO [protover [AUTH username password] [SETNAME name]]', -1, CONNECTION | SECRET, NO_KEY,
-    hello, 'Chooses the protocol version'],
-  ['AUTH [username] password', -2, CONNECTION | SECRET, NO_KEY, auth,
-    'Accepts any password of the user default'],
+  ['HELLO [protover [AUTH username password] [SETNAME name]]', -1,
+    CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, hello, 'Chooses the protocol version'],
+  ['AUTH [username] password', -2, CONNECTION | SECRET | BEFORE_LOGIN, NO_KEY, auth, 'Logs in'],
   ['SELECT database', 2, CONNECTION, NO_KEY, select, 'Selects a database, 0 to 15'],
-  ['QUIT', -1, CONTROL, NO_KEY, quit, 'Closes the connection'],
-  ['RESET', 1, CONTROL, NO_KEY, reset, 'Makes the connection like a new one'],
+  ['QUIT', -1, CONTROL | BEFORE_LOGIN, NO_KEY, quit, 'Closes the connection'],
+  ['RESET', 1, CONTROL | BEFORE_LOGIN, NO_KEY, reset, 'Makes the connection like a new one'],
   ['CLIENT|ID', 2, CONNECTION, NO_KEY, id, "Returns the connection's number"],
   ['CLIENT|GETNAME', 2, CONNECTION, NO_KEY, getname, "Returns the connection's name"],
   ['CLIENT|SETNAME name', 3, CONNECTION, NO_KEY, setname, 'Names the connection'],

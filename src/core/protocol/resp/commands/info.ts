@@ -32,6 +32,7 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
       apex_server: status.server,
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
+      apex_users_revision: status.usersRevision,
     },
     Clients: {
       connected_clients: status.connections,

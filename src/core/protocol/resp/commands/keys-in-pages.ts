@@ -1,4 +1,5 @@
 /** KEYS outside MULTI reads page after page, so that other requests run in between. */
+import { allowsListing } from '../../../access/check.ts';
 import {
   addScan,
   LONG_PATTERN,
@@ -9,6 +10,7 @@ import {
 import type { Reply } from '../../../commands/replies.ts';
 import { RespWriter } from '../../../commands/writer.ts';
 import { PATTERN_BYTES_MAX } from '../../../transaction.ts';
+import { refuse } from '../local.ts';
 import type { Call, Listing, RespState } from '../state.ts';
 
 export const LISTING_PAGE_KEYS = 4096;
@@ -23,6 +25,10 @@ export function startListing(call: Call, state: RespState): Reply {
 
 /** Requests the next page. Only the reply to the last page writes anything. */
 export function continueListing(call: Call, state: RespState, listing: Listing): Reply {
+  if (!allowsListing(state.login.rights, state.database, listing.pattern)) {
+    state.listing = null;
+    return refuse(call, call.gate.judge(state.login, 'listing', 'keys')!);
+  }
   addScan(call, listing.cursor, LISTING_PAGE_KEYS, listing.pattern);
   call.blocks = true;
   return (out, rows) => {

@@ -21,8 +21,9 @@ import { Rows } from '../../../commands/rows.ts';
 import { hasLongKey } from '../../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../../settings.ts';
 import { STATUS } from '../../../types.ts';
+import type { Refusal } from '../../logins.ts';
 import { errorWord } from '../activity/counts.ts';
-import { type Answer, type AnyCommand, localCommands } from '../local.ts';
+import { type Answer, type AnyCommand, localCommands, refuse } from '../local.ts';
 import { COMMAND_BYTES_MAX } from '../parser.ts';
 import type { Call, Queue, RespState, Watch } from '../state.ts';
 import { addConditions, tryAddChecks, unwatch, watch } from './watch.ts';
@@ -45,6 +46,7 @@ const newQueue = (state: RespState, isAborted: boolean): Queue => ({
   after: { ...state, queue: null, watch: null },
   bytes: 0,
   hasLocal: false,
+  rights: state.login.rights,
   isAborted,
 });
 
@@ -73,9 +75,26 @@ export function enqueue(call: Call, state: RespState, command: AnyCommand): Repl
   return refusal(isLong ? 'KEY_TOO_LARGE' : 'TRANSACTION_TOO_LARGE');
 }
 
-function later(call: Call, state: RespState, { translate }: AnyCommand): Reply {
+function later(call: Call, state: RespState, command: AnyCommand): Reply {
   const copy = call.args.copy();
-  return (out, rows) => translate!(call.answering(copy, state), state)(out, rows);
+  return (out, rows) => {
+    const own = call.answering(copy, state);
+    const refused = call.gate.check(state.login, command, copy, state.database);
+    (refused === null ? command.translate!(own, state) : refuse(own, refused))(out, rows);
+  };
+}
+
+/** Checks the queued commands again, after the connection's rights have changed. */
+function recheck({ listReader: reader, gate }: Call, { login }: RespState, { list }: Queue) {
+  list.finish();
+  reader.begin(list.bytes, 0, list.used);
+  let refused: Refusal | null = null;
+  for (let left = list.commands; left > 0 && refused === null; left--) {
+    const command = reader.next();
+    refused = gate.check(login, command, reader.args, reader.database);
+  }
+  reader.end();
+  return refused;
 }
 
 const multi: Answer = (_, state) => {
@@ -100,6 +119,8 @@ const exec: Answer = (call, state) => {
   if (queue === null) return error('ERR EXEC without MULTI');
   endTransaction(state);
   if (queue.isAborted) return error('EXECABORT Transaction discarded because of previous errors.');
+  const refused = queue.rights === state.login.rights ? null : recheck(call, state, queue);
+  if (refused !== null) return refuse(call, refused);
   if (watched?.isBroken === true) return WATCH_FAILED;
   call.blocks = queue.hasLocal;
   return counted(call, queue, sendQueue(call, queue, watched));

@@ -3,7 +3,7 @@ import { error, OK } from '../../../commands/replies.ts';
 import { LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import type { SlowEntry } from '../activity/slow-log.ts';
-import { ADMIN, type Answer, inOrder, localCommands, wrongSubcommand } from '../local.ts';
+import { ADMIN, type Answer, inOrder, localCommands, REVEALS, wrongSubcommand } from '../local.ts';
 
 const COUNT_DEFAULT = 10;
 
@@ -47,7 +47,8 @@ const reset: Answer = (call) => {
 
 // biome-ignore format: a table
 export const SLOWLOG_COMMANDS = localCommands('server', [
-  ['SLOWLOG|GET [count]', -2, LOCAL | ADMIN | SLOW, NO_KEY, get, 'Returns the newest slow commands'],
+  ['SLOWLOG|GET [count]', -2, LOCAL | ADMIN | REVEALS | SLOW, NO_KEY, get,
+    'Returns the newest slow commands'],
   ['SLOWLOG|LEN', 2, LOCAL | ADMIN, NO_KEY, len, 'Counts the entries of the slow log'],
   ['SLOWLOG|RESET', 2, LOCAL | ADMIN, NO_KEY, reset, 'Empties the slow log'],
 ]);

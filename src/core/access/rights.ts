@@ -1,0 +1,125 @@
+/** What a user may do: classes of commands, keys and channels. Rights never change. */
+
+/** Every command that needs a right is in exactly one class. */
+export const RIGHT = {
+  READ: 1,
+  KEYS: 2,
+  WRITE: 4,
+  FLUSH: 8,
+  PUBSUB: 16,
+  SCRIPTING: 32,
+  ADMIN: 64,
+  /** No command has this class. It lets the user read every key. */
+  BACKUP: 128,
+} as const;
+
+export const ALL_COMMANDS = RIGHT.BACKUP - 1;
+
+export const ACCESS = { READ: 1, WRITE: 2, BOTH: 3 } as const;
+export const EVERY_DATABASE = -1;
+
+/** One name, or all names that start with it. */
+export interface Grant {
+  /** One character for each byte. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+  readonly database: number;
+  /** ACCESS bits. A channel has both. */
+  readonly access: number;
+}
+
+export const EVERYTHING: Grant = {
+  name: '',
+  isPrefix: true,
+  database: EVERY_DATABASE,
+  access: ACCESS.BOTH,
+};
+
+export class Rights {
+  /** RIGHT bits. */
+  readonly classes: number;
+  readonly keys: readonly Grant[];
+  readonly channels: readonly Grant[];
+  /** Nothing needs a check. */
+  readonly isAll: boolean;
+  /** The ACCESS bits that hold for every key. */
+  readonly #everywhere: number;
+
+  constructor(classes: number, keys: readonly Grant[], channels: readonly Grant[]) {
+    this.classes = classes;
+    this.keys = keys;
+    this.channels = channels;
+    const backup = this.has(RIGHT.BACKUP) ? ACCESS.READ : 0;
+    this.#everywhere = backup | accessToPrefix(keys, EVERY_DATABASE, '');
+    const hasAllNames = this.#everywhere === ACCESS.BOTH && this.allowsChannels('');
+    this.isAll = this.has(ALL_COMMANDS) && hasAllNames;
+  }
+
+  has(classes: number): boolean {
+    return (this.classes & classes) === classes;
+  }
+
+  allowsKey(access: number, database: number, bytes: Uint8Array, at: number, length: number) {
+    let missing = access & ~this.#everywhere;
+    for (let n = 0; missing !== 0 && n < this.keys.length; n++) {
+      const grant = this.keys[n]!;
+      if (isIn(grant, database) && matches(grant, bytes, at, length)) missing &= ~grant.access;
+    }
+    return missing === 0;
+  }
+
+  /** For all keys that start with `prefix`. `database` may be EVERY_DATABASE. */
+  allowsKeys(access: number, database: number, prefix: string): boolean {
+    return (access & ~(this.#everywhere | accessToPrefix(this.keys, database, prefix))) === 0;
+  }
+
+  allowsChannel(bytes: Uint8Array, at: number, length: number): boolean {
+    for (const grant of this.channels) if (matches(grant, bytes, at, length)) return true;
+    return false;
+  }
+
+  /** For all channels that start with `prefix`. */
+  allowsChannels(prefix: string): boolean {
+    return accessToPrefix(this.channels, EVERY_DATABASE, prefix) !== 0;
+  }
+
+  /** Whether the user may see what any other client sends. */
+  get seesEverything(): boolean {
+    return (this.#everywhere & ACCESS.READ) !== 0 && this.allowsChannels('');
+  }
+}
+
+const isIn = (grant: Grant, database: number): boolean =>
+  grant.database === EVERY_DATABASE || grant.database === database;
+
+function matches({ name, isPrefix }: Grant, bytes: Uint8Array, at: number, length: number) {
+  if (isPrefix ? length < name.length : length !== name.length) return false;
+  for (let n = name.length - 1; n >= 0; n--) if (bytes[at + n] !== name.charCodeAt(n)) return false;
+  return true;
+}
+
+function accessToPrefix(grants: readonly Grant[], database: number, prefix: string): number {
+  let access = 0;
+  for (const grant of grants) {
+    const covers = grant.isPrefix && isIn(grant, database) && prefix.startsWith(grant.name);
+    if (covers) access |= grant.access;
+  }
+  return access;
+}
+
+export const ALL_RIGHTS = new Rights(ALL_COMMANDS, [EVERYTHING], [EVERYTHING]);
+export const NO_RIGHTS = new Rights(0, [], []);
+
+/** The text with which every match of a Redis pattern starts, and the rest of the pattern. */
+export function splitPattern(pattern: string): { readonly start: string; readonly rest: string } {
+  let start = '';
+  let at = 0;
+  for (; at < pattern.length && !'*?['.includes(pattern[at]!); at++) {
+    if (pattern[at] === '\\' && at + 1 < pattern.length) at++;
+    start += pattern[at];
+  }
+  return { start, rest: pattern.slice(at) };
+}
+
+/** The pattern that matches only `text`. */
+export const escapePattern = (text: string): string => text.replace(/[*?[\\]/g, '\\$&');

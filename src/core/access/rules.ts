@@ -1,0 +1,211 @@
+/**
+ * A user as Redis' ACL rules. The same words change a user, describe it and store it.
+ * docs/security.md lists them. Apply runs this code, so its results and errors are replicated.
+ */
+import { DATABASES } from '../types.ts';
+import {
+  ACCESS,
+  ALL_COMMANDS,
+  EVERY_DATABASE,
+  EVERYTHING,
+  escapePattern,
+  type Grant,
+  RIGHT,
+  Rights,
+  splitPattern,
+} from './rights.ts';
+
+export const PASSWORDS_MAX = 2;
+export const GRANTS_MAX = 128;
+export const RULE_BYTES_MAX = 512;
+
+/** A user while rules change it. */
+export interface Account {
+  isEnabled: boolean;
+  /** Any password is right. */
+  isOpen: boolean;
+  /** Hashes, the oldest first. */
+  passwords: string[];
+  classes: number;
+  keys: Grant[];
+  channels: Grant[];
+}
+
+export const newAccount = (): Account => ({
+  isEnabled: false,
+  isOpen: false,
+  passwords: [],
+  classes: 0,
+  keys: [],
+  channels: [],
+});
+
+/** The PHC string format, with a salt of 16 bytes and a key of 32. */
+export const HASH_START = '$scrypt$ln=15,r=8,p=3$';
+const HASH_END = /^[A-Za-z0-9+/]{22}\$[A-Za-z0-9+/]{43}$/;
+
+export const isHash = (text: string): boolean =>
+  text.startsWith(HASH_START) && HASH_END.test(text.slice(HASH_START.length));
+
+const CATEGORIES: ReadonlyMap<string, number> = new Map([
+  ['read', RIGHT.READ | RIGHT.KEYS],
+  ['write', RIGHT.WRITE | RIGHT.FLUSH],
+  ['pubsub', RIGHT.PUBSUB],
+  ['scripting', RIGHT.SCRIPTING],
+  ['admin', RIGHT.ADMIN],
+  ['dangerous', RIGHT.KEYS | RIGHT.FLUSH | RIGHT.ADMIN],
+  ['backup', RIGHT.BACKUP],
+  ['all', ALL_COMMANDS],
+]);
+/** Every user has these. */
+const GIVEN = ['+@connection', '+@transaction'];
+
+export const CATEGORY_NAMES: readonly string[] = [...CATEGORIES.keys()];
+
+const WORDS: ReadonlyMap<string, Partial<Account>> = new Map<string, Partial<Account>>([
+  ['on', { isEnabled: true }],
+  ['off', { isEnabled: false }],
+  ['nopass', { isOpen: true, passwords: [] }],
+  ['resetpass', { isOpen: false, passwords: [] }],
+  ['allkeys', { keys: [EVERYTHING] }],
+  ['resetkeys', { keys: [] }],
+  ['allchannels', { channels: [EVERYTHING] }],
+  ['resetchannels', { channels: [] }],
+  ['reset', newAccount()],
+  // They are about RESTORE, which is missing here. Redis lists one for every user.
+  ['sanitize-payload', {}],
+  ['skip-sanitize-payload', {}],
+]);
+
+const GRANT = /^(-?)(?:(&)|(?:%(R|W|RW|WR)(\d{1,2})?)?~)(.*)$/is;
+
+/** Returns why the rule is refused, or null. It never changes one of the account's lists in place. */
+export function applyRule(account: Account, rule: string): string | null {
+  if (rule.length > RULE_BYTES_MAX) return `A rule has at most ${RULE_BYTES_MAX} bytes`;
+  const lower = rule.toLowerCase();
+  const change = WORDS.get(lower);
+  if (change !== undefined) {
+    Object.assign(account, change);
+    return null;
+  }
+  if (lower === 'allcommands') return applyCategory(account, '+@all');
+  if (lower === 'nocommands') return applyCategory(account, '-@all');
+  if (rule[0] === '#' || rule[0] === '!') return applyHash(account, rule);
+  const grant = GRANT.exec(rule);
+  if (grant !== null) return applyGrant(account, grant);
+  return rule[0] === '+' || rule[0] === '-' ? applyCategory(account, lower) : 'Syntax error';
+}
+
+function applyCategory(account: Account, rule: string): string | null {
+  if (GIVEN.includes(rule)) return null;
+  const classes = rule[1] === '@' ? CATEGORIES.get(rule.slice(2)) : undefined;
+  if (classes === undefined) {
+    return `Commands are allowed only by these categories: @${CATEGORY_NAMES.join(', @')}`;
+  }
+  if (rule === '-@all') account.classes = 0;
+  else account.classes = rule[0] === '+' ? account.classes | classes : account.classes & ~classes;
+  return null;
+}
+
+function applyHash(account: Account, rule: string): string | null {
+  const hash = rule.slice(1);
+  if (!isHash(hash)) return 'The hash must be one from ACL LIST, or a SHA-256 in hexadecimal';
+  const others = account.passwords.filter((known) => known !== hash);
+  if (rule[0] === '!') {
+    if (others.length === account.passwords.length) return 'The user has no such password';
+    account.passwords = others;
+    return null;
+  }
+  account.passwords = [...others, hash];
+  account.isOpen = false;
+  return null;
+}
+
+function applyGrant(account: Account, parts: RegExpExecArray): string | null {
+  const [, minus, channel, letters = 'RW', number, pattern] = parts;
+  if (/[\s\0]/.test(pattern!.replaceAll('\xa0', ''))) return 'A pattern has no spaces';
+  const { start: name, rest } = splitPattern(pattern!);
+  if (rest !== '' && rest !== '*') return 'A pattern is one name, or a prefix and a final *';
+  const database = number === undefined ? EVERY_DATABASE : Number(number);
+  if (database >= DATABASES) return 'DB index is out of range';
+  const named = (/r/i.test(letters) ? ACCESS.READ : 0) | (/w/i.test(letters) ? ACCESS.WRITE : 0);
+  const isPrefix = rest === '*';
+  const field = channel === undefined ? 'keys' : 'channels';
+  const old = account[field].find(
+    (grant) => grant.name === name && grant.isPrefix === isPrefix && grant.database === database,
+  );
+  const had = old?.access ?? 0;
+  if (minus !== '' && (had & named) === 0) return 'The user has no such grant';
+  const access = minus === '' ? had | named : had & ~named;
+  const others = account[field].filter((grant) => grant !== old);
+  if (others.length >= GRANTS_MAX) return `A user has at most ${GRANTS_MAX} such patterns`;
+  account[field] = access === 0 ? others : [...others, { name, isPrefix, database, access }];
+  return null;
+}
+
+/** Null: a rule is not valid. */
+export function accountOf(rules: readonly string[]): Account | null {
+  const account = newAccount();
+  return rules.every((rule) => applyRule(account, rule) === null) ? account : null;
+}
+
+export const rightsOf = ({ classes, keys, channels }: Account): Rights =>
+  new Rights(classes, keys, channels);
+
+type Held = Pick<Rights, 'classes' | 'keys' | 'channels'>;
+
+const patternOf = ({ name, isPrefix }: Grant): string =>
+  escapePattern(name) + (isPrefix ? '*' : '');
+
+export function keyRule(grant: Grant): string {
+  const { access, database } = grant;
+  if (access === ACCESS.BOTH && database === EVERY_DATABASE) return `~${patternOf(grant)}`;
+  const letters = ['', 'R', 'W', 'RW'][access];
+  return `%${letters}${database === EVERY_DATABASE ? '' : database}~${patternOf(grant)}`;
+}
+
+export const channelRule = (grant: Grant): string => `&${patternOf(grant)}`;
+
+/** Rules that give exactly these classes. */
+export function commandRules(classes: number): string[] {
+  const rules: string[] = [];
+  const account = newAccount();
+  const add = (rule: string): void => {
+    rules.push(rule);
+    applyCategory(account, rule);
+  };
+  const isRich = (classes & RIGHT.READ) !== 0 && (classes & RIGHT.WRITE) !== 0;
+  add(isRich ? '+@all' : '-@all');
+  const settle = (name: string, bit: number): void => {
+    if ((account.classes & bit) !== (classes & bit)) add(`${classes & bit ? '+' : '-'}@${name}`);
+  };
+  const isAlone = (bit: number, plain: number): boolean => (classes & (bit | plain)) === bit;
+  const lacks = (bit: number, plain: number): boolean => (classes & (bit | plain)) === plain;
+  const pairs = [
+    ['read', RIGHT.KEYS, RIGHT.READ],
+    ['write', RIGHT.FLUSH, RIGHT.WRITE],
+  ] as const;
+  // Only a rule about `@dangerous` sets the two classes of a pair apart.
+  const adds = pairs.some(([, bit, plain]) => isAlone(bit, plain));
+  const removes = pairs.some(([, bit, plain]) => lacks(bit, plain));
+  for (const [name, , plain] of pairs) settle(name, plain);
+  if (adds || removes) add(adds ? '+@dangerous' : '-@dangerous');
+  for (const [name, bit, plain] of pairs) {
+    if (!isAlone(bit, plain) && !lacks(bit, plain)) settle(name, bit);
+  }
+  for (const name of ['pubsub', 'scripting', 'admin', 'backup'])
+    settle(name, CATEGORIES.get(name)!);
+  return rules;
+}
+
+export const rulesOfRights = ({ classes, keys, channels }: Held): string[] => [
+  ...keys.map(keyRule),
+  ...channels.map(channelRule),
+  ...commandRules(classes),
+];
+
+export const rulesOf = (account: Account): string[] => [
+  account.isEnabled ? 'on' : 'off',
+  ...(account.isOpen ? ['nopass'] : account.passwords.map((hash) => `#${hash}`)),
+  ...rulesOfRights(account),
+];

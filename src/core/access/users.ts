@@ -1,0 +1,120 @@
+/** A node's view of the users, and who a connection is. */
+import { encodeRights } from './encoding.ts';
+import { DEFAULT_USER, linesOf, readLine } from './record.ts';
+import { ALL_RIGHTS, NO_RIGHTS, type Rights } from './rights.ts';
+import { accountOf, rightsOf } from './rules.ts';
+
+/** It proves itself with the secret in a node's data directory. No user can have this name. */
+export const LOCAL_ADMIN = '(local)';
+
+const NONE = new Uint8Array(0);
+
+export interface User {
+  readonly name: string;
+  /** The revision that created it. 0: it is older than the record. */
+  readonly created: number;
+  readonly isEnabled: boolean;
+  /** Any password is right. */
+  readonly isOpen: boolean;
+  readonly passwords: readonly string[];
+  readonly rights: Rights;
+  readonly encodedRights: Uint8Array;
+}
+
+const LOCAL_USER: User = {
+  name: LOCAL_ADMIN,
+  created: 0,
+  isEnabled: true,
+  isOpen: false,
+  passwords: [],
+  rights: ALL_RIGHTS,
+  encodedRights: NONE,
+};
+
+export interface Identity {
+  /** `ended`: its user was removed or disabled after it had logged in. */
+  proof: 'none' | 'password' | 'certificate' | 'ended';
+  /** The name that it has proved, and that user's `created`. */
+  name: string;
+  created: number;
+  /** Who it acts as. Null: it must log in. */
+  user: User | null;
+  rights: Rights;
+}
+
+export const newIdentity = (): Identity => ({
+  proof: 'none',
+  name: DEFAULT_USER,
+  created: 0,
+  user: { ...LOCAL_USER, name: DEFAULT_USER },
+  rights: ALL_RIGHTS,
+});
+
+export class Users {
+  /** False: the cluster may have other users than these, so the node admits nobody. */
+  isKnown = true;
+  /** The revision of the record. 0: there is none. */
+  revision = 0;
+  #byLine = new Map<string, User>();
+  #byName = new Map<string, User>();
+
+  constructor() {
+    this.load('');
+  }
+
+  /** Returns the names that were added, changed or removed. An unchanged user keeps its object. */
+  load(record: string): string[] {
+    const before = this.#byName;
+    const known = this.#byLine;
+    this.#byLine = new Map(linesOf(record).map((line) => [line, known.get(line) ?? userOf(line)]));
+    this.#byName = new Map([...this.#byLine.values()].map((user) => [user.name, user]));
+    const names = new Set([...before.keys(), ...this.#byName.keys()]);
+    return [...names].filter((name) => before.get(name) !== this.#byName.get(name));
+  }
+
+  find(name: string): User | null {
+    return name === LOCAL_ADMIN ? LOCAL_USER : (this.#byName.get(name) ?? null);
+  }
+
+  /** Who a caller without a login is. Null: nobody. */
+  get anonymous(): User | null {
+    const user = this.#byName.get(DEFAULT_USER)!;
+    return user.isEnabled && user.isOpen ? user : null;
+  }
+
+  /** A certificate whose user does not exist is anonymous, so it can be issued first. */
+  ofCertificate(name: string): User | null {
+    const user = this.#byName.get(name);
+    if (user === undefined) return this.anonymous;
+    return user.isEnabled ? user : null;
+  }
+
+  /** The user of an earlier login. Null: it is disabled, or was removed since. */
+  ofLogin({ name, created }: Pick<User, 'name' | 'created'>): User | null {
+    const user = this.find(name);
+    return user?.isEnabled === true && (created === 0 || created === user.created) ? user : null;
+  }
+
+  /** Sets the user and the rights from the proof. */
+  resolve(identity: Identity): void {
+    const user = this.#userOf(identity);
+    if (user === null && identity.proof === 'password') identity.proof = 'ended';
+    identity.user = user;
+    identity.rights = user?.rights ?? NO_RIGHTS;
+  }
+
+  #userOf(identity: Identity): User | null {
+    if (identity.proof === 'none') return this.anonymous;
+    if (identity.proof === 'certificate') return this.ofCertificate(identity.name);
+    return identity.proof === 'password' ? this.ofLogin(identity) : null;
+  }
+}
+
+function userOf(line: string): User {
+  const { name, created, rules } = readLine(line);
+  const account = accountOf(rules)!;
+  const { isEnabled, isOpen, passwords } = account;
+  const rights = rightsOf(account);
+  const encodedRights = encodeRights(rights);
+  return { name, created, isEnabled, isOpen, passwords, rights, encodedRights };
+}

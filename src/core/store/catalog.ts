@@ -1,0 +1,42 @@
+/** The catalog: named records about the cluster, in a table that clients cannot name (ADR 0028). */
+import { newCommandView, readCommand } from '../command.ts';
+import { ListReader } from '../commands/list.ts';
+import { COMMAND, hasFlag } from '../commands/row.ts';
+import { storeCommand } from '../commands/table.ts';
+import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../entry.ts';
+import { CATALOG, OPERATION } from '../types.ts';
+import { newRecordView, readRecord } from './record.ts';
+import type { StoreState } from './state.ts';
+
+export interface CatalogRecord {
+  /** Valid until the store's next step. */
+  readonly value: Uint8Array;
+  readonly revision: number;
+}
+
+export function readCatalog({ tables, slab }: StoreState, name: Uint8Array): CatalogRecord | null {
+  const table = tables.find(({ database }) => database === CATALOG);
+  if (table === undefined || !table.locate(name, 0, name.length)) return null;
+  const record = newRecordView();
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  const { bytes, valueAt, valueBytes, revision } = record;
+  return { value: bytes.subarray(valueAt, valueAt + valueBytes), revision };
+}
+
+/** Whether one of the entries may change the catalog. Such commands come first in their payload. */
+export function mayChangeCatalog(entries: readonly Uint8Array[]): boolean {
+  const view = newCommandView();
+  const list = new ListReader();
+  for (const entry of entries) {
+    if (entryKind(entry) !== ENTRY_KIND.COMMANDS) continue;
+    const { length } = entry;
+    for (let at = ENTRY_HEADER_BYTES; at < length; at += view.size) {
+      if (!readCommand(entry, at, length, view)) break;
+      if (view.operation !== OPERATION.COMMANDS) continue;
+      list.begin(entry, view.valueAt, view.valueAt + view.valueBytes);
+      const command = list.conditions === 0 && list.nextCommand() ? storeCommand(list.args) : null;
+      if (command !== null && hasFlag(command, COMMAND.CATALOG)) return true;
+    }
+  }
+  return false;
+}

@@ -1,0 +1,70 @@
+/** Keeps each connection's user current, and passes passwords and refusals to the host. */
+import { clearList } from '../../base/lists.ts';
+import type { PasswordAnswer } from '../../core/access/events.ts';
+import type { Users } from '../../core/access/users.ts';
+import type { Gate } from '../../core/protocol/logins.ts';
+import type { AccessPort } from '../../ports/access.ts';
+import type { ConnectionId } from '../../ports/net.ts';
+import type { Connection } from './connection.ts';
+import type { Connections } from './connections.ts';
+
+export class Logins {
+  readonly gate: Gate;
+  readonly users: Users;
+  readonly #connections: Connections;
+  readonly #port: AccessPort;
+
+  constructor(connections: Connections, port: AccessPort) {
+    this.#connections = connections;
+    this.#port = port;
+    this.gate = connections.out.call.gate;
+    this.users = this.gate.users;
+  }
+
+  /** The connection has shown this user's certificate. */
+  identify(id: ConnectionId, name: string): void {
+    const login = this.#connections.find(id)?.protocol.login;
+    if (login === undefined) return;
+    login.proof = 'certificate';
+    login.name = name;
+    this.users.resolve(login);
+  }
+
+  answer(id: ConnectionId, answer: PasswordAnswer): void {
+    const connection = this.#connections.find(id);
+    const wait = connection?.protocol.login.wait ?? null;
+    if (wait === null) return;
+    wait.isAnswered = true;
+    wait.answer = answer;
+    this.#connections.intake.offer(connection!);
+  }
+
+  /** Takes the catalog's record of users. */
+  load(record: string, revision: number): void {
+    const changed = this.users.load(record);
+    this.users.revision = revision;
+    if (changed.length === 0) return;
+    if (revision > 0) this.#port.usersChanged(changed);
+    for (const connection of this.#connections.all()) this.#update(connection);
+  }
+
+  #update(connection: Connection): void {
+    const { login } = connection.protocol;
+    const { user, rights } = login;
+    this.users.resolve(login);
+    if (login.rights === rights) return;
+    if (user !== null && login.user === null) this.gate.report(login, 'revoked', '', user.name);
+    if (!this.#connections.mayStayOpen(connection)) this.#connections.close(connection.id);
+  }
+
+  /** Call it after parsing, while the connections are still there. */
+  flush(): void {
+    const { jobs, events } = this.gate;
+    if (jobs.length + events.length === 0) return;
+    const addressOf = (id: ConnectionId): string => this.#connections.find(id)?.address ?? '';
+    for (const job of jobs) this.#port.checkPasswords(job, addressOf(job.connection));
+    for (const event of events) this.#port.report(event, addressOf(event.connection));
+    clearList(jobs);
+    clearList(events);
+  }
+}

@@ -1,0 +1,90 @@
+/**
+ * Runs slow tasks one at a time. The plain disk shares their thread pool.
+ *
+ * 1. Addresses take turns, and so do the users of one address.
+ * 2. Equal tasks run once. The one that most callers wait for goes first, then the newest. So a
+ *    flood of different guesses does not hold back the password that a program really has.
+ */
+
+const TASKS_MAX = 8192;
+const ADDRESS_TASKS_MAX = 2048;
+
+export interface Task<Result> {
+  readonly host: string;
+  readonly user: string;
+  /** Equal for equal tasks. */
+  readonly id: string;
+  run(): Promise<Result>;
+}
+
+interface Waiting<Result> {
+  readonly task: Task<Result>;
+  readonly callers: ((result: Result | null) => void)[];
+}
+
+type Lane<Result> = Map<string, Waiting<Result>>;
+
+export class FairQueue<Result> {
+  /** By host, user and id. The first host and the first user are next. */
+  readonly #hosts = new Map<string, Map<string, Lane<Result>>>();
+  readonly #byId = new Map<string, Waiting<Result>>();
+  #isRunning = false;
+
+  get length(): number {
+    return this.#byId.size;
+  }
+
+  /** Null: the queue is full, or the task has failed. */
+  add(task: Task<Result>): Promise<Result | null> {
+    const waiting = this.#byId.get(task.id) ?? this.#enqueue(task);
+    if (waiting === null) return Promise.resolve(null);
+    const result = new Promise<Result | null>((resolve) => waiting.callers.push(resolve));
+    if (!this.#isRunning) void this.#run();
+    return result;
+  }
+
+  /** Drops the tasks that have not started. Their callers get no answer. */
+  clear(): void {
+    this.#hosts.clear();
+    this.#byId.clear();
+  }
+
+  #enqueue(task: Task<Result>): Waiting<Result> | null {
+    const users = this.#hosts.get(task.host) ?? new Map<string, Lane<Result>>();
+    let count = 0;
+    for (const lane of users.values()) count += lane.size;
+    if (this.#byId.size >= TASKS_MAX || count >= ADDRESS_TASKS_MAX) return null;
+    const waiting = { task, callers: [] };
+    users.set(task.user, (users.get(task.user) ?? new Map()).set(task.id, waiting));
+    this.#hosts.set(task.host, users);
+    this.#byId.set(task.id, waiting);
+    return waiting;
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    for (let next = this.#take(); next !== null; next = this.#take()) {
+      const result = await next.task.run().catch(() => null);
+      this.#byId.delete(next.task.id);
+      for (const caller of next.callers) caller(result);
+    }
+    this.#isRunning = false;
+  }
+
+  #take(): Waiting<Result> | null {
+    for (const [host, users] of this.#hosts) {
+      const [user, lane] = users.entries().next().value!;
+      let best: Waiting<Result> | null = null;
+      for (const waiting of lane.values()) {
+        if (best === null || waiting.callers.length >= best.callers.length) best = waiting;
+      }
+      lane.delete(best!.task.id);
+      users.delete(user);
+      if (lane.size > 0) users.set(user, lane);
+      this.#hosts.delete(host);
+      if (users.size > 0) this.#hosts.set(host, users);
+      return best;
+    }
+    return null;
+  }
+}

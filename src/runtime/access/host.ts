@@ -1,0 +1,81 @@
+/** The daemon's access port, and logins over HTTP with the same passwords. */
+import type { AccessEvent, PasswordJob } from '../../core/access/events.ts';
+import { LOCAL_ADMIN, type User } from '../../core/access/users.ts';
+import { type Gate, PASSWORD_BYTES_MAX } from '../../core/protocol/logins.ts';
+import type { AccessPort, PasswordEvent } from '../../ports/access.ts';
+import type { Clock } from '../clock.ts';
+import type { DaemonLog } from '../log/log.ts';
+import { Audit } from './audit.ts';
+import { writeLocalSecret } from './local-secret.ts';
+import { Passwords } from './passwords.ts';
+
+export interface AccessOptions {
+  readonly directory: string;
+  readonly log: DaemonLog;
+  readonly clock: Clock;
+  readonly deliver: (event: PasswordEvent) => void;
+  readonly gate: () => Gate;
+}
+
+export type LoginFailure = 'AUTH_FAILED' | 'OVERLOADED' | 'UNAVAILABLE';
+
+export class AccessHost implements AccessPort {
+  readonly passwords: Passwords;
+  readonly #audit: Audit;
+  readonly #options: AccessOptions;
+
+  constructor(options: AccessOptions) {
+    const { clock, log } = options;
+    this.#options = options;
+    this.#audit = new Audit(log, clock);
+    this.passwords = new Passwords({ clock, localSecret: tryLocalSecret(options) });
+  }
+
+  checkPasswords(job: PasswordJob, address: string): void {
+    void this.passwords.check(job, address).then((answer) => {
+      this.#options.deliver({ kind: 'passwords', connection: job.connection, answer });
+    });
+  }
+
+  report(event: AccessEvent, address: string): void {
+    this.#audit.report(event, address);
+  }
+
+  usersChanged(names: readonly string[]): void {
+    this.#audit.usersChanged(names);
+  }
+
+  /** Counts and logs a refusal that did not pass through the node. */
+  refused(kind: AccessEvent['kind'], user: string, what: string, address: string): void {
+    this.#options.gate().counts[kind]++;
+    this.#audit.report({ kind, user, what }, address);
+  }
+
+  /** A login outside the node's protocols. It is slowed and logged in the same way. */
+  async logIn(name: string, password: Buffer, address: string): Promise<User | LoginFailure> {
+    const { users } = this.#options.gate();
+    const user = users.find(name);
+    if (!users.isKnown && name !== LOCAL_ADMIN) return 'UNAVAILABLE';
+    if (user?.isEnabled === true && user.isOpen) return user;
+    const hashes = user?.isEnabled === true ? user.passwords : [];
+    const text = password.toString('latin1', 0, PASSWORD_BYTES_MAX + 1);
+    const job = { isLogin: true, user: name, hashes, secrets: [{ text, isDigest: false }] };
+    const answer = await this.passwords.check(job, address);
+    if (answer === null) return 'OVERLOADED';
+    if (users.find(name) !== user) return this.logIn(name, password, address);
+    if (user !== null && answer.length > 0) return user;
+    this.refused('login-failed', user?.name ?? '(unknown)', 'auth', address);
+    return 'AUTH_FAILED';
+  }
+}
+
+/** A node must start on a full disk too. */
+function tryLocalSecret({ directory, log }: AccessOptions): string | null {
+  try {
+    return writeLocalSecret(directory);
+  } catch (error) {
+    const line = { component: 'disk', event: 'node.warning', err: error } as const;
+    log.warn(line, 'cannot write the secret for `kv user --local`');
+    return null;
+  }
+}

@@ -32,7 +32,14 @@ import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
 import { Console } from './client/console.ts';
 import { COMMANDS, complete } from './client/help.ts';
-import { askedOf, endpointsOf, exposureOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
+import {
+  askedOf,
+  endpointsOf,
+  exposureOf,
+  listenerPortsOf,
+  nodeConfigOf,
+  warningsOf,
+} from './node-config.ts';
 import { firstUsersOf } from './serve-admin.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
 import { openTls } from './serve-tls.ts';

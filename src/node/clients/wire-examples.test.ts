@@ -168,6 +168,7 @@ class ToyNode {
     else if (command === REQUEST.METRICS) writeMetrics(this.#writer, seq, metrics);
     else if (command === REQUEST.HELLO)
       writeWelcome(this.#writer, seq, { features, server: 'apex-kv/2' });
+    else if (command === REQUEST.AUTH) writeResult(this.#writer, { ...newReplyView(), ...request });
     else if (this.#follower) writeRedirect(this.#writer, seq, '127.0.0.1:7001');
     else this.#execute(row, request);
   }

@@ -87,6 +87,8 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
   if ('code' in disk) return logFailure(log, disk);
   const net = netFor(flags);
   if ('code' in net) return logFailure(log, net);
+  const firstUsers = await firstUsersOf(flags.adminPasswordFile || null);
+  if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
   const directory = openDataDirectory(flags.walDir, flags.id);
   if ('code' in directory) return logFailure(log, directory);
   try {
@@ -94,7 +96,7 @@ async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Prom
     if (problem !== null) return logFailure(log, problem);
     const listeners = await openListenersFor(net, flags.listen, listenerPortsOf(flags));
     if ('code' in listeners) return logListenFailure(log, listeners);
-    return await runTraced(flags, { log, disk, net, directory, listeners, tls });
+    return await runTraced(flags, { log, disk, net, directory, listeners, tls, firstUsers });
   } finally {
     directory.release();
   }
@@ -128,6 +130,7 @@ interface Opened {
   readonly disk: Choice;
   readonly net: NetChoice;
   readonly tls: NodeTls | null;
+  readonly firstUsers: string;
   readonly directory: DataDirectory;
   readonly listeners: Listeners | NativeListeners;
 }
@@ -137,9 +140,7 @@ async function runNode(
   opened: Opened,
   raftTrace: RaftTraceFile | null,
 ): Promise<number> {
-  const { log, disk, directory, listeners } = opened;
-  const firstUsers = await firstUsersOf(flags.adminPasswordFile || null);
-  if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);
+  const { log, disk, directory, listeners, firstUsers } = opened;
   const warnings = warningsOf(flags);
   const exposure = exposureOf(flags);
   // With TLS it depends on the users, which the daemon learns later.

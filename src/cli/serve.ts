@@ -27,6 +27,7 @@ import {
   type NetChoice,
 } from '../runtime/native/choice.ts';
 import type { NativeListeners } from '../runtime/native/listeners.ts';
+import { loadAddon, loadAddonWithTls } from '../runtime/native/load.ts';
 import type { Listeners } from '../runtime/net/listeners.ts';
 import { openListenersFor } from '../runtime/net/open-listeners.ts';
 import type { NodeTls } from '../runtime/tls/node-tls.ts';
@@ -77,15 +78,11 @@ async function serve(flags: ServeFlags): Promise<number> {
   return status;
 }
 
-/** The native net does not speak TLS yet. */
-function netFor({ net, netThread, tls }: ServeFlags): NetChoice | Failure {
-  return chooseNet(tls === null ? net : 'node', netThread, availableParallelism());
-}
-
 async function run(flags: ServeFlags, log: DaemonLog, tls: NodeTls | null): Promise<number> {
   const disk = chooseImplementation('--disk', flags.disk);
   if ('code' in disk) return logFailure(log, disk);
-  const net = netFor(flags);
+  const load = tls === null ? loadAddon : loadAddonWithTls;
+  const net = chooseNet(flags.net, flags.netThread, availableParallelism(), load);
   if ('code' in net) return logFailure(log, net);
   const firstUsers = await firstUsersOf(flags.adminPasswordFile || null);
   if (typeof firstUsers !== 'string') return logFailure(log, firstUsers);

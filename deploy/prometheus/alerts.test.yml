@@ -445,3 +445,28 @@ tests:
               remedy: >-
                 Run kv status: it names the missing nodes. Start them on their original directories.
                 Do not empty any directory.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="node"}', values: 13x30 }
+      - { series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="authority"}', values: 900x30 }
+      - { series: 'apex_tls_certificate_days_left{instance="kv2:9001",certificate="node"}', values: 15x30 }
+      - { series: 'apex_tls_reload_failing{instance="kv1:9001"}', values: 1x30 }
+      - { series: 'apex_tls_reload_failing{instance="kv2:9001"}', values: 1 1 0x28 }
+    alert_rule_test:
+      - alertname: ApexCertificateExpiring
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", instance: "kv1:9001", certificate: "node" }
+            exp_annotations:
+              summary: The node certificate of kv1:9001 has less than 14 days left.
+              remedy: >-
+                Replace its files with new ones from kv tls issue or your authority. No restart is needed.
+      - alertname: ApexCertificateReloadFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: "warning", instance: "kv1:9001" }
+            exp_annotations:
+              summary: The certificate files of kv1:9001 are invalid, so it could not restart.
+              remedy: >-
+                Look for tls.reload-failed in its log, which names the file and the cause.

@@ -206,3 +206,23 @@ groups:
             {{ $labels.job }} acknowledges writes without syncing them.
           remedy: >-
             Run kv config set durability durable, unless you can afford to lose writes.
+
+      - alert: ApexCertificateExpiring
+        expr: apex_tls_certificate_days_left < 14
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The {{ $labels.certificate }} certificate of {{ $labels.instance }} has less than 14 days left.
+          remedy: >-
+            Replace its files with new ones from kv tls issue or your authority. No restart is needed.
+
+      - alert: ApexCertificateReloadFailing
+        expr: apex_tls_reload_failing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The certificate files of {{ $labels.instance }} are invalid, so it could not restart.
+          remedy: >-
+            Look for tls.reload-failed in its log, which names the file and the cause.

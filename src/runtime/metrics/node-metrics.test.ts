@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { type Member, putAndGet, until } from '../testing/cluster.ts';
 import { exposition } from '../testing/exposition.ts';
 import { stageOfTest } from '../testing/stage.ts';
+import { testAuthority } from '../testing/tls.ts';
 
 const stage = stageOfTest();
 
@@ -94,7 +95,7 @@ The label \`op\` of \`apex_ops_total\` is \`get\` for every read and \`put\` for
 | \`read\`, \`transaction\` | [transactions](protocol/transactions.md) that only read, and those that write. Below feature level 4, most Redis commands |
 | \`read_call\`, \`call\` | from feature level 4: most Redis commands and the libraries' [generic call](protocol/commands.md), also split into reads and writes |
 
-The \`apex_store_\` series cover all 16 databases.
+The \`apex_store_\` series cover all 16 databases. The \`apex_tls_\` series exist only with [\`--tls\`](security.md#tls).
 
 A test generates this page from a running node, and fails when it is out of date. To update it:
 \`vitest run src/runtime/metrics/node-metrics.test.ts -u\`.
@@ -126,7 +127,7 @@ function pageOf(text: string): string {
 }
 
 test('docs/metrics.md has every series that a node has', async () => {
-  await stage.boot(3);
+  await stage.boot(3, { tls: { mode: 'allow', authority: await testAuthority() } });
   await stage.settle();
   const { httpPort } = stage.members[0]!.listeners.ports;
   const answer = await fetch(`http://127.0.0.1:${httpPort}/metrics`);

@@ -81,6 +81,13 @@ export class Gossip {
     }
   }
 
+  /** Node sends a datagram a tick later, and drops it if the socket has closed by then. */
+  closeAfterSending(): void {
+    const socket = this.#socket;
+    this.#socket = null;
+    if (socket !== null) process.nextTick(closeSocket, socket);
+  }
+
   close(): void {
     const socket = this.#socket;
     this.#socket = null;

@@ -144,7 +144,8 @@ export class PlainNet implements DaemonNet {
       if (flush && connection !== null) this.close(connection, false);
       else socket.destroy();
     }
-    this.gossip.close();
+    if (flush) this.gossip.closeAfterSending();
+    else this.gossip.close();
     this.#resolveIfNoClients();
     return this.#clientsGone.promise;
   }

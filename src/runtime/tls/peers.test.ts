@@ -80,6 +80,14 @@ describe.each(TLS_NETS)('peers on the $name net', ({ open }) => {
     expect(one.tls.gossip.seal(2, datagramOf(1))).toHaveLength(96);
   });
 
+  test('the last datagram of a node that stops still arrives', async () => {
+    const { one, two } = await pair('require', 'require');
+    await until(() => isEncrypted(one) && one.net.links[0]!.isUp && two.net.links[0]!.isUp);
+    two.net.sendGossip(ONE, datagramOf(2));
+    await two.net.shutDown(true);
+    await until(() => count(one, 'gossip') === 1);
+  });
+
   test('allow and off talk in the plain', async () => {
     const { one, two } = await pair('allow', 'off');
     await talk(one, two);

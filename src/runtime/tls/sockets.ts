@@ -12,6 +12,8 @@ import { HANDSHAKE_WITHIN_MS, type Handshake, type NodeTls, PEER_SERVER_NAME } f
 import { CIPHERS, type Credential } from './set.ts';
 
 const CHAIN_LENGTH_MAX = 10;
+/** OpenSSL's trust settings in DER: a list with the OID of anyExtendedKeyUsage. */
+const TRUSTED_FOR_ANY_USAGE = Buffer.from('300830060604551d2500', 'hex');
 
 interface Pending {
   readonly address: string;
@@ -105,19 +107,29 @@ export class TlsSockets {
   }
 
   #useCurrentSet(): void {
-    const { node, public: shown, ca } = this.#tls.certificates.set;
+    const { node, public: shown, authorities } = this.#tls.certificates.set;
+    const ca = authorities.map(anchorOf);
     this.#nodeContext = tls.createSecureContext(optionsOf(node, ca));
     this.#server.setSecureContext(optionsOf(shown ?? node, ca));
   }
 }
 
-function optionsOf({ cert, key }: Credential, ca: string): SecureContextOptions {
+/**
+ * Marks an authority as trusted even if it is no root, as `openssl x509 -addtrust` does.
+ * `tls.Server` ignores the option `allowPartialTrustChain`.
+ */
+function anchorOf({ raw }: X509Certificate): string {
+  const base64 = Buffer.concat([raw, TRUSTED_FOR_ANY_USAGE]).toString('base64');
+  const lines = base64.replace(/.{1,64}/g, '$&\n');
+  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+}
+
+function optionsOf({ cert, key }: Credential, ca: string[]): SecureContextOptions {
   return {
     cert,
     key,
-    // Without a list Node would trust the system's authorities.
-    ca: ca === '' ? [] : [ca],
-    allowPartialTrustChain: true,
+    // Also when it is empty: without a list Node would trust the system's authorities.
+    ca,
     minVersion: 'TLSv1.2',
     ciphers: CIPHERS,
     sessionIdContext: 'apex-kv',

@@ -32,6 +32,7 @@ export async function exerciseCluster(installation: Installation): Promise<void>
     const [one, three] = [addressText(cluster.address(1)), addressText(cluster.address(3))];
     assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
     assert.equal(kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
+    exerciseCertificates(installation, join(cluster.folder, 'tls'));
     // This load runs in worker threads, which load their own modules.
     kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
   } finally {
@@ -47,6 +48,11 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   assert.match(logs[0]!, /ignored SIGUSR1/);
   const expected = installation.isPacked ? /"net":"native".*"disk":"native"/ : /no-native-helper/;
   for (const log of logs.slice(0, -1)) assert.match(log, expected);
+}
+
+/** Only these commands load the library for certificates. */
+function exerciseCertificates(installation: Installation, folder: string): void {
+  assert.match(kv(installation, 'tls', 'init', '--dir', folder), /apex-kv:\/\/apex\/node\/3/);
 }
 
 /** No `serve`, and the data in the working directory. */

@@ -228,6 +228,44 @@ export interface CallAllOptions<Raw extends boolean = false> extends WordsOption
   conditions?: readonly RevisionCondition[] | undefined;
 }
 
+/** A Lua script for `eval`. Any client can run it. */
+export declare class Script {
+  /** A `readOnly` script cannot write. It needs no session, and may be `stale`. */
+  constructor(source: string, options?: { readOnly?: boolean | undefined });
+  readonly source: string;
+  readonly sha: string;
+  readonly readOnly: boolean;
+}
+
+export interface Topics {
+  channels?: readonly Bytes[] | undefined;
+  /** As in Redis: `*`, `?`, `[a-z]`. */
+  patterns?: readonly Bytes[] | undefined;
+}
+
+export interface Message {
+  kind: 'message';
+  channel: string;
+  /** The pattern that matched. Null for a subscribed channel. */
+  pattern: string | null;
+  data: Buffer;
+}
+
+/** Messages may have been missed. The subscription works again, so read now what they announce. */
+export interface Gap {
+  kind: 'gap';
+  reason: string;
+}
+
+/** Use it with `for await`. Leaving the loop with `break` closes it. */
+export interface Subscription extends AsyncIterableIterator<Message | Gap> {
+  /** Rejects if no node takes the subscription again within `timeoutMs`. The next call tries anew. */
+  next(): Promise<IteratorResult<Message | Gap, undefined>>;
+  /** Ends the loop. Closing the client does not. */
+  close(): void;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 export interface Metrics {
   ops_get: number;
   ops_put: number;
@@ -314,6 +352,20 @@ export declare class ApexClient {
     commands: readonly (readonly Word[])[],
     options?: CallAllOptions<Raw>,
   ): Promise<ReplyOf<Raw>[] | null>;
+  /**
+   * Runs a script exactly once, and sends its source only if the cluster lacks it. An error rejects
+   * with COMMAND_FAILED. That is a ResultLostError if the script had written before it.
+   */
+  eval<Raw extends boolean = false>(
+    script: Script,
+    keys?: readonly Bytes[],
+    args?: readonly Word[],
+    options?: WordsOptions<Raw>,
+  ): Promise<ReplyOf<Raw>>;
+  /** Publishes exactly once. Returns about how many subscribers the cluster has for it. */
+  publish(channel: Bytes, message: Bytes, options?: CallOptions): Promise<number>;
+  /** Opens a connection of its own. It gets every message that is published after this resolves. */
+  subscribe(topics: Topics, options?: Omit<CallOptions, 'db'>): Promise<Subscription>;
   /** Sends one request, with the usual retries, and returns the node's result as it is. */
   send(request: SingleRequest, options?: ReadOptions): Promise<Result>;
   ping(options?: CallOptions): Promise<void>;

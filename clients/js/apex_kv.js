@@ -5,5 +5,13 @@ const {
   ResultLostError,
   UnknownOutcomeError,
 } = require('./src/errors.js');
+const { Script } = require('./src/script.js');
 
-module.exports = { ApexClient, ApexError, NotAppliedError, ResultLostError, UnknownOutcomeError };
+module.exports = {
+  ApexClient,
+  ApexError,
+  NotAppliedError,
+  ResultLostError,
+  Script,
+  UnknownOutcomeError,
+};

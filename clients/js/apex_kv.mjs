@@ -3,5 +3,6 @@ export {
   ApexError,
   NotAppliedError,
   ResultLostError,
+  Script,
   UnknownOutcomeError,
 } from './apex_kv.js';

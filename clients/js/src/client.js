@@ -3,6 +3,7 @@ const { isUtf8 } = require('node:buffer');
 const { ApexError, badArgument, errorOf, failure, named } = require('./errors.js');
 const { Pool, split } = require('./pool.js');
 const { bare, COMMAND, swap, withKey, withValue } = require('./requests.js');
+const { evalWords } = require('./script.js');
 const {
   amountText,
   checkPositive,
@@ -13,7 +14,7 @@ const {
   PUT_EXPIRY,
   SCAN_FILTER,
 } = require('./transactions.js');
-const { decodeReplies, encodeWords } = require('./words.js');
+const { decodeReplies, decodeReply, encodeWords } = require('./words.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Request } from './requests.js' */
@@ -201,9 +202,8 @@ class ApexClient {
    */
   async call(words, options) {
     const [own, call] = split(options, ['raw']);
-    const [reply] = (await this.#callWords('call', [words], own, call)) ?? [];
-    if (reply instanceof ApexError) throw reply;
-    return /** @type {Api.ReplyOf<Raw>} */ (reply);
+    const result = await this.#call('call', this.#encode([words], call), call);
+    return /** @type {Api.ReplyOf<Raw>} */ (decodeReply(result, own?.raw === true));
   }
 
   /**
@@ -212,8 +212,45 @@ class ApexClient {
    */
   async callAll(commands, options) {
     const [own, call] = split(options, ['raw', 'conditions']);
-    const replies = await this.#callWords('callAll', commands, own, call);
-    return /** @type {Api.ReplyOf<Raw>[] | null} */ (replies);
+    const request = this.#encode(commands, call, own?.conditions);
+    const { length } = commands;
+    const result = await this.#call('callAll', request, call).catch(asFailedCondition);
+    if (result.status === 'CONDITION_FAILED') return null;
+    return /** @type {Api.ReplyOf<Raw>[]} */ (decodeReplies(result, length, own?.raw === true));
+  }
+
+  /**
+   * @template {boolean} [Raw=false]
+   * @param {Api.Script} script @param {readonly Api.Bytes[]} [keys]
+   * @param {readonly Api.Word[]} [args] @param {Api.WordsOptions<Raw>} [options]
+   */
+  async eval(script, keys = [], args = [], options = undefined) {
+    const [own, call] = split(options, ['raw']);
+    const [bySha, bySource] = evalWords(script, keys, args);
+    const kind = script.readOnly ? { command: COMMAND.READ_CALL, isWrite: false } : {};
+    const key = keys[0] ?? null;
+    /** @param {Api.Word[]} words @param {Api.ReadOptions | undefined} how */
+    const run = (words, how) =>
+      this.#call('eval', { ...this.#encode([words], how), ...kind, key }, how);
+    const began = performance.now();
+    let result = await run(bySha, call);
+    // A script may give this error itself, after a write.
+    if (result.revision === 0 && result.value.toString('latin1', 0, 9) === '-NOSCRIPT') {
+      const timeoutMs = Math.max(1, began + this.#pool.timeoutOf(call) - performance.now());
+      result = await run(bySource, { ...call, timeoutMs });
+    }
+    return /** @type {Api.ReplyOf<Raw>} */ (decodeReply(result, own?.raw === true));
+  }
+
+  /** @type {Client['publish']} */
+  async publish(channel, message, options) {
+    const request = this.#encode([['PUBLISH', channel, message]], options);
+    return Number(decodeReply(await this.#call('publish', request, options), false));
+  }
+
+  /** @type {Client['subscribe']} */
+  async subscribe(topics, options) {
+    return await this.#pool.subscribe(topics, options);
   }
 
   /** @type {Client['send']} */
@@ -249,17 +286,12 @@ class ApexClient {
   }
 
   /**
-   * @param {string} operation @param {readonly (readonly Api.Word[])[]} commands
-   * @param {Api.CallAllOptions<boolean> | undefined} own @param {Api.ReadOptions} [options]
+   * @param {readonly (readonly Api.Word[])[]} commands @param {Api.ReadOptions | undefined} options
+   * @param {readonly Api.RevisionCondition[]} [conditions]
    */
-  async #callWords(operation, commands, own, options) {
+  #encode(commands, options, conditions = []) {
     const db = this.#pool.databaseOf(options);
-    const how = { conditions: own?.conditions ?? [], db, isStale: options?.stale === true };
-    const request = encodeWords(commands, how);
-    const { length } = commands;
-    const result = await this.#call(operation, request, options).catch(asFailedCondition);
-    if (result.status === 'CONDITION_FAILED') return null;
-    return decodeReplies(result, length, own?.raw === true);
+    return encodeWords(commands, { conditions, db, isStale: options?.stale === true });
   }
 
   /** Runs one command as a transaction. @param {Api.Command} command @param {Api.ReadOptions} [options] */

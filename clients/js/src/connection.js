@@ -3,7 +3,7 @@
  * silence. It never retries or reopens.
  */
 const { Dialer, failureOf, silenceOf } = require('./dialer.js');
-const { DURATION_MS_MAX, parseAddress } = require('./options.js');
+const { DURATION_MS_MAX, LOGIN_STALLS, parseAddress } = require('./options.js');
 const { Queue } = require('./queue.js');
 const { refusedGreeting } = require('./refusals.js');
 const { ReplyParser } = require('./replies.js');
@@ -18,8 +18,6 @@ const { auth, COMMAND, encodeFrames, hello } = require('./requests.js');
 const TYPED_REPLIES = 4;
 const GREETING = { flags: 0, seq: 1, session: 0, sequence: 0, floor: 0 };
 const HELLO = encodeFrames([{ ...hello(TYPED_REPLIES, 'apex-kv-js'), ...GREETING }]);
-/** A login waits for the node to hash passwords. It may take this many stall timeouts. */
-const LOGIN_STALLS = 3;
 /** Large writes go in pieces, so that a slow link shows progress. */
 const PIECE_BYTES = 256 * 1024;
 /** The reply that answers a command, if it is not RESULT. @type {Record<number, string>} */

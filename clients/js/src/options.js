@@ -12,6 +12,8 @@ const ADDRESS = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:,/[\]]+)):(\d{1,5})$/;
 /** The longest delay of `setTimeout`. */
 const DURATION_MS_MAX = 2 ** 31 - 1;
 const DATABASE_MAX = 15;
+/** A login waits for the node to hash passwords. It may take this many stall timeouts. */
+const LOGIN_STALLS = 3;
 
 const TLS_NAMES = ['caFile', 'certFile', 'keyFile', 'serverName'];
 const ACCESS_NAMES = ['tls', 'user', 'password', 'passwordFile', 'environment'];
@@ -132,6 +134,7 @@ function checkDatabase(db) {
 
 module.exports = {
   DURATION_MS_MAX,
+  LOGIN_STALLS,
   checkDatabase,
   parseAddress,
   checkAddresses,

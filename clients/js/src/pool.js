@@ -9,18 +9,20 @@ const {
   checkNames,
   checkOptions,
 } = require('./options.js');
-const { COMMAND, DATABASE_SHIFT, FLAG } = require('./requests.js');
+const { bare, COMMAND, DATABASE_SHIFT, FLAG, isCall } = require('./requests.js');
+const { Subscription } = require('./subscription.js');
 
 /** @import * as Api from '../apex_kv.js' */
 /** @import { Reply } from './replies.js' */
 /** @import { Request } from './requests.js' */
 
 const CALL_OPTIONS = ['timeoutMs', 'signal', 'stale', 'db'];
+const CLOSED = failure('CLOSED', 'the client is closed');
 
 class Pool {
   #lanes;
-  #timeoutMs;
-  #db;
+  #addresses;
+  #options;
   /** @type {Promise<void> | null} */
   #closed = null;
 
@@ -29,14 +31,14 @@ class Pool {
     const targets = checkAddresses(addresses);
     const options = checkOptions(given);
     const emit = given?.onEvent === undefined ? null : guarded(given.onEvent);
-    this.#timeoutMs = options.timeoutMs;
-    this.#db = options.db;
+    this.#addresses = targets;
+    this.#options = options;
     this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(targets, options, emit));
   }
 
   /** @param {Api.CallOptions | undefined} options */
   databaseOf(options) {
-    return options?.db === undefined ? this.#db : checkDatabase(options.db);
+    return options?.db === undefined ? this.#options.db : checkDatabase(options.db);
   }
 
   /** @param {Api.Bytes | null} key */
@@ -53,16 +55,28 @@ class Pool {
    */
   call(operation, request, options) {
     return new Promise((resolve, reject) => {
-      if (this.#closed !== null) throw errorOf(failure('CLOSED', 'the client is closed'));
+      if (this.#closed !== null) throw errorOf(CLOSED);
       if (options !== undefined) checkCall(request, options);
-      const timeoutMs = options?.timeoutMs ?? this.#timeoutMs;
+      const timeoutMs = this.timeoutOf(options);
       // A CALL has its databases in its payload.
-      const hasDatabase = request.key !== null && request.command !== COMMAND.CALL;
+      const hasDatabase = request.key !== null && !isCall(request.command);
       const db = hasDatabase ? this.databaseOf(options) : 0;
       const flags = (db << DATABASE_SHIFT) | (options?.stale === true ? FLAG.STALE : 0);
       const what = { operation, request, flags, timeoutMs };
       this.laneOf(request.key).submit(new Call(what, resolve, reject), options?.signal);
     });
+  }
+
+  /** @param {Api.CallOptions | undefined} options */
+  timeoutOf(options) {
+    return options?.timeoutMs ?? this.#options.timeoutMs;
+  }
+
+  /** @param {Api.Topics} topics @param {Api.CallOptions | undefined} options */
+  subscribe(topics, options) {
+    if (this.#closed !== null) throw errorOf(CLOSED);
+    if (options !== undefined) checkCall(bare(COMMAND.PING), options);
+    return Subscription.open(this.#addresses, this.#options, topics, options);
   }
 
   close() {

@@ -1,6 +1,6 @@
 /** What a lane does about a node's refusal (clients/conformance/README.md). */
 const { failure } = require('./errors.js');
-const { COMMAND, DATABASE_SHIFT } = require('./requests.js');
+const { DATABASE_SHIFT, isCall } = require('./requests.js');
 
 /** @import { Failure } from './errors.js' */
 
@@ -40,7 +40,7 @@ function actionOf({ code, outcome }, isInDoubt) {
  * @param {Failure} refusal @param {number} command @param {number} flags @returns {Failure}
  */
 function explained(refusal, command, flags) {
-  if (refusal.code === 'UNKNOWN_COMMAND' && command === COMMAND.CALL) {
+  if (refusal.code === 'UNKNOWN_COMMAND' && isCall(command)) {
     const message = 'a generic call needs feature level 4; upgrade the cluster';
     return failure('FEATURE_LEVEL_TOO_LOW', message);
   }

@@ -12,8 +12,9 @@ const CODES = [...BY_NODES, ...BY_FILES, 'FEATURE_LEVEL_TOO_LOW'];
 const REJECTIONS_MIN = 3;
 
 class Rejections {
-  /** The latest one since a connection opened. @type {Failure | null} */
+  /** Until a connection opens, or its node fails otherwise. @type {Failure | null} */
   latest = null;
+  #latestAddress = '';
   #addresses;
   /** For each address that failed: whether it was by a rejection. @type {Map<string, boolean>} */
   #failed = new Map();
@@ -42,7 +43,8 @@ class Rejections {
    */
   note(address, cause) {
     const isRejection = cause !== null && CODES.includes(cause.code);
-    if (isRejection) this.latest = cause;
+    if (isRejection) [this.latest, this.#latestAddress] = [cause, address];
+    else if (address === this.#latestAddress) this.latest = null;
     // Files that worked before are probably being replaced.
     const counts = isRejection && !(this.#wasOpen && BY_FILES.includes(cause.code));
     this.#failed.set(address, counts);

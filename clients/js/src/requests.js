@@ -26,6 +26,7 @@ const COMMAND = {
   TRANSACTION: 0x26,
   READ: 0x27,
   CALL: 0x28,
+  READ_CALL: 0x29,
   AUTH: 0x2a,
 };
 const FLAG = { SESSION: 1, STALE: 2, REDIRECT: 4 };
@@ -96,6 +97,11 @@ function putString(to, at, bytes) {
 function putU64(to, at, value) {
   to.writeUInt32BE(Math.floor(value / 2 ** 32), at);
   return to.writeUInt32BE(value >>> 0, at + 4);
+}
+
+/** @param {number} command */
+function isCall(command) {
+  return command === COMMAND.CALL || command === COMMAND.READ_CALL;
 }
 
 /** @param {number} command @returns {Request} */
@@ -177,6 +183,7 @@ module.exports = {
   keyLength,
   valueLength,
   putString,
+  isCall,
   bare,
   withKey,
   withValue,

@@ -1,6 +1,6 @@
 /** Encodes commands as words (docs/protocol/commands.md), and decodes their replies from RESP3. */
 const { isUtf8 } = require('node:buffer');
-const { badArgument, errorOf, failure } = require('./errors.js');
+const { ApexError, badArgument, errorOf, failure } = require('./errors.js');
 const { checkDatabase, checkInteger, checkNames } = require('./options.js');
 const { COMMAND, checkPayload, keyLength, putString, valueLength } = require('./requests.js');
 
@@ -153,4 +153,14 @@ function decodeReplies({ value, revision }, count, isRaw) {
   throw errorOf(failure(code, message, outcome), { cause });
 }
 
-module.exports = { encodeWords, decodeReplies };
+/**
+ * Throws an error reply. A script may have written before it failed.
+ * @param {Api.Result} result @param {boolean} isRaw
+ */
+function decodeReply(result, isRaw) {
+  const [reply] = decodeReplies(result, 1, isRaw);
+  if (!(reply instanceof ApexError)) return reply;
+  throw result.revision === 0 ? reply : errorOf(failure(reply.code, reply.detail, 'applied'));
+}
+
+module.exports = { encodeWords, decodeReplies, decodeReply };

@@ -5,6 +5,7 @@ const {
   ApexError,
   NotAppliedError,
   ResultLostError,
+  Script,
   UnknownOutcomeError,
 } = require('../apex_kv.js');
 
@@ -16,13 +17,16 @@ const {
  *   options: Api.ClientOptions, timeoutMs?: number, stale?: boolean, ttlMs: number, key: Buffer,
  *   keys: Buffer[], value: Buffer, expected: Buffer | null, by: string, prefix?: Buffer,
  *   pattern?: Buffer, condition: Api.Condition, conditions: Api.KeyCondition[],
- *   commands: Api.Command[], calls: Line[], words: Buffer[] }} Line
+ *   commands: Api.Command[], calls: Line[], words: Buffer[], source: string, readOnly?: boolean,
+ *   channels?: string[], patterns?: string[] }} Line
  */
 
 const HEX_FIELDS = ['key', 'value', 'expected', 'prefix', 'pattern'];
 
 /** @type {Map<string, { client: ApexClient, events: Api.ClientEvent[] }>} */
 const clients = new Map();
+/** @type {Map<ApexClient, Api.Subscription>} */
+const subscriptions = new Map();
 /** @type {Map<number, AbortController>} */
 const running = new Map();
 
@@ -85,6 +89,20 @@ const CALLS = {
   },
   call: (client, { words }, options) =>
     client.call(words, { ...options, raw: true }).then(describe),
+  eval: (client, { source, readOnly, keys, words }, options) =>
+    client
+      .eval(new Script(source, { readOnly }), keys, words, { ...options, raw: true })
+      .then(describe),
+  publish: (client, { key, value }, options) => client.publish(key, value, options),
+  subscribe: async (client, { channels, patterns }, options) => {
+    subscriptions.set(client, await client.subscribe({ channels, patterns }, options));
+  },
+  receive: async (client) => {
+    const item = (await subscriptions.get(client)?.next())?.value;
+    if (item?.kind !== 'message') return item?.kind;
+    return { channel: item.channel, pattern: item.pattern, data: hex(item.data) };
+  },
+  unsubscribe: async (client) => subscriptions.get(client)?.close(),
   pipeline: (client, { calls }, options) =>
     Promise.all(calls.map((call) => settle(start(client, call, options)))),
   close: (client) => client.close(),

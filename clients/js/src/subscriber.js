@@ -1,0 +1,147 @@
+/** One connection of a subscription. It logs in, subscribes and notices silence. It never reopens. */
+const { failureOf, silenceOf } = require('./dialer.js');
+const { failure } = require('./errors.js');
+const { DURATION_MS_MAX, LOGIN_STALLS, parseAddress } = require('./options.js');
+const { encodeCommand, PushParser, refusalOf } = require('./pushes.js');
+const { Queue } = require('./queue.js');
+
+/** @import { Bytes, Message } from '../apex_kv.js' */
+/** @import { Dialer } from './dialer.js' */
+/** @import { Failure } from './errors.js' */
+/** @import { Address, Options } from './options.js' */
+/** @import { Value } from './pushes.js' */
+/** @typedef {{ channels: readonly Bytes[], patterns: readonly Bytes[] }} Topics */
+
+const PING = encodeCommand(['PING']);
+
+class Subscriber {
+  /**
+   * The first PING finds a node that requires TLS, before it gets a password in plain text.
+   * @type {'ping' | 'hello' | 'subscribe' | 'live'}
+   */
+  #phase = 'ping';
+  /** Why the connection ended. @type {Failure | null} */
+  loss = null;
+  /** The socket is not read while one waits here. @type {Queue<Message>} */
+  messages = new Queue();
+  #options;
+  #topics;
+  #socket;
+  #parser = new PushParser();
+  /** @type {Bytes[]} */
+  #hello = ['HELLO', '3'];
+  #unconfirmed;
+  #heardAt = performance.now();
+  #isPinged = false;
+  #wake = () => {};
+
+  /** @param {string} address @param {Options} options @param {Dialer} dialer @param {Topics} topics */
+  constructor(address, options, dialer, topics) {
+    this.address = address;
+    this.#options = options;
+    this.#topics = topics;
+    this.#unconfirmed = topics.channels.length + topics.patterns.length;
+    this.#socket = dialer
+      .connect(/** @type {Address} */ (parseAddress(address)), options, (login) => {
+        if (login !== null) this.#hello.push('AUTH', login.user, login.password);
+        this.#socket.write(PING);
+      })
+      .unref()
+      .on('data', (/** @type {Buffer} */ chunk) => this.#receive(chunk))
+      .on('error', (error) => {
+        const cause = failureOf(error, this.#socket);
+        if (cause.code === 'UNAVAILABLE') this.close(cause.message);
+        else this.#end({ ...cause, message: `${address}: ${cause.message}` });
+      })
+      .on('close', () => this.close('the node closed the connection'));
+  }
+
+  /** The node has confirmed every channel and pattern. */
+  get isLive() {
+    return this.#phase === 'live';
+  }
+
+  /** Reads until something happens, or for at most `limitMs`. @param {number} limitMs */
+  async poll(limitMs) {
+    const { connectTimeoutMs, stallTimeoutMs } = this.#options;
+    const limits = { ping: connectTimeoutMs, hello: LOGIN_STALLS * stallTimeoutMs };
+    const silenceMs = Reflect.get(limits, this.#phase) ?? stallTimeoutMs;
+    const leftMs = this.#heardAt + silenceMs - performance.now();
+    this.#socket.resume();
+    const hasHeard = await new Promise((resolve) => {
+      // If this process was busy, bytes may be waiting in the socket.
+      const delayMs = Math.max(1, Math.min(leftMs, limitMs, DURATION_MS_MAX));
+      const timer = setTimeout(() => setImmediate(resolve, false), delayMs);
+      this.#wake = () => resolve(clearTimeout(timer) ?? true);
+    });
+    if (hasHeard || performance.now() < this.#heardAt + silenceMs) return;
+    if (!this.isLive || this.#isPinged) this.close(silenceOf(this.#socket, silenceMs));
+    else {
+      this.#socket.write(PING);
+      this.#isPinged = true;
+      this.#heardAt = performance.now();
+    }
+  }
+
+  /** @param {string} reason */
+  close(reason) {
+    this.#end(failure('UNAVAILABLE', reason));
+  }
+
+  /** @param {Failure} cause */
+  #end(cause) {
+    this.loss ??= cause;
+    this.#socket.destroy();
+    this.#wake();
+  }
+
+  /** @param {Buffer} chunk */
+  #receive(chunk) {
+    this.#heardAt = performance.now();
+    this.#isPinged = false;
+    try {
+      for (const value of this.#parser.receive(chunk)) if (this.loss === null) this.#handle(value);
+    } catch (error) {
+      this.close(/** @type {Error} */ (error).message);
+    }
+    if (this.messages.length > 0) this.#socket.pause();
+    this.#wake();
+  }
+
+  /** @param {Value} value */
+  #handle({ type, strings }) {
+    if (type === '-') {
+      const refusal = refusalOf(this.address, String(strings[0]));
+      // A user who may not PING still gets an answer.
+      const isAnswer = this.isLive
+        ? refusal.code === 'FORBIDDEN'
+        : this.#phase === 'ping' && refusal.code !== 'TLS_REQUIRED';
+      if (!isAnswer) return this.#end(refusal);
+    }
+    if (this.#phase === 'ping') {
+      this.#socket.write(encodeCommand(this.#hello.splice(0)));
+      this.#phase = 'hello';
+    } else if (this.#phase === 'hello') {
+      const { channels, patterns } = this.#topics;
+      if (channels.length > 0) this.#socket.write(encodeCommand(['SUBSCRIBE', ...channels]));
+      if (patterns.length > 0) this.#socket.write(encodeCommand(['PSUBSCRIBE', ...patterns]));
+      this.#phase = 'subscribe';
+    } else if (type === '>') this.#pushed(strings);
+  }
+
+  /** @param {Buffer[]} strings */
+  #pushed(strings) {
+    const kind = String(strings[0]);
+    if (kind === 'subscribe' || kind === 'psubscribe') {
+      if (--this.#unconfirmed === 0) this.#phase = 'live';
+    } else if (kind !== 'message' && kind !== 'pmessage') this.close(`the node sent ${kind}`);
+    else if (this.isLive) {
+      const pattern = kind === 'pmessage' ? String(strings[1]) : null;
+      // A view would keep the whole chunk in memory.
+      const data = Buffer.from(/** @type {Buffer} */ (strings.at(-1)));
+      this.messages.push({ kind: 'message', channel: String(strings.at(-2)), pattern, data });
+    }
+  }
+}
+
+module.exports = { Subscriber };

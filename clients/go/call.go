@@ -33,8 +33,10 @@ type call struct {
 
 // writes is true for every CALL that is not stale, since only the node knows its command.
 func (c *call) writes() bool {
-	return !c.stale && c.command != cmdGet && c.command != cmdRead && c.command != cmdPing && c.command != cmdMetrics
+	return !c.stale && c.command != cmdGet && c.command != cmdRead && c.command != cmdReadCall && c.command != cmdPing && c.command != cmdMetrics
 }
+
+func (c *call) hasWords() bool { return c.command == cmdCall || c.command == cmdReadCall }
 
 // onlyRead reports whether the call that got this answer changed nothing.
 func (c *call) onlyRead(answer *reply) bool {
@@ -44,7 +46,7 @@ func (c *call) onlyRead(answer *reply) bool {
 // explain names the cause if a version without feature level 4 refuses the call.
 func (c *call) explain(err *Error) *Error {
 	switch {
-	case err.Code == "UNKNOWN_COMMAND" && c.command == cmdCall:
+	case err.Code == "UNKNOWN_COMMAND" && c.hasWords():
 		return notApplied("FEATURE_LEVEL_TOO_LOW", "a generic call needs feature level 4; upgrade the cluster")
 	case err.Code == "MALFORMED" && c.database != 0:
 		return notApplied(err.Code, err.Message+" (a database other than 0 needs feature level 4; is the cluster upgraded?)")

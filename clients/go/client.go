@@ -39,6 +39,9 @@ func NewWithOptions(addresses []string, options Options) (*Client, error) {
 	}
 	trimmed := make([]string, len(addresses))
 	for i, address := range addresses {
+		if strings.Contains(address, "@") {
+			return nil, badArgument("an address takes no login; use User and Password")
+		}
 		if trimmed[i] = strings.TrimSpace(address); !isAddress(trimmed[i]) {
 			return nil, badArgument("%q is not HOST:PORT, such as 127.0.0.1:7001", address)
 		}
@@ -75,6 +78,14 @@ func (c *Client) call(ctx context.Context, it *call) *call {
 	return it
 }
 
+// bounded gives the client's timeout to a context without a deadline.
+func (c *Client) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, has := ctx.Deadline(); has {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, c.timeout)
+}
+
 // run returns when all calls have ended.
 func (c *Client) run(ctx context.Context, calls []*call) {
 	started := time.Now()
@@ -83,8 +94,8 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 		if it.err != nil {
 			continue
 		}
-		it.stale = c.stale && (it.command == cmdGet || it.command == cmdRead || it.command == cmdCall)
-		if it.command != cmdPing && it.command != cmdMetrics && it.command != cmdCall {
+		it.stale = c.stale && (it.command == cmdGet || it.command == cmdRead || it.hasWords())
+		if it.command != cmdPing && it.command != cmdMetrics && !it.hasWords() {
 			it.database = c.database
 		}
 		lane := it.keyHash % uint32(len(batches))
@@ -100,11 +111,8 @@ func (c *Client) run(ctx context.Context, calls []*call) {
 			c.links[lane].submit(b, ctx.Err())
 		}
 	}
-	if _, has := ctx.Deadline(); !has {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.timeout)
-		defer cancel()
-	}
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
 	for lane, b := range batches {
 		if b == nil {
 			continue

@@ -1,6 +1,7 @@
 package apexkv
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -17,6 +18,7 @@ const smallResultBytesMax = 1024
 type lane struct {
 	options      *Options
 	route        route
+	rejections   rejections
 	conn         *connection
 	waiting      []*call
 	sequenced    []*call // In the order of their sequences; the first unfinished one is the floor.
@@ -37,8 +39,10 @@ type connection struct {
 	flights     []flight
 	flightBytes int
 	seq         uint32
-	welcomed    bool
-	proven      bool // It has ended a call.
+	login       []string // The user and the password, until they are sent.
+	shaking     bool     // The TLS handshake has not ended.
+	welcomed    bool     // WELCOME has arrived, and the login has succeeded.
+	proven      bool     // It has ended a call.
 	// A large result came, and requests are still in flight. The node may be refusing them until it
 	// can free that result. A new request would free it, and then run ahead of them.
 	defersAcknowledgement bool
@@ -51,10 +55,7 @@ type flight struct {
 }
 
 func newLane(addresses []string, options *Options) *lane {
-	return &lane{options: options, route: route{
-		addresses: addresses, options: options, target: addresses[0],
-		forwardFor: forwardMin, unreachable: map[string]string{},
-	}}
+	return &lane{options: options, route: routeOf(addresses, options), rejections: newRejections(addresses)}
 }
 
 func (l *lane) closed() bool { return l.closing && l.unfinished == 0 && l.conn == nil }
@@ -86,6 +87,8 @@ func (l *lane) wakeAt() time.Time {
 	switch {
 	case l.conn == nil || len(l.conn.flights) == 0:
 		return l.pauseUntil
+	case l.conn.flights[0].command == cmdAuth:
+		return l.conn.heardAt.Add(loginStalls * min(l.options.StallTimeout, Forever/loginStalls))
 	case l.leaving || !l.conn.welcomed:
 		return l.conn.heardAt.Add(l.options.ConnectTimeout)
 	}
@@ -94,7 +97,11 @@ func (l *lane) wakeAt() time.Time {
 
 func (l *lane) step(now time.Time) {
 	if l.conn != nil && len(l.conn.flights) > 0 && !now.Before(l.wakeAt()) {
-		l.lost("no reply in time", now)
+		reason := "no reply in time"
+		if l.conn.shaking {
+			reason += "; is the node up, and does it run with --tls?"
+		}
+		l.lost(reason, now)
 	}
 	if !now.Before(l.pauseUntil) {
 		l.pauseUntil = time.Time{}
@@ -107,7 +114,7 @@ func (l *lane) step(now time.Time) {
 		}
 	case l.drain != nil || !l.pauseUntil.IsZero():
 	case l.conn == nil:
-		l.conn = &connection{address: l.route.target}
+		l.conn = &connection{address: l.route.target, shaking: l.options.TLS != nil}
 		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped, "apex-kv-go"), now)
 	case l.conn.welcomed:
 		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {
@@ -199,10 +206,7 @@ func (l *lane) disconnect(reason string) {
 
 // errorOf is the error of a call that ends without a final answer.
 func (l *lane) errorOf(c *call, cause string) *Error {
-	known := c.lastError
-	if known == nil {
-		known = l.refusal
-	}
+	known := cmp.Or(l.rejections.latest, c.lastError, l.refusal)
 	switch {
 	case c.writes() && (c.inDoubt || c.inFlight):
 		if known != nil {

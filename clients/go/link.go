@@ -3,8 +3,6 @@ package apexkv
 import (
 	"bufio"
 	"context"
-	"errors"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -108,17 +106,19 @@ func (s *socket) update(change func(now time.Time)) {
 }
 
 func (s *socket) run(ctx context.Context) {
-	var err error
-	if s.tcp, err = s.link.dialer.dial(ctx, s.conn.address); err == nil {
-		context.AfterFunc(ctx, func() { _ = s.tcp.Close() })
+	tcp, login, err := s.link.dialer.open(ctx, s.conn.address, s.link.lane.options)
+	if s.tcp = tcp; err == nil {
+		s.update(func(time.Time) { s.conn.login, s.conn.shaking = login, false })
 		go s.write(ctx)
 		err = s.read()
 	}
-	reason := err.Error()
-	if errors.Is(err, io.EOF) {
-		reason = "the node closed the connection"
-	}
-	s.update(func(now time.Time) { s.link.lane.lost(reason, now) })
+	s.update(func(now time.Time) {
+		if cause := causeOf(err); cause.Code == "UNAVAILABLE" || s.conn.welcomed {
+			s.link.lane.lost(cause.Message, now)
+		} else {
+			s.link.lane.notOpened(cause.Code+": "+cause.Message, cause, 0, now)
+		}
+	})
 }
 
 func (s *socket) read() error {

@@ -36,6 +36,19 @@ type Options struct {
 	OnEvent func(Event)
 	// DB is the database of all calls, from 0 to 15. Others than 0 need feature level 4.
 	DB int
+	// TLS turns TLS on, also if it is empty. Default: on if APEX_TLS or a variable of [TLS] is set.
+	TLS *TLS
+	// DisableTLS keeps TLS off, whatever the environment says.
+	DisableTLS bool
+	// User needs a password. Default: APEX_USER, or "default".
+	User string
+	// Password is the user's. Default: the content of PasswordFile, or APEX_PASSWORD.
+	Password Secret
+	// PasswordFile is read for each new connection, without a BOM and final line ends.
+	// Default: APEX_PASSWORD_FILE.
+	PasswordFile string
+	// IgnoreEnvironment ignores the APEX_ variables.
+	IgnoreEnvironment bool
 }
 
 // EventKind says what an [Event] reports, and which of its fields are set.
@@ -93,7 +106,7 @@ func (o Options) withDefaults() (*Options, error) {
 			hook(event)
 		}
 	}
-	return &o, nil
+	return &o, o.readEnvironment()
 }
 
 func isAddress(address string) bool {

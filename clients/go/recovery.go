@@ -4,6 +4,7 @@ package apexkv
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -12,6 +13,7 @@ const dropRetriesMax = 2
 // drain is what the lane does once nothing is in flight.
 type drain struct {
 	code        string
+	refusal     *Error // The latest that may be a rejection of the login or of TLS.
 	held        []*call
 	overtaken   int // This many held calls precede a write that was or may have been applied.
 	redirect    string
@@ -24,11 +26,11 @@ func (l *lane) receive(r *reply, now time.Time) {
 	conn := l.conn
 	refused := r.kind == replyFailure || r.kind == replyRedirect
 	switch {
+	case !conn.welcomed && r.failure != nil:
+		l.onRefusedGreeting(r, now)
+		return
 	case len(conn.flights) == 0 || conn.flights[0].seq != r.seq:
 		l.lost("a reply has the wrong seq", now)
-		return
-	case !conn.welcomed && r.failure != nil:
-		l.lost("the greeting was refused with "+r.failure.Code, now)
 		return
 	case r.kind != answerKind(conn.flights[0].command) && !(refused && conn.welcomed):
 		l.lost("a reply has the wrong type", now)
@@ -62,17 +64,42 @@ func (l *lane) receive(r *reply, now time.Time) {
 // lost reports that the connection ended, or that the dial failed.
 func (l *lane) lost(reason string, now time.Time) {
 	conn := l.conn
+	if !conn.welcomed {
+		l.notOpened(reason, nil, 0, now)
+		return
+	}
 	l.disconnect(reason)
 	if len(conn.flights) == 0 || l.leaving {
 		return
 	}
-	if conn.welcomed {
-		for _, f := range conn.flights {
-			l.onLostReply(f.call, "lost "+conn.address+": "+reason, now)
+	for _, f := range conn.flights {
+		l.onLostReply(f.call, "lost "+conn.address+": "+reason, now)
+	}
+	l.recover(now)
+}
+
+func (l *lane) onRefusedGreeting(r *reply, now time.Time) {
+	refusal, code := r.failure, r.failure.Code
+	switch isLogin := l.conn.flights[0].command == cmdAuth; {
+	case isLogin && code == "UNKNOWN_COMMAND":
+		refusal = notApplied("FEATURE_LEVEL_TOO_LOW", "a login needs feature level 4; upgrade the cluster")
+	case !isLogin && !strings.HasPrefix(code, "TLS_") && !strings.HasPrefix(code, "AUTH_"):
+		refusal = nil
+	}
+	l.notOpened("the greeting was refused with "+code, refusal, r.retryAfter, now)
+}
+
+// notOpened reports a failed connect. Without a refusal, the node is only unavailable.
+func (l *lane) notOpened(reason string, refusal *Error, retryAfter time.Duration, now time.Time) {
+	l.disconnect(reason)
+	l.route.connectFailed(reason, now)
+	l.drain = &drain{code: "UNAVAILABLE", moveOn: true}
+	if refusal != nil {
+		refusal = notApplied(refusal.Code, l.route.target+": "+refusal.Message)
+		l.drain = &drain{code: refusal.Code, refusal: refusal, moveOn: true, retryAfter: retryAfter}
+		if refusal.Code == "OVERLOADED" {
+			l.refusal = refusal
 		}
-	} else {
-		l.route.connectFailed(reason, now)
-		l.drain = &drain{code: "UNAVAILABLE", moveOn: true}
 	}
 	l.recover(now)
 }
@@ -82,8 +109,13 @@ func (l *lane) onAnswer(f flight, r *reply, now time.Time) {
 		l.route.forwardFor = forwardMin
 	}
 	switch {
-	case f.command == cmdHello:
+	case l.conn.login != nil:
+		// Only now, so that a node which requires TLS never gets a password without it.
+		l.conn.send(flight{header: header{command: cmdAuth}}, prefix{}, appendStrings(nil, l.conn.login...), now)
+		l.conn.login = nil
+	case !l.conn.welcomed:
 		l.conn.welcomed = true
+		l.rejections.opened()
 		l.route.connected()
 		l.emit(Event{Kind: EventConnect, Address: l.conn.address})
 	case f.command == cmdOpenSession:
@@ -106,7 +138,8 @@ func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 	}
 	switch code := err.Code; {
 	case slices.Contains(codesOfOtherNodes, code):
-		l.hold(c, err).moveOn = true
+		d := l.hold(c, err)
+		d.moveOn, d.refusal = true, err
 	case code == "UNCERTAIN" || code == "DISK_FAILED":
 		l.onLostReply(c, code+": "+err.Message, now)
 	case code == "OVERLOADED" || code == "SEQUENCE_BEYOND_WINDOW" || code == "DISK_FULL" && inDoubt:
@@ -133,6 +166,7 @@ func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 // Another node may serve what these refuse.
 var codesOfOtherNodes = []string{
 	"NOT_LEADER", "NO_LEADER", "QUORUM_LOST", "UNAVAILABLE", "STATE_DIVERGED", "STORES_MISSING", "CLOCK_SKEW",
+	"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED",
 }
 
 // Every attempt gets these answers, so they also settle a write that is in doubt.
@@ -175,6 +209,7 @@ func (l *lane) settle(c *call, answer *reply, err *Error, now time.Time) {
 	if !c.ended {
 		l.conn.proven, l.refusal, c.answer = true, nil, *answer
 		l.route.served()
+		l.rejections.clear()
 		l.end(c, err, now)
 	}
 }
@@ -195,6 +230,11 @@ func (l *lane) recover(now time.Time) {
 		}
 	}
 	l.waiting = slices.DeleteFunc(append(d.held, l.waiting...), func(c *call) bool { return c.ended })
+	if l.rejections.note(l.route.target, d.refusal) {
+		for _, c := range l.waiting {
+			l.end(c, l.errorOf(c, "the nodes rejected the client"), now)
+		}
+	}
 	if d.redirect != "" {
 		l.disconnect("redirected")
 		l.route.follow(d.redirect, now)

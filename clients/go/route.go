@@ -24,6 +24,13 @@ type route struct {
 	unreachable  map[string]string
 }
 
+func routeOf(addresses []string, options *Options) route {
+	return route{
+		addresses: addresses, options: options, target: addresses[0],
+		forwardFor: forwardMin, unreachable: map[string]string{},
+	}
+}
+
 func (r *route) wantsRedirect(now time.Time) bool {
 	return !r.options.DisableRedirects && !now.Before(r.forwardUntil)
 }

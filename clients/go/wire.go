@@ -27,6 +27,8 @@ const (
 	cmdTransaction  = 0x26
 	cmdRead         = 0x27
 	cmdCall         = 0x28
+	cmdReadCall     = 0x29
+	cmdAuth         = 0x2a
 
 	replyOK       = 0x10
 	replyValue    = 0x11

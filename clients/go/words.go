@@ -21,35 +21,35 @@ type Set []any
 // The reply is nil, a string, int64, float64, bool, *big.Int, []any, [Set] or map[any]any.
 // A nested error is an [*Error]. A string that is not UTF-8 fails with NOT_TEXT.
 func (c *Client) Call(ctx context.Context, words ...string) (any, error) {
-	return c.callWords(ctx, words, true)
+	return c.call(ctx, wordsCall(c.database, words)).reply(true)
 }
 
 // CallBytes is like [Client.Call], but a bulk string is a []byte unless it is the key of a map.
 // A status and a verbatim string are still strings.
 func (c *Client) CallBytes(ctx context.Context, words ...string) (any, error) {
-	return c.callWords(ctx, words, false)
+	return c.call(ctx, wordsCall(c.database, words)).reply(false)
 }
 
-func (c *Client) callWords(ctx context.Context, words []string, asText bool) (any, error) {
-	it := c.call(ctx, wordsCall(c.database, words))
-	if it.err != nil {
-		return nil, it.err
+// reply is the reply of an ended call with words.
+func (c *call) reply(asText bool) (any, error) {
+	if c.err != nil {
+		return nil, c.err
 	}
-	reader := respReader{rest: it.answer.value, asText: asText}
+	reader := respReader{rest: c.answer.value, asText: asText}
 	value := reader.reply()
-	switch failure, failed := value.(*Error); {
+	failure, failed := value.(*Error)
+	switch {
 	case reader.broken || len(reader.rest) > 0:
-		return nil, it.unreadable()
-	case failed:
-		return nil, failure
+		return nil, c.unreadable()
 	case reader.notText:
 		failure = notApplied("NOT_TEXT", "the reply is not UTF-8; use CallBytes")
-		if it.answer.revision != 0 {
-			failure.Outcome = ErrResultLost
-		}
-		return nil, failure
+	case !failed:
+		return value, nil
 	}
-	return value, nil
+	if c.answer.revision != 0 { // A script may have written before it failed.
+		failure.Outcome = ErrResultLost
+	}
+	return nil, failure
 }
 
 func wordsCall(database byte, words []string) *call {

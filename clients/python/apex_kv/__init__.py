@@ -1,11 +1,15 @@
 """Client for APEX-KV. By default a retried write is applied exactly once."""
 
 from ._asyncio import AsyncApexClient
+from ._asyncio_subscription import AsyncSubscription
 from ._blocking import ApexClient
+from ._blocking_subscription import Subscription
 from ._commands import Command, Condition, Data, Flag, Result, Status
 from ._errors import ApexError, NotAppliedError, ResultLostError, UnknownOutcomeError
-from ._options import Event, Options
+from ._options import Event, Options, Tls
 from ._requests import Entry, TransactionResult
+from ._scripts import Script
+from ._subscriber import Gap, Message
 from ._wire import Metrics
 from ._words import Word
 
@@ -13,18 +17,24 @@ __all__ = [
     "ApexClient",
     "ApexError",
     "AsyncApexClient",
+    "AsyncSubscription",
     "Command",
     "Condition",
     "Data",
     "Entry",
     "Event",
     "Flag",
+    "Gap",
+    "Message",
     "Metrics",
     "NotAppliedError",
     "Options",
     "Result",
     "ResultLostError",
+    "Script",
     "Status",
+    "Subscription",
+    "Tls",
     "TransactionResult",
     "UnknownOutcomeError",
     "Word",

@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import asyncio
 import os
+import time
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any
 
 from . import _requests, _words
+from ._access import with_environment
 from ._asyncio_pool import AsyncPool
+from ._asyncio_subscription import AsyncSubscription
 from ._call import Call, by_lane, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
-from ._errors import ApexError
+from ._errors import ApexError, NotAppliedError
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._scripts import Evaluation, Script, lacks_script
+from ._subscriber import Subscriber
 from ._wire import Answer, Metrics
 from ._words import Word
 
@@ -37,7 +42,7 @@ class AsyncApexClient:
         The first call connects.
         """
         self._addresses = parse_addresses(addresses, port)
-        self._options = options or Options()
+        self._options = with_environment(options)
         self._pool = AsyncPool(self._addresses, self._options, closed=False)
 
     async def __aenter__(self) -> AsyncApexClient:
@@ -155,6 +160,56 @@ class AsyncApexClient:
         """Like `call`, but bulk strings are bytes. A status and a verbatim string are still str."""
         return await self._call(_words.call(words, self._options.db, stale, as_text=False), timeout)
 
+    async def eval(
+        self,
+        script: Script,
+        keys: Sequence[Data] = (),
+        args: Sequence[Word] = (),
+        *,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Any:
+        """Runs a script exactly once, and sends its source only if the cluster lacks it.
+
+        The reply is as for `call`. An error raises COMMAND_FAILED. That is a `ResultLostError` if
+        the script had written before it.
+        """
+        return await self._eval(
+            Evaluation(script, keys, args, self._options.db, stale, True), timeout
+        )
+
+    async def eval_bytes(
+        self,
+        script: Script,
+        keys: Sequence[Data] = (),
+        args: Sequence[Word] = (),
+        *,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Any:
+        """Like `eval`, but bulk strings are bytes."""
+        return await self._eval(
+            Evaluation(script, keys, args, self._options.db, stale, False), timeout
+        )
+
+    async def publish(self, channel: Data, message: Data, *, timeout: float | None = None) -> int:
+        """Publishes exactly once. Returns about how many subscribers the cluster has for it."""
+        return await self._call(_words.publish(channel, message), timeout)
+
+    async def subscribe(
+        self,
+        channels: Iterable[Data] = (),
+        patterns: Iterable[Data] = (),
+        *,
+        timeout: float | None = None,
+    ) -> AsyncSubscription:
+        """Opens a connection of its own. It gets every message that is published from now on."""
+        if self._pool.closed:
+            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
+        subscriber = Subscriber(self._addresses, self._options, channels, patterns)
+        subscriber.deadline = asyncio.get_running_loop().time() + self._seconds(timeout)
+        return await AsyncSubscription(subscriber, self._options.connect_timeout)._open()
+
     async def ping(self, *, timeout: float | None = None) -> None:
         """Checks that a node answers."""
         return await self._call(_requests.ping(), timeout)
@@ -210,6 +265,19 @@ class AsyncApexClient:
         outcomes = await self._run(requests, timeout)
         return [request.settle(it) for request, it in zip(requests, outcomes, strict=True)]
 
+    async def _eval(self, evaluation: Evaluation, timeout: float | None) -> Any:
+        deadline = time.monotonic() + self._seconds(timeout)
+        try:
+            return await self._call(evaluation.request(with_source=False), timeout)
+        except NotAppliedError as error:
+            if not lacks_script(error):
+                raise
+        left = max(deadline - time.monotonic(), 0.001)
+        return await self._call(evaluation.request(with_source=True), left)
+
+    def _seconds(self, timeout: float | None) -> float:
+        return self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+
     async def _call(self, request: Request[T], timeout: float | None) -> T:
         return request.finish((await self._run((request,), timeout))[0])
 
@@ -218,7 +286,7 @@ class AsyncApexClient:
     ) -> list[Answer | ApexError]:
         loop = asyncio.get_running_loop()
         now = loop.time()
-        seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+        seconds = self._seconds(timeout)
         ended = loop.create_future()
         left = len(requests)
 

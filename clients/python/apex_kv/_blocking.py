@@ -9,12 +9,16 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
 from . import _requests, _words
+from ._access import with_environment
 from ._blocking_pool import BlockingPool
+from ._blocking_subscription import Subscription
 from ._call import Call, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
-from ._errors import ApexError
+from ._errors import ApexError, NotAppliedError
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
+from ._scripts import Evaluation, Script, lacks_script
+from ._subscriber import Subscriber
 from ._wire import Answer, Metrics
 from ._words import Word
 
@@ -38,7 +42,7 @@ class ApexClient:
         The first call connects.
         """
         self._addresses = parse_addresses(addresses, port)
-        self._options = options or Options()
+        self._options = with_environment(options)
         self._pool = BlockingPool(self._addresses, self._options, closed=False)
         _clients.add(self)
 
@@ -151,6 +155,52 @@ class ApexClient:
         """Like `call`, but bulk strings are bytes. A status and a verbatim string are still str."""
         return self._call(_words.call(words, self._options.db, stale, as_text=False), timeout)
 
+    def eval(
+        self,
+        script: Script,
+        keys: Sequence[Data] = (),
+        args: Sequence[Word] = (),
+        *,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Any:
+        """Runs a script exactly once, and sends its source only if the cluster lacks it.
+
+        The reply is as for `call`. An error raises COMMAND_FAILED. That is a `ResultLostError` if
+        the script had written before it.
+        """
+        return self._eval(Evaluation(script, keys, args, self._options.db, stale, True), timeout)
+
+    def eval_bytes(
+        self,
+        script: Script,
+        keys: Sequence[Data] = (),
+        args: Sequence[Word] = (),
+        *,
+        stale: bool = False,
+        timeout: float | None = None,
+    ) -> Any:
+        """Like `eval`, but bulk strings are bytes."""
+        return self._eval(Evaluation(script, keys, args, self._options.db, stale, False), timeout)
+
+    def publish(self, channel: Data, message: Data, *, timeout: float | None = None) -> int:
+        """Publishes exactly once. Returns about how many subscribers the cluster has for it."""
+        return self._call(_words.publish(channel, message), timeout)
+
+    def subscribe(
+        self,
+        channels: Iterable[Data] = (),
+        patterns: Iterable[Data] = (),
+        *,
+        timeout: float | None = None,
+    ) -> Subscription:
+        """Opens a connection of its own. It gets every message that is published from now on."""
+        if self._pool.closed:
+            raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
+        subscriber = Subscriber(self._addresses, self._options, channels, patterns)
+        subscriber.deadline = time.monotonic() + self._seconds(timeout)
+        return Subscription(subscriber, self._options.connect_timeout)
+
     def ping(self, *, timeout: float | None = None) -> None:
         """Checks that a node answers."""
         return self._call(_requests.ping(), timeout)
@@ -205,6 +255,19 @@ class ApexClient:
         outcomes = self._run(requests, timeout)
         return [request.settle(it) for request, it in zip(requests, outcomes, strict=True)]
 
+    def _eval(self, evaluation: Evaluation, timeout: float | None) -> Any:
+        deadline = time.monotonic() + self._seconds(timeout)
+        try:
+            return self._call(evaluation.request(with_source=False), timeout)
+        except NotAppliedError as error:
+            if not lacks_script(error):
+                raise
+        left = max(deadline - time.monotonic(), 0.001)
+        return self._call(evaluation.request(with_source=True), left)
+
+    def _seconds(self, timeout: float | None) -> float:
+        return self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+
     def _call(self, request: Request[T], timeout: float | None) -> T:
         return request.finish((self._run((request,), timeout))[0])
 
@@ -212,7 +275,7 @@ class ApexClient:
         self, requests: Sequence[Request[Any]], timeout: float | None
     ) -> list[Answer | ApexError]:
         now = time.monotonic()
-        seconds = self._options.timeout if timeout is None else check_seconds("timeout", timeout)
+        seconds = self._seconds(timeout)
         calls = [Call(request, now) for request in requests]
         self._own_pool().run(calls, now + seconds)
         return outcomes_of(calls)

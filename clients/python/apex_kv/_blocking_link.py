@@ -21,7 +21,7 @@ from ._call import Call
 from ._lane import Connection, Lane
 from ._sockets import Dialer, tune
 
-_WAIT_SECONDS_MAX = 3600
+WAIT_SECONDS_MAX = 3600
 
 
 class BlockingLink:
@@ -130,12 +130,12 @@ class BlockingLink:
                     sleeper.acquire()
                 else:
                     self._poller = threading.get_ident(), sock
-            seconds = max(0, min(until - now, _WAIT_SECONDS_MAX))
+            seconds = max(0, min(until - now, WAIT_SECONDS_MAX))
             polled = sock is not None
             if sock is None:
                 sleeper.acquire(timeout=seconds)
             else:
-                _wait_for(sock, writing, seconds)
+                wait_for(sock, writing, seconds)
 
     def _catch_up(self) -> None:
         """Reads what arrived while nobody polled: late replies, or the end of the connection."""
@@ -150,7 +150,7 @@ class BlockingLink:
         except BlockingIOError:
             return False
         except OSError as error:
-            _raise_if_foreign(error)
+            raise_if_foreign(error)
             self._lane.lost(str(error), time.monotonic())
             return True
         if data:
@@ -164,7 +164,7 @@ class BlockingLink:
             try:
                 self._socket.shutdown(socket.SHUT_RDWR)  # Wakes the polling thread.
             except OSError as error:
-                _raise_if_foreign(error)
+                raise_if_foreign(error)
             if self._poller is None or self._poller[1] is not self._socket:
                 self._socket.close()
         self._socket, self._connection = None, self._lane.connection
@@ -197,19 +197,19 @@ def _write(sock: socket.socket, connection: Connection, now: float) -> None:
     try:
         del connection.output[: sock.send(connection.output)]
     except OSError as error:
-        _raise_if_foreign(error)
+        raise_if_foreign(error)
         return  # The socket is full, or the next read reports the error.
     if connection.output:
         connection.heard_at = now  # A large upload makes progress.
 
 
-def _raise_if_foreign(error: OSError) -> None:
+def raise_if_foreign(error: OSError) -> None:
     """A signal handler's `TimeoutError` is an `OSError` too, but no system call set its number."""
     if error.errno is None:
         raise error
 
 
-def _wait_for(sock: socket.socket, writing: bool, seconds: float) -> None:
+def wait_for(sock: socket.socket, writing: bool, seconds: float) -> None:
     if hasattr(select, "poll"):
         poller = select.poll()
         poller.register(sock, select.POLLIN | (select.POLLOUT if writing else 0))

@@ -19,8 +19,10 @@ from dataclasses import dataclass, field
 
 from . import _wire
 from ._call import Call
+from ._channel import LOGIN_STALLS, Channel
 from ._errors import ApexError, NotAppliedError, UnknownOutcomeError, uncertain
 from ._options import Event, Options, is_address
+from ._rejections import Rejections
 from ._route import Route
 from ._wire import Answer, Failure, Redirect, Reply
 
@@ -30,10 +32,11 @@ _FLIGHT_BYTES_MAX = 16 << 20
 _SMALL_RESULT_BYTES_MAX = 1024
 _DROP_RETRIES_MAX = 2
 # A CALL has its database in the payload.
-_WITHOUT_DATABASE = {_wire.PING, _wire.METRICS, _wire.CALL}
+_WITHOUT_DATABASE = {_wire.PING, _wire.METRICS, _wire.CALL, _wire.READ_CALL}
 _MOVE_ON = {
     *("NOT_LEADER", "NO_LEADER", "QUORUM_LOST", "UNAVAILABLE"),
     *("STATE_DIVERGED", "STORES_MISSING", "CLOCK_SKEW"),
+    *("AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED"),
 }
 _LOST = {"UNCERTAIN", "DISK_FAILED"}
 _BUSY = {"OVERLOADED", "SEQUENCE_BEYOND_WINDOW"}
@@ -59,22 +62,20 @@ class _Flight:
     """None for the lane's own requests."""
 
 
-@dataclass(slots=True, eq=False)
-class Connection:
-    address: str
-    heard_at: float
-    """The latest sign of life. Until WELCOME, the time of the dial."""
-    output: bytearray = field(default_factory=bytearray)
-    decoder: _wire.Decoder = field(default_factory=_wire.Decoder)
-    flights: deque[_Flight] = field(default_factory=deque)
-    flight_bytes: int = 0
-    seq: int = 0
-    welcomed: bool = False
-    proven: bool = False
-    """It has ended a call."""
-    defers_acknowledgement: bool = False
-    """A large result came, and requests are still in flight. The node may be refusing them until
-    it can free that result. A new request would free it, and then run ahead of them."""
+class Connection(Channel):
+    def __init__(self, address: str, now: float) -> None:
+        super().__init__(address, now)
+        self.decoder = _wire.Decoder()
+        self.flights: deque[_Flight] = deque()
+        self.flight_bytes = 0
+        self.seq = 0
+        self.welcomed = False
+        """WELCOME has arrived, and the login has succeeded."""
+        self.proven = False
+        """It has ended a call."""
+        self.defers_acknowledgement = False
+        """A large result came, and requests are still in flight. The node may be refusing them
+        until it can free that result. A new request would free it, and then run ahead of them."""
 
 
 @dataclass(slots=True)
@@ -82,6 +83,8 @@ class _Drain:
     """What the lane does once nothing is in flight."""
 
     code: str
+    refusal: ApexError | None = None
+    """The latest that may be a rejection of the login or of TLS."""
     held: list[Call] = field(default_factory=list)
     overtaken: int = 0
     """This many held calls precede a write that was or may have been applied."""
@@ -94,9 +97,14 @@ class _Drain:
 def _explained(flight: _Flight, it: Failure) -> Failure:
     """A version without feature level 4 knows neither CALL nor the database bits."""
     code, message = it.error.code, it.error.message
-    if code == "UNKNOWN_COMMAND" and flight.command == _wire.CALL:
+    if code == "UNKNOWN_COMMAND" and flight.command in (_wire.CALL, _wire.READ_CALL):
         code = "FEATURE_LEVEL_TOO_LOW"
         message = "A generic call needs feature level 4. Upgrade the cluster."
+    elif code == "UNKNOWN_COMMAND" and flight.command == _wire.AUTH:
+        code, message = (
+            "FEATURE_LEVEL_TOO_LOW",
+            "A login needs feature level 4. Upgrade the cluster.",
+        )
     elif code == "MALFORMED" and flight.flags >> _wire.DATABASE_SHIFT:
         message += " (A database other than 0 needs feature level 4. Is the cluster upgraded?)"
     else:
@@ -108,6 +116,7 @@ class Lane:
     def __init__(self, addresses: list[str], options: Options) -> None:
         self._options = options
         self._route = Route(addresses, options)
+        self._rejections = Rejections(addresses)
         self._waiting: deque[Call] = deque()
         self._sequenced: deque[Call] = deque()
         self._calls: dict[Call, None] = {}
@@ -156,6 +165,8 @@ class Lane:
         if connection is not None and connection.flights:
             brief = self._leaving or not connection.welcomed
             options = self._options
+            if brief and connection.flights[0].command == _wire.AUTH:
+                return connection.heard_at + LOGIN_STALLS * options.stall_timeout
             return connection.heard_at + (
                 options.connect_timeout if brief else options.stall_timeout
             )
@@ -163,7 +174,7 @@ class Lane:
 
     def step(self, now: float) -> None:
         if self.connection is not None and self.connection.flights and now >= self.wake_at():
-            self.lost("no reply in time", now)
+            self.lost(self.connection.silence(), now)
         if now >= self._pause_until:
             self._pause_until = 0.0
         if self.idle:
@@ -173,11 +184,15 @@ class Lane:
                 self._leave(now)
         elif self._drain is None and not self._pause_until:
             if self.connection is None:
-                self.connection = Connection(self._route.target, now)
-                hello = _wire.hello(_wire.FEATURE_TYPED, b"apex-kv-python")
-                self._send(self.connection, _Flight(0, _wire.HELLO, 0, 0, None), hello, now)
+                self._dial(now)
             elif self.connection.welcomed:
                 self._send_waiting(self.connection, now)
+        try:
+            if self.connection is not None:
+                self.connection.seal()
+        except ApexError as error:
+            self.lost(str(error), now)
+            self.step(now)
 
     def receive(self, data: bytes, now: float) -> None:
         connection = self.connection
@@ -185,20 +200,22 @@ class Lane:
             return
         if connection.welcomed:
             connection.heard_at = now
-        connection.decoder.feed(data)
         try:
+            connection.decoder.feed(connection.unseal(data))
             while self.connection is connection and (item := connection.decoder.next()):
                 self._on_reply(connection, item[0], item[1], now)
         except _wire.WireError as error:
             self.lost(str(error), now)
+        except ApexError as error:
+            self.lost(str(error), now, Failure(error, 0))
 
-    def lost(self, reason: str, now: float) -> None:
-        """The connection ended, or the dial failed."""
+    def lost(self, reason: str, now: float, refusal: Failure | None = None) -> None:
+        """The connection ended, or did not open. Without `refusal` the network was the cause."""
         connection = self.connection
         if connection is None:
             return
         self._disconnect(reason)
-        if not connection.flights or self._leaving:
+        if (connection.welcomed and not connection.flights) or self._leaving:
             return
         if connection.welcomed:
             error = NotAppliedError("UNAVAILABLE", f"Lost {connection.address}: {reason}.")
@@ -207,6 +224,12 @@ class Lane:
         else:
             self._route.connect_failed(reason, now)
             self._drain = _Drain("UNAVAILABLE", move_on=True)
+            if refusal is not None:
+                code, message = refusal.error.code, refusal.error.message
+                error = NotAppliedError(code, f"{connection.address}: {message}")
+                self._drain = _Drain(code, error, move_on=True, retry_after=refusal.retry_after)
+                if code == "OVERLOADED":
+                    self._refusal = error
         self._recover(now)
 
     def repair(self, reason: str, now: float) -> None:
@@ -231,6 +254,16 @@ class Lane:
             self._next_sequence = max(self._next_sequence, self._sequenced[-1].sequence + 1)
 
     # Sending
+
+    def _dial(self, now: float) -> None:
+        self.connection = connection = Connection(self._route.target, now)
+        try:
+            connection.read_files(self._options)
+        except ApexError as error:
+            self.lost(str(error), now, Failure(error, 0))
+        else:
+            hello = _wire.hello(_wire.FEATURE_TYPED, b"apex-kv-python")
+            self._send(connection, _Flight(0, _wire.HELLO, 0, 0, None), hello, now)
 
     def _send_waiting(self, connection: Connection, now: float) -> None:
         waiting, flights, sequenced = self._waiting, connection.flights, self._sequenced
@@ -287,7 +320,7 @@ class Lane:
         flight.seq = connection.seq = (connection.seq + 1) & 0xFFFFFFFF
         connection.flights.append(flight)
         connection.flight_bytes += flight.size
-        connection.output += _wire.frame(flight.command, flight.flags, flight.seq, payload, session)
+        connection.plain += _wire.frame(flight.command, flight.flags, flight.seq, payload, session)
 
     def _leave(self, now: float) -> None:
         connection = self.connection
@@ -304,6 +337,11 @@ class Lane:
 
     def _on_reply(self, connection: Connection, seq: int, reply: Reply, now: float) -> None:
         flights = connection.flights
+        if isinstance(reply, Failure) and not connection.welcomed:
+            refusal = _explained(flights[0], reply)
+            told = flights[0].command == _wire.AUTH or refusal.error.code[:4] in ("TLS_", "AUTH")
+            self.lost(f"the greeting was refused ({refusal.error})", now, refusal if told else None)
+            return
         if not flights or flights[0].seq != seq:
             raise _wire.WireError("a reply has the wrong seq")
         flight = flights[0]
@@ -334,8 +372,13 @@ class Lane:
         routing = flight.flags & (_wire.FLAG_REDIRECT | _wire.FLAG_STALE)
         if routing == _wire.FLAG_REDIRECT and it.kind == _wire.REPLY_RESULT:
             self._route.reached_leader()
-        if flight.command == _wire.HELLO:
+        if connection.login is not None:
+            # Only now, so that a node which requires TLS never gets a password without it.
+            payload, connection.login = b"".join(map(_wire.string, connection.login)), None
+            self._send(connection, _Flight(0, _wire.AUTH, 0, 0, None), payload, now)
+        elif not connection.welcomed:
             connection.welcomed = True
+            self._rejections.opened()
             self._route.connected()
             self._emit(Event("connect", address=connection.address))
         elif call is None:
@@ -354,7 +397,8 @@ class Lane:
         error, code = it.error, it.error.code
         in_doubt = call is not None and call.in_doubt
         if code in _MOVE_ON:
-            self._hold(call, error).move_on = True
+            drain = self._hold(call, error)
+            drain.move_on, drain.refusal = True, error
         elif code in _LOST:
             self._on_lost_reply(call, NotAppliedError("UNAVAILABLE", str(error)), now)
         elif code in _BUSY or (code == "DISK_FULL" and in_doubt):
@@ -409,6 +453,7 @@ class Lane:
         if call.outcome is None:
             connection.proven = True
             self._route.served()
+            self._rejections.clear()
             self._refusal = None
             self._end(call, it, now)
 
@@ -425,6 +470,9 @@ class Lane:
             for call in drain.held[: drain.overtaken]:
                 if not call.in_doubt:
                     self._fail(call, "a later write overtook it", now)
+        if self._rejections.note(self._route.target, drain.refusal):
+            for call in list(self._calls):
+                self._fail(call, "the nodes rejected the client", now)
         self._waiting = deque(c for c in (*drain.held, *self._waiting) if c.outcome is None)
         if drain.redirect is not None:
             self._disconnect("redirected")
@@ -460,7 +508,7 @@ class Lane:
 
     def _fail(self, call: Call, cause: str, now: float, cancelled: bool = False) -> None:
         """Ends a call that has no final answer."""
-        known = call.last_error or self._refusal
+        known = self._rejections.latest or call.last_error or self._refusal
         if call.request.writes and (call.in_doubt or call.in_flight):
             error = uncertain(cause if known is None else f"{cause} after {known.code}")
         elif cancelled:

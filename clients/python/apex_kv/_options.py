@@ -1,12 +1,15 @@
 """Options, addresses and events."""
 
 import math
+import os
 import re
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Literal
 
 from ._errors import bad_argument
+
+Path = str | os.PathLike[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +33,20 @@ class Event:
     """call: seconds"""
     attempts: int | None = None
     """call: how often it was sent"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Tls:
+    """Files in PEM form. They are read for each new connection."""
+
+    ca_file: Path | None = None
+    """The authorities that sign the nodes' certificates. Default: APEX_TLS_CA, or the system's."""
+    cert_file: Path | None = None
+    """A client certificate, which can log in without a password. Default: APEX_TLS_CERT."""
+    key_file: Path | None = None
+    """Its key. Default: APEX_TLS_KEY."""
+    server_name: str | None = None
+    """The name in every node's certificate. Default: APEX_TLS_SERVER_NAME, or the dialled host."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -62,8 +79,24 @@ class Options:
     """A hook for logs and metrics. It must not block or call the client."""
     db: int = 0
     """The database of all calls, 0 to 15. Others than 0 need feature level 4."""
+    tls: bool | Tls | None = None
+    """True or a `Tls` turns TLS on. Default: on if APEX_TLS or a variable of `Tls` is set."""
+    user: str | None = None
+    """It needs a password. Default: APEX_USER, or `default`."""
+    password: str | None = field(default=None, repr=False)
+    """Default: the content of `password_file`, or APEX_PASSWORD."""
+    password_file: Path | None = None
+    """Read for each new connection, less a BOM and final line ends. Default: APEX_PASSWORD_FILE."""
+    environment: bool = True
+    """False ignores the APEX_ variables."""
 
     def __post_init__(self) -> None:
+        if not isinstance(self.tls, (bool, Tls, type(None))):
+            raise bad_argument("tls must be True, False or a Tls.")
+        if not isinstance(self.user or "", str) or not isinstance(self.password or "", str):
+            raise bad_argument("user and password must be text.")
+        if self.password and self.password_file:
+            raise bad_argument("Give password or password_file, not both.")
         for name in ("timeout", "connect_timeout", "stall_timeout", "backoff_min", "backoff_max"):
             check_seconds(name, getattr(self, name))
         check_integer("db", self.db, 0, 15)
@@ -108,6 +141,8 @@ def parse_addresses(addresses: str | Iterable[str], port: int | None) -> list[st
     if not result:
         raise bad_argument("Give at least one address, such as 127.0.0.1:7001.")
     for address in result:
+        if "@" in address:
+            raise bad_argument("An address takes no login. Use the options user and password.")
         if not is_address(address):
             raise bad_argument(f"{address!r} is not HOST:PORT, such as 127.0.0.1:7001.")
     return result

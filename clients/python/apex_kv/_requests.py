@@ -15,7 +15,7 @@ T = TypeVar("T")
 Outcome = Result | ApexError
 
 _SCAN_PAGE_KEYS = 1000
-_READS = frozenset((_wire.GET, _wire.READ, _wire.PING, _wire.METRICS))
+_READS = frozenset((_wire.GET, _wire.READ, _wire.READ_CALL, _wire.PING, _wire.METRICS))
 _PLAIN = {
     _commands.GET: ("get", _wire.GET),
     _commands.SET: ("put", _wire.PUT),

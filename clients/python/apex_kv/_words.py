@@ -2,6 +2,7 @@
 
 import struct
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from . import _wire
@@ -32,10 +33,15 @@ def call(words: Sequence[Word], db: int, stale: bool, as_text: bool) -> Request[
             kind = ResultLostError if answer.revision else NotAppliedError
             raise kind("NOT_TEXT", "The reply is not UTF-8. Use call_bytes.") from None
         if isinstance(reply, ApexError):
-            raise reply
+            # A script may have written before it failed.
+            raise ResultLostError(reply.code, reply.message) if answer.revision else reply
         return reply
 
     return Request("call", _wire.CALL, key, check_payload(payload), read, stale)
+
+
+def publish(channel: Data, message: Data) -> Request[int]:
+    return replace(call(["PUBLISH", channel, message], 0, False, True), operation="publish")
 
 
 def _bytes_of(word: Word) -> bytes:

@@ -20,15 +20,19 @@ from apex_kv import (
     Command,
     Condition,
     Event,
+    Gap,
     Options,
     Result,
+    Script,
     Status,
+    Tls,
 )
 
 Json = dict[str, Any]
 IS_ASYNC = "--async" in sys.argv
 clients: dict[str, Any] = {}
 events: dict[str, list[Event]] = {}
+subscriptions: dict[str, Any] = {}
 tasks: dict[int, asyncio.Task[None]] = {}
 unhex = bytes.fromhex
 
@@ -141,6 +145,8 @@ def open_client(line: Json) -> None:
         snake(name.removesuffix("Ms")): value / 1000 if name.endswith("Ms") else value
         for name, value in line.get("options", {}).items()
     }
+    if isinstance(tls := options.get("tls"), dict):
+        options["tls"] = Tls(**{snake(name): value for name, value in tls.items()})
     seen = events[line["client"]] = []
     kind = AsyncApexClient if IS_ASYNC else ApexClient
     clients[line["client"]] = kind(
@@ -168,6 +174,23 @@ async def perform(line: Json) -> Any:
         return [piped(it["op"], result) for it, result in zip(line["calls"], results, strict=True)]
     if op == "call":
         return describe(await call(client, "call_bytes", *map(unhex, line["words"]), **named))
+    if op == "eval":
+        script = Script(line["source"], read_only=line.get("readOnly", False))
+        args = list(map(unhex, line["words"]))
+        return describe(await call(client, "eval_bytes", script=script, args=args, **named))
+    if op == "publish":
+        return await call(client, op, named.pop("key"), named.pop("value"), **named)
+    if op == "subscribe":
+        topics = {name: line.get(name, []) for name in ("channels", "patterns")}
+        subscriptions[line["client"]] = await call(client, op, **topics, **named)
+        return None
+    if op == "receive":
+        it = await call(subscriptions[line["client"]], op)
+        if isinstance(it, Gap):
+            return "gap"
+        return {"channel": it.channel, "pattern": it.pattern, "data": it.data.hex()}
+    if op == "unsubscribe":
+        return subscriptions[line["client"]].close()
     if op == "scan":
         return [key.hex() for key in await call(client, "scan_bytes", **named)]
     if op == "transaction":

@@ -44,7 +44,7 @@ impl<'a, Client> Scan<'a, Client> {
 
 /// Adds the calls to a client that has the field `pool` and the methods `new` and `run`.
 macro_rules! calls {
-    ($client:ident $(, $async:tt, $await:tt)?) => { const _: () = {
+    ($client:ident, $subscription:ident $(, $async:tt, $await:tt)?) => { const _: () = {
         use std::time::Duration;
         use $crate::request::Request;
         use $crate::wire::{self, Answer};
@@ -218,6 +218,36 @@ macro_rules! calls {
             /// An error reply fails with `COMMAND_FAILED` and Redis' text. Needs feature level 4.
             pub $($async)? fn call(&self, words: &[impl AsRef<[u8]>]) -> Result<Reply> {
                 self.request(Request::words(self.pool.database, words))$(.$await)??.reply()
+            }
+
+            /// Runs a script exactly once, and sends its source only if the cluster lacks it.
+            ///
+            /// An error has the code `COMMAND_FAILED`. It is [`Error::ResultLost`] if the script
+            /// had written before it.
+            #[cfg(feature = "script")]
+            pub $($async)? fn eval<T: AsRef<[u8]>>(&self, script: &Script, keys: &[T], args: &[T]) -> Result<Reply> {
+                let (started, database) = (std::time::Instant::now(), self.pool.database);
+                let answer = self.request(script.request(false, database, keys, args))$(.$await)??;
+                if !answer.lacks_script() {
+                    return answer.reply();
+                }
+                let rest = self.with_timeout(self.pool.timeout.saturating_sub(started.elapsed()));
+                rest.request(script.request(true, database, keys, args))$(.$await)??.reply()
+            }
+
+            /// Publishes exactly once. Returns about how many subscribers the cluster has for it.
+            pub $($async)? fn publish(&self, channel: impl AsRef<[u8]>, message: impl AsRef<[u8]>) -> Result<u64> {
+                let request = Request::words(0, &[b"PUBLISH", channel.as_ref(), message.as_ref()])?;
+                let reply = self.request(Ok(Request { operation: "publish", ..request }))$(.$await)??.reply()?;
+                Ok(reply.as_integer().unwrap_or(0).unsigned_abs())
+            }
+
+            /// Opens a connection of its own, which gets every message that is published from now
+            /// on. Patterns are as in Redis. Closing the client does not close it.
+            pub $($async)? fn subscribe<T: AsRef<[u8]>>(&self, channels: &[T], patterns: &[T]) -> Result<$subscription> {
+                let settings = self.pool.settings()?;
+                let subscriber = subscription::Subscriber::new(settings, self.pool.timeout, channels, patterns)?;
+                $subscription::open(subscriber)$(.$await)?
             }
 
             /// Checks that a node answers.

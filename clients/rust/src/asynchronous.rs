@@ -18,7 +18,7 @@ use crate::lane::Lane;
 use crate::pool::{Link, Pool, lock};
 use crate::request::Request;
 use crate::wire::Answer;
-use crate::{Error, Options, Result, Scan};
+use crate::{Access, Error, Options, Result, Scan};
 
 /// How often a caller that waits checks that the lane's task still runs.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
@@ -37,14 +37,19 @@ pub struct AsyncApexClient {
     pool: Pool<TaskLink>,
 }
 
-crate::api::calls!(AsyncApexClient, async, await);
+crate::api::calls!(AsyncApexClient, AsyncSubscription, async, await);
 
 impl AsyncApexClient {
     /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.
     ///
     /// It needs a Tokio runtime with I/O and time enabled.
     pub fn new(addresses: &str, options: Options) -> Result<Self> {
-        Ok(Self { pool: Pool::new(addresses, options, TaskLink::start)? })
+        Self::with_access(addresses, options, Access::default())
+    }
+
+    /// Like `new`, with TLS settings and a login beyond those of the environment.
+    pub fn with_access(addresses: &str, options: Options, access: Access) -> Result<Self> {
+        Ok(Self { pool: Pool::new(addresses, options, access, TaskLink::start)? })
     }
 
     /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
@@ -262,16 +267,16 @@ impl Io {
     /// Whether more can be written at once. The next read reports an error.
     fn write(&mut self, lane: &mut Lane, cx: &mut Context<'_>, now: Instant) -> bool {
         if let (Socket::Open(stream), Some(connection)) = (&mut self.socket, &mut lane.connection)
-            && !connection.output.is_empty()
+            && !connection.channel.output.is_empty()
             && let Poll::Ready(Ok(count @ 1..)) =
-                Pin::new(stream).poll_write(cx, &connection.output)
+                Pin::new(stream).poll_write(cx, &connection.channel.output)
         {
-            connection.output.drain(..count);
-            if !connection.output.is_empty() {
+            connection.channel.output.drain(..count);
+            if !connection.channel.output.is_empty() {
                 connection.heard(now);
                 return true;
             }
-            connection.output.shrink_to(1 << 20);
+            connection.channel.output.shrink_to(1 << 20);
         }
         false
     }

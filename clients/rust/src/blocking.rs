@@ -13,7 +13,7 @@ use crate::options::DURATION_MAX;
 use crate::pool::{Link, Pool, lock};
 use crate::request::Request;
 use crate::wire::Answer;
-use crate::{Error, Options, Result, Scan};
+use crate::{Access, Error, Options, Result, Scan};
 
 /// A socket's buffer holds this much, so writing it does not block and needs no other thread.
 const INLINE_BYTES_MAX: usize = 8 << 10;
@@ -27,12 +27,17 @@ pub struct ApexClient {
     pool: Pool<ThreadLink>,
 }
 
-crate::api::calls!(ApexClient);
+crate::api::calls!(ApexClient, Subscription);
 
 impl ApexClient {
     /// Creates a client for one `HOST:PORT`, or several with commas. The first call connects.
     pub fn new(addresses: &str, options: Options) -> Result<Self> {
-        Ok(Self { pool: Pool::new(addresses, options, ThreadLink::start)? })
+        Self::with_access(addresses, options, Access::default())
+    }
+
+    /// Like `new`, with TLS settings and a login beyond those of the environment.
+    pub fn with_access(addresses: &str, options: Options, access: Access) -> Result<Self> {
+        Ok(Self { pool: Pool::new(addresses, options, access, ThreadLink::start)? })
     }
 
     /// Refuses new calls on all clones, waits for the unfinished ones, and closes the connections.
@@ -140,12 +145,12 @@ impl Shared {
             self.replace_stream(state, now);
         }
         if let (Some(connection), Some(stream)) = (&mut state.lane.connection, &state.stream)
-            && !connection.output.is_empty()
+            && !connection.channel.output.is_empty()
             && !state.is_writing
         {
             if connection.flight_bytes <= INLINE_BYTES_MAX {
-                write(stream, &connection.output);
-                connection.output.clear();
+                write(stream, &connection.channel.output);
+                connection.channel.output.clear();
             } else {
                 self.writable.notify_all();
             }
@@ -229,7 +234,7 @@ impl Shared {
     fn write(&self, id: u64, stream: &TcpStream) -> Option<()> {
         loop {
             let mut state = self.state_of(id)?;
-            let output = std::mem::take(&mut state.lane.connection.as_mut()?.output);
+            let output = std::mem::take(&mut state.lane.connection.as_mut()?.channel.output);
             state.is_writing = !output.is_empty();
             if !state.is_writing {
                 drop(self.writable.wait(state));

@@ -4,18 +4,20 @@
 //! replies and failures. A link reports what happens, calls `step`, and then acts on `connection`.
 
 mod recovery;
-mod route;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
+use crate::channel::{Channel, LOGIN_STALLS};
 use crate::pool::Slot;
+use crate::rejections::Rejections;
 use crate::request::Request;
+use crate::route::Route;
 use crate::wire::{self, Answer, Decoder, Header};
-use crate::{Error, Event, Options, Result};
+use crate::{Access, Error, Event, Options, Result};
 use recovery::Drain;
-use route::Route;
 
+const CLOSED: (&str, &str) = ("CLOSED", "the client is closed; create a new one");
 const WINDOW: usize = 1024;
 const FLIGHT_BYTES_MAX: usize = 16 << 20;
 
@@ -26,6 +28,7 @@ pub enum Cause {
     Cancelled,
     Attempts,
     Overtaken,
+    Rejected,
 }
 
 struct Call {
@@ -57,7 +60,7 @@ pub struct Connection {
     /// Tells this connection from the lane's earlier ones.
     pub id: u64,
     pub address: String,
-    pub output: Vec<u8>,
+    pub channel: Channel,
     /// The size of the requests that have no reply yet.
     pub flight_bytes: usize,
     flights: VecDeque<Flight>,
@@ -65,6 +68,7 @@ pub struct Connection {
     seq: u32,
     /// The latest sign of life. Until WELCOME, the time of the dial.
     heard_at: Instant,
+    /// WELCOME has arrived, and the login has succeeded.
     welcomed: bool,
     /// It has ended a call.
     proven: bool,
@@ -74,11 +78,11 @@ pub struct Connection {
 }
 
 impl Connection {
-    fn dial(id: u64, address: String, now: Instant) -> Self {
-        let mut connection = Self {
+    fn new(id: u64, address: String, now: Instant) -> Self {
+        Self {
             id,
             address,
-            output: Vec::new(),
+            channel: Channel::default(),
             flight_bytes: 0,
             flights: VecDeque::new(),
             decoder: Decoder::default(),
@@ -87,10 +91,18 @@ impl Connection {
             welcomed: false,
             proven: false,
             defers_acknowledgement: false,
-        };
+        }
+    }
+
+    fn greet(&mut self, access: &Access, now: Instant) -> Result<()> {
+        self.channel.read_files(access, &self.address)?;
         let hello = Header { command: wire::HELLO, ..Header::default() };
-        connection.send(hello, &wire::hello(wire::FEATURE_TYPED, "apex-kv-rust"), None, now);
-        connection
+        self.send(hello, &wire::hello(wire::FEATURE_TYPED, "apex-kv-rust"), None, now);
+        Ok(())
+    }
+
+    fn is_logging_in(&self) -> bool {
+        self.flights.front().is_some_and(|flight| flight.header.command == wire::AUTH)
     }
 
     /// Bytes arrived, or a large upload made progress.
@@ -112,9 +124,10 @@ impl Connection {
         }
         self.seq = self.seq.wrapping_add(1);
         header.seq = self.seq;
-        let before = self.output.len();
-        header.write(payload, &mut self.output);
-        let size = self.output.len() - before;
+        let plain = self.channel.plain();
+        let before = plain.len();
+        header.write(payload, plain);
+        let size = plain.len() - before;
         self.flight_bytes += size;
         self.flights.push_back(Flight { header, size, call });
     }
@@ -124,7 +137,10 @@ impl Connection {
 pub struct Lane {
     pub options: Options,
     pub connection: Option<Connection>,
+    addresses: Vec<String>,
+    access: Access,
     route: Route,
+    rejections: Rejections,
     /// The unfinished calls. The queues hold ids, and skip those that are no longer here.
     calls: BTreeMap<u64, Call>,
     waiting: VecDeque<u64>,
@@ -143,8 +159,17 @@ pub struct Lane {
 }
 
 impl Lane {
-    pub fn new(addresses: Vec<String>, options: Options) -> Self {
-        Self { options, route: Route::new(addresses), ..Self::default() }
+    pub fn new(addresses: Vec<String>, options: Options, access: Access) -> Self {
+        let (route, rejections) =
+            (Route::new(addresses.clone()), Rejections::new(addresses.clone()));
+        Self { options, addresses, access, route, rejections, ..Self::default() }
+    }
+
+    pub fn settings(&self) -> Result<(Vec<String>, Options, Access)> {
+        match self.closing {
+            true => Err(Error::not_applied(CLOSED.0, CLOSED.1)),
+            false => Ok((self.addresses.clone(), self.options.clone(), self.access.clone())),
+        }
     }
 
     pub fn connection_id(&self) -> Option<u64> {
@@ -162,7 +187,7 @@ impl Lane {
     /// Returns the call's id.
     pub fn submit(&mut self, request: Request, slot: Slot, now: Instant) -> u64 {
         let refusal = if self.closing {
-            Some(("CLOSED", "the client is closed; create a new one"))
+            Some(CLOSED)
         } else if self.calls.len() >= self.options.pending_max {
             Some(("OVERLOADED", "too many calls are unfinished; wait, or raise pending_max"))
         } else {
@@ -201,13 +226,18 @@ impl Lane {
     fn reply_deadline(&self) -> Option<Instant> {
         let connection = self.connection.as_ref().filter(|it| !it.flights.is_empty())?;
         let Options { connect_timeout, stall_timeout, .. } = self.options;
+        if connection.is_logging_in() {
+            return Some(connection.heard_at + stall_timeout * LOGIN_STALLS);
+        }
         let is_serving = connection.welcomed && !self.leaving;
         Some(connection.heard_at + if is_serving { stall_timeout } else { connect_timeout })
     }
 
     pub fn step(&mut self, now: Instant) {
-        if self.reply_deadline().is_some_and(|deadline| now >= deadline) {
-            self.lost("no reply in time", now);
+        if self.reply_deadline().is_some_and(|deadline| now >= deadline)
+            && let Some(connection) = &self.connection
+        {
+            self.lost(connection.channel.silence(), now);
         }
         self.pause_until.take_if(|until| now >= *until);
         if self.calls.is_empty() {
@@ -218,12 +248,17 @@ impl Lane {
         } else if self.drain.is_none() && self.pause_until.is_none() {
             if self.connection.is_none() {
                 self.last_id += 1;
-                self.connection =
-                    Some(Connection::dial(self.last_id, self.route.target.clone(), now));
+                let connection = Connection::new(self.last_id, self.route.target.clone(), now);
+                if let Err(error) = self.connection.insert(connection).greet(&self.access, now) {
+                    return self.refused(error, now);
+                }
             }
             while self.send_head(now).is_some() {
                 self.waiting.pop_front();
             }
+        }
+        if let Some(Err(error)) = self.connection.as_mut().map(|it| it.channel.seal()) {
+            self.refused(error, now);
         }
     }
 
@@ -288,12 +323,14 @@ impl Lane {
     /// Ends a call that has no final answer.
     pub fn fail(&mut self, id: u64, cause: Cause, now: Instant) {
         let Some(call) = self.calls.get(&id) else { return };
-        let known = call.last_error.as_ref().or(self.refusal.as_ref());
+        let known =
+            self.rejections.latest.as_ref().or(call.last_error.as_ref()).or(self.refusal.as_ref());
         let why = match cause {
             Cause::Deadline => "the deadline passed",
             Cause::Cancelled => "the call was cancelled",
             Cause::Attempts => "the call used all its attempts",
             Cause::Overtaken => "a later write overtook the call",
+            Cause::Rejected => "the nodes rejected the client",
         };
         let error = if call.request.writes() && (call.in_doubt || call.in_flight) {
             Error::uncertain(

@@ -142,5 +142,8 @@ pub(crate) fn parse_addresses(list: &str) -> Result<Vec<String>> {
             "{address:?} is not HOST:PORT, such as 127.0.0.1:7001"
         ))),
     };
+    if list.contains('@') {
+        return Err(Error::bad_argument("an address takes no login; use Access"));
+    }
     list.split(',').map(str::trim).map(parse).collect()
 }

@@ -9,7 +9,9 @@ use crate::lane::{Cause, Lane};
 use crate::options::{DURATION_MAX, parse_addresses};
 use crate::request::Request;
 use crate::wire::{self, Answer};
-use crate::{Error, Options, Result};
+use crate::{Access, Error, Options, Result};
+
+const INHERITED: &str = "the client was created before a fork; create a new one in this process";
 
 pub fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -31,7 +33,7 @@ pub struct Pool<L> {
     links: Arc<[L]>,
     /// The process that created the lanes.
     pid: u32,
-    timeout: Duration,
+    pub timeout: Duration,
     stale: bool,
     pub database: u8,
 }
@@ -40,11 +42,13 @@ impl<L: Link> Pool<L> {
     pub fn new(
         addresses: &str,
         options: Options,
+        access: Access,
         start: impl Fn(Lane) -> Result<L>,
     ) -> Result<Self> {
         let (addresses, options) = (parse_addresses(addresses)?, options.checked()?);
-        let links =
-            (0..options.pool_size).map(|_| start(Lane::new(addresses.clone(), options.clone())));
+        let access = access.with_environment()?;
+        let lane = || Lane::new(addresses.clone(), options.clone(), access.clone());
+        let links = (0..options.pool_size).map(|_| start(lane()));
         let links = links.collect::<Result<_>>()?;
         Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false, database: 0 })
     }
@@ -64,6 +68,15 @@ impl<L: Link> Pool<L> {
         Self { links: Arc::clone(&self.links), stale: true, ..*self }
     }
 
+    /// What a subscription takes over.
+    pub fn settings(&self) -> Result<(Vec<String>, Options, Access)> {
+        let mut settings = Err(Error::bad_argument(INHERITED));
+        if let Some(link) = self.links.first().filter(|_| !self.is_inherited()) {
+            link.update(|lane, _| settings = lane.settings());
+        }
+        settings
+    }
+
     /// Returns the links to wait for.
     pub fn begin_close(&self) -> &[L] {
         let links: &[L] = if self.is_inherited() { &[] } else { &self.links };
@@ -73,8 +86,7 @@ impl<L: Link> Pool<L> {
 
     pub fn submit(&self, mut requests: Vec<Result<Request>>) -> Pending<'_, L> {
         if self.is_inherited() {
-            let message = "the client was created before a fork; create a new one in this process";
-            requests.fill_with(|| Err(Error::bad_argument(message)));
+            requests.fill_with(|| Err(Error::bad_argument(INHERITED)));
         }
         let batch = Arc::new(Mutex::new(Batch::default()));
         let mut shares: Vec<Vec<_>> = self.links.iter().map(|_| Vec::new()).collect();
@@ -84,9 +96,10 @@ impl<L: Link> Pool<L> {
             if let Ok(mut request) = request
                 && let Some(share) = shares.get_mut(request.key_hash as usize % self.links.len())
             {
+                let has_words = wire::has_words(request.command);
                 request.stale =
-                    self.stale && matches!(request.command, wire::GET | wire::READ | wire::CALL);
-                if !matches!(request.command, wire::PING | wire::METRICS | wire::CALL) {
+                    self.stale && (has_words || matches!(request.command, wire::GET | wire::READ));
+                if !has_words && !matches!(request.command, wire::PING | wire::METRICS) {
                     request.database = self.database;
                 }
                 share.push((request, Slot { batch: Arc::clone(&batch), index }));

@@ -61,6 +61,10 @@ impl Reply {
 impl Answer {
     pub(crate) fn reply(self) -> Result<Reply> {
         match read(&mut self.value.as_slice()) {
+            // A script may have written before it failed.
+            Some(Reply::Error(Error::NotApplied(why))) if self.revision != 0 => {
+                Err(Error::ResultLost(why))
+            }
             Some(Reply::Error(error)) => Err(error),
             Some(reply) => Ok(reply),
             None => Err(unreadable(self.command)),

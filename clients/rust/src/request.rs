@@ -101,6 +101,6 @@ fn check_payload(payload: &[u8]) -> Result<()> {
     Ok(())
 }
 
-fn fnv1a(key: &[u8]) -> u32 {
+pub fn fnv1a(key: &[u8]) -> u32 {
     key.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
 }

@@ -18,6 +18,8 @@ pub const APPEND: u8 = 0x25;
 pub const TRANSACTION: u8 = 0x26;
 pub const READ: u8 = 0x27;
 pub const CALL: u8 = 0x28;
+pub const READ_CALL: u8 = 0x29;
+pub const AUTH: u8 = 0x2a;
 
 pub const REPLY_PONG: u8 = 0x15;
 pub const REPLY_METRICS: u8 = 0x16;
@@ -82,7 +84,11 @@ impl Header {
 }
 
 pub fn writes(command: u8) -> bool {
-    !matches!(command, GET | READ | PING | METRICS)
+    !matches!(command, GET | READ | READ_CALL | PING | METRICS)
+}
+
+pub fn has_words(command: u8) -> bool {
+    matches!(command, CALL | READ_CALL)
 }
 
 pub fn put_strings(out: &mut Vec<u8>, strings: &[&[u8]]) {

@@ -34,36 +34,39 @@ func (d *data) UnmarshalText(text []byte) error {
 
 // line has the fields of all operations, commands and conditions.
 type line struct {
-	ID, Target                  int
-	Op, Client, Is              string
-	Addresses                   []string
-	Options                     options
-	Key, Value, Prefix, Pattern data
-	Expected                    *data
-	Keys, Words                 []data
-	By                          json.Number
-	Stale                       bool
-	TimeoutMs                   time.Duration
-	TTLMs                       *time.Duration
-	Revision                    uint64
-	Condition                   *line
-	Calls, Conditions, Commands []line
+	ID, Target                    int
+	Op, Client, Is, Source        string
+	Addresses, Channels, Patterns []string
+	Options                       options
+	Key, Value, Prefix, Pattern   data
+	Expected                      *data
+	Keys, Words                   []data
+	By                            json.Number
+	Stale, ReadOnly               bool
+	TimeoutMs                     time.Duration
+	TTLMs                         *time.Duration
+	Revision                      uint64
+	Condition                     *line
+	Calls, Conditions, Commands   []line
 }
 
 type options struct {
 	TimeoutMs, ConnectTimeoutMs, StallTimeoutMs, BackoffMinMs, BackoffMaxMs time.Duration
 	Attempts, PoolSize, PendingMax, DB                                      int
-	Sessions, Redirects                                                     *bool
+	Sessions, Redirects, Environment                                        *bool
+	User, Password, PasswordFile                                            string
+	TLS                                                                     json.RawMessage
 	Ordered                                                                 bool
 }
 
 const ms = time.Millisecond
 
 var (
-	mutex   sync.Mutex
-	clients = map[string]*apexkv.Client{}
-	events  = map[string][]object{}
-	cancels sync.Map
+	mutex         sync.Mutex
+	clients       = map[string]*apexkv.Client{}
+	events        = map[string][]object{}
+	cancels       sync.Map
+	subscriptions sync.Map
 )
 
 func main() {
@@ -109,7 +112,14 @@ func outcome(result any, err error) object {
 
 func open(l line) error {
 	o := l.Options
+	var tls *apexkv.TLS
+	if len(o.TLS) > 0 && string(o.TLS) != "false" {
+		tls = &apexkv.TLS{}
+		_ = json.Unmarshal(o.TLS, tls) // True leaves it empty.
+	}
 	client, err := apexkv.NewWithOptions(l.Addresses, apexkv.Options{
+		TLS: tls, DisableTLS: string(o.TLS) == "false", IgnoreEnvironment: o.Environment != nil && !*o.Environment,
+		User: o.User, Password: apexkv.Secret(o.Password), PasswordFile: o.PasswordFile,
 		Timeout: o.TimeoutMs * ms, ConnectTimeout: o.ConnectTimeoutMs * ms, StallTimeout: o.StallTimeoutMs * ms,
 		BackoffMin: o.BackoffMinMs * ms, BackoffMax: o.BackoffMaxMs * ms,
 		Attempts: o.Attempts, PoolSize: o.PoolSize, PendingMax: o.PendingMax, Ordered: o.Ordered, DB: o.DB,
@@ -223,8 +233,25 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 	case "metrics":
 		return client.Metrics(ctx)
 	case "call":
-		reply, err := client.CallBytes(ctx, each(l.Words, func(word data) string { return string(word) })...)
+		reply, err := client.CallBytes(ctx, texts(l.Words)...)
 		return describe(reply), err
+	case "eval":
+		script := apexkv.NewScript(l.Source)
+		if l.ReadOnly {
+			script = script.ReadOnly()
+		}
+		reply, err := client.EvalBytes(ctx, script, texts(l.Keys), texts(l.Words)...)
+		return describe(reply), err
+	case "publish":
+		return client.Publish(ctx, key, value)
+	case "subscribe":
+		subscription, err := client.Subscribe(ctx, apexkv.Topics{Channels: l.Channels, Patterns: l.Patterns})
+		subscriptions.Store(l.Client, subscription)
+		return nil, err
+	case "receive":
+		return receive(ctx, l.subscription())
+	case "unsubscribe":
+		return nil, l.subscription().Close()
 	case "getMany":
 		return getMany(ctx, client, l)
 	case "scan":
@@ -236,6 +263,25 @@ func call(ctx context.Context, client *apexkv.Client, l line) (any, error) {
 	}
 	return nil, errors.New("unknown op " + l.Op)
 }
+
+func (l line) subscription() *apexkv.Subscription {
+	found, _ := subscriptions.Load(l.Client)
+	return found.(*apexkv.Subscription)
+}
+
+func receive(ctx context.Context, subscription *apexkv.Subscription) (any, error) {
+	it, err := subscription.Receive(ctx)
+	if errors.Is(err, apexkv.ErrGap) {
+		return "gap", nil
+	}
+	message := object{"channel": it.Channel, "pattern": nil, "data": hex.EncodeToString([]byte(it.Data))}
+	if it.Pattern != "" {
+		message["pattern"] = it.Pattern
+	}
+	return message, err
+}
+
+func texts(list []data) []string { return each(list, func(it data) string { return string(it) }) }
 
 func describe(reply any) any {
 	switch it := reply.(type) {
@@ -261,7 +307,7 @@ func describe(reply any) any {
 }
 
 func getMany(ctx context.Context, client *apexkv.Client, l line) (any, error) {
-	keys := each(l.Keys, func(key data) string { return string(key) })
+	keys := texts(l.Keys)
 	values, err := client.GetMany(ctx, keys...)
 	return each(keys, func(key string) any {
 		if value, found := values[key]; found {

@@ -13,7 +13,7 @@ const SMALL_RESULT_BYTES_MAX: usize = 1024;
 const DROP_RETRIES_MAX: usize = 2;
 
 /// Another node may serve what these refuse.
-const CODES_OF_OTHER_NODES: [&str; 7] = [
+const CODES_OF_OTHER_NODES: [&str; 10] = [
     "NOT_LEADER",
     "NO_LEADER",
     "QUORUM_LOST",
@@ -21,6 +21,9 @@ const CODES_OF_OTHER_NODES: [&str; 7] = [
     "STATE_DIVERGED",
     "STORES_MISSING",
     "CLOCK_SKEW",
+    "AUTH_REQUIRED",
+    "AUTH_FAILED",
+    "TLS_REQUIRED",
 ];
 
 /// Every attempt gets these answers, so they also settle a write that is in doubt.
@@ -40,6 +43,8 @@ const CODES_OF_EVERY_ATTEMPT: [&str; 9] = [
 #[derive(Default)]
 pub struct Drain {
     code: String,
+    /// The latest that may be a rejection of the login or of TLS.
+    refusal: Option<Error>,
     held: Vec<u64>,
     /// This many held calls precede a write that was or may have been applied.
     overtaken: usize,
@@ -52,7 +57,11 @@ pub struct Drain {
 /// A version without feature level 4 knows neither CALL nor the database bits, and cannot say so.
 fn explained(header: Header, error: Error) -> Error {
     match error.code() {
-        "UNKNOWN_COMMAND" if header.command == wire::CALL => {
+        "UNKNOWN_COMMAND" if header.command == wire::AUTH => {
+            let message = "a login needs feature level 4; upgrade the cluster";
+            Error::not_applied("FEATURE_LEVEL_TOO_LOW", message)
+        }
+        "UNKNOWN_COMMAND" if wire::has_words(header.command) => {
             let message = "a generic call needs feature level 4; upgrade the cluster";
             Error::not_applied("FEATURE_LEVEL_TOO_LOW", message)
         }
@@ -68,7 +77,10 @@ impl Lane {
     pub fn receive(&mut self, bytes: &[u8], now: Instant) {
         if let Some(connection) = &mut self.connection {
             connection.heard(now);
-            connection.decoder.feed(bytes);
+            match connection.channel.unseal(bytes) {
+                Ok(plain) => connection.decoder.feed(&plain),
+                Err(error) => self.refused(error, now),
+            }
         }
         while let Some(next) = self.next_reply() {
             match next {
@@ -80,39 +92,86 @@ impl Lane {
 
     /// The connection ended, or the dial failed.
     pub fn lost(&mut self, reason: &str, now: Instant) {
+        self.end_connection(reason, None, Duration::ZERO, now);
+    }
+
+    /// A file or TLS ended the connection.
+    pub(super) fn refused(&mut self, error: Error, now: Instant) {
+        self.end_connection(&error.to_string(), Some(error), Duration::ZERO, now);
+    }
+
+    /// Without a refusal, the node is only unavailable.
+    fn end_connection(
+        &mut self,
+        reason: &str,
+        refusal: Option<Error>,
+        retry_after: Duration,
+        now: Instant,
+    ) {
         let Some(connection) = self.disconnect(reason) else { return };
-        if connection.flights.is_empty() || self.leaving {
+        if !connection.welcomed {
+            self.route.connect_failed(reason, now);
+            let refusal = refusal.map(|it| {
+                Error::not_applied(it.code(), format!("{}: {}", connection.address, it.message()))
+            });
+            let code = refusal.as_ref().map_or("UNAVAILABLE", Error::code).to_owned();
+            if code == "OVERLOADED" {
+                self.refusal.clone_from(&refusal);
+            }
+            self.drain =
+                Some(Drain { code, refusal, retry_after, move_on: true, ..Drain::default() });
+        } else if connection.flights.is_empty() || self.leaving {
             return;
-        }
-        if connection.welcomed {
+        } else {
             let reason = format!("lost {}: {reason}", connection.address);
             for flight in connection.flights {
                 self.on_lost_reply(flight, &reason, now);
             }
-        } else {
-            self.route.connect_failed(reason, now);
-            self.drain =
-                Some(Drain { code: "UNAVAILABLE".into(), move_on: true, ..Drain::default() });
         }
         self.recover(now);
+    }
+
+    /// The reply to HELLO or AUTH.
+    fn on_greeting(&mut self, header: Header, reply: Reply, now: Instant) {
+        let Some(connection) = &mut self.connection else { return };
+        match (reply, connection.channel.login.take()) {
+            (Reply::Redirect(_), _) => self.lost("the greeting got a redirect", now),
+            (Reply::Failure { error, retry_after }, _) => {
+                let reason = format!("the greeting got {error}");
+                let is_told = header.command == wire::AUTH
+                    || ["TLS_", "AUTH_"].iter().any(|start| error.code().starts_with(start));
+                let refusal = is_told.then(|| explained(header, error));
+                self.end_connection(&reason, refusal, retry_after, now);
+            }
+            // Only now, so that a node which requires TLS never gets a password without it.
+            (_, Some([user, password])) => {
+                let auth = Header { command: wire::AUTH, ..Header::default() };
+                connection.send(auth, &wire::strings(&[&user, &password]), None, now);
+            }
+            (_, None) => {
+                connection.welcomed = true;
+                self.route.connected();
+                self.rejections.opened();
+                self.options.emit(Event::Connect { address: &self.route.target });
+            }
+        }
     }
 
     fn next_reply(&mut self) -> Option<std::result::Result<(Flight, Reply), String>> {
         let connection = self.connection.as_mut()?;
         let problem = match (connection.decoder.next()?, connection.flights.front().copied()) {
             (Err(reason), _) => reason.into(),
+            // A node that refuses the connection may not have read the seq.
+            (Ok((_, reply @ Reply::Failure { .. })), Some(flight)) if !connection.welcomed => {
+                return Some(Ok((flight, reply)));
+            }
             (Ok((seq, reply)), Some(flight)) if flight.header.seq == seq => match reply {
                 Reply::Answer(it) if it.kind != flight.header.answer_kind() => {
                     "a reply has the wrong type".into()
                 }
-                Reply::Failure { error, .. } if !connection.welcomed => {
-                    format!("the greeting got {error}")
-                }
-                Reply::Redirect(_) if !connection.welcomed => "the greeting got a redirect".into(),
                 reply => {
                     connection.flights.pop_front();
                     connection.flight_bytes -= flight.size;
-                    connection.welcomed = true;
                     return Some(Ok((flight, reply)));
                 }
             },
@@ -123,6 +182,9 @@ impl Lane {
 
     fn on_reply(&mut self, flight: Flight, reply: Reply, now: Instant) {
         match reply {
+            _ if matches!(flight.header.command, wire::HELLO | wire::AUTH) => {
+                return self.on_greeting(flight.header, reply, now);
+            }
             _ if self.leaving => drop(self.disconnect("the client was closed")),
             Reply::Answer(answer) => self.on_answer(flight, answer, now),
             Reply::Redirect(leader) => {
@@ -156,10 +218,6 @@ impl Lane {
             self.route.reached_leader();
         }
         match (flight.call, &mut self.drain) {
-            (None, _) if command == wire::HELLO => {
-                self.route.connected();
-                self.options.emit(Event::Connect { address: &self.route.target });
-            }
             (None, _) => {
                 (self.session, self.next_sequence) = (Some(answer.revision), 1);
                 self.options.emit(Event::Session { id: answer.revision });
@@ -190,7 +248,10 @@ impl Lane {
             flight.call.and_then(|id| self.calls.get(&id)).is_some_and(|call| call.in_doubt);
         let command = flight.header.command;
         match error.code() {
-            code if CODES_OF_OTHER_NODES.contains(&code) => self.hold(flight, error).move_on = true,
+            code if CODES_OF_OTHER_NODES.contains(&code) => {
+                let drain = self.hold(flight, error.clone());
+                (drain.move_on, drain.refusal) = (true, Some(error));
+            }
             "UNCERTAIN" | "DISK_FAILED" => self.on_lost_reply(flight, &error.to_string(), now),
             "OVERLOADED" | "SEQUENCE_BEYOND_WINDOW" => _ = self.hold(flight, error),
             "DISK_FULL" if in_doubt => _ = self.hold(flight, error),
@@ -263,6 +324,7 @@ impl Lane {
         {
             (connection.proven, self.refusal) = (true, None);
             self.route.served();
+            self.rejections.clear();
             self.end(id, result, now);
         }
     }
@@ -277,6 +339,10 @@ impl Lane {
             if self.options.ordered && self.calls.get(id).is_some_and(|call| !call.in_doubt) {
                 self.fail(*id, Cause::Overtaken, now);
             }
+        }
+        if self.rejections.note(&self.route.target, drain.refusal) {
+            let all: Vec<_> = self.calls.keys().copied().collect();
+            all.into_iter().for_each(|id| self.fail(id, Cause::Rejected, now));
         }
         let queue = drain.held.into_iter().chain(mem::take(&mut self.waiting));
         self.waiting = queue.filter(|id| self.calls.contains_key(id)).collect();

@@ -6,7 +6,8 @@ use std::time::Duration;
 use std::{env, io, thread};
 
 use apex_kv::{
-    Command, Condition, Error, Event, Hook, Options, Reply, Result, Row, Status, Transaction, Ttl,
+    Access, Command, Condition, Delivery, Error, Event, Hook, Options, Reply, Result, Row, Script,
+    Status, Tls, Transaction, Ttl,
 };
 use serde_json::{Value, json};
 
@@ -85,6 +86,29 @@ fn options(given: &Value, events: Events) -> Options {
     }
 }
 
+fn access(given: &Value) -> Access {
+    let tls = &given["tls"];
+    let files = Tls {
+        ca_file: tls["caFile"].as_str().map(Into::into),
+        cert_file: tls["certFile"].as_str().map(Into::into),
+        key_file: tls["keyFile"].as_str().map(Into::into),
+        server_name: tls["serverName"].as_str().map(Into::into),
+    };
+    Access {
+        tls: (tls.is_object() || *tls == true).then_some(files),
+        disable_tls: *tls == false,
+        user: given["user"].as_str().map(Into::into),
+        password: given["password"].as_str().map(Into::into),
+        password_file: given["passwordFile"].as_str().map(Into::into),
+        ignore_environment: given["environment"] == false,
+    }
+}
+
+fn delivered(delivery: Delivery) -> Value {
+    let Delivery::Message(it) = delivery else { return json!("gap") };
+    json!({ "channel": it.channel, "pattern": it.pattern, "data": hex(it.data) })
+}
+
 fn condition(given: &Value) -> Condition {
     match text(&given["is"]) {
         "absent" => Condition::Absent,
@@ -139,17 +163,19 @@ fn piped((call, row): (&Value, Result<Row>)) -> Value {
 }
 
 macro_rules! perform {
-    ($module:ident, $client:ty $(, $async:tt, $await:tt)?) => { mod $module {
+    ($module:ident, $client:ty, $subscription:ty $(, $async:tt, $await:tt)?) => { mod $module {
         use super::*;
 
         static CLIENTS: Mutex<BTreeMap<String, ($client, Events)>> = Mutex::new(BTreeMap::new());
+        static SUBSCRIPTIONS: Mutex<BTreeMap<String, $subscription>> = Mutex::new(BTreeMap::new());
 
         pub $($async)? fn perform(line: &Value) -> Result<Value> {
             let name = text(&line["client"]);
             if line["op"] == "open" {
                 let addresses = list(&line["addresses"]).map(text).collect::<Vec<_>>().join(",");
                 let events = Events::default();
-                let client = <$client>::new(&addresses, options(&line["options"], events.clone()))?;
+                let given = &line["options"];
+                let client = <$client>::with_access(&addresses, options(given, events.clone()), access(given))?;
                 let client = client.with_db(line["options"]["db"].as_u64().unwrap_or(0) as u8)?;
                 CLIENTS.lock().unwrap().insert(name.into(), (client, events));
                 return Ok(Value::Null);
@@ -171,6 +197,27 @@ macro_rules! perform {
                     let words: Vec<_> = list(&line["words"]).map(unhex).collect();
                     describe(client.call(&words)$(.$await)??)
                 }
+                "eval" => {
+                    let script = Script::new(text(&line["source"]));
+                    let script = if line["readOnly"] == true { script.read_only() } else { script };
+                    let [keys, args] = ["keys", "words"].map(|it| list(&line[it]).map(unhex).collect::<Vec<_>>());
+                    describe(client.eval(&script, &keys, &args)$(.$await)??)
+                }
+                "publish" => json!(client.publish(key, value)$(.$await)??),
+                "subscribe" => {
+                    let [channels, patterns] =
+                        ["channels", "patterns"].map(|it| list(&line[it]).map(text).collect::<Vec<_>>());
+                    let subscription = client.subscribe(&channels, &patterns)$(.$await)??;
+                    SUBSCRIPTIONS.lock().unwrap().insert(name.into(), subscription);
+                    Value::Null
+                }
+                "receive" => {
+                    let mut subscription = SUBSCRIPTIONS.lock().unwrap().remove(name).unwrap();
+                    let delivery = subscription.receive()$(.$await)?;
+                    SUBSCRIPTIONS.lock().unwrap().insert(name.into(), subscription);
+                    delivered(delivery?)
+                }
+                "unsubscribe" => json!(drop(SUBSCRIPTIONS.lock().unwrap().remove(name))),
                 "getMany" => {
                     let keys: Vec<_> = list(&line["keys"]).map(unhex).collect();
                     json!(client.get_many(&keys)$(.$await)??)
@@ -229,8 +276,8 @@ macro_rules! perform {
     } };
 }
 
-perform!(blocking, apex_kv::ApexClient);
-perform!(asynchronous, apex_kv::AsyncApexClient, async, await);
+perform!(blocking, apex_kv::ApexClient, apex_kv::Subscription);
+perform!(asynchronous, apex_kv::AsyncApexClient, apex_kv::AsyncSubscription, async, await);
 
 fn lines() -> impl Iterator<Item = Value> {
     io::stdin().lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap())

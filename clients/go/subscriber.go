@@ -1,0 +1,171 @@
+package apexkv
+
+// One connection of a subscription. It speaks RESP3, and never reopens.
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var (
+	errNotResp = errors.New("the server does not speak RESP3")
+	errSilent  = errors.New("no reply in time")
+	respCodes  = map[string]string{
+		"^NOAUTH": "AUTH_REQUIRED", "^WRONGPASS": "AUTH_FAILED", "^NOPERM": "FORBIDDEN", "TLS_REQUIRED": "TLS_REQUIRED",
+		"FEATURE_LEVEL_TOO_LOW|^ERR unknown command": "FEATURE_LEVEL_TOO_LOW",
+	}
+)
+
+type subscriber struct {
+	conn    net.Conn
+	reader  *bufio.Reader
+	close   context.CancelFunc
+	silence time.Duration // How long a read waits.
+	live    bool
+}
+
+// attempt returns when the node has confirmed every channel and pattern.
+func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber, error) {
+	life, cancel := context.WithCancel(context.Background())
+	it := &subscriber{close: cancel, silence: s.options.ConnectTimeout}
+	it.reader = bufio.NewReaderSize(it, 64<<10)
+	detach := context.AfterFunc(ctx, it.close)
+	late := time.AfterFunc(s.options.ConnectTimeout, cancel)
+	conn, login, err := s.dialer.open(life, address, s.options)
+	if it.conn = conn; !late.Stop() {
+		err = errSilent
+	} else if err == nil {
+		err = it.start(login, s.topics, s.options.StallTimeout)
+	}
+	if !detach() {
+		err = errSilent
+	}
+	if err != nil {
+		it.close()
+	}
+	return it, err
+}
+
+func (s *subscriber) start(login []string, topics Topics, stall time.Duration) error {
+	// This finds a node that requires TLS, before it gets a password in plain text.
+	s.send("PING")
+	if kind, _, err := s.next(); err != nil && (kind != '-' || causeOf(err).Code == "TLS_REQUIRED") {
+		return err
+	}
+	hello := []string{"HELLO", "3"}
+	if login != nil {
+		hello = slices.Concat(hello, []string{"AUTH"}, login)
+	}
+	s.silence = loginStalls * min(stall, Forever/loginStalls)
+	s.send(hello...)
+	if _, _, err := s.next(); err != nil {
+		return err
+	}
+	s.silence = stall
+	for name, names := range map[string][]string{"subscribe": topics.Channels, "psubscribe": topics.Patterns} {
+		if len(names) > 0 {
+			s.send(append([]string{strings.ToUpper(name)}, names...)...)
+		}
+		for left := len(names); left > 0; {
+			if _, leaves, err := s.next(); err != nil {
+				return err
+			} else if len(leaves) > 0 && leaves[0] == name {
+				left--
+			}
+		}
+	}
+	s.live = true
+	return nil
+}
+
+// listen returns why the connection ended.
+func (s *subscriber) listen(deliver func(item)) error {
+	for {
+		switch kind, leaves, err := s.next(); {
+		case kind == '-' && causeOf(err).Code == "FORBIDDEN": // A user who may not PING still gets an answer.
+		case err != nil:
+			return err
+		case kind != '>':
+		case len(leaves) == 3 && leaves[0] == "message":
+			deliver(item{message: Message{Channel: leaves[1], Data: leaves[2]}})
+		case len(leaves) == 4 && leaves[0] == "pmessage":
+			deliver(item{message: Message{Pattern: leaves[1], Channel: leaves[2], Data: leaves[3]}})
+		default:
+			return errors.New("the node ended the subscription")
+		}
+	}
+}
+
+// send leaves it to the next read to report an error.
+func (s *subscriber) send(words ...string) {
+	out := fmt.Appendf(nil, "*%d\r\n", len(words))
+	for _, word := range words {
+		out = fmt.Appendf(out, "$%d\r\n%s\r\n", len(word), word)
+	}
+	_ = s.conn.SetWriteDeadline(time.Now().Add(s.silence))
+	_, _ = s.conn.Write(out)
+}
+
+// Read asks a silent node once whether it is alive.
+func (s *subscriber) Read(into []byte) (int, error) {
+	for pinged := !s.live; ; pinged = true {
+		_ = s.conn.SetReadDeadline(time.Now().Add(s.silence))
+		if count, err := s.conn.Read(into); count > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return count, err
+		} else if pinged {
+			return 0, errSilent
+		}
+		s.send("PING")
+	}
+}
+
+// next reads one value, and returns its type and its leaves at any depth. An error reply is an error.
+func (s *subscriber) next() (kind byte, leaves []string, err error) {
+	for left, room := 1, replyBytesMax; left > 0; left-- {
+		head, err := s.reader.ReadSlice('\n')
+		if err != nil {
+			return 0, nil, err
+		} else if room -= len(head); len(head) < 3 {
+			return 0, nil, errNotResp
+		}
+		if kind == 0 {
+			kind = head[0]
+		}
+		line := string(head[1 : len(head)-2])
+		switch count, err := strconv.Atoi(line); {
+		case room >= 0 && strings.IndexByte("+-:_,#(", head[0]) >= 0:
+			leaves = append(leaves, line)
+		case err != nil || count < 0 || count > room || strings.IndexByte("$=*>~%", head[0]) < 0:
+			return 0, nil, errNotResp
+		case head[0] == '$' || head[0] == '=':
+			bulk := make([]byte, count+2)
+			if _, err := io.ReadFull(s.reader, bulk); err != nil {
+				return 0, nil, err
+			}
+			leaves, room = append(leaves, string(bulk[:count])), room-count
+		case head[0] == '%':
+			left += 2 * count
+		default:
+			left += count
+		}
+	}
+	if kind != '-' {
+		return kind, leaves, nil
+	}
+	for pattern, code := range respCodes {
+		if regexp.MustCompile(pattern).MatchString(leaves[0]) {
+			return kind, nil, notApplied(code, leaves[0])
+		}
+	}
+	return kind, nil, notApplied("UNAVAILABLE", leaves[0])
+}

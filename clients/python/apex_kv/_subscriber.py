@@ -1,0 +1,226 @@
+"""A subscription as a state machine without I/O. Its connections speak RESP3.
+
+clients/conformance/README.md specifies the behaviour. The owner drives it as it would a lane, but
+only while the program waits and `items` is empty.
+"""
+
+import re
+from collections import deque
+from collections.abc import Iterable, Sequence
+from copy import copy
+from dataclasses import dataclass
+
+from ._channel import LOGIN_STALLS, Channel
+from ._commands import Data, to_key
+from ._errors import ApexError, NotAppliedError, bad_argument
+from ._options import Options
+from ._rejections import Rejections
+from ._route import Route
+
+_VALUE_BYTES_MAX = 64 << 20
+_CODES = {
+    "^NOAUTH": "AUTH_REQUIRED",
+    "^WRONGPASS": "AUTH_FAILED",
+    "^NOPERM": "FORBIDDEN",
+    "TLS_REQUIRED": "TLS_REQUIRED",
+    "FEATURE_LEVEL_TOO_LOW|^ERR unknown command": "FEATURE_LEVEL_TOO_LOW",
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A published message."""
+
+    channel: str
+    data: bytes
+    pattern: str | None = None
+    """The pattern that matched. None for a subscribed channel."""
+
+
+@dataclass(frozen=True, slots=True)
+class Gap:
+    """Messages may have been missed. The subscription works again, so read what they announce."""
+
+    reason: str
+
+
+class Subscriber:
+    def __init__(
+        self,
+        addresses: list[str],
+        options: Options,
+        channels: Iterable[Data],
+        patterns: Iterable[Data],
+    ) -> None:
+        if isinstance(channels, Data) or isinstance(patterns, Data):
+            raise bad_argument("subscribe takes lists of channels and patterns.")
+        names = {b"SUBSCRIBE": [*map(to_key, channels)], b"PSUBSCRIBE": [*map(to_key, patterns)]}
+        self._topics = sum(map(len, names.values()))
+        if not self._topics:
+            raise bad_argument("Give at least one channel or pattern.")
+        self._request = b"".join(_command([name, *its]) for name, its in names.items() if its)
+        self._options = options
+        self._route = Route(addresses, options)
+        self._rejections = Rejections(addresses)
+        self._input = bytearray()
+        self._phase = "ping"
+        self._unconfirmed = 0
+        self._pinged = False
+        self._gap = ""
+        self._pause_until = 0.0
+        self._refusal: ApexError | None = None
+        self.deadline: float | None = None
+        """For subscribing."""
+        self.channel: Channel | None = None
+        self.items: deque[Message | Gap] = deque()
+
+    @property
+    def live(self) -> bool:
+        """The node has confirmed every channel and pattern."""
+        return self.channel is not None and self._phase == "live"
+
+    def wake_at(self) -> float:
+        at = self._pause_until if self.channel is None else self._silent_at(self.channel)
+        return at if self.deadline is None else min(at, self.deadline)
+
+    def step(self, now: float) -> ApexError | None:
+        """Returns why it cannot subscribe, when it is time to say so. It then tries anew."""
+        if self.channel is not None and now >= self._silent_at(self.channel):
+            if self.live and not self._pinged:
+                self.channel.plain += _command([b"PING"])
+                self.channel.heard_at, self._pinged = now, True
+            else:
+                self.lost(self.channel.silence(), now)
+        if not self.live:
+            self.deadline = self.deadline or now + self._options.timeout
+            if self._refusal is not None or now >= self.deadline:
+                reasons = self._route.unreachable() or "no reply"
+                late = NotAppliedError("UNAVAILABLE", f"No node took the subscription ({reasons}).")
+                error = copy(self._refusal or self._rejections.latest or late)
+                self._refusal = self.deadline = None
+                return error
+        try:
+            if self.channel is None and now >= self._pause_until:
+                self._dial(now)
+            if self.channel is not None:
+                self.channel.seal()
+        except ApexError as error:
+            self._end(error, now)
+        return None
+
+    def receive(self, data: bytes, now: float) -> None:
+        channel = self.channel
+        if channel is None:
+            return
+        if self._phase != "ping":
+            channel.heard_at, self._pinged = now, False
+        try:
+            self._input += channel.unseal(data)
+            while self.channel is channel and (value := _take_value(self._input)):
+                self._handle(channel, *value, now)
+        except ApexError as error:
+            self._end(error, now)
+        except ValueError:
+            self.lost("the server does not speak RESP3", now)
+
+    def lost(self, reason: str, now: float) -> None:
+        self._end(NotAppliedError("UNAVAILABLE", reason), now)
+
+    def _silent_at(self, channel: Channel) -> float:
+        stall = self._options.stall_timeout
+        limits = {"ping": self._options.connect_timeout, "hello": LOGIN_STALLS * stall}
+        return channel.heard_at + limits.get(self._phase, stall)
+
+    def _dial(self, now: float) -> None:
+        self._input.clear()
+        self._phase, self._unconfirmed = "ping", self._topics
+        self.channel = Channel(self._route.target, now)
+        self.channel.read_files(self._options)
+        # This finds a node that requires TLS, before it gets a password in plain text.
+        self.channel.plain += _command([b"PING"])
+
+    def _end(self, cause: ApexError, now: float) -> None:
+        if self.channel is None:
+            return
+        address = self.channel.address
+        if self.live:
+            self._gap = f"lost {address}: {cause.message}"
+        else:
+            self._route.connect_failed(cause.message, now)
+            error = NotAppliedError(cause.code, f"{address}: {cause.message}")
+            if self._rejections.note(address, error) or error.code == "FORBIDDEN":
+                self._refusal = error
+        self.channel = None
+        self._route.move_on()
+        self._pause_until = now + self._route.pause()
+
+    def _handle(self, channel: Channel, kind: bytes, strings: list[bytes], now: float) -> None:
+        if kind == b"-":
+            text = _text(strings[0])
+            code = next((it for key, it in _CODES.items() if re.search(key, text)), "UNAVAILABLE")
+            # A user who may not PING still gets an answer.
+            answers = {"ping": code != "TLS_REQUIRED", "live": code == "FORBIDDEN"}
+            if not answers.get(self._phase):
+                raise NotAppliedError(code, text)
+        if self._phase == "ping":
+            login, channel.login = channel.login, None
+            channel.plain += _command([b"HELLO", b"3", *((b"AUTH", *login) if login else ())])
+            self._phase, channel.heard_at = "hello", now
+        elif self._phase == "hello":
+            channel.plain += self._request
+            self._phase = "subscribe"
+        elif kind == b">":
+            self._pushed(strings, now)
+
+    def _pushed(self, strings: list[bytes], now: float) -> None:
+        match strings:
+            case [b"subscribe" | b"psubscribe", *_]:
+                self._unconfirmed -= 1
+                if self._unconfirmed == 0:
+                    self._confirmed()
+            case [b"message" | b"pmessage", *pattern, channel, data]:
+                if self.live:
+                    matched = _text(pattern[0]) if pattern else None
+                    self.items.append(Message(_text(channel), data, matched))
+            case _:
+                self.lost("the node ended the subscription", now)
+
+    def _confirmed(self) -> None:
+        if self._gap:
+            self.items.append(Gap(self._gap))
+        self._phase, self._gap, self.deadline = "live", "", None
+        self._route.served()
+        self._rejections.opened()
+        self._rejections.clear()
+
+
+def _text(data: bytes) -> str:
+    return data.decode(errors="replace")
+
+
+def _command(words: Sequence[bytes]) -> bytes:
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(it), it) for it in words)
+
+
+def _take_value(data: bytearray) -> tuple[bytes, list[bytes]] | None:
+    """Removes the first value if it is complete. Returns its type, and its leaves at any depth."""
+    strings, at, left = [], 0, 1
+    while left and (end := data.find(b"\r\n", at)) >= 0:
+        kind, line, at, left = data[at], bytes(data[at + 1 : end]), end + 2, left - 1
+        if kind in b"+-:_,#(":
+            strings.append(line)
+        elif kind not in b"$=*>~%" or not line.isdigit():
+            raise ValueError
+        elif kind in b"$=":
+            start, at = at, at + int(line) + 2
+            if at <= len(data):
+                strings.append(bytes(data[start : at - 2]))
+        else:
+            left += int(line) * (2 if kind in b"%" else 1)
+    if left or at > len(data):
+        if max(at, len(data)) > _VALUE_BYTES_MAX:
+            raise ValueError
+        return None
+    first = bytes(data[:1])
+    del data[:at]
+    return first, strings

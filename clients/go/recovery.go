@@ -166,13 +166,14 @@ func (l *lane) onFailure(c *call, err *Error, now time.Time) {
 // Another node may serve what these refuse.
 var codesOfOtherNodes = []string{
 	"NOT_LEADER", "NO_LEADER", "QUORUM_LOST", "UNAVAILABLE", "STATE_DIVERGED", "STORES_MISSING", "CLOCK_SKEW",
-	"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED",
+	"AUTH_REQUIRED", "AUTH_FAILED", "TLS_REQUIRED", "TLS_FAILED",
 }
 
 // Every attempt gets these answers, so they also settle a write that is in doubt.
 var codesOfEveryAttempt = []string{
 	"NOT_AN_INTEGER", "NOT_A_FLOAT", "OUT_OF_RANGE", "KEY_TOO_LARGE", "VALUE_TOO_LARGE",
 	"TRANSACTION_TOO_LARGE", "CROSSSLOT", "MALFORMED", "CONDITION_FAILED_VALUE_DROPPED",
+	"SCRIPT_WORK_LIMIT", "SCRIPT_MEMORY_LIMIT",
 }
 
 func (l *lane) onLostReply(c *call, reason string, now time.Time) {

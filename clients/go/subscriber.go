@@ -21,7 +21,8 @@ var (
 	errNotResp = errors.New("the server does not speak RESP3")
 	errSilent  = errors.New("no reply in time")
 	respCodes  = map[string]string{
-		"^NOAUTH": "AUTH_REQUIRED", "^WRONGPASS": "AUTH_FAILED", "^NOPERM": "FORBIDDEN", "TLS_REQUIRED": "TLS_REQUIRED",
+		"^NOAUTH": "AUTH_REQUIRED", "^WRONGPASS": "AUTH_FAILED", "^NOPERM": "FORBIDDEN",
+		`^\w+ TLS_REQUIRED`: "TLS_REQUIRED", `^\w+ TLS_FAILED`: "TLS_FAILED",
 		"FEATURE_LEVEL_TOO_LOW|^ERR unknown command": "FEATURE_LEVEL_TOO_LOW",
 	}
 )
@@ -59,7 +60,7 @@ func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber
 func (s *subscriber) start(login []string, topics Topics, stall time.Duration) error {
 	// This finds a node that requires TLS, before it gets a password in plain text.
 	s.send("PING")
-	if kind, _, err := s.next(); err != nil && (kind != '-' || causeOf(err).Code == "TLS_REQUIRED") {
+	if kind, _, err := s.next(); err != nil && (kind != '-' || strings.HasPrefix(causeOf(err).Code, "TLS_")) {
 		return err
 	}
 	hello := []string{"HELLO", "3"}

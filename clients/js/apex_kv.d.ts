@@ -417,6 +417,8 @@ export type ErrorCode =
   | 'TLS_REQUIRED'
   | 'TLS_FAILED'
   | 'BAD_CERTIFICATE'
+  | 'SCRIPT_WORK_LIMIT'
+  | 'SCRIPT_MEMORY_LIMIT'
   | 'BAD_ARGUMENT'
   | 'CANCELLED'
   | 'CLOSED'

@@ -10,7 +10,8 @@ const CODES = [
   [/^NOAUTH/, 'AUTH_REQUIRED'],
   [/^WRONGPASS/, 'AUTH_FAILED'],
   [/^NOPERM/, 'FORBIDDEN'],
-  [/TLS_REQUIRED/, 'TLS_REQUIRED'],
+  [/^\w+ TLS_REQUIRED/, 'TLS_REQUIRED'],
+  [/^\w+ TLS_FAILED/, 'TLS_FAILED'],
   [/FEATURE_LEVEL_TOO_LOW|^ERR unknown command/, 'FEATURE_LEVEL_TOO_LOW'],
 ];
 

@@ -17,12 +17,13 @@ const { DATABASE_SHIFT, isCall } = require('./requests.js');
 /** @type {[Action, string][]} */
 const CODES = [
   ['move', 'NOT_LEADER NO_LEADER QUORUM_LOST UNAVAILABLE STATE_DIVERGED STORES_MISSING CLOCK_SKEW'],
-  ['move', 'AUTH_REQUIRED AUTH_FAILED TLS_REQUIRED'],
+  ['move', 'AUTH_REQUIRED AUTH_FAILED TLS_REQUIRED TLS_FAILED'],
   ['doubt', 'UNCERTAIN DISK_FAILED'],
   ['wait', 'OVERLOADED SEQUENCE_BEYOND_WINDOW'],
   ['renew', 'SESSION_EXPIRED'],
   ['settle', 'NOT_AN_INTEGER NOT_A_FLOAT OUT_OF_RANGE KEY_TOO_LARGE VALUE_TOO_LARGE CROSSSLOT'],
   ['settle', 'TRANSACTION_TOO_LARGE MALFORMED CONDITION_FAILED_VALUE_DROPPED'],
+  ['settle', 'SCRIPT_WORK_LIMIT SCRIPT_MEMORY_LIMIT'],
 ];
 const ACTIONS = new Map(
   CODES.flatMap(([action, codes]) => codes.split(' ').map((code) => [code, action])),

@@ -115,7 +115,7 @@ class Subscriber {
       // A user who may not PING still gets an answer.
       const isAnswer = this.isLive
         ? refusal.code === 'FORBIDDEN'
-        : this.#phase === 'ping' && refusal.code !== 'TLS_REQUIRED';
+        : this.#phase === 'ping' && !refusal.code.startsWith('TLS_');
       if (!isAnswer) return this.#end(refusal);
     }
     if (this.#phase === 'ping') {

@@ -22,7 +22,8 @@ _CODES = {
     "^NOAUTH": "AUTH_REQUIRED",
     "^WRONGPASS": "AUTH_FAILED",
     "^NOPERM": "FORBIDDEN",
-    "TLS_REQUIRED": "TLS_REQUIRED",
+    r"^\w+ TLS_REQUIRED": "TLS_REQUIRED",
+    r"^\w+ TLS_FAILED": "TLS_FAILED",
     "FEATURE_LEVEL_TOO_LOW|^ERR unknown command": "FEATURE_LEVEL_TOO_LOW",
 }
 
@@ -159,7 +160,7 @@ class Subscriber:
             text = _text(strings[0])
             code = next((it for key, it in _CODES.items() if re.search(key, text)), "UNAVAILABLE")
             # A user who may not PING still gets an answer.
-            answers = {"ping": code != "TLS_REQUIRED", "live": code == "FORBIDDEN"}
+            answers = {"ping": not code.startswith("TLS_"), "live": code == "FORBIDDEN"}
             if not answers.get(self._phase):
                 raise NotAppliedError(code, text)
         if self._phase == "ping":

@@ -210,7 +210,7 @@ impl Subscriber {
             if let (b'-', [text]) = (kind, leaves.as_slice()) {
                 let refusal = resp::refusal(text);
                 match it.phase {
-                    Phase::Ping if refusal.code() != "TLS_REQUIRED" => {}
+                    Phase::Ping if !refusal.code().starts_with("TLS_") => {}
                     // A user who may not PING still gets an answer.
                     Phase::Live if refusal.code() == "FORBIDDEN" => {}
                     _ => return Err(refusal),

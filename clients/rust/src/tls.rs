@@ -4,6 +4,7 @@ use std::io::{Read, Write};
 use std::path::Path;
 use std::sync::{Arc, LazyLock};
 
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::{ClientConfig, ClientConnection, RootCertStore};
@@ -68,7 +69,11 @@ fn config(tls: &Tls) -> Result<ClientConfig> {
             Arc::new(roots)
         }
     };
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    // ring has no post-quantum key exchange, but builds much faster than aws-lc-rs. A program that
+    // wants another provider installs it as the process's default.
+    #[allow(deprecated)]
+    let ring = || Arc::new(rustls::crypto::ring::default_provider());
+    let provider = CryptoProvider::get_default().map_or_else(ring, Arc::clone);
     let builder = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .map_err(failure)?

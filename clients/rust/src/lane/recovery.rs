@@ -13,7 +13,7 @@ const SMALL_RESULT_BYTES_MAX: usize = 1024;
 const DROP_RETRIES_MAX: usize = 2;
 
 /// Another node may serve what these refuse.
-const CODES_OF_OTHER_NODES: [&str; 10] = [
+const CODES_OF_OTHER_NODES: [&str; 11] = [
     "NOT_LEADER",
     "NO_LEADER",
     "QUORUM_LOST",
@@ -24,10 +24,13 @@ const CODES_OF_OTHER_NODES: [&str; 10] = [
     "AUTH_REQUIRED",
     "AUTH_FAILED",
     "TLS_REQUIRED",
+    "TLS_FAILED",
 ];
 
 /// Every attempt gets these answers, so they also settle a write that is in doubt.
-const CODES_OF_EVERY_ATTEMPT: [&str; 9] = [
+const CODES_OF_EVERY_ATTEMPT: [&str; 11] = [
+    "SCRIPT_WORK_LIMIT",
+    "SCRIPT_MEMORY_LIMIT",
     "NOT_AN_INTEGER",
     "NOT_A_FLOAT",
     "OUT_OF_RANGE",

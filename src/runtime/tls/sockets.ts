@@ -12,6 +12,8 @@ import { HANDSHAKE_WITHIN_MS, type Handshake, type NodeTls, PEER_SERVER_NAME } f
 import { CIPHERS, type Credential } from './set.ts';
 
 const CHAIN_LENGTH_MAX = 10;
+/** What a connection may send while it waits for its handshake. A ClientHello has about 2 KiB. */
+const HELLO_BYTES_MAX = 16 * 1024;
 /** OpenSSL's trust settings in DER: a list with the OID of anyExtendedKeyUsage. */
 const TRUSTED_FOR_ANY_USAGE = Buffer.from('300830060604551d2500', 'hex');
 
@@ -53,13 +55,21 @@ export class TlsSockets {
    */
   accept(tcp: Socket, first: Buffer, secured: (socket: TLSSocket) => void): void {
     const address = addressOf(tcp);
-    tcp.pause();
-    tcp.unshift(first);
+    let hello = first;
+    const destroy = (): void => void tcp.destroy();
+    const gather = (chunk: Buffer): void => {
+      hello = Buffer.concat([hello, chunk]);
+      if (hello.length > HELLO_BYTES_MAX) destroy();
+    };
+    tcp.on('data', gather).once('end', destroy);
     const queue = first.includes(PEER_SERVER_NAME) ? this.#queues.peers : this.#queues.clients;
     const leave = queue.add((done) => {
-      if (!tcp.destroyed) this.#shakeHands(tcp, address, done, secured);
-      return !tcp.destroyed;
+      if (tcp.destroyed) return false;
+      tcp.off('data', gather).off('end', destroy).pause().unshift(hello);
+      this.#shakeHands(tcp, address, done, secured);
+      return true;
     });
+    if (first.length > HELLO_BYTES_MAX) destroy();
     tcp.once('close', leave);
   }
 

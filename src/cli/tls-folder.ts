@@ -122,6 +122,8 @@ function replace(path: string, text: string, mode: number): void {
 }
 
 async function reporting(work: () => Promise<void>): Promise<void> {
+  // A reader such as `head` must not leave the folder half made.
+  process.stdout.on('error', () => {});
   try {
     await work();
   } catch (error) {

@@ -5,11 +5,13 @@
  *    time is the node's alone.
  * 2. Modules load from a given checkout, so the benchmark can compare any two.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { NodeId } from '../src/base/units.ts';
 import type { DiskCompletion, DiskFile, DiskOperation } from '../src/core/disk.ts';
+import { NO_ACCESS } from '../src/node/clients/logins.ts';
 import type { NodeEvent } from '../src/node/contract.ts';
 import type { Node } from '../src/node/node.ts';
 import type { MemoryPort } from '../src/ports/memory.ts';
@@ -151,7 +153,7 @@ export class PathNode {
       disk: this.disk,
       net: this.#net(),
       memory: memoryOf(tree),
-      access: { checkPasswords() {}, report() {}, usersChanged() {} },
+      access: NO_ACCESS,
       entropy: { word: () => (word = (Math.imul(word, 1_664_525) + 1_013_904_223) >>> 0) },
     };
     this.driver = new tree.node.Node(config, ports);

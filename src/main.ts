@@ -18,6 +18,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['config', () => import('./cli/config.ts')],
   ['import', () => import('./cli/import.ts')],
   ['tls', () => import('./cli/tls.ts')],
+  ['user', () => import('./cli/user.ts')],
   ['status', () => import('./cli/status.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],

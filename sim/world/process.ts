@@ -11,8 +11,10 @@
  *    poisoned.
  * 7. An exception from the driver stops the process and is always reported as a failure.
  */
+
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
+import { NO_ACCESS } from '../../src/node/clients/logins.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
 import type { Clock } from './clock.ts';
 import type { ProcessKnobs } from './config.ts';
@@ -335,6 +337,7 @@ export class SimulatedProcess {
       },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
       access: {
+        ...NO_ACCESS,
         checkPasswords: (job) => {
           const { scheduler, timingStream } = this.options;
           const event = { kind: 'passwords', connection: job.connection } as const;
@@ -343,8 +346,6 @@ export class SimulatedProcess {
             if (isAlive()) this.accept({ ...event, answer: answerTo(job) });
           });
         },
-        report() {},
-        usersChanged() {},
       },
       memory: {
         allocate(bytes) {

@@ -25,7 +25,13 @@ import {
   until,
 } from '../runtime/testing/cluster.ts';
 import { freePort } from '../runtime/testing/ports.ts';
-import { endpointsOf, listenerPortsOf, nodeConfigOf, warningsOf } from './node-config.ts';
+import {
+  endpointsOf,
+  exposureOf,
+  listenerPortsOf,
+  nodeConfigOf,
+  warningsOf,
+} from './node-config.ts';
 import { newProgram, runProgram } from './program.ts';
 import * as serve from './serve.ts';
 import { addServeFlags, readServeFlags, type ServeFlags } from './serve-flags.ts';
@@ -124,7 +130,8 @@ describe('flags', () => {
   });
 
   test('risky flags cause warnings', () => {
-    expect(warningsOf(flagsOf('--listen 0.0.0.0'))[0]).toContain('no authentication');
+    expect(exposureOf(flagsOf('--listen ::1'))).toBeNull();
+    expect(exposureOf(flagsOf('--listen 0.0.0.0'))).toContain('no authentication');
     expect(warningsOf(flagsOf('--durability unsafe'))[0]).toContain('may be lost');
     expect(warningsOf(flagsOf('--listen ::1 --durability strict'))).toEqual([]);
   });

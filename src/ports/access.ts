@@ -7,6 +7,8 @@ export interface AccessPort {
   report(event: AccessEvent, address: string): void;
   /** This node has applied a change of these users. */
   usersChanged(names: readonly string[]): void;
+  /** For INFO. Peers need no login, so users mean little unless TLS or loopback keeps strangers out. */
+  arePeersProtected(): boolean;
 }
 
 export interface PasswordEvent {

@@ -157,6 +157,7 @@ export class Daemon {
       clock: SYSTEM_CLOCK,
       deliver: (event) => this.#loop.accept(event),
       gate: () => this.node.state.connections.logins.gate,
+      arePeersProtected: () => (options.exposure ?? null) === null || this.peersRequireTls(),
     });
     const { node, driver } = this.#build();
     this.node = node;

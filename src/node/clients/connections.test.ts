@@ -1,4 +1,5 @@
 /** When connections are closed, depending on their unsent bytes and open requests. */
+
 import { expect, test } from 'vitest';
 import { asciiBytes } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
@@ -7,6 +8,7 @@ import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { NO_SERVER } from '../../core/protocol/resp/server.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { Connections } from './connections.ts';
+import { NO_ACCESS } from './logins.ts';
 
 const limits = {
   connectionsMax: 9,
@@ -17,7 +19,6 @@ const limits = {
   slowReaderMs: 1_000,
   openWorkMax: 1_000,
 };
-const access = { checkPasswords() {}, report() {}, usersChanged() {} };
 const BUDGET = { turnWorkMax: 1_000, estimate: () => 1 };
 const REFUSED = { code: 'UNAVAILABLE', detail: null } as const;
 
@@ -42,7 +43,14 @@ function bench(...ids: number[]) {
     status: NO_SERVER.status,
     level: () => 0,
   };
-  const connections = new Connections({ nodeId: 1, net, limits, local, access, ...BUDGET });
+  const connections = new Connections({
+    nodeId: 1,
+    net,
+    limits,
+    local,
+    access: NO_ACCESS,
+    ...BUDGET,
+  });
   for (const id of ids) connections.open(id, millis(0));
   const ask = (id: number): number => connections.find(id)!.slots.push(1, REQUEST.GET, 0, 0);
   const answer = (id: number, slot: number): void => {

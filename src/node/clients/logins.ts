@@ -8,6 +8,14 @@ import type { ConnectionId } from '../../ports/net.ts';
 import type { Connection } from './connection.ts';
 import type { Connections } from './connections.ts';
 
+/** The port of a host that checks no passwords, for tests and benchmarks. */
+export const NO_ACCESS: AccessPort = {
+  checkPasswords() {},
+  report() {},
+  usersChanged() {},
+  arePeersProtected: () => true,
+};
+
 export class Logins {
   readonly gate: Gate;
   readonly users: Users;

@@ -1,4 +1,5 @@
 /** Replies are sent in order, and adjacent ones in one piece. */
+
 import { describe, expect, test } from 'vitest';
 import { asciiBytes } from '../../base/text.ts';
 import { millis } from '../../base/units.ts';
@@ -10,6 +11,7 @@ import { PLAIN_HEADROOM } from '../../core/protocol/writer.ts';
 import { ResultLane } from '../../core/results.ts';
 import { STATUS } from '../../core/types.ts';
 import { Connections } from './connections.ts';
+import { NO_ACCESS } from './logins.ts';
 
 const NONE = new Uint8Array(0);
 const limits = {
@@ -49,7 +51,7 @@ class Fixture {
       level: () => 0,
     };
     this.connections = new Connections({
-      access: { checkPasswords() {}, report() {}, usersChanged() {} },
+      access: NO_ACCESS,
       nodeId: 1,
       net,
       limits,

@@ -1,4 +1,5 @@
 /** The lifecycle of real nodes, on a simulated disk and network and on inert ports. */
+
 import { describe, expect, test, vi } from 'vitest';
 import { Actor, StateMachine } from 'xstate';
 import { calmWorldConfig } from '../../../sim/world/config.ts';
@@ -12,6 +13,7 @@ import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import type { LifecycleState } from '../charts/lifecycle.ts';
+import { NO_ACCESS } from '../clients/logins.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../config.ts';
 import type { NodePorts } from '../contract.ts';
 import { Node } from '../node.ts';
@@ -193,7 +195,7 @@ function newNode() {
   const tickets: number[] = [];
   const nothing = (): void => {};
   const ports: NodePorts = {
-    access: { checkPasswords() {}, report() {}, usersChanged() {} },
+    access: NO_ACCESS,
     disk: { submit: (ticket) => tickets.push(ticket), freeBytes: () => 1e9 },
     net: {
       keepsBytes: true,

@@ -93,10 +93,14 @@ function loadUsers(node: NodeState, { store }: Group): void {
   node.connections.logins.load(latin1(record.value), record.revision);
 }
 
-function noteProgress({ userWatch: watch, now }: NodeState, group: Group): void {
+/** Whether the node has gone without a leader for long, or has been suspended. */
+const wasAway = ({ userWatch: { leaderAt, foundAt }, now, awakeSince }: NodeState): boolean =>
+  now - leaderAt > LAG_MS_MAX || awakeSince > (foundAt ?? now);
+
+function noteProgress(node: NodeState, group: Group): void {
+  const { userWatch: watch, now } = node;
   const { raft, store, freshness, rebuild } = group;
-  const isLost = rebuild !== null || now - watch.leaderAt > LAG_MS_MAX;
-  if (isLost) {
+  if (rebuild !== null || wasAway(node)) {
     watch.isCaughtUp = false;
     watch.foundAt = null;
   }
@@ -119,7 +123,7 @@ function knowsUsers(node: NodeState): boolean {
   if (group.raft.leader === NOBODY) return node.connections.logins.users.revision > 0;
   const { index, since } = group.freshness.goal;
   const lags = group.store.appliedIndex < index && now - (since ?? now) > LAG_MS_MAX;
-  return watch.isCaughtUp && now - watch.leaderAt <= LAG_MS_MAX && !lags;
+  return watch.isCaughtUp && !wasAway(node) && !lags;
 }
 
 /** Only a leader that has applied its whole log knows that no earlier leader has done this. */

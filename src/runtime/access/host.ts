@@ -15,6 +15,7 @@ export interface AccessOptions {
   readonly clock: Clock;
   readonly deliver: (event: PasswordEvent) => void;
   readonly gate: () => Gate;
+  readonly arePeersProtected: () => boolean;
 }
 
 export type LoginFailure = 'AUTH_FAILED' | 'OVERLOADED' | 'UNAVAILABLE';
@@ -43,6 +44,10 @@ export class AccessHost implements AccessPort {
 
   usersChanged(names: readonly string[]): void {
     this.#audit.usersChanged(names);
+  }
+
+  arePeersProtected(): boolean {
+    return this.#options.arePeersProtected();
   }
 
   /** Counts and logs a refusal that did not pass through the node. */

@@ -12,7 +12,7 @@ import { LOCAL_ADMIN } from '../../core/access/users.ts';
 import type { Clock } from '../clock.ts';
 import { FairQueue } from './fair-queue.ts';
 import { deriveHash, digestOf, newSalt, saltOf } from './hashes.ts';
-import { hostOf, isLoopback } from './hosts.ts';
+import { hostOf, isThisMachine } from './hosts.ts';
 
 /** Longer than scrypt takes, so the time does not show whether a user exists. */
 export const FAILURE_DELAY_MS = 500;
@@ -75,10 +75,9 @@ export class Passwords {
 
   #matchLocal(secret: Secret, host: string): string {
     const { localSecret: text } = this.#options;
-    if (text === null || !isLoopback(host)) return '';
-    return timingSafeEqual(digestOf(secret), digestOf({ text, isDigest: false }))
-      ? LOCAL_ADMIN
-      : '';
+    if (text === null) return '';
+    const isRight = timingSafeEqual(digestOf(secret), digestOf({ text, isDigest: false }));
+    return isRight && isThisMachine(host) ? LOCAL_ADMIN : '';
   }
 
   /** The hash that matches. Empty: none does. Null: the queue is full. */

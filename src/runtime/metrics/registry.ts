@@ -22,6 +22,7 @@ import { memoryLimitBytes } from '../memory/limit.ts';
 import type { DaemonNet } from '../net/contract.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import { registerAccessMetrics } from './access-metrics.ts';
 import { registerHelperMetrics } from './helper-metrics.ts';
 import { registerNodeMetrics } from './node-metrics.ts';
 import { registerTlsMetrics } from './tls-metrics.ts';
@@ -63,6 +64,7 @@ export class Metrics {
     this.#perPeer();
     registerNodeMetrics(this.registry, sources.node);
     registerHelperMetrics(this.registry, sources.helpers);
+    registerAccessMetrics(this.registry, sources.node.connections.logins.gate);
     if (sources.tls !== null) registerTlsMetrics(this.registry, sources.tls);
     this.#fsync = this.#histogram(
       'apex_wal_fsync_duration_seconds',

@@ -57,6 +57,7 @@ export interface ServerStatus {
   readonly isLoading: boolean;
   /** The node has no leader, and not just because of an election. */
   readonly isCutOff: boolean;
+  readonly arePeersProtected: boolean;
   readonly wallMs: number;
   readonly uptimeMs: number;
   readonly connections: number;
@@ -90,6 +91,7 @@ export const NO_SERVER: Server = {
     syncedReplicas: 0,
     isLoading: true,
     isCutOff: true,
+    arePeersProtected: true,
     wallMs: 0,
     uptimeMs: 0,
     connections: 0,

@@ -48,7 +48,12 @@ export function tappedPorts(
   const { disk, net, memory, entropy, access } = ports;
   return {
     memory,
-    access,
+    access: {
+      checkPasswords: (job, address) => access.checkPasswords(job, address),
+      report: (event, address) => access.report(event, address),
+      usersChanged: (names) => access.usersChanged(names),
+      arePeersProtected: () => ask(() => Number(access.arePeersProtected())) === 1,
+    },
     entropy: { word: () => ask(() => entropy.word()) },
     disk: {
       freeBytes: () => ask(() => disk.freeBytes()),

@@ -4,7 +4,9 @@
  * If the node queries its ports at other points than in the recording, the replay stops and reports
  * where it diverged.
  */
+
 import { millis } from '../../../base/units.ts';
+import { NO_ACCESS } from '../../../node/clients/logins.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodePorts } from '../../../node/contract.ts';
 import { JournalReader } from './bytes.ts';
@@ -73,7 +75,7 @@ function silentPorts(): NodePorts {
   return {
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     entropy: { word: none },
-    access: { checkPasswords: nothing, report: nothing, usersChanged: nothing },
+    access: NO_ACCESS,
     disk: { submit: nothing, freeBytes: none },
     net: {
       keepsBytes: false,

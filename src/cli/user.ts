@@ -1,0 +1,199 @@
+/** `kv user`: adds, changes and lists users, through the ACL commands. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT } from '../base/errors.ts';
+import { AccessError } from '../client/access.ts';
+import type { Address } from '../client/address.ts';
+import { DEFAULT_USER, isUserName } from '../core/access/record.ts';
+import { ALL_COMMANDS, RIGHT } from '../core/access/rights.ts';
+import { type Account, applyRule, PASSWORDS_MAX } from '../core/access/rules.ts';
+import { type AccessFlags, accessOf, nodesOption, withAccess } from './access-flags.ts';
+import { type OutputForm, outputOption, timeoutOption } from './arguments.ts';
+import { exitOnClosedStdout } from './output.ts';
+import { AdminLinks } from './user/cluster.ts';
+import {
+  type GrantFlags,
+  grantRules,
+  namesRights,
+  revokeRules,
+  withGrants,
+} from './user/grants.ts';
+import { type Accounts, accountsText, readAccounts } from './user/listing.ts';
+import { localLogin, newPassword, type PasswordFlags, withNewPassword } from './user/secrets.ts';
+
+const TIMEOUT_MS = 10_000;
+
+interface Flags extends AccessFlags, GrantFlags, PasswordFlags {
+  readonly nodes: readonly Address[];
+  readonly timeout: number;
+  readonly local?: string | true;
+  readonly force?: true;
+  readonly keepOld?: true;
+  readonly dropOld?: true;
+  readonly output?: OutputForm;
+}
+
+interface Change {
+  /** Null: the user is removed. */
+  readonly rules: readonly string[] | null;
+  readonly done: string;
+  readonly password?: string | null;
+}
+
+/** `account` is the user as it is now. Only `add` gets none. */
+type Plan = (name: string, flags: Flags, account: Account) => Change | Promise<Change>;
+
+export function register(program: Command): void {
+  const user = program.command('user').description('manage users and their rights');
+  const changing = (name: string, description: string, plan: Plan): Command =>
+    user
+      .command(name)
+      .description(description)
+      .argument('<name>', "the user's name", userName)
+      .action((target: string, flags: Flags) => change(target, flags, plan));
+  withGrants(withNewPassword(changing('add', 'add a user', add)));
+  withNewPassword(changing('passwd', "set a user's password", passwd))
+    .addOption(
+      new Option('--keep-old', 'the old one stays valid too, for a rotation').conflicts('password'),
+    )
+    .addOption(
+      new Option('--drop-old', 'end a rotation: keep only the newer password').conflicts([
+        'keepOld',
+        'generate',
+        'newPasswordFile',
+        'password',
+      ]),
+    );
+  withGrants(changing('grant', 'give a user rights', grant));
+  withForce(withGrants(changing('revoke', 'take rights from a user', revoke)));
+  changing('enable', 'let a user log in again', () => ({ rules: ['on'], done: 'turned on' }));
+  const disable = 'turn a user off; for default, that ends anonymous access';
+  withForce(changing('disable', disable, () => ({ rules: ['off'], done: 'turned off' })));
+  withForce(changing('remove', 'remove a user', () => ({ rules: null, done: 'removed' })));
+  user
+    .command('list')
+    .description('show the users and their rights')
+    .addOption(outputOption('table on a terminal, else raw'))
+    .action(list);
+  for (const command of user.commands) {
+    withAccess(command.addOption(nodesOption()).addOption(timeoutOption(TIMEOUT_MS))).addOption(
+      new Option(
+        '--local [directory]',
+        "on a node's machine: log in with the secret in its data directory (default: APEX_WAL_DIR or .)",
+      ).conflicts(['user', 'passwordFile']),
+    );
+  }
+}
+
+const withForce = (command: Command): Command =>
+  command.option('--force', 'even if no admin remains, or peers are not protected by TLS');
+
+function userName(text: string): string {
+  if (isUserName(text)) return text;
+  throw new InvalidArgumentError('Expected up to 128 letters, digits and _ - . @ : + = , /');
+}
+
+const setting = (password: string | null): string[] =>
+  password === null ? [] : [`>${Buffer.from(password).toString('latin1')}`];
+
+const add: Plan = async (name, flags) => {
+  const rights = grantRules(flags, ALL_COMMANDS & ~RIGHT.ADMIN);
+  const password = await newPassword(name, flags);
+  const rules = ['on', ...setting(password), '+@all', '-@admin', ...rights];
+  return { rules, password, done: 'added' };
+};
+
+const passwd: Plan = async (name, flags, { passwords }) => {
+  if (flags.dropOld === true) {
+    if (passwords.length < 2) throw new AccessError('BAD_FLAG', `${name} has no older password`);
+    return { rules: [`!${passwords[0]}`], done: 'dropped the older password of' };
+  }
+  if (flags.keepOld === true && passwords.length >= PASSWORDS_MAX) {
+    throw new AccessError('BAD_FLAG', `${name} has two passwords already; use --drop-old first`);
+  }
+  const password = await newPassword(name, flags);
+  const rules = [...(flags.keepOld === true ? [] : ['resetpass']), ...setting(password)];
+  return { rules, password, done: `${password === null ? 'removed' : 'set'} the password of` };
+};
+
+function needRights(flags: Flags): void {
+  if (!namesRights(flags)) throw new AccessError('BAD_FLAG', 'name a right, such as --read PREFIX');
+}
+
+const grant: Plan = (_, flags, { classes }) => {
+  needRights(flags);
+  return { rules: grantRules(flags, classes), done: 'granted the rights to' };
+};
+
+const revoke: Plan = (_, flags) => {
+  needRights(flags);
+  return { rules: revokeRules(flags), done: 'revoked the rights of' };
+};
+
+async function withLinks(flags: Flags, use: (links: AdminLinks) => Promise<void>): Promise<void> {
+  const { local, nodes, timeout } = flags;
+  const { APEX_WAL_DIR = '.', APEX_USER, APEX_PASSWORD_FILE, ...environment } = process.env;
+  const access =
+    local === undefined
+      ? await accessOf(flags)
+      : {
+          ...(await accessOf(flags, environment)),
+          login: localLogin(local === true ? APEX_WAL_DIR : local),
+        };
+  const links = await AdminLinks.open(nodes, access, timeout);
+  try {
+    await use(links);
+  } finally {
+    links.close();
+  }
+}
+
+const list = (flags: Flags): Promise<void> =>
+  withLinks(flags, async (links) => {
+    const form = flags.output ?? (process.stdout.isTTY ? 'table' : 'raw');
+    exitOnClosedStdout();
+    process.stdout.write(accountsText(await readAccounts(links), form));
+  });
+
+const change = (name: string, flags: Flags, plan: Plan): Promise<void> =>
+  withLinks(flags, async (links) => {
+    const accounts = await readAccounts(links);
+    if (accounts.has(name) === (plan === add)) refuse(name, accounts);
+    const { rules, done, password } = await plan(name, flags, accounts.get(name)!);
+    if (flags.force !== true && plan !== add) await guard(links, accounts, name, rules);
+    const words = rules === null ? ['DELUSER', name] : ['SETUSER', name, ...rules];
+    const late = await links.change(['ACL', ...words]);
+    if (flags.generate === true) process.stdout.write(`${password}\n`);
+    (flags.generate === true ? process.stderr : process.stdout).write(`${done} user ${name}\n`);
+    // The local secret opens only one node.
+    const unasked = flags.local === undefined ? links.missing : [];
+    for (const node of unasked) process.stderr.write(`note: could not ask ${node}\n`);
+    for (const node of late) process.stderr.write(`${node} has not applied the change yet\n`);
+    if (late.length > 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+  });
+
+function refuse(name: string, accounts: Accounts): never {
+  const detail = accounts.has(name)
+    ? `user ${name} exists; change it with kv user passwd or grant`
+    : `there is no user ${name}; kv user list shows them`;
+  throw new AccessError('BAD_FLAG', detail);
+}
+
+const isAdmin = ({ isEnabled, classes }: Account): boolean =>
+  isEnabled && (classes & RIGHT.ADMIN) !== 0;
+
+/** Refuses a change that locks the admins out, or that only seems to close the cluster. */
+async function guard(links: AdminLinks, all: Accounts, name: string, rules: Change['rules']) {
+  const before = all.get(name)!;
+  const after = { ...before, isEnabled: before.isEnabled && rules !== null };
+  for (const rule of rules ?? []) applyRule(after, rule);
+  const hasOther = [...all].some(([other, account]) => other !== name && isAdmin(account));
+  if (isAdmin(before) && !isAdmin(after) && !hasOther) {
+    const advice = 'run kv user add NAME --admin first, or use --force';
+    throw new AccessError('BAD_FLAG', `${name} is the only admin; ${advice}`);
+  }
+  const closes = name === DEFAULT_USER && before.isEnabled && !after.isEnabled;
+  const open = closes ? await links.unprotected() : [];
+  if (open.length === 0) return;
+  const cause = `anyone who reaches ${open.join(' or ')} could still speak as a peer`;
+  throw new AccessError('BAD_FLAG', `${cause}; run all nodes with --tls require, or use --force`);
+}

@@ -1,0 +1,73 @@
+/** The flags of `kv user` that name rights, as ACL rules. */
+import { type Command, InvalidArgumentError } from 'commander';
+import { AccessError } from '../../client/access.ts';
+import { escapePattern, RIGHT } from '../../core/access/rights.ts';
+import { databaseNumber } from '../arguments.ts';
+
+export interface GrantFlags {
+  readonly read?: readonly string[];
+  readonly write?: readonly string[];
+  readonly readWrite?: readonly string[];
+  readonly channel?: readonly string[];
+  readonly db?: number;
+  readonly all?: true;
+  readonly backup?: true;
+  readonly admin?: true;
+}
+
+export const withGrants = (command: Command): Command =>
+  command
+    .option('--read <prefix>', 'read the keys that start with this; repeatable', prefixes)
+    .option('--write <prefix>', 'set and delete them', prefixes)
+    .option('--read-write <prefix>', 'both, which commands such as INCR need', prefixes)
+    .option('--db <number>', 'those three only in this database (default: in all)', databaseNumber)
+    .option('--channel <prefix>', 'publish and subscribe on such channels; repeatable', prefixes)
+    .option('--all', 'every key and channel')
+    .option('--backup', 'read every key')
+    .option('--admin', 'manage users, settings and nodes; granting it includes --all');
+
+/** `app:*` means the same as `app:`. */
+function prefixes(text: string, earlier: readonly string[] = []): string[] {
+  const prefix = text.replace(/\*$/, '');
+  if (/[\s*]/.test(prefix))
+    throw new InvalidArgumentError('Expected a prefix without blanks or *.');
+  return [...earlier, `${escapePattern(Buffer.from(prefix).toString('latin1'))}*`];
+}
+
+function nameRules({ read = [], write = [], readWrite = [], channel = [], db }: GrantFlags) {
+  const keys = [
+    ...read.map((pattern) => `%R${db ?? ''}~${pattern}`),
+    ...write.map((pattern) => `%W${db ?? ''}~${pattern}`),
+    ...readWrite.map((pattern) => `%RW${db ?? ''}~${pattern}`),
+  ];
+  if (db !== undefined && keys.length === 0) {
+    throw new AccessError('BAD_FLAG', '--db needs --read, --write or --read-write');
+  }
+  return [...keys, ...channel.map((pattern) => `&${pattern}`)];
+}
+
+/** `classes`: the commands that the user has. Those that the new rights need are added. */
+export function grantRules(flags: GrantFlags, classes: number): string[] {
+  const { read, write, readWrite, channel, all, backup, admin } = flags;
+  const needs = [
+    [read ?? readWrite ?? all ?? backup, RIGHT.READ, '+@read'],
+    [write ?? readWrite ?? all, RIGHT.WRITE, '+@write'],
+    [channel ?? all, RIGHT.PUBSUB, '+@pubsub'],
+    [backup, RIGHT.BACKUP, '+@backup'],
+    [admin, RIGHT.ADMIN, '+@all'],
+  ] as const;
+  const lacking = needs.filter(([flag, right]) => flag !== undefined && (classes & right) === 0);
+  const everything = (all ?? admin) === true ? ['~*', '&*'] : [];
+  return [...nameRules(flags), ...everything, ...lacking.map(([, , rule]) => rule)];
+}
+
+export function revokeRules(flags: GrantFlags): string[] {
+  return [
+    ...nameRules(flags).map((rule) => `-${rule}`),
+    ...(flags.all === true ? ['resetkeys', 'resetchannels'] : []),
+    ...(flags.backup === true ? ['-@backup'] : []),
+    ...(flags.admin === true ? ['-@admin'] : []),
+  ];
+}
+
+export const namesRights = (flags: GrantFlags): boolean => revokeRules(flags).length > 0;

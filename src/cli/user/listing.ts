@@ -1,0 +1,71 @@
+/** The users as ACL LIST has them, and as `kv user list` prints them. */
+import { RIGHT } from '../../core/access/rights.ts';
+import {
+  type Account,
+  accountOf,
+  channelRule,
+  commandRules,
+  keyRule,
+} from '../../core/access/rules.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import type { OutputForm } from '../arguments.ts';
+import { escapeControls, printableJson } from '../client/quoting.ts';
+import { tableText } from '../output.ts';
+import type { AdminLinks } from './cluster.ts';
+
+export type Accounts = ReadonlyMap<string, Account>;
+
+export async function readAccounts(links: AdminLinks): Promise<Accounts> {
+  const { items } = await links.call(['ACL', 'LIST']);
+  return new Map(
+    items.map((item) => {
+      const [, name, ...rules] = textOf(item)!.split(' ');
+      return [name!, accountOf(rules)!];
+    }),
+  );
+}
+
+const utf8 = (bytes: string): string => Buffer.from(bytes, 'latin1').toString();
+
+function rowOf([name, account]: readonly [string, Account]) {
+  const { isEnabled, isOpen, passwords, classes, keys, channels } = account;
+  return {
+    name,
+    enabled: isEnabled,
+    needsPassword: !isOpen,
+    passwords: passwords.length,
+    admin: (classes & RIGHT.ADMIN) !== 0,
+    backup: (classes & RIGHT.BACKUP) !== 0,
+    keys: keys.map((grant) => utf8(keyRule(grant))),
+    channels: channels.map((grant) => utf8(channelRule(grant))),
+    commands: commandRules(classes),
+  };
+}
+
+function cellsOf(row: ReturnType<typeof rowOf>): string[] {
+  const lists = [row.keys, row.channels, row.commands];
+  return [
+    row.name,
+    row.enabled ? 'on' : 'off',
+    row.needsPassword ? `${row.passwords}` : 'not needed',
+    row.admin ? 'yes' : 'no',
+    ...lists.map((rules) => escapeControls(rules.join(' ')) || '-'),
+  ];
+}
+
+const TITLES = ['USER', 'STATE', 'PASSWORDS', 'ADMIN', 'KEYS', 'CHANNELS', 'COMMANDS'];
+const COLUMNS = TITLES.map((title) => ({ title, isNumber: false, isGood: null }));
+
+export function accountsText(accounts: Accounts, form: OutputForm): string {
+  const rows = [...accounts].map(rowOf);
+  switch (form) {
+    case 'table':
+      return tableText(COLUMNS, rows.map(cellsOf), process.stdout);
+    case 'raw':
+      return rows.map((row) => `${cellsOf(row).join('\t')}\n`).join('');
+    case 'json':
+      return `${printableJson(rows, 2)}\n`;
+    case 'jsonl':
+      return rows.map((row) => `${printableJson(row)}\n`).join('');
+  }
+}

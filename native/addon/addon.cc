@@ -1,6 +1,6 @@
 // The addon: binds the libraries to Node. Only this folder uses Node-API.
 //
-// 1. It has no global state that changes, because several worker threads of one process may load it.
+// 1. It has no mutable global state, because several worker threads of one process may load it.
 // 2. It throws no exceptions (-fno-exceptions).
 #include "addon/bindings.h"
 #include "addon/napi.h"

@@ -112,7 +112,9 @@ int accept_one(int listener, Address* address) {
 
 ssize_t receive(int fd, uint8_t* bytes, size_t size) { return receive_with(0, fd, bytes, size); }
 
-ssize_t peek(int fd, uint8_t* bytes, size_t size) { return receive_with(MSG_PEEK, fd, bytes, size); }
+ssize_t peek(int fd, uint8_t* bytes, size_t size) {
+  return receive_with(MSG_PEEK, fd, bytes, size);
+}
 
 ssize_t send_gathered(int fd, iovec* pieces, size_t count) {
   msghdr message = {};

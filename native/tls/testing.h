@@ -113,8 +113,8 @@ struct Pki {
 
   // Trusts the authority, and shows `own` if there is one.
   Settings settings(const Holder* own) const {
-    return {own == nullptr ? Credentials() : own->credentials(), {}, authority.pem(), "peer.example",
-            ""};
+    const Credentials shown = own == nullptr ? Credentials() : own->credentials();
+    return {shown, {}, authority.pem(), "peer.example", ""};
   }
   std::shared_ptr<const Context> context(const Holder* own) const {
     return context_of(settings(own));

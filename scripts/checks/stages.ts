@@ -63,6 +63,12 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('integration', ['scripts/integration-test.sh']),
         exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
+        exclusive('handshakes', [
+          'node',
+          'test/system/handshakes/main.ts',
+          '--nets',
+          'node,native',
+        ]),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),

@@ -1,5 +1,5 @@
 /**
- * `npm run handshakes`: many clients begin TLS with the leader of three nodes at the same moment.
+ * Many clients begin TLS with the leader of three nodes at the same moment.
  *
  *   --count N    clients. Default: 1000
  *   --nets LIST  of node, native and thread. Default: all

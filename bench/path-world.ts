@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { NodeId } from '../src/base/units.ts';
 import type { DiskCompletion, DiskFile, DiskOperation } from '../src/core/disk.ts';
+import { luaEngine } from '../src/lua/index.ts';
 import { NO_ACCESS } from '../src/node/clients/logins.ts';
 import type { NodeEvent } from '../src/node/contract.ts';
 import type { Node } from '../src/node/node.ts';
@@ -154,6 +155,7 @@ export class PathNode {
       net: this.#net(),
       memory: memoryOf(tree),
       access: NO_ACCESS,
+      scripts: { engine: luaEngine(), log() {} },
       entropy: { word: () => (word = (Math.imul(word, 1_664_525) + 1_013_904_223) >>> 0) },
     };
     this.driver = new tree.node.Node(config, ports);

@@ -9,10 +9,14 @@ import { answers, Daemon, isInstalled, PEER_PORTS, untilReady } from './processe
 const PROGRAM = 'redis-server';
 
 /** Names the missing tool, or returns null. */
-export const redisMissing = (): string | null =>
-  isInstalled(PROGRAM) ? null : `${PROGRAM} is not installed`;
+export const redisMissing = (program = PROGRAM): string | null =>
+  isInstalled(program) ? null : `${program} is not installed`;
 
-export async function startRedis(addon: Addon, folder: string): Promise<LocalContestant> {
+export async function startRedis(
+  addon: Addon,
+  folder: string,
+  program = PROGRAM,
+): Promise<LocalContestant> {
   const directory = join(folder, 'redis');
   await mkdir(directory);
   const [port] = (await freePorts(1, PEER_PORTS)) as [number];
@@ -25,8 +29,8 @@ export async function startRedis(addon: Addon, folder: string): Promise<LocalCon
     save: '',
   };
   const flags = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
-  const daemon = new Daemon(PROGRAM, flags);
-  await untilReady(PROGRAM, [daemon], () => answers(port, 'PING\r\n', '+PONG'));
+  const daemon = new Daemon(program, flags);
+  await untilReady(program, [daemon], () => answers(port, 'PING\r\n', '+PONG'));
   const target = { port, wire: 'resp' } as const;
   return {
     name: 'redis',

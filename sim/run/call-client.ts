@@ -113,7 +113,14 @@ export class CallClient {
     const isWrite = stream.permille(700);
     const wall = cluster.known()[0]?.wall ?? 0;
     const isOneGroup = !this.#keys.ring.isSplit;
-    const setting = { prefix, wall, revisions: this.#revisions, mayFlush, isOneGroup };
+    const setting = {
+      prefix,
+      wall,
+      revisions: this.#revisions,
+      mayFlush,
+      isOneGroup,
+      scriptPermille: 0,
+    };
     const drawn = drawCall(stream, setting, isWrite);
     const name = this.#keys.drawUnique(prefix);
     drawn.commands.push({ database: 0, protocol: 2, words: ['GET', name] });

@@ -200,7 +200,9 @@ export class EdgeCaseCommands {
   #drawCommands(wall: number): Uint8Array {
     const stream = this.#stream;
     const setting = { prefix: 'u', wall, revisions: new Map(), mayFlush: false, isOneGroup: true };
-    const payload = encodeCall(drawCall(stream, setting, stream.permille(800)));
+    const payload = encodeCall(
+      drawCall(stream, { ...setting, scriptPermille: 0 }, stream.permille(800)),
+    );
     // The counts, the rights, and the first kind or protocol and its padding.
     if (stream.permille(100)) payload[stream.pick([3, 7, 11, 13, 15])] = stream.below(5);
     return payload;

@@ -4,6 +4,7 @@ import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
 import { drawDatabase } from './checked-keys.ts';
+import { drawScriptCommand } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
 
 /** One line for each command. A word in lower case stands for one of its CHOICES. */
@@ -118,6 +119,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly mayFlush: boolean;
   /** With several groups, a node refuses the commands on all keys. */
   readonly isOneGroup: boolean;
+  /** The share of the commands that are about scripts. */
+  readonly scriptPermille: number;
 }
 
 interface Condition {
@@ -155,10 +158,21 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
   });
   const commands = Array.from({ length: stream.pick([1, 1, 2, 3, 6]) }, (): Command => {
     const database = stream.permille(750) ? usual : drawDatabase(stream);
-    let template: string;
-    do template = stream.pick(isWrite ? TEMPLATES : READS);
-    while (!isAllowed(stream, setting, template, database));
-    return { database, protocol: stream.pick([2, 3]), words: expand(stream, setting, template) };
+    const command = (own = setting): string[] => {
+      let template: string;
+      do template = stream.pick(isWrite ? TEMPLATES : READS);
+      while (!isAllowed(stream, own, template, database));
+      return expand(stream, own, template);
+    };
+    const words = stream.permille(setting.scriptPermille)
+      ? drawScriptCommand(stream, {
+          isWrite,
+          isOneGroup: setting.isOneGroup,
+          expand: (template) => expand(stream, setting, template),
+          command: () => command(insideScript(stream, setting)),
+        })
+      : command();
+    return { database, protocol: stream.pick([2, 3]), words };
   });
   if (isWrite && !commands.some(({ words }) => mayWrite(words))) {
     commands.push({
@@ -168,6 +182,12 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
     });
   }
   return { conditions, commands };
+}
+
+/** With several groups, a script's command sometimes reaches for another one. Apply refuses that. */
+function insideScript(stream: Stream, setting: CallSetting): CallSetting {
+  if (setting.isOneGroup || !stream.permille(300)) return setting;
+  return { ...setting, prefix: stream.pick(['{a}', '{b}', '{c}']), isOneGroup: true };
 }
 
 function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
@@ -189,11 +209,13 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
   });
 }
 
-export const encodeCall = ({ commands, conditions }: DrawnCall): Uint8Array =>
+/** A node adds the `rights`, so a client sends none. */
+export const encodeCall = ({ commands, conditions }: DrawnCall, rights = ''): Uint8Array =>
   encodeCommandList(
     commands,
     conditions.map(({ database, key, revision }) => {
       const kind = revision === null ? CONDITION_KIND.OBSERVED : CONDITION_KIND.REVISION;
       return { database, kind, revision: revision ?? 0, key: bytesOf(key) };
     }),
+    rights,
   );

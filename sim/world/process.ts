@@ -14,6 +14,7 @@
 
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
+import { luaEngine } from '../../src/lua/index.ts';
 import { NO_ACCESS } from '../../src/node/clients/logins.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
 import type { Clock } from './clock.ts';
@@ -336,6 +337,7 @@ export class SimulatedProcess {
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
+      scripts: { engine: luaEngine(), log() {} },
       access: {
         ...NO_ACCESS,
         checkPasswords: (job) => {

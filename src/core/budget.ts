@@ -2,7 +2,10 @@
  * Counts work in units that are the same on every machine. One unit is one byte copied or hashed.
  *
  * Code adds its work to `spent`, and asks `isSpent` wherever it can stop. The work between two such
- * places is a slice. A budget decides only when work is done, never its result.
+ * places is a slice. A turn's budget decides only when work is done, never its result.
+ *
+ * A script pays for its commands with the work that they count on the draft. So that count must be
+ * equal on all replicas, and changing it needs a new feature level.
  */
 
 export const WORK = {
@@ -10,6 +13,8 @@ export const WORK = {
   KEY: 512,
   /** One step of an inner loop, as in matching a pattern. */
   STEP: 4,
+  /** One unit of a script's fuel. */
+  FUEL: 2,
 } as const;
 
 export class Budget {

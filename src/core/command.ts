@@ -18,7 +18,14 @@
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../base/bytes.ts';
 
-export const COMMAND_FLAG = { SESSION: 1 } as const;
+export const COMMAND_FLAG = {
+  SESSION: 1,
+  /** A leader that is short of disk space sets it on scripts. They fail if they add data. */
+  NO_GROWTH: 2,
+} as const;
+
+/** The offset of the flags in a command. */
+export const FLAGS_AT = 5;
 
 /** The offset of the database in a command. */
 export const DATABASE_AT = 6;

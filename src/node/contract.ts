@@ -17,6 +17,7 @@ import type { DiskPort } from '../ports/disk.ts';
 import type { EntropyPort } from '../ports/entropy.ts';
 import type { MemoryPort } from '../ports/memory.ts';
 import type { NetEvent, NetPort } from '../ports/net.ts';
+import type { ScriptsPort } from '../ports/scripts.ts';
 
 export type NodeEvent =
   | NetEvent
@@ -49,6 +50,7 @@ export interface NodePorts {
   readonly memory: MemoryPort;
   readonly entropy: EntropyPort;
   readonly access: AccessPort;
+  readonly scripts: ScriptsPort;
 }
 
 export interface NodeDriver {

@@ -27,6 +27,7 @@ import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
 import { redirectAddress } from './requests/redirect-address.ts';
+import { ScriptCosts } from './requests/script-costs.ts';
 import { newThrottle } from './requests/throttle.ts';
 import { newUserWatch } from './requests/users.ts';
 import type { Counters, NodeState } from './state.ts';
@@ -104,6 +105,7 @@ export class Node implements NodeDriver {
       ring: null,
       storeOut: newStoreOut(PLAIN_HEADROOM, config.turnValueBytesMax),
       storeBudget: new Budget(config.turnWorkMax),
+      scriptCosts: new ScriptCosts(config),
       pausedJob: null,
       firstGroup: 0,
       snapshotsOut: newSnapshotsOut(),
@@ -142,6 +144,7 @@ export class Node implements NodeDriver {
   turn(now: Millis, wall: number, micros = now * 1000): void {
     clearStoreOut(this.state.storeOut, this.state.pausedJob !== null);
     this.state.storeBudget.spent = 0;
+    this.state.scriptCosts.beginTurn(now);
     this.state.forwarded.clear();
     turn(this.state, { now, wall, micros });
   }

@@ -25,6 +25,7 @@ import type { Stopping } from './lifecycle/stopping.ts';
 import type { Timings } from './metrics/stages.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
+import type { ScriptCosts } from './requests/script-costs.ts';
 import type { PausedJob } from './requests/store-jobs.ts';
 import type { Throttle } from './requests/throttle.ts';
 import type { UserWatch } from './requests/users.ts';
@@ -131,6 +132,7 @@ export interface NodeState {
   readonly storeOut: StoreOut;
   /** The turn's work in all stores, the job that has stopped at its limit, and who goes first. */
   readonly storeBudget: Budget;
+  readonly scriptCosts: ScriptCosts;
   pausedJob: PausedJob | null;
   firstGroup: number;
   readonly snapshotsOut: SnapshotsOut;

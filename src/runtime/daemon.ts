@@ -18,6 +18,7 @@ import { type Failure, failure } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import type { DiskOperation } from '../core/disk.ts';
 import type { Settings } from '../core/types.ts';
+import { luaEngine } from '../lua/index.ts';
 import type { NodeConfig } from '../node/config.ts';
 import type { NodeDriver, NodePorts } from '../node/contract.ts';
 import { Node } from '../node/node.ts';
@@ -37,6 +38,7 @@ import { type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
 import type { DaemonLog } from './log/log.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
+import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
 import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
@@ -226,6 +228,7 @@ export class Daemon {
       memory: openMemory(disk.addon),
       entropy: new SystemEntropy(),
       access: this.access,
+      scripts: { engine: luaEngine(), log: scriptLog(this.#options.log, this.#options.clock) },
     };
     const newNode = (own: NodeConfig, tapped: NodePorts): Node =>
       new Node(own, tapped, stopwatch, observer);

@@ -7,6 +7,7 @@ import { type Answer, answer } from './answer.ts';
 import { bytesOf } from './commands.ts';
 import type { Draft } from './draft.ts';
 import { DATABASES, type Place, VALUE_BYTES_MAX } from './key-space.ts';
+import { RIGHTS } from './scripts/family.ts';
 import { bigEndian } from './values.ts';
 import { replyTo, rowOf } from './words/table.ts';
 
@@ -27,6 +28,7 @@ interface Command {
 }
 
 export interface TextCommandList {
+  readonly rights: string;
   readonly conditions: readonly Condition[];
   readonly commands: readonly Command[];
 }
@@ -83,12 +85,12 @@ export function commandListOf(payload: string): TextCommandList | null {
   });
   const isValid =
     reader.at === payload.length &&
-    rights === '' &&
+    (rights === '' || RIGHTS.has(rights)) &&
     padding === 0 &&
     conditions.length + commands.length > 0 &&
     conditions.every(isValidCondition) &&
     commands.every(isValidCommand);
-  return isValid ? { conditions, commands } : null;
+  return isValid ? { rights, conditions, commands } : null;
 }
 
 const isValidCondition = ({ database, kind, revision, key }: Condition): boolean =>
@@ -109,7 +111,9 @@ export const mayWrite = (words: readonly string[]): boolean => rowOf(words)?.acc
  * The caller still has to check the size of the result and the quota. Hits and misses are 0, as they
  * are for COMMANDS. No client sees those of a read.
  */
-export function runCommandList(draft: Draft, { conditions, commands }: TextCommandList): Answer {
+export function runCommandList(draft: Draft, list: TextCommandList): Answer {
+  const { conditions, commands } = list;
+  draft.request.rights = list.rights;
   const revisions = conditions.map(({ database, key }) => draft.find(key, database)?.revision ?? 0);
   const failed = conditions.findIndex(
     ({ kind, revision }, at) => kind !== OBSERVED && revision !== BigInt(revisions[at]!),

@@ -4,7 +4,7 @@
  */
 import { bytesOf } from './commands.ts';
 import { matchesGlob } from './glob.ts';
-import { type KeySpace, NEVER, type Place, type StoredKey } from './key-space.ts';
+import { DATABASES, type KeySpace, NEVER, type Place, type StoredKey } from './key-space.ts';
 
 const PAGE_KEYS_MAX = 65_536;
 const PAGE_BYTES_MAX = 1024 * 1024;
@@ -15,6 +15,8 @@ export interface Before {
   readonly time: number;
   readonly revision: number;
   readonly clockOffset: number;
+  /** Null: there is only one group. */
+  readonly owns: ((key: string) => boolean) | null;
 }
 
 export interface Page {
@@ -27,6 +29,8 @@ export class Draft {
   database = 0;
   /** The revision of every changed key. */
   readonly revision: number;
+  /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
+  readonly request = { rights: '', hasMargin: false };
   readonly #before: Before;
   readonly #now: number;
   readonly #changes: (Place & { readonly old: StoredKey | null })[] = [];
@@ -43,6 +47,18 @@ export class Draft {
 
   get isChanged(): boolean {
     return this.#changes.length > 0;
+  }
+
+  get clockMs(): number {
+    return Math.max(0, this.#now - this.#before.clockOffset);
+  }
+
+  get isSplit(): boolean {
+    return this.#before.owns !== null;
+  }
+
+  owns(key: string): boolean {
+    return this.#before.owns?.(key) ?? true;
   }
 
   wasWritten({ database, key }: Place): boolean {
@@ -80,16 +96,16 @@ export class Draft {
   }
 
   /** Returns whether the key existed. */
-  remove(key: string): boolean {
-    if (this.find(key) === null) return false;
-    this.#change(this.database, key, null);
+  remove(key: string, database = this.database): boolean {
+    if (this.find(key, database) === null) return false;
+    this.#change(database, key, null);
     return true;
   }
 
   /** Removing keys that have expired is a change too. */
   flush(scope: 'database' | 'all'): void {
     for (const [database, keys] of this.#before.keys.databases.entries()) {
-      if (scope === 'database' && database !== this.database) continue;
+      if (scope === 'database' ? database !== this.database : database >= DATABASES) continue;
       for (const key of [...keys.keys()]) this.#change(database, key, null);
     }
   }

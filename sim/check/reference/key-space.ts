@@ -6,6 +6,8 @@ import { bytesOf } from './commands.ts';
 
 // Repeated here on purpose: a change to the real store's constants must fail the comparison.
 export const DATABASES = 16;
+/** The catalog and the loaded scripts follow the databases. */
+const TABLES = 18;
 export const KEY_OVERHEAD = 64;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */
@@ -27,7 +29,7 @@ export class KeySpace {
   size = 0;
   logicalBytes = 0;
   readonly digest = new Sum();
-  readonly #databases = Array.from({ length: DATABASES }, () => new Map<string, StoredKey>());
+  readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
   /** Every scan sorts all keys by their hashes. */
@@ -40,6 +42,15 @@ export class KeySpace {
 
   get databases(): readonly ReadonlyMap<string, StoredKey>[] {
     return this.#databases;
+  }
+
+  /** What one table counts towards the quota. */
+  bytesIn(database: number): number {
+    let bytes = 0;
+    for (const [key, { value }] of this.#databases[database]!) {
+      bytes += key.length + value.length + KEY_OVERHEAD;
+    }
+    return bytes;
   }
 
   /** Null removes the key. Returns what it held before. */

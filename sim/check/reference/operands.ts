@@ -49,7 +49,8 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   if (rule === undefined || settings.featureLevel < rule.level) return false;
   if (key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
   if ((!rule.hasValue && value !== '') || databaseOf(command, settings) >= DATABASES) return false;
-  return flags === 0 || (flags === COMMAND_FLAG.SESSION && rule.mayHaveSession);
+  const rest = operation === OPERATION.COMMANDS ? flags & ~COMMAND_FLAG.NO_GROWTH : flags;
+  return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);
 }
 
 /** The field is ignored below level 4, and by operations that have no database. */

@@ -9,6 +9,7 @@
  * operands.ts and a case in `#run`. src/core/store/plan.ts generates it for the property tests.
  */
 import { COMMAND_FLAG } from '../../../src/core/command.ts';
+import { buildRing } from '../../../src/core/router/ring.ts';
 import { OPERATION, type Settings, STATUS } from '../../../src/core/types.ts';
 import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
@@ -16,6 +17,8 @@ import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
 import { KeySpace, NEVER, VALUE_BYTES_MAX } from './key-space.ts';
 import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts';
+import { Stopped } from './scripts/family.ts';
+import { SCRIPTS } from './scripts/library.ts';
 import { ReferenceSessions } from './sessions.ts';
 import { runTransaction } from './transaction.ts';
 import { transactionOf } from './transaction-payload.ts';
@@ -34,6 +37,7 @@ export class ReferenceStore {
   clockOffset = 0;
   /** Hears of each command that runs. A retry in a session does not run. */
   onExecuted: (command: TextCommand, result: Answer) => void = () => {};
+  readonly owns: ((key: string) => boolean) | null;
   #term = 0;
   readonly #group: number;
   readonly #expiredPerEntryMax: number;
@@ -43,6 +47,8 @@ export class ReferenceStore {
     this.settings = settings;
     this.sessions = new ReferenceSessions(this);
     this.#group = group;
+    const ring = buildRing(settings.groupCount);
+    this.owns = ring.isSplit ? (key) => ring.ownerOf(bytesOf(key), 0, key.length) === group : null;
     this.#expiredPerEntryMax = expiredPerEntryMax;
   }
 
@@ -141,19 +147,34 @@ export class ReferenceStore {
   #write(command: TextCommand, run: (draft: Draft) => Answer): Answer {
     const draft = new Draft(this);
     draft.database = databaseOf(command, this.settings);
-    const result = this.#withinLimits(draft, () => run(draft));
+    const mayGrow = (command.flags & COMMAND_FLAG.NO_GROWTH) === 0;
+    const result = this.#withinLimits(draft, () => run(draft), mayGrow);
     if (draft.isChanged) this.revision++;
     return result;
   }
 
-  /** Undoes the changes if the result is too large, or if they raise the size above the quota. */
-  #withinLimits(draft: Draft, run: () => Answer): Answer {
-    const allowed = Math.max(this.keys.logicalBytes, this.settings.quotaBytes);
-    const result = run();
-    const isTooLarge = result.value!.length > RESULT_BYTES_MAX;
-    if (!isTooLarge && this.keys.logicalBytes <= allowed) return result;
-    draft.undo();
-    return answer(isTooLarge ? STATUS.TRANSACTION_TOO_LARGE : STATUS.QUOTA_EXCEEDED);
+  /** Undoes the changes if they, their result or a script exceed a limit. */
+  #withinLimits(draft: Draft, run: () => Answer, mayGrow = true): Answer {
+    const before = this.#keyBytes();
+    try {
+      const result = run();
+      if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
+      if (!draft.isChanged || this.#keyBytes() <= before) return result;
+      if (!mayGrow) throw new Stopped(STATUS.DISK_FULL);
+      const { quotaBytes } = this.settings;
+      const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
+      if (this.keys.logicalBytes <= quotaBytes + (draft.request.hasMargin ? margin : 0))
+        return result;
+      throw new Stopped(STATUS.QUOTA_EXCEEDED);
+    } catch (thrown) {
+      if (!(thrown instanceof Stopped)) throw thrown;
+      draft.undo();
+      return answer(thrown.status);
+    }
+  }
+
+  #keyBytes(): number {
+    return this.keys.logicalBytes - this.keys.bytesIn(SCRIPTS);
   }
 
   #removeIfExpired(command: TextCommand): void {

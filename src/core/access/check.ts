@@ -6,7 +6,7 @@
  * 2. A listing needs the right to read everything that its pattern can match.
  */
 import { type Arguments, latin1 } from '../commands/arguments.ts';
-import { COMMAND, type Command, hasFlag, lastKey } from '../commands/row.ts';
+import { COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../commands/row.ts';
 import {
   ALL_DATABASES,
   CONDITION,
@@ -53,10 +53,14 @@ export function denialOf(
 
 function allowsKeys(rights: Rights, command: Row, args: Arguments, database: number): boolean {
   const [first, , step] = command.keys;
-  if (first === 0) return true;
   const access = accessOf(command, args);
   const { source, at, bytes } = args;
-  for (let word = first, last = lastKey(command, args); word <= last; word += step) {
+  const last = first === 0 ? -1 : lastKey(command, args);
+  for (let word = first; word <= last; word += step) {
+    if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
+  }
+  for (let n = countedKeys(command, args) ?? 0; n > 0; n--) {
+    const word = command.keys[3]! + n;
     if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
   }
   return true;

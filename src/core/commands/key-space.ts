@@ -5,6 +5,7 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 import type { Arguments } from './arguments.ts';
+import type { Scripts } from './scripts.ts';
 
 /** It stays current while the request runs. */
 export interface StringKey {
@@ -16,6 +17,7 @@ export interface KeySpace {
   string(args: Arguments, word: number): StringKey;
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
+  readonly scripts: Scripts;
   /** The revision that the request gets if it changes anything. */
   readonly revision: number;
   /** 0 for a missing key. */

@@ -266,6 +266,7 @@ export interface ListCommand {
 export function encodeCommandList(
   commands: readonly ListCommand[],
   conditions: readonly ListCondition[] = [],
+  rights = '',
 ): Uint8Array {
   const list = new CommandList();
   for (const condition of conditions) list.addCondition(condition);
@@ -273,6 +274,6 @@ export function encodeCommandList(
     const parts = words.map((word) => (typeof word === 'string' ? latin1Bytes(word) : word));
     list.add(Arguments.of(parts), 0, database, protocol === 3);
   }
-  list.finish();
+  list.finish(latin1Bytes(rights));
   return list.bytes.slice(0, list.used);
 }

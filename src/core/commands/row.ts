@@ -58,8 +58,11 @@ export const FREES = COMMAND.WRITES | COMMAND.FREES;
 export const CONNECTION = LOCAL | COMMAND.CONNECTION;
 export const CONTROL = CONNECTION | COMMAND.CONTROL;
 
-/** The first key, the last (-1: the last word) and the step, as COMMAND INFO reports them. */
-export type KeyWords = readonly [first: number, last: number, step: number];
+/**
+ * The first key, the last (-1: the last word) and the step, as COMMAND INFO reports them. More keys
+ * may follow the word `numkeys`, which holds their number.
+ */
+export type KeyWords = readonly [first: number, last: number, step: number, numkeys?: number];
 
 export const NO_KEY: KeyWords = [0, 0, 0];
 export const ONE_KEY: KeyWords = [1, 1, 1];
@@ -151,6 +154,16 @@ export const hasFlag = ({ flags }: Command<unknown>, flag: number): boolean => (
 export const lastKey = ({ keys }: Command<unknown>, args: Arguments): number =>
   keys[1] < 0 ? args.count + keys[1] : keys[1];
 
+export const hasKeys = ({ keys }: Pick<Command, 'keys'>): boolean => keys[0] > 0 || keys.length > 3;
+
+/** How many keys follow the word `numkeys`. Null: that word is invalid, so the command fails. */
+export function countedKeys({ keys }: Command<unknown>, args: Arguments): number | null {
+  if (keys.length === 3) return 0;
+  const word = keys[3]!;
+  const count = args.integer(word);
+  return count !== null && count >= 0 && count < args.count - word ? count : null;
+}
+
 /** Whether `test` holds for the number of a word that is a key. */
 export function someKey(
   command: Command<unknown>,
@@ -158,8 +171,9 @@ export function someKey(
   test: (args: Arguments, word: number) => boolean,
 ): boolean {
   const { keys } = command;
-  if (keys[0] === 0) return false;
-  const last = lastKey(command, args);
+  const last = keys[0] === 0 ? -1 : lastKey(command, args);
   for (let word = keys[0]; word <= last; word += keys[2]) if (test(args, word)) return true;
+  const counted = countedKeys(command, args) ?? 0;
+  for (let n = 1; n <= counted; n++) if (test(args, keys[3]! + n)) return true;
   return false;
 }

@@ -9,6 +9,7 @@ import { LCS_COMMANDS } from './lcs.ts';
 import { LISTING_COMMANDS } from './listing.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { type Command, someKey } from './row.ts';
+import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SET_COMMANDS } from './set.ts';
 import { STRING_COMMANDS } from './strings.ts';
 import { USER_COMMANDS } from './users.ts';
@@ -24,6 +25,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
   ...USER_COMMANDS,
+  ...SCRIPT_COMMANDS,
 ];
 
 const INDEX = new CommandIndex(STORE_COMMANDS);

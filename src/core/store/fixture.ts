@@ -14,6 +14,7 @@ import type {
   StoreId,
   Term,
 } from '../../base/units.ts';
+import { luaEngine } from '../../lua/index.ts';
 import { encodeCommand } from '../command.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../entry.ts';
 import { encodeConfiguration } from '../members.ts';
@@ -60,6 +61,7 @@ const CONFIG: StoreConfig = {
   regionBytes: 64 * 1024,
   expiredPerEntryMax: 4,
   preimageBytesMax: 1024 * 1024,
+  scripts: { engine: luaEngine(), ran() {}, log() {} },
 };
 
 export type Command = Parameters<typeof encodeCommand>[0];

@@ -10,7 +10,9 @@ import type { KeyLookup } from '../../base/key-lookup.ts';
 import type { LogIndex, Term } from '../../base/units.ts';
 import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
+import type { Arguments } from '../commands/arguments.ts';
 import { type Headroom, ResultLane } from '../results.ts';
+import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
 import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
@@ -40,6 +42,15 @@ export interface StoreConfig {
   readonly expiredPerEntryMax: number;
   /** Bytes of pre-images that a snapshot may buffer between slices. */
   readonly preimageBytesMax: number;
+  readonly scripts: ScriptServices;
+}
+
+/** Only the engine affects a result. */
+export interface ScriptServices {
+  readonly engine: ScriptEngine;
+  /** The script of these words has cost this much work. `isLogged`: in an entry. */
+  ran(args: Arguments, work: number, isLogged: boolean): void;
+  log(level: number, line: string, isLogged: boolean): void;
 }
 
 export const STORE_DEFAULTS = {

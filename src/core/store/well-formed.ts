@@ -6,7 +6,7 @@
 import { COMMAND_FLAG, type CommandView } from '../command.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
-const { SESSION } = COMMAND_FLAG;
+const { SESSION, NO_GROWTH } = COMMAND_FLAG;
 const UNKNOWN = -1;
 
 /** The flags that each operation allows; UNKNOWN if the operation is not a write. */
@@ -20,7 +20,7 @@ function flagsAllowed(): Int16Array {
   table[OPERATION.INCREMENT] = SESSION;
   table[OPERATION.APPEND] = SESSION;
   table[OPERATION.TRANSACTION] = SESSION;
-  table[OPERATION.COMMANDS] = SESSION;
+  table[OPERATION.COMMANDS] = SESSION | NO_GROWTH;
   table[OPERATION.CLOCK] = 0;
   table[OPERATION.OPEN_SESSION] = 0;
   table[OPERATION.CLOSE_SESSION] = SESSION;

@@ -34,7 +34,7 @@ import {
 import { LEADER_ADDRESS_NONCE } from '../../core/forward/leader-address.ts';
 import { sameMember } from '../../core/members.ts';
 import { CHANNEL, type PeerFrameView } from '../../core/protocol/peer-frame.ts';
-import { ENTRY_BODY_BYTES_MAX, type Member } from '../../core/types.ts';
+import { ENTRY_BODY_BYTES_MAX, type Member, STATUS } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { isUnknownTo } from '../replication/feature-level.ts';
 import { ReadBatchBuilder, type ReadRows, type RoutedRequest } from '../requests/batch.ts';
@@ -373,6 +373,9 @@ function deliverRow(
       const lane = node.forwarded;
       lane.push(row.status, row.revision, bytes, row.at, row.bytes);
       requester.complete(slot, lane, lane.count - 1);
+      const hasRunAway =
+        row.status === STATUS.SCRIPT_WORK_LIMIT || row.status === STATUS.SCRIPT_MEMORY_LIMIT;
+      if (hasRunAway) node.scriptCosts.beWary();
       break;
     }
     case ROW_KIND.REFUSED:

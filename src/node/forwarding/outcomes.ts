@@ -135,8 +135,8 @@ function endNativeRequests(node: NodeState, { count, requester, slot }: Rows): v
 
 /** Parks the open requests, none of which has had an effect (rules 2 and 3). */
 function routeAgain(node: NodeState, group: Group, { outstanding }: ForwardStream): void {
-  const { connections, config } = node;
-  const expiredAt = connections.micros - config.requestTimeoutMs * 1000;
+  const { connections, scriptCosts } = node;
+  const expiredAt = connections.micros - scriptCosts.patienceMs() * 1000;
   const lastRun = new Map<Requester, number>();
   const again = [];
   for (const batch of outstanding) {

@@ -5,11 +5,11 @@ import { raft } from '../../core/raft/step.ts';
 import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
-import { initStore, type StoreState } from '../../core/store/state.ts';
+import { initStore, type ScriptServices, type StoreState } from '../../core/store/state.ts';
 import type { Configuration, RecoveredGroup } from '../../core/types.ts';
 import { guaranteedDurability } from '../../core/wal/queue.ts';
 import { usedBytes } from '../../core/wal/state.ts';
-import { type Group, newGroup } from '../group.ts';
+import { type Group, isLeading, newGroup } from '../group.ts';
 import { findGroup, type NodeState } from '../state.ts';
 import { loggedBytes } from '../storage/log-limits.ts';
 
@@ -21,7 +21,20 @@ export function newStore(node: NodeState, group: GroupId): StoreState {
   const allocate = (bytes: number): Uint8Array => memory.allocate(bytes);
   const { keyLookup } = memory;
   const config = { group, allocate, keyLookup, regionBytes, expiredPerEntryMax, preimageBytesMax };
-  return initStore(config, node.storeBudget);
+  return initStore({ ...config, scripts: scriptServices(node, group) }, node.storeBudget);
+}
+
+/** Every replica runs the scripts of an entry, and only the leader logs their lines. */
+function scriptServices(node: NodeState, id: GroupId): ScriptServices {
+  const { scripts } = node.ports;
+  return {
+    engine: scripts.engine,
+    ran: (args, work, isLogged) => node.scriptCosts.ran(args, work, isLogged),
+    log(level, line, isLogged) {
+      const group = findGroup(node, id);
+      if (!isLogged || (group !== null && isLeading(group))) scripts.log(level, line);
+    },
+  };
 }
 
 /** Starts to open a group's snapshot files. `mark`: the index of the WAL's newest snapshot mark. */

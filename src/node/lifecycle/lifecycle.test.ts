@@ -12,6 +12,7 @@ import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { REQUEST } from '../../core/protocol/wire.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { luaEngine } from '../../lua/index.ts';
 import type { LifecycleState } from '../charts/lifecycle.ts';
 import { NO_ACCESS } from '../clients/logins.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../config.ts';
@@ -196,6 +197,7 @@ function newNode() {
   const nothing = (): void => {};
   const ports: NodePorts = {
     access: NO_ACCESS,
+    scripts: { engine: luaEngine(), log() {} },
     disk: { submit: (ticket) => tickets.push(ticket), freeBytes: () => 1e9 },
     net: {
       keepsBytes: true,

@@ -8,7 +8,7 @@ import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
-import { COMMAND, type Command, hasFlag, lastKey } from '../../core/commands/row.ts';
+import { COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../../core/commands/row.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
@@ -23,6 +23,9 @@ const LINE_WORK = 4 * WORK.KEY;
 /** What a request costs more than GET and PUT, which have a fast path. */
 const SLOW_PATH_WORK = 3 * WORK.KEY;
 const SHORT_PATTERN_BYTES = 64;
+const WORD_WORK = 16 * WORK.STEP;
+/** For each byte of a script. */
+const COMPILE_WORK = 16 * WORK.STEP;
 
 export class Estimator {
   readonly #sizes = new ValueSizes();
@@ -130,7 +133,8 @@ export class Estimator {
       const command = list.next();
       this.#key.database = list.database;
       const isSlow = hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW);
-      work += isSlow ? openWorkMax : WORK.KEY + this.#commandWork(node, command, list.args);
+      if (command.group === 'scripting') work += scriptWork(node, command, list.args);
+      else work += isSlow ? openWorkMax : WORK.KEY + this.#commandWork(node, command, list.args);
     }
     list.end();
     return work + restWork(work, openWorkMax, list.commands);
@@ -138,7 +142,8 @@ export class Estimator {
 
   #commandWork(node: NodeState, command: Command, args: Arguments): number {
     const [first, , step] = command.keys;
-    if (first === 0) return 0;
+    const counted = countedKeys(command, args) ?? 0;
+    if (first === 0) return WORK.KEY * counted;
     const last = lastKey(command, args);
     const keys = Math.floor((last - first) / step) + 1;
     const sizes = this.#sizes;
@@ -153,7 +158,7 @@ export class Estimator {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
-    return WORK.KEY * (keys - 1) + total + grown;
+    return WORK.KEY * (keys + counted - 1) + total + grown;
   }
 
   /**
@@ -175,6 +180,12 @@ export class Estimator {
     }
     return 0;
   }
+}
+
+/** A source may have to be compiled, and a word becomes a Lua string or is looked up. */
+function scriptWork({ scriptCosts }: NodeState, command: Command, args: Arguments): number {
+  if (hasFlag(command, COMMAND.SCRIPT)) return scriptCosts.estimate(args) + WORD_WORK * args.count;
+  return WORK.KEY * args.count + COMPILE_WORK * args.spanBytes;
 }
 
 /** The keys of a request whose estimate was cut short. */

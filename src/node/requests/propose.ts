@@ -10,7 +10,7 @@ import { ENTRY_KIND } from '../../core/entry.ts';
 import { addOrigin } from '../../core/forward/origins.ts';
 import { lastIndex } from '../../core/raft/log.ts';
 import type { Refusal } from '../../core/raft/out.ts';
-import { ENTRY_BODY_BYTES_MAX, isRead } from '../../core/types.ts';
+import { ENTRY_BODY_BYTES_MAX, isRead, OPERATION } from '../../core/types.ts';
 import type { Group } from '../group.ts';
 import { noteStage } from '../metrics/stages.ts';
 import { isTied } from '../repair/hash-checks.ts';
@@ -24,14 +24,22 @@ import { hasLogSpace, hasQueueSpace } from '../storage/log-limits.ts';
 import type { ReadRows, RoutedRequest, Rows, WriteBatch } from './batch.ts';
 import { areReadsBlocked, takeUnblockedReads } from './blocked-reads.ts';
 import { lastEntry, markProposed, noteEntry, refuse, refuseOne } from './requester.ts';
-import { spaceOperation } from './transactions.ts';
+import { hasScripts, spaceOperation, withoutGrowth } from './transactions.ts';
 
 /** Adds a request to the turn's batch, or refuses it. A read keeps its place among the writes. */
 export function addToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
   const code = refusalOf(node, group, request);
   if (code === null) appendToBatch(node, group, request);
-  else refuseOne(node, request.requester, request.slot, code);
+  else if (code === 'DISK_FULL' && mayTryScripts(node, group, request)) {
+    appendToBatch(node, group, withoutGrowth(request));
+  } else refuseOne(node, request.requester, request.slot, code);
 }
+
+/** Only apply can tell whether a script frees space or needs more. */
+const mayTryScripts = (node: NodeState, group: Group, request: RoutedRequest): boolean =>
+  hasScripts(request) &&
+  spaceRefusal(node, group, OPERATION.DELETE) === null &&
+  levelRefusal(group, request) === null;
 
 export function appendToBatch(node: NodeState, group: Group, request: RoutedRequest): void {
   const { source, at, bytes, requester, slot } = request;
@@ -130,11 +138,11 @@ function exceededLimit(node: NodeState, group: Group, bytes: number): Limit | nu
  * requests would end as UNCERTAIN and be retried, so the leader would do more and more abandoned
  * work.
  */
-function isBacklogged({ now, config }: NodeState, { raft, proposals }: Group): boolean {
+function isBacklogged({ now, scriptCosts }: NodeState, { raft, proposals }: Group): boolean {
   const { waiting, lastTimedOut } = proposals;
   const isBehindTimedOut = lastTimedOut !== null && lastTimedOut.index > raft.commitIndex;
   if (isBehindTimedOut && lastTimedOut.term === raft.currentTerm) return true;
-  return waiting.length > 0 && (now - waiting[0]!.since) * 2 >= config.requestTimeoutMs;
+  return waiting.length > 0 && now - waiting[0]!.since >= scriptCosts.patienceMs(0.5);
 }
 
 /** Null: accepted. */

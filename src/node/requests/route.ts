@@ -24,6 +24,7 @@ import { ageOf } from './freshness.ts';
 import { park, requestOf, takeParked } from './park.ts';
 import { addToBatch } from './propose.ts';
 import { refuseOne } from './requester.ts';
+import { isForAllGroups, partsOf, withSources } from './script-groups.ts';
 import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 
@@ -91,10 +92,14 @@ function routeCommand(
   }
   count(node, operation);
   const flags = node.connections.out.requests.flags[row]!;
-  if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, request);
+  const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
+  const whole = mayNeedOthers ? withSources(node, group, request) : request;
+  if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, whole);
   else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
-  } else execute(node, group, request);
+  } else if (mayNeedOthers && isForAllGroups(request)) {
+    for (const each of partsOf(node.groups, group, request)) execute(node, each.group, each.part);
+  } else execute(node, group, whole);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
 

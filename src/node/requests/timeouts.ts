@@ -17,7 +17,7 @@ const SWEEP_MS = 100;
 export function expireRequests(node: NodeState): void {
   if (node.phase !== 'serving' || node.now < node.nextSweep) return;
   node.nextSweep = millis(node.now + SWEEP_MS);
-  const before = node.now - node.config.requestTimeoutMs;
+  const before = node.now - node.scriptCosts.patienceMs();
   for (const group of node.groups) expireGroup(node, group, before);
   expireForwards(node, before);
   node.served.forgetSilent(node.now - node.config.forwardIdleMs);

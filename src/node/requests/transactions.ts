@@ -1,7 +1,7 @@
 /** What a node must know about a transaction or a list of commands before the store runs it. */
 
 import type { GroupId } from '../../base/units.ts';
-import { newCommandView, readCommand } from '../../core/command.ts';
+import { COMMAND_FLAG, FLAGS_AT, newCommandView, readCommand } from '../../core/command.ts';
 import { ListReader } from '../../core/commands/list.ts';
 import { COMMAND, hasFlag, someKey } from '../../core/commands/row.ts';
 import type { Ring } from '../../core/router/ring.ts';
@@ -20,7 +20,7 @@ function readerOf({ source, at, bytes }: RoutedRequest): TxReader {
 }
 
 /** The payload is valid, unless a peer has forwarded a bad one. */
-function listOf({ source, at, bytes }: RoutedRequest): ListReader | null {
+export function listOf({ source, at, bytes }: RoutedRequest): ListReader | null {
   const view = newCommandView();
   const list = new ListReader();
   readCommand(source, at, at + bytes, view);
@@ -48,7 +48,8 @@ export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | n
       return null;
     }
   }
-  return [...owners][0]!;
+  // Sessions are routed like the empty key too.
+  return [...owners][0] ?? ring.ownerOf(request.source, 0, 0);
 }
 
 /** The group of the transaction's keys. Null: they belong to several. */
@@ -68,6 +69,23 @@ export function ownerOfTransaction(ring: Ring, request: RoutedRequest): GroupId 
     }
   }
   return owner ?? first;
+}
+
+/** Whether the request runs or loads a script. */
+export function hasScripts(request: RoutedRequest): boolean {
+  const list = request.operation === OPERATION.COMMANDS ? listOf(request) : null;
+  if (list === null) return false;
+  list.skipConditions();
+  for (let left = list.commands; left > 0; left--)
+    if (list.next().group === 'scripting') return true;
+  return false;
+}
+
+/** A copy of the request with the flag NO_GROWTH. */
+export function withoutGrowth(request: RoutedRequest): RoutedRequest {
+  const source = new Uint8Array(request.source.subarray(request.at, request.at + request.bytes));
+  source[FLAGS_AT]! |= COMMAND_FLAG.NO_GROWTH;
+  return { ...request, source, at: 0 };
 }
 
 function onlyFrees(list: ListReader | null): boolean {

@@ -5,6 +5,7 @@
  * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts.
  */
 import type { Draft } from '../draft.ts';
+import { scriptRows } from '../scripts/rows.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { KEY_ROWS } from './keys.ts';
@@ -19,13 +20,23 @@ interface Row {
   readonly nameWords: number;
 }
 
+const SCRIPT_ROWS = scriptRows((words) => {
+  const { access, run, nameWords } = rowOf(words)!;
+  const name = words.slice(0, nameWords).map(upper).join('|');
+  return { name, isWrite: access === 'write', run: (it) => run(it, ...words.slice(nameWords)) };
+});
+
 export const ROWS: ReadonlyMap<string, Row> = new Map(
-  Object.entries({ ...STRING_ROWS, ...KEY_ROWS, ...EXPIRY_ROWS, ...BITMAP_ROWS }).map(
-    ([name, [arity, access, run]]) => [
-      name,
-      { arity, access, run, nameWords: name.split(' ').length },
-    ],
-  ),
+  Object.entries({
+    ...SCRIPT_ROWS,
+    ...STRING_ROWS,
+    ...KEY_ROWS,
+    ...EXPIRY_ROWS,
+    ...BITMAP_ROWS,
+  }).map(([name, [arity, access, run]]) => [
+    name,
+    { arity, access, run, nameWords: name.split(' ').length },
+  ]),
 );
 
 /** Null for an unknown command or a wrong number of words. */

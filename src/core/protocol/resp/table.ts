@@ -2,7 +2,7 @@
 import { type Arguments, QUOTED_BYTES_MAX } from '../../commands/arguments.ts';
 import { CommandIndex, hasArity } from '../../commands/lookup.ts';
 import { error, type Reply, refusal, wrongArity } from '../../commands/replies.ts';
-import { COMMAND, hasFlag } from '../../commands/row.ts';
+import { COMMAND, hasFlag, hasKeys } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { ACL_COMMANDS } from './commands/acl.ts';
 import { CLIENT_COMMANDS } from './commands/clients.ts';
@@ -10,7 +10,7 @@ import { describingCommands } from './commands/command.ts';
 import { CONFIG_COMMANDS } from './commands/config.ts';
 import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
-import { SERVER_COMMANDS } from './commands/server.ts';
+import { LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
 import { helpCommands } from './help.ts';
 import type { AnyCommand } from './local.ts';
@@ -21,6 +21,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...CONNECTION_COMMANDS,
   ...CLIENT_COMMANDS,
   ...SERVER_COMMANDS,
+  ...LOCAL_SCRIPT_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
   ...ACL_COMMANDS,
@@ -36,7 +37,7 @@ const INDEX: CommandIndex<NonNullable<AnyCommand['translate']>> = new CommandInd
 const KEYLESS_WORDS_MAX = 65_536;
 
 const KEY_READERS: ReadonlySet<string> = new Set(
-  COMMANDS.filter((row) => hasFlag(row, COMMAND.READS) && row.keys[0] > 0).map(({ name }) => name),
+  COMMANDS.filter((row) => hasFlag(row, COMMAND.READS) && hasKeys(row)).map(({ name }) => name),
 );
 
 /** Whether the command only reads the keys that it names. */
@@ -57,7 +58,7 @@ export function findCommand(args: Arguments): AnyCommand | Reply {
 
 function faultOf(command: AnyCommand, args: Arguments): Reply | null {
   if (!hasArity(command, args)) return wrongArity(command.name);
-  const isTooLong = args.count > KEYLESS_WORDS_MAX && command.keys[0] === 0;
+  const isTooLong = args.count > KEYLESS_WORDS_MAX && !hasKeys(command);
   return isTooLong ? refusal('TRANSACTION_TOO_LARGE') : null;
 }
 

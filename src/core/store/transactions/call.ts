@@ -2,20 +2,27 @@
 
 import type { Arguments } from '../../commands/arguments.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
-import type { Translation } from '../../commands/row.ts';
 import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
 import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
+import type { ScriptCall } from '../scripts/callable.ts';
+import type { ScriptRunner } from '../scripts/runner.ts';
 import type { Draft, DraftKey } from './draft.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
 
-export class StoreCall implements Translation, KeySpace {
-  readonly args: Arguments;
+export class StoreCall implements ScriptCall, KeySpace {
+  /** The words of the running command, which may be a script's. */
+  args: Arguments;
+  isInScript = false;
+  /** Set while a script runs. */
+  clockMs = 0;
+  /** The first request sets it. */
+  runner: ScriptRunner | null = null;
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();
@@ -36,6 +43,14 @@ export class StoreCall implements Translation, KeySpace {
     return this.#draft.database;
   }
 
+  get scripts(): ScriptRunner {
+    return this.runner!;
+  }
+
+  select(database: number): void {
+    this.#draft.database = database;
+  }
+
   begin(seed: number): void {
     this.#random = seed | 0;
   }
@@ -43,6 +58,7 @@ export class StoreCall implements Translation, KeySpace {
   /** Frees what a large request has left. */
   end(): void {
     this.payload.clear();
+    this.scripts.end();
     this.out.arena.rewind();
     this.rows.beginRows(NONE, 0);
   }
@@ -105,6 +121,6 @@ export class StoreCall implements Translation, KeySpace {
     draft.workBytes += bytes;
     if (draft.workBytes > TX_WORK_BYTES_MAX) return false;
     draft.budget.spent += bytes;
-    return true;
+    return !this.isInScript || !draft.budget.isSpent;
   }
 }

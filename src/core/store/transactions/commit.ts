@@ -22,9 +22,12 @@ import { copyValue } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
 
-/** The quota refuses only a transaction that raises the logical bytes. */
-export function exceedsQuota(state: StoreState, { addedBytes }: Draft): boolean {
-  return addedBytes > 0 && logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
+export const addsData = ({ addedBytes, scriptBytes }: Draft): boolean => addedBytes > scriptBytes;
+
+/** The quota refuses only a transaction that raises the logical bytes of the keys. */
+export function exceedsQuota(state: StoreState, draft: Draft): boolean {
+  const allowedBytes = state.settings!.quotaBytes + draft.marginBytes;
+  return addsData(draft) && logicalBytes(state) + draft.addedBytes > allowedBytes;
 }
 
 /**

@@ -67,6 +67,10 @@ export class Draft {
   flushed = 0;
   /** What the commit adds to the group's logical bytes. */
   addedBytes = 0;
+  /** The part of it that belongs to loaded scripts, which have their own rule. */
+  scriptBytes = 0;
+  /** How far the commit may exceed the quota. */
+  marginBytes = 0;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
@@ -115,6 +119,8 @@ export class Draft {
     this.isChanged = false;
     this.flushed = 0;
     this.addedBytes = 0;
+    this.scriptBytes = 0;
+    this.marginBytes = 0;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
     this.hits = 0;

@@ -5,7 +5,7 @@ import type { DraftKey } from './draft.ts';
 export const PHASE = { IDLE: 0, DRAFT: 1, COMMIT: 2 } as const;
 
 /** How a run of steps or commands has ended. */
-export const RUN = { DONE: 0, PAUSED: 1, TOO_LARGE: 2 } as const;
+export const RUN = { DONE: 0, PAUSED: 1, TOO_LARGE: 2, OUT_OF_FUEL: 3, OUT_OF_MEMORY: 4 } as const;
 
 export class Progress {
   phase: number = PHASE.IDLE;
@@ -19,6 +19,8 @@ export class Progress {
   /** The rest is only for commands that run from their words. */
   isWords = false;
   isRead = false;
+  /** COMMAND_FLAG.NO_GROWTH is set. */
+  mustNotGrow = false;
   commandsLeft = 0;
   /** Writes the reply of the command whose steps are running. */
   reply: Reply | null = null;
@@ -29,5 +31,6 @@ export class Progress {
     this.conditions = 0;
     this.skipped = 0;
     this.isWords = isWords;
+    this.mustNotGrow = false;
   }
 }

@@ -1,12 +1,14 @@
 /** Compares transactions and commands with the reference store. Some have a wrong byte. */
 import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
+import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { ROWS } from '../../../../sim/check/reference/words/table.ts';
 import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
 import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
 import { drawTransaction } from '../../../../sim/run/random-transactions.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
+import { COMMAND_FLAG } from '../../command.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
 import { TX } from '../../transaction.ts';
@@ -14,7 +16,9 @@ import { encodeTransaction } from '../../transaction-objects.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
 import { dump, GROUP, pageIn, Replica, rowsIn, SETTINGS, textOf } from '../fixture.ts';
-import { logicalBytes } from '../state.ts';
+import { logicalBytes, recordsDigest } from '../state.ts';
+
+const { NO_GROWTH } = COMMAND_FLAG;
 
 const NO_SESSION = {
   flags: 0,
@@ -84,7 +88,14 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
   for (let n = 0; n < 1_500; n++) {
     const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
     const isWrite = stream.permille(800);
-    const setting = { prefix: '{k}', wall, revisions: new Map(), mayFlush: true, isOneGroup: true };
+    const setting = {
+      prefix: '{k}',
+      wall,
+      revisions: new Map(),
+      mayFlush: true,
+      isOneGroup: true,
+      scriptPermille: 0,
+    };
     const value = encodeCall(drawCall(stream, setting, isWrite));
     if (stream.permille(100)) value[stream.below(value.length)] = stream.pick([0, 1, 2, 16, 255]);
     const text = textOf(value);
@@ -110,10 +121,56 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
   expect(statuses.has(STATUS.QUOTA_EXCEEDED)).toBe(quotaBytes < SETTINGS.quotaBytes);
 });
 
+test.each([
+  { quotaBytes: 6_000, groupCount: 1 },
+  { quotaBytes: SETTINGS.quotaBytes, groupCount: GROUP + 1 },
+])('scripts with %j, under any rights', (own) => {
+  const stream = new Streams(`${own.quotaBytes}`).stream('scripts');
+  const settings = { ...SETTINGS, ...own, scriptBudget: 100_000 };
+  const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY });
+  const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
+  const isOneGroup = own.groupCount === 1;
+  const prefix = [...'kabcdefgh']
+    .map((it) => `{${it}}`)
+    .find((it) => reference.owns?.(it) ?? true)!;
+  const statuses = new Set<number>();
+  const sent = new Set<string>();
+  for (let n = 0; n < 1_000; n++) {
+    const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
+    const isWrite = stream.permille(800);
+    const setting = { prefix, wall, revisions: new Map(), mayFlush: true, isOneGroup };
+    const drawn = drawCall(stream, { ...setting, scriptPermille: 700 }, isWrite);
+    const value = encodeCall(drawn, stream.pick(['', '', '', ...RIGHTS.keys()]));
+    const text = textOf(value);
+    const write = { operation: OPERATION.COMMANDS, flags: stream.permille(100) ? NO_GROWTH : 0 };
+    if (isWrite) reference.beginEntry({ term: 1, stamp: wall });
+    const expected = isWrite
+      ? reference.apply({ ...NO_SESSION, ...write, value: text })
+      : reference.readCommands(text);
+    const actual = isWrite
+      ? replica.one({ ...write, value }, wall)
+      : replica.read([{ operation: OPERATION.READ_COMMANDS, value }])[0]!;
+    const from = !isWrite && actual.status === STATUS.VALUE ? REPLIES_AT - 4 : 0;
+    const compared = { ...expected, value: expected.value!.slice(from) };
+    expect({ ...actual, value: actual.value.slice(from) }, JSON.stringify(text)).toEqual(compared);
+    expect(recordsDigest(replica.state)).toEqual(reference.keys.digest);
+    statuses.add(actual.status);
+    for (const { words } of drawn.commands) sent.add(words[0] === 'SCRIPT' ? words[1]! : words[0]!);
+  }
+  checkWholeStore(replica.state);
+  expect([...statuses]).toEqual(
+    expect.arrayContaining([STATUS.SCRIPT_WORK_LIMIT, STATUS.DISK_FULL]),
+  );
+  expect(statuses.has(STATUS.QUOTA_EXCEEDED)).toBe(isOneGroup);
+  const all = ['EVAL', 'EVALSHA', 'EVAL_RO', 'EVALSHA_RO', 'LOAD', 'EXISTS', 'FLUSH'];
+  expect([...sent]).toEqual(expect.arrayContaining(all));
+});
+
 test('the reference knows every command on keys, and the workload sends it', () => {
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.CATALOG));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   expect([...ROWS.keys()].sort()).toEqual(names.sort());
-  const isSent = (name: string) => TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
+  const isSent = (name: string) =>
+    /^(EVAL|SCRIPT)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);
 });

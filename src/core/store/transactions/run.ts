@@ -8,6 +8,7 @@
 import { equalBytes, putU32BE } from '../../../base/bytes.ts';
 import { WORK } from '../../budget.ts';
 import type { CommandView } from '../../command.ts';
+import type { Reply } from '../../commands/replies.ts';
 import type { ResultLane } from '../../results.ts';
 import {
   ALL_DATABASES,
@@ -21,7 +22,8 @@ import {
 import { OPERATION, STATUS } from '../../types.ts';
 import { isAtCommandsLevel } from '../databases.ts';
 import type { StoreState } from '../state.ts';
-import { commit, endDraft, exceedsQuota } from './commit.ts';
+import type { StoreCall } from './call.ts';
+import { addsData, commit, endDraft, exceedsQuota } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { hasValue } from './draft-values.ts';
@@ -101,9 +103,27 @@ export function pushFailedCondition(
 export function mayCommit(state: StoreState, run: number, lane: ResultLane): boolean {
   const { draft, progress } = state.scratch.transaction;
   if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
+  else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
+  else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
+  else if (progress.mustNotGrow && addsData(draft)) lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
   else progress.phase = PHASE.COMMIT;
   return progress.phase === PHASE.COMMIT;
+}
+
+/** Translates the words in `call.args`, and makes their steps the next ones. Returns the reply. */
+export function beginSteps(context: TxContext, translate: (call: StoreCall) => Reply): Reply {
+  const { call, draft, rows, progress, budget } = context;
+  const { payload } = call;
+  // The draft refers to the steps of earlier commands, so these are appended.
+  const { used, count } = payload;
+  call.targetDatabase = draft.database;
+  const reply = translate(call);
+  progress.stepsLeft = payload.count - count;
+  budget.spent += payload.used - used;
+  context.command.beginAt(payload.bytes, used, payload.used);
+  rows.used = 0;
+  return reply;
 }
 
 /** Runs the steps that are left. Stops as soon as the result or the work exceeds its limit. */

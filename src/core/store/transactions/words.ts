@@ -6,19 +6,26 @@
 import { putU32BE } from '../../../base/bytes.ts';
 import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
-import type { CommandView } from '../../command.ts';
+import { COMMAND_FLAG, type CommandView } from '../../command.ts';
 import { CONDITION_KIND } from '../../commands/list.ts';
 import { COMMAND } from '../../commands/row.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
+import { ScriptRunner } from '../scripts/runner.ts';
 import type { StoreState } from '../state.ts';
 import { commit, endDraft } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { PHASE, RUN } from './progress.ts';
-import { continueTransaction, mayCommit, pushFailedCondition, runSteps } from './run.ts';
+import {
+  beginSteps,
+  continueTransaction,
+  mayCommit,
+  pushFailedCondition,
+  runSteps,
+} from './run.ts';
 
 const NONE = new Uint8Array(0);
 
@@ -26,7 +33,7 @@ const NONE = new Uint8Array(0);
 export function runWords(
   state: StoreState,
   bytes: Uint8Array,
-  { operation, valueAt, valueBytes }: CommandView,
+  { operation, flags, valueAt, valueBytes }: CommandView,
   lane: ResultLane,
 ): void {
   const context = state.scratch.transaction;
@@ -46,6 +53,8 @@ export function runWords(
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);
   progress.isRead = isRead;
+  progress.mustNotGrow = (flags & COMMAND_FLAG.NO_GROWTH) !== 0;
+  call.runner ??= new ScriptRunner(state);
   progress.commandsLeft = list.commands;
   continueWords(state, lane);
 }
@@ -109,6 +118,7 @@ function runCommands(context: TxContext): number {
     if (progress.reply === null) {
       if (budget.isSpent) return RUN.PAUSED;
       beginCommand(context);
+      if (call.scripts.stop !== RUN.DONE) return call.scripts.stop;
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
     if (progress.reply !== null) {
@@ -126,22 +136,12 @@ function runCommands(context: TxContext): number {
 
 /** Runs the next command, or prepares its steps and its reply. */
 function beginCommand(context: TxContext): void {
-  const { list, call, draft, rows, progress, budget } = context;
-  const { args, payload, out } = call;
+  const { list, call, draft, progress, budget } = context;
+  const { args, out } = call;
   const command = list.next();
   draft.database = list.database;
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
-  if (command.run !== null) {
-    command.run(args, call, out);
-    return;
-  }
-  // The draft refers to the steps of earlier commands, so these are appended.
-  const { used, count } = payload;
-  call.targetDatabase = draft.database;
-  progress.reply = command.translate!(call);
-  progress.stepsLeft = payload.count - count;
-  budget.spent += payload.used - used;
-  context.command.beginAt(payload.bytes, used, payload.used);
-  rows.used = 0;
+  if (command.run !== null) command.run(args, call, out);
+  else progress.reply = beginSteps(context, command.translate!);
 }

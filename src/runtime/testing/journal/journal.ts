@@ -46,6 +46,7 @@ export function tappedPorts(
   digest: OutputDigest,
 ): NodePorts {
   const { disk, net, memory, entropy, access } = ports;
+  const { engine } = ports.scripts;
   return {
     memory,
     access: {
@@ -53,6 +54,20 @@ export function tappedPorts(
       report: (event, address) => access.report(event, address),
       usersChanged: (names) => access.usersChanged(names),
       arePeersProtected: () => ask(() => Number(access.arePeersProtected())) === 1,
+    },
+    scripts: {
+      log: (level, line) => ports.scripts.log(level, line),
+      engine: {
+        compile: (script) => engine.compile(script),
+        run: (run, host, out) => engine.run(run, host, out),
+        get fuelUsed() {
+          return engine.fuelUsed;
+        },
+        // It depends on the engine's cache, and decides where a turn ends.
+        get localFuel() {
+          return ask(() => engine.localFuel);
+        },
+      },
     },
     entropy: { word: () => ask(() => entropy.word()) },
     disk: {

@@ -6,6 +6,7 @@
  */
 
 import { millis } from '../../../base/units.ts';
+import { luaEngine } from '../../../lua/index.ts';
 import { NO_ACCESS } from '../../../node/clients/logins.ts';
 import type { NodeConfig } from '../../../node/config.ts';
 import type { NodeDriver, NodePorts } from '../../../node/contract.ts';
@@ -76,6 +77,7 @@ function silentPorts(): NodePorts {
     memory: { allocate: (bytes) => new Uint8Array(bytes), keyLookup: null },
     entropy: { word: none },
     access: NO_ACCESS,
+    scripts: { engine: luaEngine(), log: nothing },
     disk: { submit: nothing, freeBytes: none },
     net: {
       keepsBytes: false,

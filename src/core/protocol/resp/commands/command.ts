@@ -3,7 +3,15 @@ import { Glob } from '../../../../base/glob.ts';
 import { Arguments, latin1Bytes } from '../../../commands/arguments.ts';
 import { type CommandIndex, type Entry, hasArity } from '../../../commands/lookup.ts';
 import { error, SYNTAX_ERROR } from '../../../commands/replies.ts';
-import { COMMAND, LOCAL, NO_KEY, SLOW, someKey } from '../../../commands/row.ts';
+import {
+  COMMAND,
+  countedKeys,
+  hasKeys,
+  LOCAL,
+  NO_KEY,
+  SLOW,
+  someKey,
+} from '../../../commands/row.ts';
 import type { RespWriter } from '../../../commands/writer.ts';
 import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../local.ts';
 import { type Argument, argumentsOf } from '../syntax.ts';
@@ -44,7 +52,8 @@ const namesOf = (facts: Readonly<Record<string, unknown>>): string[] =>
   Object.keys(facts).filter((name) => facts[name]);
 
 /** Its words are few, and name at most one key. */
-const isFast = ({ flags, arity, keys }: Described): boolean =>
+const isFast = ({ flags, arity, keys, group }: Described): boolean =>
+  group !== 'scripting' &&
   (flags & (ADMIN | COMMAND.SPANS_KEYS | COMMAND.EXPANDS | COMMAND.BLOCKS)) === 0 &&
   arity > 0 &&
   keys[0] === keys[1];
@@ -56,16 +65,19 @@ function flagsOf(command: Described): string[] {
     readonly: flags & COMMAND.READS,
     denyoom: flags & COMMAND.GROWS,
     admin: flags & ADMIN,
-    noscript: flags & (ADMIN | COMMAND.CONNECTION),
+    noscript: flags & (ADMIN | COMMAND.CONNECTION) || command.group === 'scripting',
     blocking: flags & COMMAND.BLOCKS,
     loading: flags & LOCAL,
     stale: flags & LOCAL,
     fast: isFast(command),
+    no_mandatory_keys: flags & COMMAND.SCRIPT,
+    movablekeys: command.keys.length > 3,
   });
 }
 
 function categoriesOf(command: Described): string[] {
   const { flags, group, arity } = command;
+  if (group === 'scripting') return ['@slow', '@scripting'];
   const own = group in GROUP_CATEGORIES ? GROUP_CATEGORIES[group]! : group;
   const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
   const categories = namesOf({
@@ -105,16 +117,20 @@ function writeSearch(out: RespWriter, type: string, spec: Readonly<Record<string
 }
 
 function writeKeySpecifications(out: RespWriter, command: Described): void {
-  const [first, last, keystep] = command.keys;
-  out.set(first === 0 ? 0 : 1);
-  if (first === 0) return;
-  out.map(3);
-  out.string('flags');
-  writeStatuses(out, keyFlagsOf(command));
-  out.string('begin_search');
-  writeSearch(out, 'index', { index: first });
-  out.string('find_keys');
-  writeSearch(out, 'range', { lastkey: last < 0 ? last : last - first, keystep, limit: 0 });
+  const [first, last, keystep, numkeys = 0] = command.keys;
+  const write = (index: number, type: string, spec: Readonly<Record<string, number>>): void => {
+    out.map(3);
+    out.string('flags');
+    writeStatuses(out, keyFlagsOf(command));
+    out.string('begin_search');
+    writeSearch(out, 'index', { index });
+    out.string('find_keys');
+    writeSearch(out, type, spec);
+  };
+  out.set(Number(first > 0) + Number(numkeys > 0));
+  const lastkey = last < 0 ? last : last - first;
+  if (first > 0) write(first, 'range', { lastkey, keystep, limit: 0 });
+  if (numkeys > 0) write(numkeys, 'keynum', { keynumidx: 0, firstkey: 1, keystep: 1 });
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
@@ -123,7 +139,7 @@ function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
   out.string(command.name);
   out.integer(command.arity);
   writeStatuses(out, flagsOf(command));
-  for (const number of command.keys) out.integer(number);
+  for (let n = 0; n < 3; n++) out.integer(command.keys[n]!);
   writeStatuses(out, categoriesOf(command));
   // Tips are for clients of a Redis Cluster.
   out.set(0);
@@ -187,9 +203,13 @@ const getKeys =
     const words = Arguments.of(Array.from({ length: args.count - 2 }, (_, n) => args.view(n + 2)));
     const command = index().find(words);
     if (command === null) return error('ERR Invalid command specified');
-    if (command.keys[0] === 0) return error('ERR The command has no key arguments');
+    if (!hasKeys(command)) return error('ERR The command has no key arguments');
     if (!hasArity(command, words))
       return error('ERR Invalid number of arguments specified for command');
+    // Redis finds no keys in a script whose number of keys is wrong.
+    if (countedKeys(command, words) === null && command.group !== 'scripting') {
+      return error('ERR Invalid arguments specified for command');
+    }
     const keys: number[] = [];
     someKey(command, words, (_, word) => {
       keys.push(word);

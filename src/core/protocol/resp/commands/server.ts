@@ -31,6 +31,13 @@ const functionFlush: Answer = ({ args }) => {
   return wrongSubcommand(args, 'FUNCTION');
 };
 
+const NOT_BUSY = error('NOTBUSY No scripts in execution right now.');
+
+// biome-ignore format: a table
+export const LOCAL_SCRIPT_COMMANDS = localCommands('scripting', [
+  ['SCRIPT|KILL', 2, LOCAL, NO_KEY, () => NOT_BUSY, 'Fails: a script ends by itself at its budget'],
+]);
+
 // biome-ignore format: a table
 export const SERVER_COMMANDS = localCommands('server', [
   ['INFO [section ...]', -1, LOCAL, NO_KEY, info, 'Describes the node'],

@@ -10,7 +10,7 @@
 import { type Arguments, latin1, latin1Bytes } from '../../../commands/arguments.ts';
 import { CONDITION_KIND } from '../../../commands/list.ts';
 import { error, OK, REPLIES, type Reply, refusal } from '../../../commands/replies.ts';
-import { someKey } from '../../../commands/row.ts';
+import { COMMAND, hasFlag, someKey } from '../../../commands/row.ts';
 import { CONDITION, hasTarget, TX, TX_COMMAND_BYTES, usesKey } from '../../../transaction.ts';
 import { STATUS } from '../../../types.ts';
 import type { Answer, AnyCommand } from '../local.ts';
@@ -99,6 +99,10 @@ export function guardWords(call: Call, watched: Watch, command: AnyCommand): Rep
     }
     return false;
   });
+  // A script may use keys that it does not declare.
+  for (const [name, revision] of hasFlag(command, COMMAND.SCRIPT) ? watched.revisions : []) {
+    if (revision === 0) missing.add(name);
+  }
   if (missing.size === 0) return REPLIES;
   for (const name of missing) addCondition(call, name, CONDITION_KIND.OBSERVED, 0);
   call.blocks = true;

@@ -1,0 +1,110 @@
+/**
+ * The scripts that workloads send, each with its meaning as a function. So the reference store needs
+ * no Lua, and shares no bug with the engine.
+ */
+import { STATUS } from '../../../../src/core/types.ts';
+import { ErrorReply, type Reply } from '../words/row.ts';
+
+/** What a script sees. `call` throws the ErrorReply of a command that fails. */
+export interface Scope {
+  readonly keys: readonly string[];
+  readonly argv: readonly string[];
+  call(...words: string[]): Reply;
+}
+
+/** Thrown when a script exceeds a limit. The whole request then gets this status. */
+export class Stopped {
+  readonly status: number;
+
+  constructor(status: number) {
+    this.status = status;
+  }
+}
+
+/** A Lua error names the script and the line. A returned error does not. */
+export class Returned extends ErrorReply {}
+
+export interface Known {
+  readonly source: string;
+  /** Null: it does not compile, with this error. */
+  readonly run: ((scope: Scope) => Reply) | null;
+  readonly error?: string;
+}
+
+const WRITE = "redis.call('set', KEYS[1], 'x')";
+
+const stopping =
+  (status: number) =>
+  ({ call, keys }: Scope): never => {
+    call('SET', keys[0]!, 'x');
+    throw new Stopped(status);
+  };
+
+function protectedCall({ call, argv }: Scope): Reply {
+  try {
+    return call(...argv);
+  } catch (error) {
+    throw error instanceof ErrorReply ? new Returned(error.text) : error;
+  }
+}
+
+const command = ({ call, argv }: Scope): Reply => call(...argv);
+
+export const FAMILY = {
+  call: { source: 'return redis.call(unpack(ARGV))', run: command },
+  pcall: { source: 'return redis.pcall(unpack(ARGV))', run: protectedCall },
+  noWrites: { source: '#!lua flags=no-writes\nreturn redis.call(unpack(ARGV))', run: command },
+  allowOom: { source: '#!lua flags=allow-oom\nreturn redis.call(unpack(ARGV))', run: command },
+  unlock: {
+    source: "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end",
+    run: ({ call, keys, argv }) =>
+      call('GET', keys[0]!) === argv[0] ? call('DEL', keys[0]!) : null,
+  },
+  move: {
+    source:
+      "local v = redis.call('getdel', KEYS[1]) or '' redis.call('select', 1) " +
+      "return {redis.call('append', KEYS[2], v .. ARGV[1]), #v}",
+    run({ call, keys, argv }) {
+      const value = (call('GETDEL', keys[0]!) as string | null) ?? '';
+      call('SELECT', '1');
+      return [call('APPEND', keys[1]!, value + argv[0]), value.length];
+    },
+  },
+  stamp: {
+    source: "return redis.call('set', KEYS[1], table.concat(redis.call('time'), '.'), 'px', 400)",
+    run: ({ call, keys }) =>
+      call('SET', keys[0]!, (call('TIME') as string[]).join('.'), 'PX', '400'),
+  },
+  raise: {
+    source: `${WRITE} error({err = 'RAISED after a write'})`,
+    run({ call, keys }) {
+      call('SET', keys[0]!, 'x');
+      throw new ErrorReply('RAISED after a write');
+    },
+  },
+  // Each run finds the collector's default, unless an earlier one has left its own in the heap.
+  trace: {
+    source:
+      "local pause = collectgarbage('setpause', 300) " +
+      "return redis.call('set', KEYS[1], pause .. ':' .. collectgarbage('setstepmul', 400))",
+    run: ({ call, keys }) => call('SET', keys[0]!, '200:200'),
+  },
+  loop: { source: `${WRITE} while true do end`, run: stopping(STATUS.SCRIPT_WORK_LIMIT) },
+  protectedLoop: {
+    source: `while true do ${WRITE} pcall(function() while true do end end) end`,
+    run: stopping(STATUS.SCRIPT_WORK_LIMIT),
+  },
+  commandLoop: { source: `while true do ${WRITE} end`, run: stopping(STATUS.SCRIPT_WORK_LIMIT) },
+  broken: {
+    source: 'return (',
+    run: null,
+    error:
+      "ERR Error compiling script (new function): user_script:1: unexpected symbol near '<eof>'",
+  },
+} as const satisfies Record<string, Known>;
+
+/** A caller's rights as an entry holds them, and what they forbid. */
+export const RIGHTS: ReadonlyMap<string, 'keys' | 'writes'> = new Map([
+  ['~{a}0 ~{a}1 ~{k}0 ~{k}1 +@all', 'keys'],
+  ['~* +@read +@scripting', 'writes'],
+]);

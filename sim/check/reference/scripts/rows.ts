@@ -1,0 +1,143 @@
+/** EVAL and its relatives for the scripts of family.ts, written from docs/scripts.md. */
+import { sha1Hex } from '../../../../src/base/sha1.ts';
+import { bytesOf } from '../commands.ts';
+import type { Draft } from '../draft.ts';
+import {
+  databaseIn,
+  ErrorReply,
+  fail,
+  integer,
+  OK,
+  type Reply,
+  type Rows,
+  upper,
+} from '../words/row.ts';
+import { FAMILY, type Known, Returned, RIGHTS } from './family.ts';
+import { flushScripts, keep, sourceOf } from './library.ts';
+
+/** A command on keys, as the table of the reference has it. */
+export interface Found {
+  readonly name: string;
+  readonly isWrite: boolean;
+  run(draft: Draft): Reply;
+}
+
+type Find = (words: readonly string[]) => Found;
+
+const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
+const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'FLUSHDB', 'FLUSHALL'];
+const FREEING = [
+  'DEL',
+  'UNLINK',
+  'GETDEL',
+  'DELIFEQ',
+  'DELEX',
+  'GETEX',
+  'FLUSHDB',
+  'FLUSHALL',
+].concat(['EXPIRE', 'PEXPIRE', 'EXPIREAT', 'PEXPIREAT']);
+
+export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
+
+/** The workloads' keys start with a tag, and no other word does. */
+const isKey = (word: string): boolean => /^\{[a-z]\}/.test(word);
+
+function compiled(source: string): Known {
+  const known = BY_SOURCE.get(source);
+  if (known === undefined) throw new Error(`the reference does not know the script ${source}`);
+  if (known.run === null) throw new ErrorReply(known.error!);
+  return known;
+}
+
+function checkAllowed(draft: Draft, { name, isWrite }: Found, words: readonly string[]): void {
+  const keys = words.filter(isKey);
+  const isOnAll = ON_ALL_KEYS.includes(name);
+  const forbidden = RIGHTS.get(draft.request.rights);
+  if (forbidden === 'writes' && isWrite) {
+    fail(`ACL failure in script: No permissions to run the '${name.toLowerCase()}' command`);
+  }
+  const isListing = isOnAll && name !== 'DBSIZE';
+  if (forbidden === 'keys' && (isListing || keys.some((key) => !/^\{[ak]\}[01]$/.test(key)))) {
+    fail('ACL failure in script: No permissions to access a key');
+  }
+}
+
+/** Replies pass through Lua: numbers become doubles, and a script sees RESP2. */
+function throughLua(reply: Reply): Reply {
+  if (typeof reply === 'bigint') return BigInt.asIntN(64, BigInt(Number(reply)));
+  if (typeof reply !== 'object' || reply === null || 'simple' in reply) return reply;
+  return ('pairs' in reply ? reply.pairs.flat() : reply).map(throughLua);
+}
+
+function caller(draft: Draft, find: Find, isReadOnly: boolean) {
+  let hasWritten = false;
+  return (...words: string[]): Reply => {
+    if (words[0] === 'TIME') {
+      return [`${Math.floor(draft.clockMs / 1000)}`, `${(draft.clockMs % 1000) * 1000}`];
+    }
+    if (words[0] === 'SELECT') {
+      draft.database = databaseIn(words[1]!);
+      return OK;
+    }
+    const found = find(words);
+    checkAllowed(draft, found, words);
+    if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
+    const isForeign = words.some((word) => isKey(word) && !draft.owns(word));
+    if (isForeign || (draft.isSplit && ON_ALL_KEYS.includes(found.name))) {
+      fail('Script attempted to access a non local key in a cluster node');
+    }
+    if (found.isWrite && !hasWritten) draft.request.hasMargin ||= FREEING.includes(found.name);
+    hasWritten ||= found.isWrite;
+    return throughLua(found.run(draft));
+  };
+}
+
+const evaluate =
+  (find: Find, isBySha: boolean, isReadOnly: boolean) =>
+  (draft: Draft, script: string, numkeys: string, ...rest: string[]): Reply => {
+    const missing = new ErrorReply('NOSCRIPT No matching script. Please use EVAL.');
+    if (isBySha && script.length !== 40) throw missing;
+    const count = Number(integer(numkeys));
+    if (count < 0) fail("Number of keys can't be negative");
+    if (count > rest.length) fail("Number of keys can't be greater than number of args");
+    const source = isBySha ? sourceOf(draft, script) : script;
+    if (source === null) throw missing;
+    const { run } = compiled(source);
+    if (!isReadOnly) keep(draft, shaOf(source), source, false);
+    const flags = /^#!lua flags=(.*)/.exec(source)?.[1] ?? null;
+    draft.request.hasMargin ||= flags === 'allow-oom';
+    if (isReadOnly && flags === 'allow-oom') {
+      fail('Can not execute a script with write flag using *_ro command.');
+    }
+    const call = caller(draft, find, isReadOnly || flags === 'no-writes');
+    try {
+      return run!({ keys: rest.slice(0, count), argv: rest.slice(count), call });
+    } catch (error) {
+      if (!(error instanceof ErrorReply) || error instanceof Returned) throw error;
+      const line = flags === null ? 1 : 2;
+      throw new ErrorReply(`${error.text} script: ${shaOf(source)}, on @user_script:${line}.`);
+    }
+  };
+
+function load(draft: Draft, source: string): Reply {
+  compiled(source);
+  keep(draft, shaOf(source), source, true);
+  return shaOf(source);
+}
+
+function flush(draft: Draft, ...options: string[]): Reply {
+  const isValid = options.length <= 1 && options.every((it) => /^A?SYNC$/.test(upper(it)));
+  if (!isValid) fail('SCRIPT FLUSH only support SYNC|ASYNC option');
+  flushScripts(draft);
+  return OK;
+}
+
+export const scriptRows = (find: Find): Rows => ({
+  EVAL: [-3, 'write', evaluate(find, false, false)],
+  EVALSHA: [-3, 'write', evaluate(find, true, false)],
+  EVAL_RO: [-3, 'read', evaluate(find, false, true)],
+  EVALSHA_RO: [-3, 'read', evaluate(find, true, true)],
+  'SCRIPT LOAD': [3, 'write', load],
+  'SCRIPT EXISTS': [-3, 'read', (draft, ...shas) => shas.map((it) => sourceOf(draft, it) !== null)],
+  'SCRIPT FLUSH': [-2, 'write', flush],
+});

@@ -1,0 +1,64 @@
+/** Draws the commands about scripts. The scripts are those that the reference store knows. */
+import { FAMILY } from '../check/reference/scripts/family.ts';
+import { shaOf } from '../check/reference/scripts/rows.ts';
+import type { Stream } from '../world/streams.ts';
+
+type Name = keyof typeof FAMILY;
+
+/** The words after the script. `command` stands for any command on keys. */
+const WORDS: Readonly<Record<Name, string>> = {
+  call: '1 key command',
+  pcall: '0 command',
+  noWrites: '0 command',
+  allowOom: '1 key command',
+  unlock: '1 key value',
+  move: '2 key key value',
+  stamp: '1 key',
+  raise: '1 key',
+  trace: '1 key',
+  loop: '1 key',
+  protectedLoop: '1 key',
+  commandLoop: '1 key',
+  broken: '0',
+};
+
+const NAMES = Object.keys(WORDS) as Name[];
+const RUNAWAYS: readonly Name[] = ['loop', 'protectedLoop', 'commandLoop'];
+/** A runaway script costs as much as hundreds of other commands. */
+const RUNAWAY_PERMILLE = 200;
+const USUAL: readonly Name[] = ['call', 'call', 'call', 'pcall', 'trace'];
+const SHAS = new Map(NAMES.map((name) => [name, shaOf(FAMILY[name].source)]));
+
+export interface ScriptSetting {
+  readonly isWrite: boolean;
+  /** With several groups, a node may turn EVALSHA into EVAL, which no checker of reads can foresee. */
+  readonly isOneGroup: boolean;
+  /** Expands a template of random-calls.ts. */
+  expand(template: string): string[];
+  /** The words of a command on keys. */
+  command(): string[];
+}
+
+export function drawScriptCommand(stream: Stream, setting: ScriptSetting): string[] {
+  let name: Name;
+  do name = stream.pick(stream.permille(400) ? USUAL : NAMES);
+  while (!isAllowed(stream, setting, name));
+  const { source } = FAMILY[name];
+  const sha = stream.permille(50) ? SHAS.get(name)!.toUpperCase() : SHAS.get(name)!;
+  const kind = stream.below(100);
+  if (kind < 5) return ['SCRIPT', 'EXISTS', sha, stream.pick([...SHAS.values(), '?'])];
+  if (setting.isWrite && kind < 15) return ['SCRIPT', 'LOAD', source];
+  if (setting.isWrite && kind < 17) return ['SCRIPT', 'FLUSH', ...setting.expand('flushing')];
+  const words = WORDS[name].split(' ').flatMap((word) => {
+    return word === 'command' ? setting.command() : setting.expand(word);
+  });
+  if (stream.permille(30)) words[0] = stream.pick(['-1', '99', '?']);
+  const isReadOnly = !setting.isWrite || stream.permille(100);
+  const isBySha = (setting.isOneGroup || setting.isWrite) && stream.permille(500);
+  const command = `EVAL${isBySha ? 'SHA' : ''}${isReadOnly ? '_RO' : ''}`;
+  return [command, isBySha ? sha : source, ...words];
+}
+
+function isAllowed(stream: Stream, { isWrite }: ScriptSetting, name: Name): boolean {
+  return !RUNAWAYS.includes(name) || (isWrite && stream.permille(RUNAWAY_PERMILLE));
+}

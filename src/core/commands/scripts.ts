@@ -1,0 +1,83 @@
+/** EVAL and its relatives. The store runs the scripts and keeps them (store/scripts). */
+import { COMMANDS_LEVEL } from '../settings.ts';
+import type { Arguments } from './arguments.ts';
+import { hasFlushSyntax } from './keys.ts';
+import { NOT_AN_INTEGER_TEXT } from './replies.ts';
+import {
+  CHANGES,
+  COMMAND,
+  commands,
+  FREES,
+  type KeyWords,
+  NO_KEY,
+  READS,
+  type Run,
+} from './row.ts';
+import type { RespWriter } from './writer.ts';
+
+export const SHA_BYTES = 40;
+export const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
+
+export interface ScriptForm {
+  /** Word 1 is the script's SHA-1, and not its source. */
+  readonly isBySha: boolean;
+  readonly isReadOnly: boolean;
+}
+
+/** A group's scripts, as a running command sees them. Changes belong to the request's draft. */
+export interface Scripts {
+  /** The words are valid, and `keys` of them are KEYS. */
+  run(args: Arguments, keys: number, form: ScriptForm, out: RespWriter): void;
+  /** Keeps the script until SCRIPT FLUSH. Writes its SHA-1 or an error. */
+  load(source: Uint8Array, out: RespWriter): void;
+  has(args: Arguments, word: number): boolean;
+  flush(): void;
+}
+
+const evaluate =
+  (form: ScriptForm): Run =>
+  (args, { scripts }, out) => {
+    const keys = args.integer(2);
+    if (form.isBySha && args.bytes[1] !== SHA_BYTES) out.error(NO_SCRIPT);
+    else if (keys === null) out.error(NOT_AN_INTEGER_TEXT);
+    else if (keys < 0) out.error("ERR Number of keys can't be negative");
+    else if (keys > args.count - 3) {
+      out.error("ERR Number of keys can't be greater than number of args");
+    } else scripts.run(args, keys, form, out);
+  };
+
+const load: Run = (args, { scripts }, out) => scripts.load(args.view(2), out);
+
+const exists: Run = (args, { scripts }, out) => {
+  out.array(args.count - 2);
+  for (let word = 2; word < args.count; word++) out.integer(Number(scripts.has(args, word)));
+};
+
+const flush: Run = (args, { scripts }, out) => {
+  if (!hasFlushSyntax(args, 2)) {
+    out.error('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+    return;
+  }
+  scripts.flush();
+  out.raw('+OK\r\n');
+};
+
+const COUNTED_KEYS: KeyWords = [0, 0, 0, 2];
+const RUNS = CHANGES | COMMAND.SCRIPT;
+const RUNS_READ_ONLY = READS | COMMAND.SCRIPT;
+const WORDS = 'numkeys [key ...] [argument ...]';
+
+// biome-ignore format: a table
+export const SCRIPT_COMMANDS = commands('scripting', COMMANDS_LEVEL, [
+  [`EVAL script ${WORDS}`, -3, RUNS, COUNTED_KEYS,
+    evaluate({ isBySha: false, isReadOnly: false }), 'Runs a Lua script, and loads it'],
+  [`EVALSHA sha1 ${WORDS}`, -3, RUNS, COUNTED_KEYS,
+    evaluate({ isBySha: true, isReadOnly: false }), 'Runs a loaded script'],
+  [`EVAL_RO script ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
+    evaluate({ isBySha: false, isReadOnly: true }), 'Runs a Lua script that only reads'],
+  [`EVALSHA_RO sha1 ${WORDS}`, -3, RUNS_READ_ONLY, COUNTED_KEYS,
+    evaluate({ isBySha: true, isReadOnly: true }), 'Runs a loaded script that only reads'],
+  ['SCRIPT|LOAD script', 3, CHANGES, NO_KEY, load, 'Loads a script for good, and returns its SHA-1'],
+  ['SCRIPT|EXISTS sha1 [sha1 ...]', -3, READS, NO_KEY, exists, 'Tells which scripts are loaded'],
+  ['SCRIPT|FLUSH [ASYNC | SYNC]', -2, FREES, NO_KEY, flush, 'Removes all loaded scripts'],
+]);

@@ -1,0 +1,83 @@
+/** The commands that a script can call. Scripts see these texts, so they are replicated behaviour. */
+import type { Arguments } from '../../commands/arguments.ts';
+import { readDatabase } from '../../commands/databases.ts';
+import { CommandIndex, hasArity } from '../../commands/lookup.ts';
+import { literal, OK, type Reply, wrongArity } from '../../commands/replies.ts';
+import {
+  COMMAND,
+  type Command,
+  hasFlag,
+  LOCAL,
+  NO_KEY,
+  type Translation,
+  translated,
+} from '../../commands/row.ts';
+import { STORE_COMMANDS } from '../../commands/table.ts';
+
+export const UNKNOWN = 'ERR Unknown Redis command called from script';
+const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
+const WRONG_ARITY = 'ERR Wrong number of args calling Redis command from script';
+
+export interface ScriptCall extends Translation {
+  /** The time by the clocks in milliseconds. It stands still while a script runs. */
+  readonly clockMs: number;
+  select(database: number): void;
+}
+
+type Translate = (call: ScriptCall) => Reply;
+export type Callable = Command<Translate>;
+
+const PONG = literal('+PONG\r\n');
+
+const echo: Translate =
+  ({ args }) =>
+  (out) =>
+    out.bulk(args.source, args.at[1]!, args.bytes[1]!);
+
+const ping: Translate = (call) => {
+  if (call.args.count > 2) return wrongArity('ping');
+  return call.args.count === 1 ? PONG : echo(call);
+};
+
+const time: Translate =
+  ({ clockMs }) =>
+  (out) => {
+    out.array(2);
+    out.string(`${Math.floor(clockMs / 1000)}`);
+    out.string(`${Math.floor(clockMs % 1000) * 1000}`);
+  };
+
+const select: Translate = (call) => {
+  const database = readDatabase(call, 1);
+  if (typeof database !== 'number') return database;
+  call.select(database);
+  return OK;
+};
+
+const isCallable = (command: Command): boolean =>
+  command.group !== 'scripting' && !hasFlag(command, COMMAND.ADMIN | COMMAND.CATALOG);
+
+const INDEX = new CommandIndex<Translate>([
+  ...STORE_COMMANDS.filter(isCallable),
+  ...translated<Translate>('connection', 0, [
+    ['PING', -1, LOCAL, NO_KEY, ping, ''],
+    ['ECHO', 2, LOCAL, NO_KEY, echo, ''],
+    ['TIME', 1, LOCAL, NO_KEY, time, ''],
+    ['SELECT', 2, LOCAL, NO_KEY, select, ''],
+  ]),
+]);
+
+/** Redis' commands about a connection, a node or scripts. */
+const OUTSIDE = (
+  'ACL AUTH CLIENT CLUSTER COMMAND CONFIG DISCARD EVAL EVALSHA EVALSHA_RO EVAL_RO EXEC FUNCTION ' +
+  'HELLO INFO MODULE MONITOR MULTI PSUBSCRIBE PUBSUB PUNSUBSCRIBE QUIT RESET SCRIPT SLOWLOG ' +
+  'SSUBSCRIBE SUBSCRIBE SUNSUBSCRIBE UNSUBSCRIBE UNWATCH WAIT WATCH'
+).split(' ');
+
+/** The command, or the text of an error. */
+export function findCallable(args: Arguments): Callable | string {
+  const command = INDEX.find(args);
+  if (command !== null) return hasArity(command, args) ? command : WRONG_ARITY;
+  if (args.oneOf(0, OUTSIDE) !== null) return NOT_ALLOWED;
+  return args.count === 1 && INDEX.entry(args, 0) !== null ? WRONG_ARITY : UNKNOWN;
+}

@@ -1,0 +1,196 @@
+/**
+ * Runs and loads the scripts of one request. See ADR 0030.
+ *
+ * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
+ * script nor the commands before it have changed anything.
+ */
+import { sha1Hex } from '../../../base/sha1.ts';
+import { WORK } from '../../budget.ts';
+import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES } from '../../commands/scripts.ts';
+import type { RespWriter } from '../../commands/writer.ts';
+import { SCRIPT_OUTCOME, type Script, type ScriptRun } from '../../script-engine.ts';
+import { SCRIPT_FLAG, scriptFlags } from '../../shebang.ts';
+import { logicalBytes, type StoreState } from '../state.ts';
+import type { TxContext } from '../transactions/context.ts';
+import type { DraftKey } from '../transactions/draft.ts';
+import { RUN } from '../transactions/progress.ts';
+import { Host } from './host.ts';
+import { Library, sourceOf } from './library.ts';
+
+/** All scripts of a request together may use this many budgets. */
+export const BUDGETS_PER_REQUEST = 8;
+/** The work of hashing one byte with SHA-1. */
+const SHA_WORK = 5;
+/** A script may exceed the quota by this share of it, if it is allowed to at all. */
+const MARGIN_SHARE = 16;
+const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
+
+const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
+const NOTHING: Script = { sha: '', source: new Uint8Array(0) };
+
+export class ScriptRunner implements Scripts {
+  /** A RUN value. */
+  stop: number = RUN.DONE;
+  readonly library: Library;
+  readonly #state: StoreState;
+  readonly #context: TxContext;
+  readonly #host: Host;
+  readonly #run: ScriptRun;
+  #fuelUsed = 0;
+  /** The next request probably names the same script. */
+  #lastSha = '';
+
+  constructor(state: StoreState) {
+    this.#state = state;
+    this.#context = state.scratch.transaction;
+    this.library = new Library(this.#context.draft);
+    this.#host = new Host(state);
+    const { args } = this.#context.list;
+    this.#run = { script: NOTHING, args, firstKey: 3, keys: 0, fuel: 0, seed: 0 };
+  }
+
+  /** Call it when a request ends. */
+  end(): void {
+    if (this.#run.script === NOTHING) return;
+    this.stop = RUN.DONE;
+    this.#fuelUsed = 0;
+    this.#run.script = NOTHING;
+    this.#host.release();
+  }
+
+  run(args: Arguments, keys: number, { isBySha, isReadOnly }: ScriptForm, out: RespWriter): void {
+    const { budget, config } = this.#state;
+    const before = budget.spent;
+    const source = isBySha ? null : args.view(1);
+    const record = source === null ? this.#named(args, 1) : this.#recordOf(source);
+    const script = { sha: this.#shaOf(record), source: source ?? sourceIn(record) };
+    const fault = record.exists ? null : source === null ? NO_SCRIPT : this.#compile(script);
+    if (fault !== null) out.error(fault);
+    else {
+      if (!isReadOnly && record.exists) this.library.refresh(record);
+      else if (!isReadOnly) this.library.add(record, script.source, false, this.#spareBytes());
+      this.#run.script = script;
+      this.#run.keys = keys;
+      // The hash depends on the table seed, and the offset tells the scripts of an entry apart.
+      const place = Math.imul(this.#state.appliedIndex, 0x9e37_79b1) + args.at[0]!;
+      this.#run.seed = this.#context.call.random() ^ record.hashLow ^ Math.imul(place, 0x85eb_ca6b);
+      this.#start(isReadOnly, out);
+    }
+    // A missing script would look cheap.
+    if (fault === NO_SCRIPT) return;
+    config.scripts.ran(args, budget.spent - before, !this.#context.progress.isRead);
+  }
+
+  load(source: Uint8Array, out: RespWriter): void {
+    const record = this.#recordOf(source);
+    const sha = this.#shaOf(record);
+    let fault = record.exists ? null : this.#compile({ sha, source });
+    if (record.exists) this.library.pin(record);
+    else if (fault === null && !this.library.add(record, source, true, this.#spareBytes())) {
+      fault = NO_ROOM;
+    }
+    if (fault === null) out.string(sha);
+    else out.error(fault);
+  }
+
+  has(args: Arguments, word: number): boolean {
+    return args.bytes[word] === SHA_BYTES && this.#named(args, word).exists;
+  }
+
+  flush(): void {
+    this.library.flush();
+  }
+
+  /** Applies the script's flags, and runs it. */
+  #start(isReadOnly: boolean, out: RespWriter): void {
+    const { groupCount, quotaBytes } = this.#state.settings!;
+    const host = this.#host;
+    const flags = scriptFlags(this.#run.script.source) as number;
+    host.isReadOnly = isReadOnly || (flags & SCRIPT_FLAG.NO_WRITES) !== 0;
+    host.beganByFreeing = null;
+    host.rights = this.#context.list.rights;
+    if (groupCount > 1 && (flags & SCRIPT_FLAG.NO_CLUSTER) !== 0) {
+      out.error("ERR Can not run script on cluster, 'no-cluster' flag is set.");
+    } else if (isReadOnly && flags !== 0 && (flags & SCRIPT_FLAG.NO_WRITES) === 0) {
+      out.error('ERR Can not execute a script with write flag using *_ro command.');
+    } else this.#execute(out);
+    if ((flags & SCRIPT_FLAG.ALLOW_OOM) !== 0 || host.beganByFreeing === true) {
+      const share = Math.floor(quotaBytes / MARGIN_SHARE);
+      this.#context.draft.marginBytes = Math.min(share, MARGIN_BYTES_MAX);
+    }
+  }
+
+  #execute(out: RespWriter): void {
+    const { budget, config, settings } = this.#state;
+    const { call, list, progress } = this.#context;
+    const { engine } = config.scripts;
+    const { scriptBudget } = settings!;
+    const { spent, limit } = budget;
+    const run = this.#run;
+    run.fuel = Math.min(scriptBudget, BUDGETS_PER_REQUEST * scriptBudget - this.#fuelUsed);
+    budget.spent = 0;
+    budget.limit = WORK.FUEL * run.fuel;
+    call.isInScript = true;
+    call.clockMs = Math.max(0, this.#context.now - this.#state.clockOffset);
+    const outcome = engine.run(run, this.#host, out);
+    call.isInScript = false;
+    call.args = list.args;
+    budget.spent = spent + Math.max(budget.spent, WORK.FUEL * (engine.fuelUsed + engine.localFuel));
+    budget.limit = limit;
+    this.#fuelUsed += engine.fuelUsed;
+    if (outcome === SCRIPT_OUTCOME.OUT_OF_FUEL) this.stop = RUN.OUT_OF_FUEL;
+    else if (outcome === SCRIPT_OUTCOME.OUT_OF_MEMORY) this.stop = RUN.OUT_OF_MEMORY;
+    else if (outcome === SCRIPT_OUTCOME.ABORTED) {
+      this.stop = this.#host.stop;
+      progress.isInStep = false;
+      this.#context.listing = null;
+    }
+  }
+
+  #compile(script: Script): string | null {
+    const { budget, config } = this.#state;
+    const fault = config.scripts.engine.compile(script);
+    budget.spent += WORK.FUEL * config.scripts.engine.localFuel;
+    return fault;
+  }
+
+  #spareBytes(): number {
+    const { draft, progress } = this.#context;
+    if (progress.mustNotGrow) return 0;
+    return this.#state.settings!.quotaBytes - logicalBytes(this.#state) - draft.addedBytes;
+  }
+
+  #recordOf(source: Uint8Array): DraftKey {
+    this.#state.budget.spent += SHA_WORK * source.length;
+    this.#lastSha = sha1Hex(source, 0, source.length);
+    return this.library.find(latin1Bytes(this.#lastSha), 0);
+  }
+
+  /** The word has SHA_BYTES, in any case. */
+  #named(args: Arguments, word: number): DraftKey {
+    const { source } = args;
+    const at = args.at[word]!;
+    for (let n = at; n < at + SHA_BYTES; n++) {
+      if (isUpper(source[n]!)) return this.library.find(lowerCopy(args.view(word)), 0);
+    }
+    return this.library.find(source, at);
+  }
+
+  #shaOf({ key, keyAt }: DraftKey): string {
+    for (let n = 0; n < SHA_BYTES; n++) {
+      if (key[keyAt + n] === this.#lastSha.charCodeAt(n)) continue;
+      this.#lastSha = latin1(key.subarray(keyAt, keyAt + SHA_BYTES));
+      break;
+    }
+    return this.#lastSha;
+  }
+}
+
+const sourceIn = (record: DraftKey): Uint8Array =>
+  record.exists ? sourceOf(record) : NOTHING.source;
+
+const isUpper = (byte: number): boolean => byte >= 0x41 && byte <= 0x5a;
+
+const lowerCopy = (bytes: Uint8Array): Uint8Array =>
+  Uint8Array.from(bytes, (byte) => (isUpper(byte) ? byte | 0x20 : byte));

@@ -14,6 +14,10 @@ export interface Part {
 /** Dev packages whose code is in the built dashboard. */
 const DASHBOARD_FOLDERS = ['node_modules/preact', 'node_modules/uplot'];
 
+const LUA_NOTICE = `Copyright (C) 1994-2012 Lua.org, PUC-Rio. See https://www.lua.org/license.html
+It is compiled into wasmoon-lua5.1, whose MIT terms below apply to it too. So are parts of musl
+(Copyright Rich Felker and others) and of Emscripten (Copyright its authors), both under MIT.`;
+
 /** The folders of the packages that a node needs at run time. */
 export function productionFolders(): string[] {
   const packages: Record<string, { dev?: boolean }> = readJson('package-lock.json').packages;
@@ -31,6 +35,13 @@ export function partsOf(nodeFolder: string, compilerVersion: string): Part[] {
       licence: 'GPL-3.0-or-later WITH GCC-exception-3.1',
       purl: `pkg:generic/gcc@${compilerVersion}`,
       text: 'Linked into the native helper. See https://www.gnu.org/licenses/gcc-exception-3.1.html',
+    },
+    {
+      name: 'lua',
+      version: '5.1.5',
+      licence: 'MIT',
+      purl: 'pkg:generic/lua@5.1.5',
+      text: LUA_NOTICE,
     },
     ...[...productionFolders(), ...DASHBOARD_FOLDERS].map(npmPart),
   ];

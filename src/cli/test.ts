@@ -19,13 +19,14 @@ export function register(program: Command): void {
 }
 
 async function selfTest(): Promise<ExitStatus> {
-  const [{ vectorChecks }, { frameChecks }, { logChecks }] = await Promise.all([
+  const [{ vectorChecks }, { frameChecks }, { logChecks }, { scriptChecks }] = await Promise.all([
     import('./self-test/vectors.ts'),
     import('./self-test/frames.ts'),
     import('./self-test/log.ts'),
+    import('./self-test/scripts.ts'),
   ]);
   let [passed, failed] = [0, 0];
-  for (const check of [...vectorChecks, ...frameChecks, ...logChecks]) {
+  for (const check of [...vectorChecks, ...frameChecks, ...logChecks, ...scriptChecks]) {
     if (await holds(check)) passed++;
     else failed++;
   }

@@ -3,16 +3,25 @@
 /** Including the C stack of 4 MiB. */
 export const MEMORY_BYTES = 64 * 1024 * 1024;
 
-/** Nested calls of C functions. So many fit into the stack of every JavaScript engine. */
+/** A level is one call of a C function: 135 bytes of V8's stack. V8 allows more than twice as many. */
 export const DEPTH_MAX = 2600;
+
+/** The levels that recursion through the host takes. */
+export const DEPTH = {
+  /** One table of `cjson` or `cmsgpack`. */
+  TABLE: 2,
+  SET_JUMP: 4,
+  /** An error handler may run on top of any host function. */
+  HOST_CALL: 12,
+} as const;
 
 /** The budget for compiling one script. It lasts for about a megabyte of source. */
 export const COMPILE_FUEL = 30_000_000;
 
 /** Nested tables in a reply. */
-export const REPLY_DEPTH_MAX = 1000;
+export const REPLY_DEPTH_MAX = 500;
 
-/** One unit is a function call or a round of a loop in Lua's C code: about 2 ns. */
+/** One unit is a function call or a round of a loop in Lua's C code: about 3 ns. */
 export const FUEL = {
   HOST_CALL: 20,
   /** Converting one value. */

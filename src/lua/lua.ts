@@ -4,7 +4,7 @@
  */
 import { copyBytes } from '../base/copy.ts';
 import { latin1 } from '../core/commands/arguments.ts';
-import { copyFuel, FUEL } from './limits.ts';
+import { copyFuel, DEPTH, FUEL } from './limits.ts';
 import { type Machine, OUT_OF_MEMORY } from './machine.ts';
 import type { LuaExports } from './wasm/exports.ts';
 import { ADDRESS, FIELD, READ_ONLY_MARK, VALUE_BYTES } from './wasm/layout.ts';
@@ -31,7 +31,7 @@ export const ALL_RESULTS = -1;
 
 /** The far end of the C stack, which the limit on depth keeps free. */
 export const SCRATCH = ADDRESS.STACK_LIMIT;
-const SCRATCH_BYTES = 64 * 1024;
+export const SCRATCH_BYTES = 64 * 1024;
 const NAN_HIGH_WORD = 0xfff8_0000 | 0;
 
 /** Takes its arguments from the stack, pushes its results and returns their number. */
@@ -293,7 +293,10 @@ export class Lua {
     return this.machine.addFunction((state) => {
       this.state = state;
       this.c.burn(FUEL.HOST_CALL);
-      return run(this);
+      this.c.descend(DEPTH.HOST_CALL);
+      const results = run(this);
+      this.c.descend(-DEPTH.HOST_CALL);
+      return results;
     });
   }
 

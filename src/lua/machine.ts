@@ -2,7 +2,7 @@
 import { concatBytes } from '../base/bytes.ts';
 import { sha1Hex } from '../base/sha1.ts';
 import { SCRIPT_OUTCOME, type ScriptOutcome } from '../core/script-engine.ts';
-import { copyFuel, DEPTH_MAX, FUEL } from './limits.ts';
+import { copyFuel, DEPTH, DEPTH_MAX, FUEL } from './limits.ts';
 import { functionType, HEADER, name, SECTION, section } from './wasm/encoding.ts';
 import type { LuaExports } from './wasm/exports.ts';
 import { ADDRESS, MODULE_SHA1 } from './wasm/layout.ts';
@@ -32,6 +32,9 @@ export const OUT_OF_MEMORY = new Stop(SCRIPT_OUTCOME.OUT_OF_MEMORY);
 
 /** Thrown for C's `longjmp`, by which Lua raises an error. */
 const LONG_JUMP = Symbol('longjmp');
+
+/** A function that calls no other may use this much below the stack pointer. */
+const RED_ZONE_BYTES = 128;
 
 /** All memory that a run can read before it writes it. */
 export interface Image {
@@ -80,11 +83,12 @@ export class Machine {
     };
   }
 
-  /** Also erases what the last run has left behind the image. Returns the bytes written. */
+  /** Also erases the last run's stack and the rest of its heap. Returns the bytes of the heap. */
   restore({ variables, heap }: Image): number {
     const imageEnd = ADDRESS.HEAP + heap.length;
     const usedEnd = this.#heapEnd;
     if (usedEnd > imageEnd) this.bytes.fill(0, imageEnd, usedEnd);
+    this.bytes.fill(0, this.c.stackLow() - RED_ZONE_BYTES, ADDRESS.HEAP);
     this.bytes.set(variables, ADDRESS.VARIABLES);
     this.bytes.set(heap, ADDRESS.HEAP);
     return Math.max(usedEnd, imageEnd) - ADDRESS.HEAP;
@@ -94,8 +98,7 @@ export class Machine {
   begin(fuel: number): void {
     const { c } = this;
     c.setDepth(DEPTH_MAX);
-    c.setFuel(1);
-    c.stackRestore(ADDRESS.HEAP);
+    c.resetStack(ADDRESS.HEAP);
     c.setFuel(fuel);
   }
 
@@ -141,9 +144,11 @@ export class Machine {
     const stack = c.stackSave();
     const depth = c.depth();
     c.burn(FUEL.HOST_CALL);
+    c.descend(DEPTH.SET_JUMP);
     this.#callees[slot] ??= c.__indirect_function_table.get(slot);
     try {
       this.#callees[slot]!(a, b);
+      c.setDepth(depth);
     } catch (thrown) {
       if (thrown !== LONG_JUMP) throw thrown;
       c.setDepth(depth);

@@ -14,7 +14,7 @@ import { BIT } from './libraries/bit.ts';
 import { pushCjson } from './libraries/cjson.ts';
 import { cmsgpack } from './libraries/cmsgpack.ts';
 import { defineFormat } from './libraries/format.ts';
-import { Random } from './libraries/random.ts';
+import { defineFrexp, Random } from './libraries/math.ts';
 import { RedisLibrary } from './libraries/redis.ts';
 import { struct } from './libraries/struct.ts';
 import { GLOBALS, Lua, SCRATCH, TYPE } from './lua.ts';
@@ -120,6 +120,7 @@ export class Sandbox {
     c.luaopen_table(state);
     c.luaopen_math(state);
     this.#random.define(lua);
+    defineFrexp(lua);
     // It needs a stack of its own.
     lua.pushFunction(() => c.luaopen_string(state));
     c.lua_call(state, 0, 1);

@@ -2,10 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { same } from './check.ts';
 import { frameChecks } from './frames.ts';
 import { logChecks } from './log.ts';
+import { scriptChecks } from './scripts.ts';
 import { parseReport } from './simulator.ts';
 import { vectorChecks } from './vectors.ts';
 
-const checks = [...vectorChecks, ...frameChecks, ...logChecks];
+const checks = [...vectorChecks, ...frameChecks, ...logChecks, ...scriptChecks];
 
 test.each(checks.map(({ claim, run }) => [claim, run] as const))('%s', async (_, run) => {
   await run();

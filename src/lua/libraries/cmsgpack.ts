@@ -1,5 +1,5 @@
 /** The table `cmsgpack`: MessagePack without its binary and extension types, as in Redis. */
-import { FUEL } from '../limits.ts';
+import { DEPTH, FUEL } from '../limits.ts';
 import { type HostFunction, type Lua, TYPE } from '../lua.ts';
 import { TWO_63 } from '../numbers.ts';
 import type { Output } from '../output.ts';
@@ -159,7 +159,7 @@ class Unpacker {
 
   #table(count: number, isMap: boolean): void {
     const lua = this.#lua;
-    lua.c.descend(2);
+    lua.c.descend(DEPTH.TABLE);
     lua.pushTable();
     for (let item = 1; item <= count; item++) {
       if (isMap) this.value();
@@ -167,7 +167,7 @@ class Unpacker {
       this.value();
       lua.setPair();
     }
-    lua.c.descend(-2);
+    lua.c.descend(-DEPTH.TABLE);
   }
 }
 

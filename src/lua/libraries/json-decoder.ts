@@ -1,6 +1,6 @@
 /** `cjson.decode`. Like Redis' it takes hexadecimal numbers, NaN and infinities, unless told not to. */
 import { encodeUtf8 } from '../../base/text.ts';
-import { FUEL } from '../limits.ts';
+import { DEPTH, FUEL } from '../limits.ts';
 import type { Lua } from '../lua.ts';
 import { readInteger } from '../numbers.ts';
 import type { Output } from '../output.ts';
@@ -77,11 +77,11 @@ export class JsonDecoder {
       const place = this.#at - this.#start;
       lua.fail(`Found too many nested data structures (${depth + 1}) at character ${place}`);
     }
-    lua.c.descend(2);
+    lua.c.descend(DEPTH.TABLE);
     lua.pushTable();
     if (token === 'T_ARR_BEGIN') this.#array(depth + 1);
     else this.#object(depth + 1);
-    lua.c.descend(-2);
+    lua.c.descend(-DEPTH.TABLE);
   }
 
   #array(depth: number): void {

@@ -1,5 +1,5 @@
 /** `cjson.encode`. Strings are bytes: it neither checks nor escapes what is not ASCII. */
-import { FUEL } from '../limits.ts';
+import { DEPTH, FUEL } from '../limits.ts';
 import { type Lua, TYPE, TYPE_NAMES } from '../lua.ts';
 import { formatGeneral, numberFuel } from '../numbers.ts';
 import type { Output } from '../output.ts';
@@ -52,11 +52,11 @@ export class JsonEncoder {
     else if (depth >= this.#option(OPTION.ENCODE_DEPTH) || !lua.hasRoom(6)) {
       lua.fail(`Cannot serialise, excessive nesting (${depth + 1})`);
     } else {
-      lua.c.descend(2);
+      lua.c.descend(DEPTH.TABLE);
       const length = this.#arrayLength();
       if (length > 0) this.#array(length, depth + 1);
       else this.#object(depth + 1);
-      lua.c.descend(-2);
+      lua.c.descend(-DEPTH.TABLE);
     }
   }
 

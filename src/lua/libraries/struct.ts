@@ -24,7 +24,8 @@ class Fields {
     this.#at = lua.checkString(1);
   }
 
-  next(): boolean {
+  /** `isLax` skips unknown letters and digits, as Redis' `struct.size` does. */
+  next(isLax = false): boolean {
     const lua = this.#lua;
     while (lua.bytes[this.#at] !== 0) {
       lua.c.burn(3 * FUEL.VALUE);
@@ -34,7 +35,9 @@ class Fields {
       if (this.size >= 0) return true;
       if (letter === '<' || letter === '>') this.isLittle = letter === '<';
       else if (letter === '!') this.#align(this.#count(8));
-      else if (letter !== ' ') lua.failArgument(1, `invalid format option '${letter}'`);
+      else if (letter !== ' ' && !(isLax && /[a-z\d]/i.test(letter))) {
+        lua.failArgument(1, `invalid format option '${letter}'`);
+      }
     }
     return false;
   }
@@ -105,6 +108,7 @@ function unpack(lua: Lua): number {
     const fits = offset >= 0 && bytes >= 0 && offset + bytes <= length;
     if (!fits) lua.failArgument(2, 'data string too short');
   };
+  need(0);
   const before = lua.top;
   while (fields.next()) {
     offset += fields.padding(offset);
@@ -140,7 +144,7 @@ function popLength(lua: Lua, before: number): number {
 
 function size(lua: Lua): number {
   let offset = 0;
-  for (const fields = new Fields(lua); fields.next(); ) {
+  for (const fields = new Fields(lua); fields.next(true); ) {
     if (fields.letter === 's') lua.failArgument(1, "option 's' has no fixed size");
     if (fields.letter === 'c' && fields.size === 0) {
       lua.failArgument(1, "option 'c0' has no fixed size");

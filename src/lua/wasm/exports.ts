@@ -19,6 +19,9 @@ export interface LuaExports {
   setDepth(levels: number): void;
   /** Takes levels of depth, or gives them back. */
   descend(levels: number): void;
+  /** The lowest value of the stack pointer since `resetStack`. */
+  stackLow(): Pointer;
+  resetStack(top: Pointer): void;
 
   __wasm_call_ctors(): void;
   stackSave(): Pointer;

@@ -5,7 +5,7 @@
  * 2. Each function that calls another takes one level of depth until it returns.
  * 3. A counter below zero traps. Lua cannot catch a trap.
  * 4. Arithmetic gives one NaN, the one of x86-64. WebAssembly leaves its sign open.
- * 5. The memory has a fixed size.
+ * 5. The memory has a fixed size, and a global records how far the C stack has grown.
  */
 import { assert } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
@@ -31,6 +31,8 @@ import { HOOK_TYPES, type Patch, patches } from './patches.ts';
 const PAGE_BYTES = 65_536;
 const FUEL = MODULE.GLOBALS;
 const DEPTH = MODULE.GLOBALS + 1;
+const STACK = 0;
+const STACK_LOW = MODULE.GLOBALS + 2;
 const NAN = f64(0xfff8);
 
 const take = (counter: number, amount: Code): Code => [
@@ -41,6 +43,10 @@ const take = (counter: number, amount: Code): Code => [
 const BURN = take(FUEL, i32(1));
 const ENTER = take(DEPTH, i32(1));
 const LEAVE = [OP.GLOBAL_GET, DEPTH, ...i32(1), OP.I32_ADD, OP.GLOBAL_SET, DEPTH];
+const MARK_STACK = [
+  ...[OP.GLOBAL_GET, STACK, OP.GLOBAL_GET, STACK_LOW, OP.I32_LT_S, OP.IF, TYPE.NONE],
+  ...[OP.GLOBAL_GET, STACK, OP.GLOBAL_SET, STACK_LOW, OP.END],
+];
 const PARAMETER = [OP.LOCAL_GET, 0];
 
 /** The exports by which the host uses the counters: name, parameters and code. */
@@ -51,6 +57,8 @@ const ACCESSORS: readonly (readonly [string, number, Code])[] = [
   ['depth', 0, [OP.GLOBAL_GET, DEPTH]],
   ['setDepth', 1, [...PARAMETER, OP.GLOBAL_SET, DEPTH]],
   ['descend', 1, take(DEPTH, PARAMETER)],
+  ['stackLow', 0, [OP.GLOBAL_GET, STACK_LOW]],
+  ['resetStack', 1, [...PARAMETER, OP.GLOBAL_SET, STACK, ...PARAMETER, OP.GLOBAL_SET, STACK_LOW]],
 ];
 const ACCESSOR_TYPES = [functionType(0, 1), functionType(1, 0)];
 
@@ -80,7 +88,7 @@ export function meter(module: Uint8Array): Uint8Array {
   };
   const counter = [TYPE.I32, 1, ...i32(0), OP.END];
   const first = MODULE.IMPORTED_FUNCTIONS + bodies.length;
-  append(SECTION.GLOBAL, counter, counter);
+  append(SECTION.GLOBAL, counter, counter, counter);
   append(SECTION.TYPE, ...ACCESSOR_TYPES, ...HOOK_TYPES);
   append(SECTION.FUNCTION, ...ACCESSORS.map(([, parameters]) => [types.length + parameters]));
   append(
@@ -128,6 +136,7 @@ function meterBody(body: Uint8Array, signature: Signature, patch: Patch | undefi
     if (op === OP.RETURN && calls) out.push(...LEAVE);
     while (at < from.at) out.push(code[at++]!);
     if (op === OP.LOOP) out.push(...BURN);
+    else if (op === OP.GLOBAL_SET && code[at - 1] === STACK) out.push(...MARK_STACK);
     else if (op >= OP.F64_CEIL && op <= OP.F64_MAX) out.push(...canonical, OP.SELECT);
   }
   out.push(...(calls ? LEAVE : []), OP.END);

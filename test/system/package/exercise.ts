@@ -4,8 +4,10 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
+import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { Cluster } from '../harness/cluster.ts';
 import type { Ended } from '../harness/node-process.ts';
+import { connect } from '../harness/redis-server.ts';
 
 export interface Installation {
   /** The program, and the arguments that come before those of `kv`. */
@@ -32,6 +34,7 @@ export async function exerciseCluster(installation: Installation): Promise<void>
     const [one, three] = [addressText(cluster.address(1)), addressText(cluster.address(3))];
     assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
     assert.equal(kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
+    await exerciseScripts(cluster);
     exerciseCertificates(installation, join(cluster.folder, 'tls'));
     // This load runs in worker threads, which load their own modules.
     kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
@@ -48,6 +51,20 @@ export async function exerciseCluster(installation: Installation): Promise<void>
   assert.match(logs[0]!, /ignored SIGUSR1/);
   const expected = installation.isPacked ? /"net":"native".*"disk":"native"/ : /no-native-helper/;
   for (const log of logs.slice(0, -1)) assert.match(log, expected);
+}
+
+/** Every replica runs a script, so each node must find Lua's module. */
+async function exerciseScripts(cluster: Cluster): Promise<void> {
+  const script = 'return redis.call("SET", KEYS[1], cjson.encode({ ARGV[1] + 1 }))';
+  for (const id of cluster.ids) {
+    const connection = connect(cluster.address(id));
+    try {
+      assert.equal(textOf(await connection.call('EVAL', script, '1', 'lua', `${id}`)), 'OK');
+      assert.equal(textOf(await connection.call('GET', 'lua')), `[${id + 1}]`);
+    } finally {
+      connection.close();
+    }
+  }
 }
 
 /** Only these commands load the library for certificates. */

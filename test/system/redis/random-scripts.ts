@@ -200,9 +200,9 @@ export class RandomScripts {
     const draw = this.#draw;
     const setting = (): string =>
       draw.below(2) === 0 ? draw.small() : draw.pick(['true', 'false', '"on"', '"off"', '"null"']);
-    const set = `c.${draw.pick(JSON_OPTIONS)}(${draw.some(draw.pick([1, 1, 1, 4]), setting)})`;
-    const uses = this.#fill('{pcall(c.encode, {$v, $n, [$i] = 1})}, pcall(c.decode, $j)');
-    return `local c = cjson.new() return show({${set}}, ${uses})`;
+    const set = `cjson.${draw.pick(JSON_OPTIONS)}(${draw.some(draw.pick([1, 1, 1, 4]), setting)})`;
+    const uses = this.#fill('{pcall(cjson.encode, {$v, $n, [$i] = 1})}, pcall(cjson.decode, $j)');
+    return `local cjson = cjson.new() return show({${set}}, ${uses})`;
   }
 
   #reply(depth: number): string {

@@ -1,4 +1,4 @@
-/** `math.random` with POSIX's `lrand48`. After `math.randomseed` it gives Redis' numbers. */
+/** Where the table `math` differs from Lua's. */
 import type { Lua } from '../lua.ts';
 
 const HALF = 0x100_0000;
@@ -7,6 +7,20 @@ const MULTIPLIER_LOW = 0xec_e66d;
 const INCREMENT = 0xb;
 const I32_MAX = 0x7fff_ffff;
 
+/** Changes the table on top. The C library sets no exponent for an infinity or NaN. */
+export function defineFrexp(lua: Lua): void {
+  const original = lua.original('frexp');
+  const frexp = (): number => {
+    const value = lua.checkNumber(1);
+    if (Number.isFinite(value)) return original(lua);
+    lua.pushNumber(value);
+    lua.pushNumber(0);
+    return 2;
+  };
+  lua.define({ frexp });
+}
+
+/** POSIX's `lrand48`. After `math.randomseed` it gives Redis' numbers. */
 export class Random {
   /** The state has 48 bits. Products of its halves are exact. */
   #high = 0;

@@ -57,6 +57,8 @@ export interface ClientOptions extends AccessOptions {
   poolSize?: number | undefined;
   /** Unfinished calls per connection. One more fails with OVERLOADED. Default: 100,000. */
   pendingMax?: number | undefined;
+  /** Opens a stream to use in place of a socket, such as a tunnel. `tls` does not apply to it. */
+  openStream?: ((address: { host: string; port: number }) => NodeJS.ReadWriteStream) | undefined;
   /** For logs and metrics. It must not call the client. Exceptions and rejections are ignored. */
   onEvent?: ((event: ClientEvent) => void) | undefined;
 }

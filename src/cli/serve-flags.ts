@@ -13,6 +13,7 @@ import {
   SCRIPT_BUDGET_DEFAULT,
 } from '../core/settings.ts';
 import type { Durability } from '../core/types.ts';
+import type { AnonymousFrom } from '../runtime/api/origins.ts';
 import { LOG_FORMATS, type LogFormat } from '../runtime/log/formats.ts';
 import {
   IMPLEMENTATIONS,
@@ -29,6 +30,7 @@ import {
   parsePeers,
 } from './peer-list.ts';
 import { parseCount, parseInteger, parseSize } from './quantities.ts';
+import { serveHttpOptions } from './serve-http.ts';
 import { readServeTls, type ServeTls, serveTlsOptions } from './serve-tls.ts';
 
 export interface ServeFlags {
@@ -51,6 +53,8 @@ export interface ServeFlags {
   readonly net: Implementation | null;
   readonly netThread: NetThread;
   readonly tls: ServeTls | null;
+  readonly httpUrl?: string;
+  readonly httpAnonymous: AnonymousFrom;
   readonly adminPasswordFile?: string;
 }
 
@@ -92,6 +96,7 @@ function serveOptions(): Option[] {
     ),
     new Option('--peer-port <p>', 'a separate port for peers').argParser(within(1, PORT_MAX)),
     ...serveTlsOptions(),
+    ...serveHttpOptions(),
     new Option(
       '--admin-password-file <file>',
       'while the cluster has no users: create admin with this password, and turn default off',

@@ -157,7 +157,8 @@ async function runNode(
     asked: askedOf(flags),
     tls: opened.tls,
     journal: null,
-    grammar: { commands: COMMANDS, complete, open: (client) => new Console(client) },
+    grammar: { commands: COMMANDS, complete, open: (link) => new Console(link) },
+    browsers: { urlPattern: flags.httpUrl ?? null, anonymousFrom: flags.httpAnonymous },
     raftTrace,
   });
   const end = await Promise.race([daemon.ended, stopOnSignal(daemon, log)]);

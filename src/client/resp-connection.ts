@@ -1,5 +1,6 @@
 /** A pipelined connection to a Redis server, or to a node in Redis' protocol. */
 import net from 'node:net';
+import { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import {
   encodeCommands,
@@ -29,10 +30,16 @@ export class ConnectionLost extends Error {
   }
 }
 
+function dial({ host, port }: Address, secure: tls.ConnectionOptions | null): net.Socket {
+  if (secure === null) return net.connect({ host, port }).setNoDelay();
+  const name = net.isIP(host) === 0 ? { servername: host } : {};
+  return tls.connect({ host, port, ...name, ...secure }).setNoDelay();
+}
+
 export class RespConnection {
   /** Why TLS failed, or null. */
   tlsFailure: string | null = null;
-  readonly #socket: net.Socket;
+  readonly #socket: Duplex;
   readonly #reader = new RespReader();
   readonly #replies: RespReply[] = [];
   readonly #timeoutMs: number;
@@ -40,20 +47,17 @@ export class RespConnection {
   #lostCode: string | null = null;
   #wake: () => void = () => {};
 
-  constructor({ host, port }: Address, { timeoutMs, tls: secure = null }: RespOptions) {
-    const name = net.isIP(host) === 0 ? { servername: host } : {};
-    const socket =
-      secure === null
-        ? net.connect({ host, port })
-        : tls.connect({ host, port, ...name, ...secure });
-    this.#socket = socket.setNoDelay();
+  /** A stream that is already open has no timeout. */
+  constructor(to: Address | Duplex, { timeoutMs, tls: secure = null }: RespOptions) {
+    const socket = to instanceof Duplex ? to : dial(to, secure);
+    this.#socket = socket;
     this.#timeoutMs = timeoutMs;
     socket.on('data', (bytes: Buffer) => {
       for (const reply of this.#reader.receive(bytes)) this.#replies.push(reply);
       if (this.#reader.isBroken) this.#lose("it does not speak Redis' protocol");
       this.#wake();
     });
-    socket.on('timeout', () => this.#lose(`no reply within ${timeoutMs} ms`));
+    socket.on('timeout', () => this.#lose(`no reply within ${(socket as net.Socket).timeout} ms`));
     socket.on('error', (error: NodeJS.ErrnoException) => {
       this.tlsFailure ??= tlsFailureOf(error);
       this.#lose(reasonOf(error), error.code);
@@ -80,14 +84,26 @@ export class RespConnection {
 
   /** The next `count` replies, or fewer if the connection ends. */
   async read(count: number): Promise<RespReply[]> {
-    this.#socket.setTimeout(this.#timeoutMs);
+    await this.#await(count, this.#timeoutMs);
+    return this.#replies.splice(0, count);
+  }
+
+  /** What has come, or none if the connection ends. Nothing is read until the next call. */
+  async readSome(timeoutMsMin: number): Promise<RespReply[]> {
+    await this.#await(1, Math.max(timeoutMsMin, this.#timeoutMs));
+    this.#socket.pause();
+    return this.#replies.splice(0);
+  }
+
+  async #await(count: number, timeoutMs: number): Promise<void> {
+    const socket = this.#socket.resume();
+    if (socket instanceof net.Socket) socket.setTimeout(timeoutMs);
     while (this.#replies.length < count && this.#lostBecause === null) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    this.#socket.setTimeout(0);
-    return this.#replies.splice(0, count);
+    if (socket instanceof net.Socket) socket.setTimeout(0);
   }
 
   /** Why the connection has ended, or null. */

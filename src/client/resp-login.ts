@@ -15,7 +15,7 @@ const CODE_OF_WORD: ReadonlyMap<string, ErrorCode> = new Map([
 export function accessErrorOf(reply: RespReply): AccessError | null {
   if (reply.kind !== '-') return null;
   const [, word = '', detail = ''] = /^(?:ERR )?(\S+) ?(.*)$/s.exec(textOf(reply)!) ?? [];
-  const code = word === 'TLS_REQUIRED' ? word : CODE_OF_WORD.get(word);
+  const code = word === 'TLS_REQUIRED' || word === 'TLS_FAILED' ? word : CODE_OF_WORD.get(word);
   return code === undefined ? null : new AccessError(code, detail);
 }
 

@@ -25,6 +25,7 @@ import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
 import { AccessHost } from './access/host.ts';
+import type { BrowserOptions } from './api/api.ts';
 import type { Grammar } from './api/consoles.ts';
 import { History } from './api/history.ts';
 import { latencyOf } from './api/status.ts';
@@ -50,6 +51,7 @@ import { LINGER_MS } from './net/client-sockets.ts';
 import type { DaemonNet } from './net/contract.ts';
 import type { PeerEndpoint } from './net/endpoints.ts';
 import type { Listeners } from './net/listeners.ts';
+import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
@@ -89,6 +91,7 @@ export interface DaemonOptions {
   readonly raftTrace: RaftTraceFile | null;
   /** The commands of the dashboard's console. Without them it has none. */
   readonly grammar?: Grammar;
+  readonly browsers?: BrowserOptions;
   /** The daemon closes it. Without it, all connections are plain. */
   readonly tls?: NodeTls | null;
 }
@@ -116,6 +119,7 @@ export class Daemon {
   /** Resolves when the node has ended and its clients are gone. Only HTTP is still open then. */
   readonly ended: Promise<DaemonEnd>;
   readonly #options: DaemonOptions;
+  readonly #local = new LocalConnections((event) => this.#loop.accept(event));
   readonly #disk: DaemonDisk;
   readonly #diskErrors: DiskErrors;
   readonly #loop: TurnLoop;
@@ -224,7 +228,7 @@ export class Daemon {
     const observer = raftTrace === null ? null : new RaftTracer((event) => raftTrace.take(event));
     const ports: NodePorts = {
       disk: this.#disk,
-      net: this.net,
+      net: this.#local.around(this.net),
       memory: openMemory(disk.addon),
       entropy: new SystemEntropy(),
       access: this.access,
@@ -278,7 +282,10 @@ export class Daemon {
       clock,
       grammar: this.#options.grammar,
       history: this.#history,
-      lines: log.recent,
+      browsers: this.#options.browsers,
+      log,
+      access: this.access,
+      openLocal: (user) => this.#local.open(user),
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
       surroundings: () => this.#surroundings(),

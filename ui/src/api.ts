@@ -1,6 +1,7 @@
 /** Requests to a node's API. Every failure becomes an `ApiError` with a cause and a remedy. */
 import type { ErrorBody } from '../../src/runtime/api/types.ts';
 import { HOME_URL } from './live.ts';
+import { loginHeaders, noteRefusal } from './login.ts';
 
 export class ApiError extends Error {
   readonly body: ErrorBody;
@@ -23,19 +24,25 @@ export interface Call {
   readonly body?: string | Uint8Array<ArrayBuffer>;
   /** The node to ask; by default the one that served the page. */
   readonly url?: string;
+  readonly signal?: AbortSignal;
+  /** A refusal is about the given password, and not about the page's login. */
+  readonly isLogin?: boolean;
 }
 
 export async function call(path: string, options: Call = {}): Promise<Response> {
-  const { method = 'GET', query, body = null, url = HOME_URL } = options;
-  const headers = { ...options.headers, ...(method === 'GET' ? {} : { 'x-apex-kv': '1' }) };
+  const { method = 'GET', query, body = null, url = HOME_URL, signal = null } = options;
+  const change = method === 'GET' ? {} : { 'x-apex-kv': '1' };
+  const headers = { ...options.headers, ...loginHeaders(), ...change };
   const search = new URLSearchParams({ ...query, quiet: '' });
   const address = `${url}/api/v1/${path}${path.includes('?') ? '&' : '?'}${search}`;
   const silence = method === 'GET' ? NO_ANSWER : OUTCOME_UNKNOWN;
-  const response = await fetch(address, { method, headers, body }).catch(() => {
+  const response = await fetch(address, { method, headers, body, signal }).catch(() => {
     throw new ApiError(silence);
   });
   const status = Number(response.headers.get('x-apex-status') ?? response.status);
   if (status < 400) return response;
+  const isOurs = response.headers.has('x-apex-status');
+  if (status === 401 && isOurs && !options.isLogin) noteRefusal(headers);
   // Not JSON: a proxy has answered. After a 502 or 504 the node may have got the request.
   const unreadable = status >= 500 ? silence : refusedByProxy(status);
   throw new ApiError(await response.json().catch(() => unreadable));

@@ -1,13 +1,15 @@
 /** The frame of every page: navigation, the state of the connection, and the theme. */
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { ConsolePage } from './console/page.tsx';
 import { clock } from './format.ts';
 import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
+import { me } from './login.ts';
 import logo from './logo.svg';
 import type { PageProps } from './page-props.ts';
-import { ConsolePage } from './pages/console.tsx';
 import { LatencyPage } from './pages/latency.tsx';
+import { Account, LoginForm, refreshMe } from './pages/login.tsx';
 import { LogsPage } from './pages/logs.tsx';
 import { OverviewPage } from './pages/overview.tsx';
 import { RingPage } from './pages/ring.tsx';
@@ -56,10 +58,22 @@ const PAGES: readonly Page[] = [
   },
 ];
 
+/** The form needs no view of the cluster, so it is not the body. */
+const LOGIN: Page = {
+  name: 'keys',
+  title: 'Log in',
+  about: 'As a user of this cluster',
+  Body: () => null,
+};
+
 export function App() {
   const { page: name, query } = useShared(route);
   const state = useShared(live);
-  const page = PAGES.find((each) => each.name === name) ?? PAGES[0]!;
+  const who = useShared(me);
+  const needsLogin = who === 'nobody' || name === 'login';
+  const page = needsLogin ? LOGIN : (PAGES.find((each) => each.name === name) ?? PAGES[0]!);
+  // Rights may change, so each page asks again. A failure is repeated with the next view.
+  useEffect(() => void refreshMe(), [name, who === null && state.receivedAt]);
   const heading = useRef<HTMLHeadingElement>(null);
   const shown = useRef(page);
   useEffect(() => {
@@ -81,9 +95,9 @@ export function App() {
           <p>{page.about}</p>
         </div>
         <Connection state={state} />
-        {state.view === null ? (
-          <Empty title="Connecting to the node…" />
-        ) : (
+        {needsLogin && <LoginForm />}
+        {!needsLogin && state.view === null && <Empty title="Connecting to the node…" />}
+        {state.view !== null && (
           <page.Body view={state.view} timeline={state.timeline} query={query} />
         )}
       </main>
@@ -94,7 +108,8 @@ export function App() {
 function Sidebar({ current, state }: { current: Page; state: Live }) {
   const other = useShared(theme) === 'dark' ? 'light' : 'dark';
   const { view, isLost } = state;
-  const verdict = view === null || isLost ? null : verdictOf(view);
+  const who = useShared(me);
+  const verdict = view === null || isLost || who === 'nobody' ? null : verdictOf(view);
   return (
     <header class="sidebar">
       <a class="brand" href={linkTo('overview')}>
@@ -103,12 +118,13 @@ function Sidebar({ current, state }: { current: Page; state: Live }) {
       </a>
       <nav aria-label="Pages">
         {PAGES.map(({ name, title }) => (
-          <a key={name} href={linkTo(name)} aria-current={name === current.name && 'page'}>
+          <a key={name} href={linkTo(name)} aria-current={title === current.title && 'page'}>
             <Icon name={name} />
             {title}
           </a>
         ))}
       </nav>
+      {who !== null && who !== 'nobody' && <Account who={who} />}
       <div class="sidebar-foot">
         <div class="pulse">
           <span class={`status ${verdict?.tone ?? 'idle'}`} role="status">

@@ -8,6 +8,7 @@
  *    when the first one is up again.
  */
 import { type ClusterHistory, type ClusterView, STEP_MS } from '../../src/runtime/api/types.ts';
+import { loginHeaders, me, noteRefusal } from './login.ts';
 import { sampleBetween } from './samples.ts';
 import { SharedValue } from './shared-value.ts';
 import { EMPTY_TIMELINE, type Timeline, withHistory, withSample } from './timeline.ts';
@@ -44,12 +45,16 @@ export async function follow(): Promise<never> {
   let failures = 0;
   for (;;) {
     const view = await get<ClusterView>(`${url}/api/v1/cluster`);
-    if (view === null) {
+    if (view === 'refused') {
+      failures = 0;
+      live.set({ ...live.get(), url, isLost: false });
+    } else if (view === null) {
       const urls = candidates();
       if (++failures >= urls.length) live.set({ ...live.get(), isLost: true });
       url = urls[(urls.indexOf(url) + 1) % urls.length]!;
     } else {
       failures = 0;
+      if (me.get() === 'nobody') me.set(null);
       receive(view, url);
       const { home } = live.get();
       if (view.nodes.some(({ node, state }) => node === home && state === 'up')) url = HOME_URL;
@@ -61,11 +66,16 @@ export async function follow(): Promise<never> {
   }
 }
 
-/** Null: there was no good answer in time. */
-async function get<Body>(address: string): Promise<Body | null> {
+/** Null: there was no good answer in time. `refused`: the node wants a login. */
+async function get<Body>(address: string): Promise<Body | 'refused' | null> {
+  const headers = loginHeaders();
   try {
-    const response = await fetch(address, { signal: AbortSignal.timeout(ANSWER_WITHIN_MS) });
-    return response.ok ? await response.json() : null;
+    const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+    const response = await fetch(`${address}?quiet`, { headers, signal });
+    const status = Number(response.headers.get('x-apex-status') ?? 0);
+    if (status !== 401) return response.ok && status < 400 ? await response.json() : null;
+    noteRefusal(headers);
+    return 'refused';
   } catch {
     return null;
   }
@@ -95,6 +105,6 @@ async function loadHistory(url: string): Promise<void> {
   // The ages count from now. The answer may come later, if it waits for a node that hangs.
   const askedAt = Date.now();
   const history = await get<ClusterHistory>(`${url}/api/v1/cluster/history`);
-  if (history === null) return;
+  if (history === null || history === 'refused') return;
   live.set({ ...live.get(), timeline: withHistory(live.get().timeline, history, askedAt) });
 }

@@ -63,7 +63,7 @@ export function clusterTests(site: Site): void {
     site.visit(async (page) => {
       const sizes: number[] = [];
       page.on('response', (response) => {
-        if (/\/cluster(\/logs|$)/.test(response.url()))
+        if (/\/cluster(\/logs|\?)/.test(response.url()))
           sizes.push(Number(response.headers()['content-length']));
       });
       const startedAt = performance.now();

@@ -24,6 +24,7 @@ class Access {
   constructor(given) {
     const env = /** @type {Environment} */ (given.environment === false ? {} : process.env);
     this.tls = tlsOf(given.tls, env);
+    this.openStream = given.openStream ?? null;
     if (given.password && given.passwordFile) {
       throw badArgument('give password or passwordFile, not both');
     }

@@ -33,6 +33,12 @@ class Dialer {
     const target = this.#target(address, connectTimeoutMs);
     try {
       const login = access.login();
+      if (access.openStream !== null) {
+        const stream = /** @type {net.Socket} */ (access.openStream(address));
+        process.nextTick(ready, login);
+        stream.unref ??= () => stream;
+        return stream;
+      }
       const socket =
         access.tls === null
           ? net.connect(target)

@@ -4,7 +4,7 @@ const { badArgument } = require('./errors.js');
 
 /** @import { AccessOptions, ClientOptions } from '../apex_kv.js' */
 /** @typedef {{ host: string, port: number }} Address */
-/** @typedef {Exclude<keyof ClientOptions, keyof AccessOptions>} Setting */
+/** @typedef {Exclude<keyof ClientOptions, keyof AccessOptions | 'openStream'>} Setting */
 /** @typedef {{ [Name in Setting]-?: NonNullable<ClientOptions[Name]> }} Settings */
 /** @typedef {Settings & { access: Access }} Options */
 
@@ -16,7 +16,7 @@ const DATABASE_MAX = 15;
 const LOGIN_STALLS = 3;
 
 const TLS_NAMES = ['caFile', 'certFile', 'keyFile', 'serverName'];
-const ACCESS_NAMES = ['tls', 'user', 'password', 'passwordFile', 'environment'];
+const ACCESS_NAMES = ['tls', 'user', 'password', 'passwordFile', 'environment', 'openStream'];
 
 /** @type {Settings} */
 const DEFAULTS = {
@@ -74,7 +74,8 @@ function checkAddresses(given) {
 /** @param {ClientOptions} [given] @returns {Options} */
 function checkOptions(given = {}) {
   checkNames(given, [...Object.keys(DEFAULTS), ...ACCESS_NAMES]);
-  const { tls, user, password, passwordFile, environment, ...settings } = given;
+  const { tls, user, password, passwordFile, environment, openStream, ...settings } = given;
+  checkTypes({ openStream }, 'function');
   checkTypes({ user, password, passwordFile }, 'string');
   checkTypes({ environment }, 'boolean');
   if (tls !== undefined && typeof tls !== 'boolean') {

@@ -53,6 +53,15 @@ export class Arguments {
     return (isQuoted ? null : this.#source(text)) ?? toBytes(text);
   }
 
+  /** Lua source, or the file that holds it. No script begins with `@`. */
+  script(): ByteString {
+    const { text, isQuoted } = found(this.#words.script(), 'script');
+    const bytes = isQuoted ? null : this.#source(text);
+    if (bytes !== null) return Buffer.from(bytes).toString('latin1');
+    if (isQuoted || !text.startsWith('@')) return text;
+    throw new BadArguments(`the file ${quoted(text.slice(1))} was not read; nothing was sent`);
+  }
+
   /** A bare (nil) is null. */
   valueOrAbsent(what: string): Uint8Array | null {
     const { text, isQuoted } = found(this.#words.next(), what);
@@ -76,9 +85,16 @@ export class Arguments {
 
   /** One word or more. */
   keys(): Uint8Array[] {
-    const keys = [this.key()];
-    for (let key = this.optional(); key !== null; key = this.optional()) keys.push(toBytes(key));
+    const keys = this.several('key');
+    this.firstKey ??= keys[0]!;
     return keys;
+  }
+
+  several(what: string): Uint8Array[] {
+    const words = [this.word(what)];
+    for (let text = this.optional(); text !== null; text = this.optional())
+      words.push(toBytes(text));
+    return words;
   }
 
   /**

@@ -1,7 +1,16 @@
 /** The JavaScript client as `kv client` sets it up. */
 import { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import { ANONYMOUS, clientOptionsOf } from '../../client/access.ts';
-import type { Address } from '../../client/address.ts';
+import {
+  type Access,
+  AccessError,
+  ANONYMOUS,
+  clientOptionsOf,
+  type Login,
+} from '../../client/access.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import type { Link } from '../../client/link.ts';
+import { ConnectionLost, type RespConnection } from '../../client/resp-connection.ts';
+import { openResp } from '../../client/resp-login.ts';
 
 export type {
   ApexClient as Client,
@@ -38,4 +47,47 @@ export function openClient(
     redirects: false,
     ordered: true,
   });
+}
+
+export class ClusterLink implements Link {
+  client: ApexClient;
+  readonly #addresses: readonly Address[];
+  readonly #timeoutMs: number;
+  #access: Access;
+
+  constructor(addresses: readonly Address[], timeoutMs: number, access = ANONYMOUS) {
+    this.#addresses = addresses;
+    this.#timeoutMs = timeoutMs;
+    this.#access = access;
+    this.client = openClient(addresses, timeoutMs, access);
+  }
+
+  async logIn(login: Login): Promise<void> {
+    const access = { ...this.#access, login };
+    let other = openClient(this.#addresses, this.#timeoutMs, access);
+    try {
+      // A client logs in before its first request.
+      await other.ping();
+      [this.client, other] = [other, this.client];
+      this.#access = access;
+    } finally {
+      await other.close();
+    }
+  }
+
+  /** At the first address that accepts. */
+  async openResp(): Promise<RespConnection> {
+    const faults: string[] = [];
+    let tlsError: AccessError | null = null;
+    for (const address of this.#addresses) {
+      try {
+        return await openResp(address, this.#access, this.#timeoutMs);
+      } catch (error) {
+        if (error instanceof AccessError && error.code === 'TLS_FAILED') tlsError = error;
+        else if (!(error instanceof ConnectionLost)) throw error;
+        faults.push(`${addressText(address)}: ${error.message}`);
+      }
+    }
+    throw tlsError ?? new ConnectionLost(faults.join('; '), null);
+  }
 }

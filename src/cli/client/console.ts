@@ -1,11 +1,12 @@
 /** The prompt without a terminal, for the dashboard. It never reads files, and bounds its output. */
 import { EXIT } from '../../base/errors.ts';
-import type { Client } from './connect.ts';
+import type { Link } from '../../client/link.ts';
 import { parseLine } from './grammar.ts';
 import { Interpreter } from './interpreter.ts';
 import { toByteString } from './quoting.ts';
 import { exitOf, remedyOf, shownLines } from './render.ts';
 import { EMPTY_TEXT, type Reply } from './reply.ts';
+import type { Listener } from './subscription.ts';
 
 const LINES_MAX = 1000;
 const CHARACTERS_MAX = 256 * 1024;
@@ -19,19 +20,27 @@ export interface ConsoleAnswer {
   readonly prompt: string;
 }
 
+/** Takes a subscription's output. */
+export interface ConsoleStream {
+  /** Ends the subscription. */
+  readonly signal: AbortSignal;
+  write(answer: ConsoleAnswer): void | Promise<void>;
+}
+
 export class Console {
   readonly #interpreter: Interpreter;
 
-  constructor(client: Client) {
-    this.#interpreter = new Interpreter(client);
+  constructor(link: Link) {
+    this.#interpreter = new Interpreter(link);
   }
 
   /** Wait for one line before you run the next. */
-  async run(line: string): Promise<ConsoleAnswer> {
+  async run(line: string, stream: ConsoleStream | null = null): Promise<ConsoleAnswer> {
     const keys: Uint8Array[] = [];
     const sink = (page: readonly Uint8Array[]): boolean =>
       keys.push(...page.slice(0, LINES_MAX + 1)) <= LINES_MAX;
-    const reply = await this.#interpreter.run(parseLine(toByteString(line)), sink);
+    const listener = stream && this.#listenerOf(stream);
+    const reply = await this.#interpreter.run(parseLine(toByteString(line)), sink, listener);
     const isListing = reply?.kind === 'keys' && reply.cursor === null;
     return this.#answer(isListing ? { ...reply, keys } : reply);
   }
@@ -40,6 +49,16 @@ export class Console {
   end(): ConsoleAnswer | null {
     const reply = this.#interpreter.end();
     return reply === null ? null : this.#answer(reply);
+  }
+
+  #listenerOf(stream: ConsoleStream): Listener {
+    return {
+      signal: stream.signal,
+      subscribed: (text) => void stream.write(this.#answer({ kind: 'text', text })),
+      received: async (messages) => {
+        for (const message of messages) await stream.write(this.#answer(message));
+      },
+    };
   }
 
   #answer(reply: Reply | null): ConsoleAnswer {

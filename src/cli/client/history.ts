@@ -1,12 +1,13 @@
 /**
  * The prompt's history, newest first, in the user's state folder.
  *
- * Only its owner can read the file, because it contains values. Lines that begin with a space are
- * not saved. Read and write errors are ignored: the history is only a convenience.
+ * Only its owner can read the file, because it contains values. Lines that begin with a space or
+ * may hold a password are not saved. Read and write errors are ignored: the history is only a convenience.
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
+import { secretCommandOf } from '../../client/command-text.ts';
 
 export const HISTORY_LINES_MAX = 1000;
 const OWNER_ONLY = 0o600;
@@ -36,4 +37,5 @@ export function saveHistory(file: string, lines: readonly string[]): void {
   }
 }
 
-export const isKept = (line: string): boolean => line.trim() !== '' && !line.startsWith(' ');
+export const isKept = (line: string): boolean =>
+  line.trim() !== '' && !line.startsWith(' ') && secretCommandOf(line) === null;

@@ -10,13 +10,16 @@
  *    at feature level 3. A transaction goes as words if one of its commands must.
  */
 import { ApexError } from '../../../clients/js/apex_kv.mjs';
+import type { Login } from '../../client/access.ts';
+import type { Link } from '../../client/link.ts';
 import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
-import type { Client, KeyCondition } from './connect.ts';
+import type { KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
 import { helpOn } from './help.ts';
 import { printable } from './quoting.ts';
 import { conditionFailed, mistake, OK, type Reply, refusalOf, refused, replyOf } from './reply.ts';
+import { type Listener, subscribe } from './subscription.ts';
 import { MIXED, Transaction } from './transaction.ts';
 
 /** Takes the keys of KEYS page by page, instead of the reply. Returns false to stop the listing. */
@@ -28,12 +31,12 @@ const CHECKS_MAX = 16;
 const NOTHING_RAN = { succeeded: true, failedCondition: null, revision: 0, results: [] };
 
 export class Interpreter {
-  readonly #client: Client;
+  readonly #link: Link;
   #transaction = new Transaction();
   #database: number;
 
-  constructor(client: Client, database = 0) {
-    this.#client = client;
+  constructor(link: Link, database = 0) {
+    this.#link = link;
     this.#database = database;
   }
 
@@ -45,15 +48,22 @@ export class Interpreter {
   /** Whether the commands before and after this one must wait: it takes several requests. */
   runsAlone({ name }: Parsed): boolean {
     if (name === 'EXEC') return this.#transaction.takesRounds;
-    return name === 'KEYS' || name === 'WATCH';
+    return name === 'KEYS' || name === 'WATCH' || name === 'AUTH';
   }
 
-  /** Null: the command has no answer. */
-  async run(parsed: Parsed, sink: KeySink | null = null): Promise<Reply | null> {
+  /** Null: the command has no answer. A subscription needs `listener`, and runs until it ends. */
+  async run(
+    parsed: Parsed,
+    sink: KeySink | null = null,
+    listener: Listener | null = null,
+  ): Promise<Reply | null> {
     const { action } = parsed;
     if (action.kind === 'empty' || action.kind === 'quit') return null;
     if (action.kind === 'help') return helpOn(action.topic);
     const transaction = this.#transaction;
+    if (action.kind === 'subscribe' && listener !== null && !transaction.isOpen) {
+      return await subscribe(this.#link, action, listener);
+    }
     const running = transaction.isOpen ? this.#runInMulti(parsed) : this.#runNow(parsed, sink);
     const reply = await running.catch(refusalOfError);
     if (parsed.name === 'WATCH' && reply !== OK) transaction.abort('a WATCH failed');
@@ -90,11 +100,13 @@ export class Interpreter {
       case 'multi':
         this.#transaction.isOpen = true;
         return OK;
+      case 'auth':
+        return await this.#logIn(action.login);
       case 'ping':
-        await this.#client.ping();
+        await this.#link.client.ping();
         return { kind: 'word', word: 'PONG' };
       case 'metrics':
-        return { kind: 'metrics', metrics: await this.#client.metrics() };
+        return { kind: 'metrics', metrics: await this.#link.client.metrics() };
       default:
         return mistake('MALFORMED', `${name} without MULTI`);
     }
@@ -110,6 +122,14 @@ export class Interpreter {
       default:
         return this.#transaction.queue(parsed);
     }
+  }
+
+  async #logIn(login: Login): Promise<Reply> {
+    if (this.#link.logIn === undefined) {
+      return mistake('MALFORMED', 'the console runs as the user of the page; use its Log in');
+    }
+    await this.#link.logIn(login);
+    return OK;
   }
 
   #take(): Transaction {
@@ -129,7 +149,7 @@ export class Interpreter {
     const result =
       steps.length + conditions.length === 0
         ? NOTHING_RAN
-        : await this.#client.transaction(conditions, steps, { db: this.#database });
+        : await this.#link.client.transaction(conditions, steps, { db: this.#database });
     if (!result.succeeded) return transaction.failureOf(result);
     return await transaction.replyOfRows(result, (call) => this.#call(call));
   }
@@ -142,13 +162,15 @@ export class Interpreter {
     const commands = transaction.calls.map(({ words }) => words);
     for (let attempt = 0; attempt < CHECKS_MAX; attempt++) {
       const test =
-        checks.length === 0 ? NOTHING_RAN : await this.#client.transaction(checks, reads, { db });
+        checks.length === 0
+          ? NOTHING_RAN
+          : await this.#link.client.transaction(checks, reads, { db });
       if (!test.succeeded) return transaction.failureOf(test);
       const conditions = test.results.map(({ revision }, at) => ({
         key: reads[at]!.key,
         revision,
       }));
-      const raws = await this.#client.callAll(commands, { db, conditions, raw: true });
+      const raws = await this.#link.client.callAll(commands, { db, conditions, raw: true });
       if (raws !== null) return await transaction.replyOfCalls(raws, (call) => this.#call(call));
     }
     return refused('OVERLOADED', 'the keys of CHECK kept changing; no command ran');
@@ -165,14 +187,14 @@ export class Interpreter {
 
   #call({ words, reply, isStale }: Call): Promise<Reply> {
     const options = { db: this.#database, stale: isStale, raw: true } as const;
-    return this.#client.call(words, options).then(reply, refusalOfError);
+    return this.#link.client.call(words, options).then(reply, refusalOfError);
   }
 
   async #steps({ steps, reply, request, isStale }: Steps): Promise<Reply> {
     const options = { db: this.#database, stale: isStale };
     if (request === null)
-      return reply((await this.#client.transaction([], steps, options)).results);
-    const result = await this.#client.send(request, options);
+      return reply((await this.#link.client.transaction([], steps, options)).results);
+    const result = await this.#link.client.send(request, options);
     if (result.status !== 'CONDITION_FAILED') return replyOf(result);
     // Only CAS has a condition here, and it returns the current value.
     const { value, revision } = result;
@@ -183,7 +205,7 @@ export class Interpreter {
 
   async #watch(keys: readonly Uint8Array[]): Promise<Reply> {
     const reads = keys.map((key) => ({ op: 'length', key }) as const);
-    const { results } = await this.#client.transaction([], reads, { db: this.#database });
+    const { results } = await this.#link.client.transaction([], reads, { db: this.#database });
     const checks = results.map(
       ({ revision }, at): KeyCondition => ({ key: keys[at]!, is: 'revision', revision }),
     );
@@ -195,7 +217,7 @@ export class Interpreter {
     const options = { pattern, count: KEYS_PER_PAGE, db: this.#database, stale: isStale };
     let cursor = 0n;
     do {
-      const page = await this.#client.scanPage(cursor, options);
+      const page = await this.#link.client.scanPage(cursor, options);
       cursor = page.cursor;
       if (sink === null) keys.push(...page.keys);
       else if (!sink(page.keys)) break;

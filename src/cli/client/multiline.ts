@@ -1,6 +1,6 @@
 /**
  * Joins lines at the prompt: an unquoted value that opens a JSON object or array continues until
- * its brackets close.
+ * its brackets close, and a Lua script until its quote closes.
  *
  * The text decides, not the terminal's paste marks. Not every terminal sends them, and a paste of
  * several commands must remain several commands.
@@ -9,6 +9,7 @@ import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import type { ValueSource } from './arguments.ts';
 import { malformed, type Parsed, parseLine } from './grammar.ts';
 import type { ByteString } from './quoting.ts';
+import { ScriptLines } from './script-lines.ts';
 
 /** With a shell's quote in front it is not JSON, but its first line alone is not meant either. */
 const JSON_START =
@@ -16,23 +17,28 @@ const JSON_START =
 const ADVICE = 'nothing was sent. Write other text in quotes, with \\n for a line end';
 
 export class Multiline {
-  readonly #source: ValueSource;
+  readonly script: ScriptLines;
   /** The first line up to its value. */
   #command: ByteString = '';
   #value: ByteString = '';
   #depth = 0;
 
   constructor(source: ValueSource) {
-    this.#source = source;
+    this.script = new ScriptLines(source);
   }
 
   get isOpen(): boolean {
-    return this.#depth > 0;
+    return this.#depth > 0 || this.script.isOpen;
+  }
+
+  /** The prompt for a further line. */
+  get prompt(): string {
+    return this.script.isOpen ? 'lua> ' : 'json> ';
   }
 
   /** The command that `line` completes; null: it needs more lines. */
   add(line: ByteString): Parsed | null {
-    if (!this.isOpen) return this.#begin(line);
+    if (this.#depth <= 0) return this.#begin(line);
     if (this.#value.length <= VALUE_BYTES_MAX) this.#value += `\n${line}`;
     this.#depth += depthOf(line);
     if (this.isOpen) return null;
@@ -45,12 +51,14 @@ export class Multiline {
 
   /** Drops the open value, and returns the error to show. */
   cancel(): Parsed {
+    if (this.script.isOpen) return this.script.cancel();
     this.#depth = 0;
     return malformed(`the JSON value was not closed; ${ADVICE}`);
   }
 
   #begin(line: ByteString): Parsed | null {
-    const parsed = parseLine(line, this.#source);
+    const parsed = this.script.add(line);
+    if (parsed === null) return null;
     const { name, action } = parsed;
     if (action.kind !== 'steps' || !['PUT', 'CAS', 'APPEND'].includes(name)) return parsed;
     const value = Buffer.from((action.request as { value: Uint8Array }).value).toString('latin1');

@@ -39,12 +39,24 @@ export class Printer {
   /** Prints the keys of KEYS as they come. Null for JSON, which has one object per command. */
   readonly sink: KeySink | null;
   readonly #options: PrinterOptions;
+  /** The JSON form is an array. */
+  #isList: boolean;
   #objectCount = 0;
   #keyCount = 0;
 
   constructor(options: PrinterOptions) {
     this.#options = options;
+    this.#isList = !options.isOneShot;
     this.sink = this.#isJson ? null : (keys) => this.#printKeys(keys);
+  }
+
+  get stdout(): Writable {
+    return this.#options.stdout;
+  }
+
+  /** For a single command that has many replies. `end` must follow. */
+  beginList(): void {
+    this.#isList = true;
   }
 
   print(label: Label, reply: Reply | null): void {
@@ -58,8 +70,8 @@ export class Printer {
   /** Prints the interpreter's last reply, and closes the JSON array of a script. */
   end(reply: Reply | null): void {
     this.print({ name: '', key: null }, reply);
-    const { form, stdout, isOneShot } = this.#options;
-    if (form === 'json' && !isOneShot) stdout.write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
+    const { form, stdout } = this.#options;
+    if (form === 'json' && this.#isList) stdout.write(this.#objectCount === 0 ? '[]\n' : '\n]\n');
   }
 
   note(line: string): void {
@@ -95,9 +107,9 @@ export class Printer {
   }
 
   #printObject(object: object): void {
-    const { form, stdout, isOneShot } = this.#options;
+    const { form, stdout } = this.#options;
     if (form === 'jsonl') stdout.write(`${printableJson(object)}\n`);
-    else if (isOneShot) stdout.write(`${printableJson(object, 2)}\n`);
+    else if (!this.#isList) stdout.write(`${printableJson(object, 2)}\n`);
     else stdout.write(`${this.#objectCount === 0 ? '[' : ','}\n${printableJson(object)}`);
     this.#objectCount++;
   }

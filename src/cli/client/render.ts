@@ -24,9 +24,12 @@ import {
   replyOfCall,
 } from './reply.ts';
 
-type Single = Exclude<Reply, List | Keys | { kind: 'nested' | 'text' }>;
+type Single = Exclude<Reply, List | Keys | { kind: 'nested' | 'text' | 'message' }>;
 
 const LINE_END = Uint8Array.of(0x0a);
+const TAB = Uint8Array.of(0x09);
+/** Redis' words for a refusal that exits with 7. */
+const DENIALS: readonly string[] = ['NOAUTH', 'WRONGPASS', 'NOPERM'];
 const NOTHING = new Uint8Array(0);
 
 export const isError = (reply: Reply): reply is Refused | Mistake =>
@@ -40,6 +43,7 @@ export function shownLines(reply: Reply): string[] {
   }
   if (reply.kind === 'nested') return nestedLines(reply.raw);
   if (reply.kind === 'text') return nestedLines(reply.text);
+  if (reply.kind === 'message') return [`${printable(reply.channel)}\t${printable(reply.value)}`];
   if (reply.kind !== 'list') return [lineOf(reply)];
   if (reply.items.length === 0) return [EMPTY_TEXT];
   return reply.items.flatMap((item, at) => hanging(`${at + 1}) `, shownLines(item.reply)));
@@ -47,7 +51,7 @@ export function shownLines(reply: Reply): string[] {
 
 /** The text or raw form for a pipe or a file. */
 export function pipedBytes(reply: Reply, form: 'text' | 'raw'): Uint8Array {
-  const isOneValue = form === 'raw' && !['list', 'keys', 'nested'].includes(reply.kind);
+  const isOneValue = form === 'raw' && !['list', 'keys', 'nested', 'message'].includes(reply.kind);
   const lines = pipedLines(reply, form);
   return Buffer.concat(isOneValue ? lines : lines.flatMap((line) => [line, LINE_END]));
 }
@@ -60,6 +64,9 @@ function pipedLines(reply: Reply, form: 'text' | 'raw'): readonly Uint8Array[] {
       return reply.cursor === null ? reply.keys : [Buffer.from(`${reply.cursor}`), ...reply.keys];
     case 'nested':
       return leavesOf(reply.raw).flatMap((leaf) => pipedLines(replyOfCall(leaf), form));
+    case 'message':
+      if (form === 'raw') return [reply.value];
+      return [Buffer.concat([reply.channel, TAB, reply.value])];
     case 'text':
       return [Buffer.from(form === 'raw' ? reply.text : linesOfText(reply.text).join('\n'))];
     default: {
@@ -133,6 +140,7 @@ export function exitOf(reply: Reply, isMissFailure: boolean): ExitStatus {
       return errorsOf(reply).length > 0 ? EXIT.ERROR : EXIT.OK;
     case 'refused':
       if (reply.outcome === 'unknown') return EXIT.OUTCOME_UNKNOWN;
+      if (DENIALS.includes(reply.code)) return EXIT.NOT_AUTHORISED;
       return isErrorCode(reply.code) ? errorRow(reply.code).exit : EXIT.ERROR;
     case 'mistake':
       return EXIT.USAGE;
@@ -166,6 +174,11 @@ export function replyObject({ name, key }: Label, reply: Reply): object {
     case 'refused': {
       const { code, message, outcome } = reply;
       return { ...head, error: { code, message, outcome, remedy: remedyOf(reply) } };
+    }
+    case 'message': {
+      const { channel, pattern, value } = reply;
+      const source = { ...textOf('pattern', pattern), ...textOf('channel', channel) };
+      return { ...head, ...source, ...textOf('message', value) };
     }
     case 'mistake':
       return { error: { code: reply.code, message: reply.message } };

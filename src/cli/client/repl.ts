@@ -2,15 +2,16 @@
 import { on } from 'node:events';
 import { createInterface, type Interface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
+import { secretCommandOf } from '../../client/command-text.ts';
 import { VERSION } from '../version.ts';
 import type { Parsed } from './grammar.ts';
 import { complete } from './help.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
+import { runAndPrint } from './listen.ts';
 import { Multiline } from './multiline.ts';
 import { toByteString } from './quoting.ts';
 import type { Shell } from './shell.ts';
 
-const CONTINUATION_PROMPT = 'json> ';
 /** Reading from the terminal pauses when this many commands are queued. */
 const TYPED_AHEAD_MAX = 1024;
 
@@ -25,7 +26,7 @@ export interface Terminal {
 export async function runRepl(terminal: Terminal, shell: Shell): Promise<void> {
   const { interpreter, printer } = shell;
   const { input, output } = terminal;
-  let history = loadHistory(terminal.historyFile);
+  const history = loadHistory(terminal.historyFile);
   const prompt = createInterface({
     input,
     output,
@@ -36,32 +37,50 @@ export async function runRepl(terminal: Terminal, shell: Shell): Promise<void> {
     terminal: true,
   });
   const multiline = new Multiline(shell.source);
-  prompt.on('history', (lines: string[]) => {
-    // The further lines of a value are not commands.
-    if (multiline.isOpen) lines.splice(0, lines.length, ...history);
-    else history = [...lines];
-  });
-  clearOnInterrupt(prompt, multiline);
+  filterHistory(prompt, multiline, history);
+  let subscription: AbortController | null = null;
+  prompt.on('SIGINT', () => (subscription ? subscription.abort() : interrupt(prompt, multiline)));
   keepSeparators(prompt, multiline);
   output.write(`apex-kv ${VERSION} at ${terminal.address}; HELP lists the commands\n`);
   // The input may end while a command is under way.
   let isOpen = true;
   prompt.once('close', () => {
     isOpen = false;
+    subscription?.abort();
   });
   const show = (): void => {
-    prompt.setPrompt(multiline.isOpen ? CONTINUATION_PROMPT : interpreter.prompt);
+    prompt.setPrompt(multiline.isOpen ? multiline.prompt : interpreter.prompt);
     if (isOpen) prompt.prompt(true);
   };
   show();
   for await (const [parsed] of commandsOf(prompt, multiline)) {
     if (parsed.action.kind === 'quit') break;
-    printer.print(parsed, await interpreter.run(parsed, printer.sink));
+    const stop = new AbortController();
+    if (!isOpen) stop.abort();
+    if (parsed.action.kind === 'subscribe') subscription = stop;
+    await runAndPrint(parsed, shell, stop.signal);
+    subscription = null;
     show();
   }
   prompt.close();
   printer.print({ name: '', key: null }, interpreter.end());
   saveHistory(terminal.historyFile, history);
+}
+
+/** `history` is readline's own list. It keeps whole commands, and none with a password. */
+function filterHistory(prompt: Interface, multiline: Multiline, history: string[]): void {
+  let before = [...history];
+  prompt.on('history', () => {
+    const isDropped = multiline.isOpen || secretCommandOf(history[0] ?? '') !== null;
+    if (isDropped) history.splice(0, history.length, ...before);
+    else before = [...history];
+  });
+  prompt.on('command', () => {
+    const { asOneLine } = multiline.script;
+    if (asOneLine === null) return;
+    history[0] = history[0]?.startsWith(' ') ? ` ${asOneLine}` : asOneLine;
+    before = [...history];
+  });
 }
 
 /** Lines are joined as they come, so that Ctrl-C and Tab act on what the screen shows. */
@@ -72,7 +91,7 @@ function commandsOf(prompt: Interface, multiline: Multiline): AsyncIterable<[Par
       prompt.emit('command', parsed);
       return;
     }
-    prompt.setPrompt(CONTINUATION_PROMPT);
+    prompt.setPrompt(multiline.prompt);
     prompt.prompt();
   });
   prompt.once('close', () => cancelValue(prompt, multiline));
@@ -85,16 +104,14 @@ function cancelValue(prompt: Interface, multiline: Multiline): void {
 }
 
 /** Ctrl-C drops the line and an open value. If there is neither, it quits. */
-function clearOnInterrupt(prompt: Interface, multiline: Multiline): void {
-  prompt.on('SIGINT', () => {
-    if (prompt.line === '' && !multiline.isOpen) {
-      prompt.close();
-      return;
-    }
-    prompt.write(null, { ctrl: true, name: 'e' });
-    prompt.write(null, { ctrl: true, name: 'u' });
-    cancelValue(prompt, multiline);
-  });
+function interrupt(prompt: Interface, multiline: Multiline): void {
+  if (prompt.line === '' && !multiline.isOpen) {
+    prompt.close();
+    return;
+  }
+  prompt.write(null, { ctrl: true, name: 'e' });
+  prompt.write(null, { ctrl: true, name: 'u' });
+  cancelValue(prompt, multiline);
 }
 
 /** Readline's legacy methods. Node's own REPL overrides them too. */

@@ -56,7 +56,16 @@ export interface Keys {
   readonly cursor: bigint | null;
 }
 
+/** A published message. */
+export interface Message {
+  readonly kind: 'message';
+  readonly channel: Uint8Array;
+  readonly pattern: Uint8Array | null;
+  readonly value: Uint8Array;
+}
+
 export type Reply =
+  | Message
   | Result
   | Refused
   | Mistake

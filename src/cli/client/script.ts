@@ -3,27 +3,41 @@
  *
  * 1. Up to PIPELINE_MAX commands are in flight; their answers come in the order of the lines.
  * 2. Each answer is printed as it comes, so that a program may also talk through a pair of pipes.
- * 3. A failed command does not stop the ones after it; the first failure is the exit status.
+ * 3. Only a Lua script may span lines. A subscription runs until a signal ends the process.
+ * 4. A failed command does not stop the ones after it; the first failure is the exit status.
  */
 import type { Readable } from 'node:stream';
-import { malformed, parseLine } from './grammar.ts';
+import { malformed } from './grammar.ts';
 import { hasCommandAfterCr, linesOf } from './lines.ts';
+import { listenUntilSignal } from './listen.ts';
+import { ScriptLines } from './script-lines.ts';
 import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
 const CR_IS_DATA = 'CR alone ends no line, so the commands after one were read as data; use LF';
 
-export async function runScript(input: Readable, shell: Shell): Promise<void> {
+/** Returns the exit status, if a signal has ended a subscription. */
+export async function runScript(input: Readable, shell: Shell): Promise<number | null> {
   const { interpreter, printer, source } = shell;
   const order = new Order();
+  const lines = new ScriptLines(source);
   let isWarned = false;
+  let signalled: number | null = null;
   for await (const line of linesOf(input)) {
     if (!isWarned && typeof line === 'string' && hasCommandAfterCr(line)) {
       isWarned = true;
       printer.note(CR_IS_DATA);
     }
-    const parsed = typeof line === 'string' ? parseLine(line, source) : malformed(line.reason);
+    if (typeof line !== 'string') lines.spoil();
+    const parsed = typeof line === 'string' ? lines.add(line) : malformed(line.reason);
+    if (parsed === null) continue;
     if (parsed.action.kind === 'quit') break;
+    if (parsed.action.kind === 'subscribe') {
+      await order.drained();
+      signalled = await listenUntilSignal(parsed, shell);
+      if (signalled === null) continue;
+      break;
+    }
     const isAlone = interpreter.runsAlone(parsed);
     if (isAlone) await order.drained();
     const answered = interpreter.run(parsed, printer.sink);
@@ -31,7 +45,12 @@ export async function runScript(input: Readable, shell: Shell): Promise<void> {
     if (isAlone) await order.drained();
   }
   await order.drained();
+  if (lines.isOpen) {
+    const unclosed = lines.cancel();
+    printer.print(unclosed, await interpreter.run(unclosed));
+  }
   printer.end(interpreter.end());
+  return signalled;
 }
 
 /** Runs promised callbacks in push order, even if the promises resolve out of order. */

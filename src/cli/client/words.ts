@@ -5,7 +5,8 @@
  * line. Shell arguments are already split and are used unchanged, quotes included. A last argument
  * of several words is joined with spaces.
  */
-import { type ByteString, readQuoted } from './quoting.ts';
+import { closingOf } from '../../client/command-text.ts';
+import { type ByteString, type Quoted, readQuoted } from './quoting.ts';
 
 export interface Word {
   readonly text: ByteString;
@@ -17,6 +18,8 @@ export interface Words {
   next(): Word | string | null;
   /** Everything that is left, as one argument. */
   rest(): Word | string | null;
+  /** The next word, which may also be in '…' as for redis-cli, or unchanged in `…`. */
+  script(): Word | string | null;
 }
 
 const BLANKS = /[ \t]*/y;
@@ -49,9 +52,25 @@ export class LineWords implements Words {
     return { text, isQuoted: false };
   }
 
+  script(): Word | string | null {
+    this.#skipBlanks();
+    const quote = this.#line[this.#at];
+    if (quote !== "'" && quote !== '`') return this.next();
+    const closing = closingOf(this.#line, quote, this.#at + 1);
+    if (closing < 0) return 'the closing quote is missing';
+    const text = this.#line.slice(this.#at + 1, closing);
+    return this.#take({
+      text: quote === "'" ? text.replaceAll("\\'", "'") : text,
+      end: closing + 1,
+    });
+  }
+
   #quoted(): Word | string {
     const quoted = readQuoted(this.#line, this.#at);
-    if (typeof quoted === 'string') return quoted;
+    return typeof quoted === 'string' ? quoted : this.#take(quoted);
+  }
+
+  #take(quoted: Quoted): Word | string {
     this.#at = quoted.end;
     const isApart = this.#at === this.#line.length || /[ \t]/.test(this.#line[this.#at]!);
     return isApart ? { text: quoted.text, isQuoted: true } : 'a space is missing after "…"';
@@ -83,6 +102,10 @@ export class ShellWords implements Words {
   next(): Word | null {
     const text = this.#words[this.#at++];
     return text === undefined ? null : { text, isQuoted: false };
+  }
+
+  script(): Word | null {
+    return this.next();
   }
 
   rest(): Word | null {

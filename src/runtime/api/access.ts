@@ -1,85 +1,93 @@
-/**
- * Who may use which route. There are no users and passwords, so the request's origin decides.
- *
- * 1. Keys, the console and logs are private: the connection must come from loopback, and not from a
- *    proxy that names itself. The Host must be a loopback name or a name of the cluster, which
- *    prevents DNS rebinding.
- * 2. A private route refuses pages of other origins. A change also needs our own header, which a
- *    form cannot send.
- * 3. The dashboard of another node of this cluster may read the shared routes. So a page keeps
- *    working when the node that served it is down. It can change nothing here.
- */
-import type { IncomingHttpHeaders } from 'node:http';
-import { isIPv4 } from 'node:net';
-import { CONFIG_HEADER } from '../http/config-endpoint.ts';
-import type { NodeAddress } from './types.ts';
+/** Who may use which route. callers.ts finds the user, and origins.ts has the rules for browsers. */
+import type { IncomingMessage } from 'node:http';
+import type { Failure } from '../../base/errors.ts';
+import { RIGHT } from '../../core/access/rights.ts';
+import { securityOf } from '../tls/http.ts';
+import { type Answer, refusal, withHeaders } from './answer.ts';
+import { type Caller, type Callers, isProven } from './callers.ts';
+import type { Members } from './members.ts';
+import {
+  type AnonymousFrom,
+  isMemberOrigin,
+  isOtherOrigin,
+  type Source,
+  whyNotLocal,
+} from './origins.ts';
 
-const PROXY_HEADER = /^(forwarded|via|x-real-ip|x-forwarded-.*)$/;
+export const CHANGE_HEADER = 'x-apex-kv';
 
-export interface Caller {
-  readonly address: string;
-  readonly headers: IncomingHttpHeaders;
-  readonly isReading: boolean;
+export interface Rule {
+  /**
+   * user       any user, so `default` while it is on
+   * keys       the same, from an allowed origin; the node then checks the user's rights
+   * logs       an admin who may see all keys and channels, from an allowed origin
+   * settings   an admin
+   * peer       only another node
+   */
+  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'peer';
+  /** Other nodes and their dashboards may use it too. */
+  readonly isShared?: boolean;
 }
 
-/** Why the caller may not use a private route, or null. */
-export function whyForbidden(
-  { address, headers, isReading }: Caller,
-  members: readonly NodeAddress[],
-  isShared: boolean,
-): string | null {
-  if (!isLoopback(address)) {
-    return "keys, the console and logs answer only on the node's loopback address";
+export class Gate {
+  readonly #callers: Callers;
+  readonly #members: Members;
+  readonly #anonymousFrom: AnonymousFrom;
+
+  constructor(callers: Callers, members: Members, anonymousFrom: AnonymousFrom) {
+    this.#callers = callers;
+    this.#members = members;
+    this.#anonymousFrom = anonymousFrom;
   }
-  const mark = Object.keys(headers).find((name) => PROXY_HEADER.test(name));
-  if (mark !== undefined) {
-    return `keys, the console and logs do not answer through a proxy, and this request has the header ${mark}`;
+
+  /** The caller or the refusal. Null: it may go on without a user. */
+  async admit(request: IncomingMessage, rule: Rule): Promise<Caller | Answer | null> {
+    if (rule.needs === 'nothing') return null;
+    const verdict = rule.needs === 'peer' ? ONLY_PEERS : await this.admitUser(request, rule);
+    if (!('status' in verdict) || !(rule.isShared || rule.needs === 'peer')) return verdict;
+    return (await this.#members.isPeer(request.headers)) ? null : verdict;
   }
-  const host = URL.parse(`http://${headers.host}`)?.hostname ?? '';
-  if (!isLoopback(host) && !members.some(({ url }) => URL.parse(url)?.hostname === host)) {
-    return 'the Host is neither a loopback name nor a name of this cluster';
+
+  async admitUser(request: IncomingMessage, rule: Rule): Promise<Caller | Answer> {
+    const caller = await this.#callers.identify(request);
+    if ('code' in caller) return denial(caller, request);
+    const { needs } = rule;
+    const isPrivate = needs === 'keys' || needs === 'logs';
+    const reason = isPrivate ? this.#whyForbidden(request, caller, rule) : null;
+    if (reason !== null) return refusal(403, 'HTTP_FORBIDDEN', reason);
+    const { name, rights } = caller.user;
+    if (needs !== 'logs' && needs !== 'settings') return caller;
+    if (rights.has(RIGHT.ADMIN) && (needs === 'settings' || rights.seesEverything)) return caller;
+    this.#callers.forbid(request, caller, needs);
+    const wanted = rights.has(RIGHT.ADMIN) ? 'to see all keys and channels' : 'admin';
+    return refusal(403, 'FORBIDDEN', `${needs} need the right ${wanted}, which ${name} lacks`);
   }
-  if (isOtherOrigin(headers) && !(isShared && isMemberOrigin(headers.origin, members))) {
-    return 'this request comes from a page of another origin';
+
+  #whyForbidden(request: IncomingMessage, caller: Caller, { isShared }: Rule): string | null {
+    const { headers, method, socket } = request;
+    const address = this.#anonymousFrom === 'anywhere' ? null : (socket.remoteAddress ?? '');
+    const source: Source = { address, headers, isEncrypted: securityOf(request).isEncrypted };
+    const members = this.#members.addresses(source.isEncrypted);
+    const reason = isProven(caller) ? null : whyNotLocal(source, members);
+    if (reason !== null) return reason;
+    // Only our own page has a token.
+    const isOurPage = isProven(caller) && caller.proof === 'token';
+    const isTrusted = isOurPage || (isShared && isMemberOrigin(headers.origin, members));
+    if (!isTrusted && isOtherOrigin(source))
+      return 'this request comes from a page of another origin';
+    const isReading = method === 'GET' || method === 'HEAD';
+    return isReading || CHANGE_HEADER in headers
+      ? null
+      : `a change needs the header ${CHANGE_HEADER}`;
   }
-  if (!isReading && headers[CONFIG_HEADER] === undefined) {
-    return `a change needs the header ${CONFIG_HEADER}`;
-  }
-  return null;
 }
 
-/** Browsers send no Origin when they load an image or a frame, but they do send Sec-Fetch-Site. */
-function isOtherOrigin({ origin, host, 'sec-fetch-site': site }: IncomingHttpHeaders): boolean {
-  if (origin === undefined) return site === 'cross-site' || site === 'same-site';
-  return origin !== `http://${host}` && !(site === 'same-origin' && resistsRebinding(origin));
-}
+const ONLY_PEERS = refusal(403, 'FORBIDDEN', 'only the nodes of this cluster may use this route');
 
-/**
- * A proxy changes the scheme and often the Host, so only the browser knows that the page is ours.
- * No page can set Sec-Fetch-Site. But a page whose name was rebound to the proxy is same-origin
- * too, unless the name needs a certificate or is loopback.
- */
-function resistsRebinding(origin: string): boolean {
-  const page = URL.parse(origin);
-  return page !== null && (page.protocol === 'https:' || isLoopback(page.hostname));
-}
-
-export function isMemberOrigin(
-  origin: string | undefined,
-  members: readonly NodeAddress[],
-): origin is string {
-  const page = URL.parse(origin ?? '');
-  if (page?.protocol !== 'http:') return false;
-  return members.some(({ url }) => {
-    const member = URL.parse(url);
-    if (member?.port !== page.port) return false;
-    return member.hostname === page.hostname || [member.hostname, page.hostname].every(isLoopback);
-  });
-}
-
-/** `name` is a socket's address or a URL's host name. */
-function isLoopback(name: string): boolean {
-  const plain = name.replace(/^::ffff:/, '');
-  if (isIPv4(plain)) return plain.startsWith('127.');
-  return ['localhost', '::1', '[::1]'].includes(plain);
+/** A browser gets no challenge: it would show a dialog, and keep the password beyond a logout. */
+export function denial({ code, detail }: Failure, { headers }: IncomingMessage): Answer {
+  if (code !== 'AUTH_REQUIRED' && code !== 'AUTH_FAILED') return refusal(503, code, detail);
+  const answer = refusal(401, code, detail);
+  if (headers['user-agent']?.startsWith('Mozilla/')) return answer;
+  return withHeaders(answer, { 'www-authenticate': 'Basic realm="APEX-KV", charset="UTF-8"' });
 }

@@ -16,6 +16,12 @@ export const COMMON_HEADERS: Headers = {
   'x-content-type-options': 'nosniff',
 };
 
+export const STREAM_HEADERS: Headers = {
+  ...COMMON_HEADERS,
+  // Otherwise nginx holds a stream back until its buffer is full.
+  'x-accel-buffering': 'no',
+};
+
 export function text(status: number, body: string): Answer {
   return { status, type: 'text/plain; charset=utf-8', body };
 }
@@ -31,6 +37,8 @@ export function errorBody(code: ErrorCode, detail: string): ErrorBody {
 export function refusal(status: number, code: ErrorCode, detail: string): Answer {
   return json(status, errorBody(code, detail));
 }
+
+export const LOGIN_ENDED = refusal(401, 'AUTH_REQUIRED', 'the login has ended');
 
 export function withHeaders(answer: Answer, headers: Headers): Answer {
   return { ...answer, headers: { ...answer.headers, ...headers } };

@@ -1,30 +1,52 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { ApexClient } from '../../../clients/js/apex_kv.mjs';
 import type { Clock } from '../clock.ts';
-import type { RecentLines } from '../log/recent-lines.ts';
+import type { DaemonLog } from '../log/log.ts';
 import type { HttpListener } from '../net/listeners.ts';
-import { isMemberOrigin, whyForbidden } from './access.ts';
+import { securityOf } from '../tls/http.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
+import { CHANGE_HEADER, Gate, type Rule } from './access.ts';
 import { type Answer, type Headers, json, refusal, text, withHeaders } from './answer.ts';
+import { type Caller, Callers, type UserSources } from './callers.ts';
 import { clusterView } from './cluster.ts';
 import { Consoles, type Grammar } from './consoles.ts';
 import { Events, STREAMS_MAX } from './events.ts';
 import { clusterHistory, type History } from './history.ts';
 import { Keys } from './keys.ts';
+import { Links, type OpenLocal } from './links.ts';
+import { loginRoutes } from './login-routes.ts';
+import { Logins } from './logins.ts';
 import { clusterLogs, logPage } from './logs.ts';
 import { Members } from './members.ts';
+import { type AnonymousFrom, isMemberOrigin } from './origins.ts';
 import { Page } from './page.ts';
 import { type StatusSources, statusOf } from './status.ts';
 import type { Transfer } from './transfer.ts';
-import type { ClusterView, ErrorBody, NodeStatus } from './types.ts';
+import {
+  type ClusterView,
+  type ErrorBody,
+  type NodeAddress,
+  type NodeStatus,
+  TOKEN_HEADER,
+} from './types.ts';
 
-export interface ApiSources extends StatusSources {
+/** How browsers reach the nodes. */
+export interface BrowserOptions {
+  /** Null: at their names in the list of peers. */
+  readonly urlPattern: string | null;
+  readonly anonymousFrom: AnonymousFrom;
+}
+
+export interface ApiSources extends StatusSources, UserSources {
   readonly clock: Clock;
   readonly history: History;
-  readonly lines: RecentLines;
+  readonly log: DaemonLog;
   readonly listeners: HttpListener;
+  readonly tls: NodeTls | null;
+  readonly openLocal: OpenLocal;
   /** Undefined: there is no console. */
   readonly grammar: Grammar | undefined;
+  readonly browsers: BrowserOptions | undefined;
 }
 
 export interface Exchange {
@@ -38,61 +60,58 @@ export interface Exchange {
   readonly rest: string;
 }
 
-export interface Route {
+export interface Route extends Rule {
   /** With a `*` at its end it matches every path that begins so. */
   readonly path: string;
   readonly methods: readonly string[];
-  /** access.ts explains both. */
-  readonly isPrivate: boolean;
-  readonly isShared: boolean;
-  /** Null: the route has taken over the response. */
-  readonly answer: (exchange: Exchange) => Answer | null | Promise<Answer>;
+  /** `caller` is null on an open route and for a peer. Returns null if it takes over the response. */
+  readonly answer: (
+    exchange: Exchange,
+    caller: Caller | null,
+  ) => Answer | null | Promise<Answer | null>;
 }
 
 const READING = ['GET', 'HEAD'];
-const PUBLIC = { methods: READING, isPrivate: false, isShared: true };
-const LOGS = { methods: READING, isPrivate: true, isShared: true };
-const DATA = { methods: READING, isPrivate: true, isShared: false };
-const LOOPBACK_OF: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '::1' };
-const STORE_TIMEOUT_MS = 8000;
+const OPEN = { methods: READING, needs: 'nothing', isShared: false } as const;
+const FIGURES = { methods: READING, needs: 'user', isShared: true } as const;
+const LOGS = { methods: READING, needs: 'logs', isShared: true } as const;
+const DATA = { methods: READING, needs: 'keys', isShared: false } as const;
 
 export class Api {
+  readonly gate: Gate;
   readonly #sources: ApiSources;
   readonly #members: Members;
-  readonly #client: ApexClient;
-  readonly #events = new Events(() => this.#view());
+  readonly #links: Links;
+  readonly #logins: Logins;
+  readonly #consoles: Consoles | undefined;
+  readonly #events: Events;
   readonly #routes: readonly Route[];
 
   constructor(sources: ApiSources) {
+    const { node, listeners, grammar, browsers, tls } = sources;
+    const urlPattern = browsers?.urlPattern ?? null;
+    const members = new Members({
+      config: node.config,
+      ownPort: listeners.ports.httpPort,
+      urlPattern,
+      tls,
+    });
+    const logins = new Logins(node.connections.logins.users, members);
+    const callers = new Callers(sources, logins);
+    this.gate = new Gate(callers, members, browsers?.anonymousFrom ?? 'loopback');
     this.#sources = sources;
-    const members = new Members(sources.node.config, sources.listeners.ports.httpPort);
     this.#members = members;
-    this.#client = openClient(sources.listeners);
-    const { grammar, history } = sources;
-    const page = new Page(members.all);
-    const logs = { self: sources.node.config.id, lines: sources.lines };
-    const featureLevel = (): number => sources.node.groups[0]?.store.settings?.featureLevel ?? 0;
-    const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
+    this.#logins = logins;
+    this.#links = new Links(sources.openLocal);
+    this.#consoles = grammar && new Consoles(grammar, this.#links);
+    this.#events = new Events(() => this.#view(members.addresses(tls !== null)));
+    const featureLevel = (): number => node.groups[0]?.store.settings?.featureLevel ?? 0;
     this.#routes = [
-      { ...PUBLIC, path: '/', answer: toPage },
-      { ...PUBLIC, path: '/ui', answer: toPage },
-      {
-        ...PUBLIC,
-        path: '/ui/*',
-        answer: ({ rest, request }) => page.answer(rest, request.headers),
-      },
-      { ...PUBLIC, path: '/api/v1/status', answer: () => json(200, statusOf(sources)) },
-      { ...PUBLIC, path: '/api/v1/cluster', answer: async () => json(200, await this.#view()) },
-      { ...PUBLIC, path: '/api/v1/events', methods: ['GET'], answer: (each) => this.#stream(each) },
-      ...historyRoutes(history, members),
-      { ...LOGS, path: '/api/v1/logs', answer: ({ query }) => json(200, logPage(logs, query)) },
-      {
-        ...LOGS,
-        path: '/api/v1/cluster/logs',
-        answer: async ({ query }) => json(200, await clusterLogs(logs, members, query)),
-      },
-      ...keyRoutes(new Keys(this.#client, featureLevel)),
-      consoleRoute(grammar && new Consoles(grammar, this.#client)),
+      ...this.#pageRoutes(),
+      ...this.#clusterRoutes(),
+      ...loginRoutes({ log: sources.log, callers, logins, members }),
+      ...keyRoutes(new Keys(featureLevel), this.#links),
+      consoleRoute(this.#consoles),
     ];
   }
 
@@ -104,71 +123,111 @@ export class Api {
   }
 
   async answer(route: Route, exchange: Exchange): Promise<Answer | null> {
-    const { request } = exchange;
-    const answer = this.#refusal(route, request) ?? (await route.answer(exchange));
+    const answer = await this.#answer(route, exchange);
     if (answer === null) return null;
-    const shared = route.isShared ? withHeaders(answer, this.#sharing(request)) : answer;
+    const shared = route.isShared ? withHeaders(answer, this.#sharing(exchange.request)) : answer;
     return exchange.query.has('quiet') ? quiet(shared) : shared;
   }
 
   close(): void {
+    this.#consoles?.close();
+    this.#logins.close();
     this.#members.close();
-    void this.#client.close();
+    this.#links.close();
   }
 
-  #refusal({ methods, isPrivate, isShared }: Route, request: IncomingMessage): Answer | null {
-    const { method = '', headers, socket } = request;
-    if (!methods.includes(method)) {
-      return withHeaders(text(405, `only ${methods.join(', ')}\n`), { allow: methods.join(', ') });
+  async #answer(route: Route, exchange: Exchange): Promise<Answer | null> {
+    const { request } = exchange;
+    const allow = route.methods.join(', ');
+    if (request.method === 'OPTIONS' && route.isShared) return preflight(allow);
+    if (!route.methods.includes(request.method ?? '')) {
+      return withHeaders(text(405, `only ${allow}\n`), { allow });
     }
-    const address = socket.remoteAddress ?? '';
-    const caller = { address, headers, isReading: READING.includes(method) };
-    const reason = isPrivate ? whyForbidden(caller, this.#members.all, isShared) : null;
-    return reason === null ? null : refusal(403, 'HTTP_FORBIDDEN', reason);
+    const verdict = await this.gate.admit(request, route);
+    if (verdict !== null && 'status' in verdict) return verdict;
+    // The caller may have left during the check of its password. No route would notice that.
+    return exchange.response.destroyed ? null : route.answer(exchange, verdict);
   }
 
-  #sharing({ headers: { origin } }: IncomingMessage): Headers {
-    if (!isMemberOrigin(origin, this.#members.all)) return {};
+  #pageRoutes(): Route[] {
+    const page = new Page();
+    const toPage = (): Answer => withHeaders(text(302, 'see /ui/\n'), { location: 'ui/' });
+    const file = ({ rest, request }: Exchange): Promise<Answer> =>
+      page.answer(rest, request.headers, this.#addressesFor(request));
+    return [
+      { ...OPEN, path: '/', answer: toPage },
+      { ...OPEN, path: '/ui', answer: toPage },
+      { ...OPEN, path: '/ui/*', answer: file },
+    ];
+  }
+
+  #clusterRoutes(): Route[] {
+    const sources = this.#sources;
+    const members = this.#members;
+    const { history } = sources;
+    const logs = { self: sources.node.config.id, lines: sources.log.recent };
+    const giving =
+      (body: (exchange: Exchange) => object | Promise<object>) => async (exchange: Exchange) =>
+        json(200, await body(exchange));
+    const view = giving(({ request }) => this.#view(this.#addressesFor(request)));
+    const histories = giving(() => clusterHistory(history.recent(), members));
+    const allLogs = giving(({ query }) => clusterLogs(logs, members, query));
+    const stream: Route['answer'] = (exchange, caller) => this.#stream(exchange, caller);
+    return [
+      { ...FIGURES, path: '/api/v1/status', answer: giving(() => statusOf(sources)) },
+      { ...FIGURES, path: '/api/v1/cluster', answer: view },
+      { ...FIGURES, path: '/api/v1/events', methods: ['GET'], answer: stream },
+      { ...FIGURES, path: '/api/v1/history', answer: giving(() => history.recent()) },
+      { ...FIGURES, path: '/api/v1/cluster/history', answer: histories },
+      { ...LOGS, path: '/api/v1/logs', answer: giving(({ query }) => logPage(logs, query)) },
+      { ...LOGS, path: '/api/v1/cluster/logs', answer: allLogs },
+    ];
+  }
+
+  #addressesFor(request: IncomingMessage): NodeAddress[] {
+    return this.#members.addresses(securityOf(request).isEncrypted);
+  }
+
+  #sharing(request: IncomingMessage): Headers {
+    const { origin } = request.headers;
+    if (!isMemberOrigin(origin, this.#addressesFor(request))) return {};
     return { 'access-control-allow-origin': origin, 'access-control-expose-headers': '*' };
   }
 
-  #stream({ request, response }: Exchange): Answer | null {
-    if (this.#events.open(response, this.#sharing(request))) return null;
+  #stream({ request, response }: Exchange, caller: Caller | null): Answer | null {
+    const isAllowed = (): boolean => caller?.isValid() ?? true;
+    if (this.#events.open(response, this.#sharing(request), isAllowed)) return null;
     return refusal(503, 'OVERLOADED', `this node already sends ${STREAMS_MAX} event streams`);
   }
 
-  async #view(): Promise<ClusterView> {
-    const members = this.#members;
-    const peers = members.all.filter(({ node }) => node !== this.#sources.node.config.id);
-    const answers = await Promise.all(peers.map((peer) => members.get(peer, '/api/v1/status')));
+  async #view(addresses: readonly NodeAddress[]): Promise<ClusterView> {
+    const { peers } = this.#members;
+    const answers = await this.#members.askPeers('/api/v1/status');
     const others = (answers as (NodeStatus | null)[]).filter(
       (status, at): status is NodeStatus => status?.node === peers[at]!.node,
     );
-    return clusterView(members.all, statusOf(this.#sources), others);
+    return clusterView(addresses, statusOf(this.#sources), others);
   }
 }
 
-/** A client of this node. Its session retries a write exactly once across a change of leader. */
-function openClient({ host, ports }: HttpListener): ApexClient {
-  const options = { redirects: false, timeoutMs: STORE_TIMEOUT_MS };
-  return new ApexClient(LOOPBACK_OF[host] ?? host, ports.port, options);
-}
+/** A browser asks before it sends a token to another node. It heeds this only for a member's page. */
+const preflight = (methods: string): Answer =>
+  withHeaders(text(200, ''), {
+    'access-control-allow-methods': methods,
+    'access-control-allow-headers': `${TOKEN_HEADER}, ${CHANGE_HEADER}`,
+    'access-control-max-age': '600',
+  });
 
-function historyRoutes(history: History, members: Members): Route[] {
-  const ofAll = async (): Promise<Answer> =>
-    json(200, await clusterHistory(history.recent(), members));
-  return [
-    { ...PUBLIC, path: '/api/v1/history', answer: () => json(200, history.recent()) },
-    { ...PUBLIC, path: '/api/v1/cluster/history', answer: ofAll },
-  ];
-}
-
-function keyRoutes(keys: Keys): Route[] {
+function keyRoutes(keys: Keys, links: Links): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
+  const by =
+    (name: 'count' | 'list' | 'one'): Route['answer'] =>
+    (exchange, caller) =>
+      keys[name]({ ...exchange, link: links.of(caller!), isAllowed: caller!.isValid });
   return [
-    { ...DATA, path: '/api/v1/databases', answer: () => keys.count() },
-    { ...DATA, path: '/api/v1/keys', answer: (each) => keys.list(each) },
-    { ...DATA, path: '/api/v1/kv/*', methods, answer: (each) => keys.one(each) },
+    { ...DATA, path: '/api/v1/databases', answer: by('count') },
+    { ...DATA, path: '/api/v1/keys', answer: by('list') },
+    { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
   ];
 }
 
@@ -179,9 +238,9 @@ const NO_CONSOLE: ErrorBody = {
 };
 
 function consoleRoute(consoles: Consoles | undefined): Route {
-  const answer = (each: Exchange): Answer | Promise<Answer> => {
+  const answer: Route['answer'] = (each, caller) => {
     if (consoles === undefined) return json(404, NO_CONSOLE);
-    return each.request.method === 'POST' ? consoles.run(each) : consoles.help(each);
+    return each.request.method === 'POST' ? consoles.run(each, caller!) : consoles.help(each);
   };
   return { ...DATA, path: '/api/v1/console', methods: [...READING, 'POST'], answer };
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { STAGES } from '../../node/metrics/stages.ts';
 import { RECENT_LINES_MAX, RecentLines } from '../log/recent-lines.ts';
-import { whyForbidden } from './access.ts';
 import { clusterView } from './cluster.ts';
 import { eventOf, UPDATE_BYTES_MAX } from './events.ts';
 import { logPage } from './logs.ts';
+import { whyNotLocal } from './origins.ts';
 import type { NodeStatus } from './types.ts';
 
 test.each([
@@ -14,10 +14,10 @@ test.each([
   ['192.0.2.1', false],
   ['::ffff:192.0.2.1', false],
   ['', false],
-])('a connection from %j may use private routes: %s', (address, isAllowed) => {
+])('a connection from %j may use private routes without a login: %s', (address, isAllowed) => {
   for (const page of [{}, { origin: 'https://example.test', 'sec-fetch-site': 'same-origin' }]) {
-    const caller = { address, headers: { host: 'localhost:9001', ...page }, isReading: true };
-    expect(whyForbidden(caller, [], true) === null).toBe(isAllowed);
+    const caller = { address, headers: { host: 'localhost:9001', ...page }, isEncrypted: false };
+    expect(whyNotLocal(caller, []) === null).toBe(isAllowed);
   }
 });
 

@@ -1,18 +1,24 @@
 /**
  * /api/v1/console: runs the lines of `kv client`.
  *
- * A session holds its database, and an open MULTI or WATCH. Only the most recently used ones are kept. A line for a
- * lost session is refused: it might be part of a transaction, and must not run alone.
+ * A session belongs to its caller, and holds its database and an open MULTI or WATCH. Only the most
+ * recently used ones are kept. A line for a lost session is refused: it might be part of a
+ * transaction, and must not run alone.
  */
 import { isUtf8 } from 'node:buffer';
 import { randomUUID } from 'node:crypto';
-import type { ApexClient } from '../../../clients/js/apex_kv.mjs';
-import { type Answer, json, refusal } from './answer.ts';
+import { splitCommands } from '../../client/command-text.ts';
+import type { Link } from '../../client/link.ts';
+import { type Answer, json, LOGIN_ENDED, refusal } from './answer.ts';
 import type { Exchange } from './api.ts';
+import type { Caller } from './callers.ts';
+import { ConsoleStream } from './console-stream.ts';
+import type { Links } from './links.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { CommandHelp, ConsoleHelp, ConsoleOutput, ConsoleReply } from './types.ts';
 
 export const SESSIONS_MAX = 16;
+const RUNNING_MAX = 32;
 const LINE_LIMIT: BodyLimit = {
   bytesMax: 1024 * 1024,
   code: 'MALFORMED',
@@ -20,25 +26,27 @@ const LINE_LIMIT: BodyLimit = {
 };
 
 interface Interpreter {
-  run(line: string): Promise<ConsoleOutput>;
+  /** A subscription writes to `stream`, and returns when that ends. */
+  run(line: string, stream: ConsoleStream): Promise<ConsoleOutput>;
 }
 
 /** The command line supplies this, because the runtime must not import it. */
 export interface Grammar {
   readonly commands: readonly CommandHelp[];
   readonly complete: (line: string) => readonly [readonly string[], string];
-  readonly open: (client: ApexClient) => Interpreter;
+  readonly open: (link: Link) => Interpreter;
 }
 
 export class Consoles {
   readonly #grammar: Grammar;
-  readonly #client: ApexClient;
-  /** Least recently used first. A session is taken out while it runs a line. */
+  readonly #links: Links;
+  /** By caller and session, least recently used first. A session is taken out while it runs a line. */
   readonly #sessions = new Map<string, Interpreter>();
+  readonly #running = new Set<ConsoleStream>();
 
-  constructor(grammar: Grammar, client: ApexClient) {
+  constructor(grammar: Grammar, links: Links) {
     this.#grammar = grammar;
-    this.#client = client;
+    this.#links = links;
   }
 
   help({ query }: Exchange): Answer {
@@ -48,23 +56,45 @@ export class Consoles {
     return json(200, { commands, completions, typed } satisfies ConsoleHelp);
   }
 
-  async run({ transfer, query }: Exchange): Promise<Answer> {
-    const body = await transfer.readBody(LINE_LIMIT);
+  async run(exchange: Exchange, caller: Caller): Promise<Answer | null> {
+    const body = await exchange.transfer.readBody(LINE_LIMIT);
     if ('status' in body) return body;
     if (!isUtf8(body)) return refusal(400, 'MALFORMED', 'the line is not UTF-8; write "\\xHH"');
-    const line = body.toString().replace(/\n$/, '');
-    if (line.includes('\n')) return refusal(400, 'MALFORMED', 'send one line in each request');
+    const [line, another] = splitCommands(body.toString().replace(/\n$/, ''));
+    if (another !== undefined) return refusal(400, 'MALFORMED', 'send one command in each request');
+    if (!caller.isValid()) return LOGIN_ENDED;
+    if (this.#running.size >= RUNNING_MAX) {
+      return refusal(503, 'OVERLOADED', `${RUNNING_MAX} consoles run a command or a subscription`);
+    }
+    return await this.#runLine(line!, exchange, caller);
+  }
+
+  close(): void {
+    for (const stream of this.#running) stream.stop('UNAVAILABLE');
+  }
+
+  async #runLine(line: string, { query, response }: Exchange, caller: Caller) {
     const given = query.get('session');
-    const interpreter =
-      given === null ? this.#grammar.open(this.#client) : this.#sessions.get(given);
-    if (interpreter === undefined) return json(409, LOST);
     const session = given ?? randomUUID();
-    this.#sessions.delete(session);
-    const output = await interpreter.run(line);
-    this.#sessions.set(session, interpreter);
-    if (this.#sessions.size > SESSIONS_MAX)
-      this.#sessions.delete(this.#sessions.keys().next().value!);
+    const key = `${caller.id}\n${session}`;
+    const interpreter =
+      given === null ? this.#grammar.open(this.#links.of(caller)) : this.#sessions.get(key);
+    if (interpreter === undefined) return json(409, LOST);
+    this.#sessions.delete(key);
+    const stream = new ConsoleStream(response, caller, session, () => this.#keep(key, interpreter));
+    this.#running.add(stream);
+    const output = await interpreter.run(line, stream).finally(() => this.#running.delete(stream));
+    if (stream.isOpen) {
+      stream.end(output);
+      return null;
+    }
+    this.#keep(key, interpreter);
     return json(200, { ...output, session } satisfies ConsoleReply);
+  }
+
+  #keep(key: string, interpreter: Interpreter): void {
+    const sessions = this.#sessions.set(key, interpreter);
+    if (sessions.size > SESSIONS_MAX) sessions.delete(sessions.keys().next().value!);
   }
 }
 

@@ -6,22 +6,17 @@
  */
 import type { ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { COMMON_HEADERS, type Headers } from './answer.ts';
+import { type Headers, STREAM_HEADERS } from './answer.ts';
 import type { ClusterView } from './types.ts';
 
 export const UPDATE_BYTES_MAX = 64_000;
 export const STREAMS_MAX = 64;
 const PAUSE_MS = 1000;
-const STREAM_HEADERS: Headers = {
-  ...COMMON_HEADERS,
-  'content-type': 'text/event-stream',
-  // Otherwise nginx holds events back until its buffer is full.
-  'x-accel-buffering': 'no',
-};
 
 export class Events {
   readonly #view: () => Promise<ClusterView>;
-  readonly #streams = new Set<ServerResponse>();
+  /** Each with the test of whether its login still holds. */
+  readonly #streams = new Map<ServerResponse, () => boolean>();
   /** The latest event, for a new stream. Null while none is being gathered. */
   #latest: string | null = null;
 
@@ -30,12 +25,12 @@ export class Events {
   }
 
   /** False: there are too many streams. */
-  open(response: ServerResponse, headers: Headers): boolean {
+  open(response: ServerResponse, headers: Headers, isAllowed: () => boolean): boolean {
     if (this.#streams.size >= STREAMS_MAX) return false;
-    response.writeHead(200, { ...STREAM_HEADERS, ...headers });
+    response.writeHead(200, { ...STREAM_HEADERS, 'content-type': 'text/event-stream', ...headers });
     response.write(`retry: ${PAUSE_MS}\n\n${this.#latest ?? ''}`);
     response.on('close', () => this.#streams.delete(response));
-    this.#streams.add(response);
+    this.#streams.set(response, isAllowed);
     if (this.#latest === null) void this.#run();
     return true;
   }
@@ -45,7 +40,10 @@ export class Events {
     while (this.#streams.size > 0) {
       // A peer of another version may answer in a shape that fails here. The node must survive it.
       this.#latest = await this.#view().then(eventOf, () => '');
-      for (const stream of this.#streams) if (!stream.writableNeedDrain) stream.write(this.#latest);
+      for (const [stream, isAllowed] of this.#streams) {
+        if (!isAllowed()) stream.destroy();
+        else if (!stream.writableNeedDrain) stream.write(this.#latest);
+      }
       await sleep(PAUSE_MS, null, { ref: false });
     }
     this.#latest = null;

@@ -1,14 +1,13 @@
 /**
  * /api/v1/kv/KEY, /api/v1/keys and /api/v1/databases: the store over HTTP.
  *
- * 1. Requests go through the JavaScript client to this node's client port. So they are
- *    linearizable, forwarded and limited like all others.
+ * 1. Requests go through the JavaScript client to this node, as the caller's user. So they are
+ *    linearizable, forwarded, checked and limited like all others.
  * 2. A key's revision is its ETag, which makes If-Match a compare-and-swap.
  * 3. A value is always sent as plain bytes, so that no browser renders it.
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import {
-  type ApexClient,
   ApexError,
   type Command,
   type Condition,
@@ -16,9 +15,10 @@ import {
 } from '../../../clients/js/apex_kv.mjs';
 import { EXIT, type ExitStatus, errorRow, isErrorCode } from '../../base/errors.ts';
 import { countKeys } from '../../client/databases.ts';
+import type { Link } from '../../client/link.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { type Answer, json, refusal, withHeaders } from './answer.ts';
+import { type Answer, json, LOGIN_ENDED, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
 import { decodeKey, encodeKey } from './key-text.ts';
 import type { BodyLimit } from './transfer.ts';
@@ -35,54 +35,59 @@ const VALUE_LIMIT: BodyLimit = {
 
 const STATUS_OF_EXIT: ReadonlyMap<ExitStatus, number> = new Map([
   [EXIT.UNAVAILABLE, 503],
+  [EXIT.NOT_AUTHORISED, 403],
   [EXIT.OVERLOADED, 503],
   [EXIT.OUTCOME_UNKNOWN, 504],
 ]);
 
+export interface KeyExchange extends Exchange {
+  readonly link: Link;
+  /** Whether the caller's login still holds. An upload may take long. */
+  readonly isAllowed: () => boolean;
+}
+
 export class Keys {
-  readonly #client: ApexClient;
   readonly #featureLevel: () => number;
   #requests = 0;
 
-  constructor(client: ApexClient, featureLevel: () => number) {
+  constructor(featureLevel: () => number) {
     this.#featureLevel = featureLevel;
-    this.#client = client;
   }
 
-  one(exchange: Exchange): Promise<Answer> {
-    const { request, rest, search } = exchange;
+  one(exchange: KeyExchange): Promise<Answer> {
+    const { request, rest, search, link } = exchange;
     // Browsers and curl remove `.` and `..` from a path, so a key may also be a parameter.
     const key = rest === '' ? bytesParameter(search, 'key') : decodeKey(rest);
     return this.#inDatabase(exchange, async (db) => {
       if (key === null)
         return refusal(400, 'MALFORMED', 'name a key, or list keys at /api/v1/keys');
       const isReading = request.method === 'GET' || request.method === 'HEAD';
-      return isReading ? this.#read(db, key) : this.#change(db, key, exchange);
+      return isReading ? this.#read(db, key, link) : this.#change(db, key, exchange);
     });
   }
 
-  list(exchange: Exchange): Promise<Answer> {
-    const { query, search } = exchange;
+  list(exchange: KeyExchange): Promise<Answer> {
+    const { query, search, link } = exchange;
     return this.#inDatabase(exchange, async (db) => {
       const cursor = query.get('cursor') ?? '0';
       if (!/^\d{1,20}$/.test(cursor)) return refusal(400, 'MALFORMED', 'this is not a cursor');
       const prefix = bytesParameter(search, 'prefix') ?? '';
       const count = Number(query.get('count') ?? VISITS_DEFAULT);
-      const page = await this.#client.scanPage(BigInt(cursor), { prefix, count, db });
+      const page = await link.client.scanPage(BigInt(cursor), { prefix, count, db });
       const next = page.cursor === 0n ? null : `${page.cursor}`;
       return json(200, { keys: page.keys.map(encodeKey), cursor: next } satisfies KeyPage);
     });
   }
 
-  count(): Promise<Answer> {
+  count({ link }: KeyExchange): Promise<Answer> {
     return this.#guarded(async () => {
       const databases = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
-      return json(200, { keys: await countKeys(this.#client, databases) } satisfies DatabaseCounts);
+      return json(200, { keys: await countKeys(link.client, databases) } satisfies DatabaseCounts);
     });
   }
 
-  async #read(db: number, key: Uint8Array): Promise<Answer> {
-    const { results } = await this.#client.transaction(
+  async #read(db: number, key: Uint8Array, link: Link): Promise<Answer> {
+    const { results } = await link.client.transaction(
       [],
       [
         { op: 'get', key },
@@ -104,10 +109,11 @@ export class Keys {
   async #change(
     db: number,
     key: Uint8Array,
-    { request, transfer, query }: Exchange,
+    { request, transfer, query, link, isAllowed }: KeyExchange,
   ): Promise<Answer> {
     const value = await transfer.readBody(VALUE_LIMIT);
     if ('status' in value) return value;
+    if (!isAllowed()) return LOGIN_ENDED;
     const condition = conditionOf(request.headers);
     const expiry = expiryOf(query.get('ttlMs'));
     if (typeof condition === 'string') return refusal(400, 'MALFORMED', condition);
@@ -115,7 +121,7 @@ export class Keys {
     const command: Command =
       request.method === 'PUT' ? { op: 'put', key, value, ...expiry } : { op: 'delete', key };
     const conditions = condition === null ? [] : [{ key, ...condition }];
-    const { succeeded, revision, results } = await this.#client.transaction(conditions, [command], {
+    const { succeeded, revision, results } = await link.client.transaction(conditions, [command], {
       db,
     });
     if (!succeeded) {

@@ -29,7 +29,7 @@ export function logPage({ self, lines: recent }: LogSources, query: URLSearchPar
   return { node: self, cursor: `${STARTED_AT}.${lines.at(-1)?.number ?? after}`, lines };
 }
 
-/** The query has one cursor per node: `?1=CURSOR&2=CURSOR`. Each peer applies its own rules. */
+/** The query has one cursor per node: `?1=CURSOR&2=CURSOR`. */
 export async function clusterLogs(
   sources: LogSources,
   members: Members,

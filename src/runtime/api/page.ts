@@ -21,28 +21,31 @@ interface PageFile {
   readonly zipped: Uint8Array;
 }
 
+function policyOf(members: readonly NodeAddress[]): string {
+  // A policy cannot name IPv6 addresses, or hosts with an underscore.
+  const origins = members
+    .map(({ url }) => URL.parse(url)?.origin ?? '')
+    .filter((origin) => /^https?:\/\/[a-z\d.-]+(:\d+)?$/.test(origin));
+  return [
+    "default-src 'none'",
+    // The simulator runs Lua as WebAssembly.
+    "script-src 'self' 'wasm-unsafe-eval'",
+    ...['style', 'img', 'worker'].map((kind) => `${kind}-src 'self'`),
+    `connect-src 'self' ${origins.join(' ')}`,
+    ...['base-uri', 'form-action', 'frame-ancestors'].map((name) => `${name} 'none'`),
+  ].join('; ');
+}
+
 export class Page {
-  readonly #policy: string;
   /** Files with a hash in their name. The index is read each time, so a new build shows at once. */
   readonly #files = new Map<string, PageFile>();
 
-  constructor(members: readonly NodeAddress[]) {
-    // A policy cannot name IPv6 addresses, or hosts with an underscore.
-    const urls = members
-      .map(({ url }) => url)
-      .filter((url) => /^http:\/\/[a-z\d.-]+:\d+$/i.test(url));
-    this.#policy = [
-      "default-src 'none'",
-      // The simulator runs Lua as WebAssembly.
-      "script-src 'self' 'wasm-unsafe-eval'",
-      ...['style', 'img', 'worker'].map((kind) => `${kind}-src 'self'`),
-      `connect-src 'self' ${urls.join(' ')}`,
-      ...['base-uri', 'form-action', 'frame-ancestors'].map((name) => `${name} 'none'`),
-    ].join('; ');
-  }
-
   /** `path` is what follows /ui/. */
-  async answer(path: string, request: IncomingHttpHeaders): Promise<Answer> {
+  async answer(
+    path: string,
+    request: IncomingHttpHeaders,
+    members: readonly NodeAddress[],
+  ): Promise<Answer> {
     const name = path === '' ? INDEX : path;
     const type = /^\w[\w.-]*$/.test(name) ? TYPES[extname(name)] : undefined;
     const file = type === undefined ? null : await this.#file(name);
@@ -51,7 +54,7 @@ export class Page {
     }
     const isZipped = /\bgzip\b/.test(request['accept-encoding'] ?? '');
     const headers = {
-      'content-security-policy': this.#policy,
+      'content-security-policy': policyOf(members),
       'referrer-policy': 'same-origin',
       'cache-control': name === INDEX ? 'no-cache' : 'max-age=31536000, immutable',
       vary: 'accept-encoding',

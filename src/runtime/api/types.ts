@@ -113,7 +113,7 @@ export interface NodeAddress {
   readonly node: number;
   /** `host:port` for clients. */
   readonly address: string;
-  /** `http://host:port`. */
+  /** Where a browser reaches its HTTP port, without a final slash. */
   readonly url: string;
 }
 
@@ -162,6 +162,31 @@ export interface KeyPage {
 export interface DatabaseCounts {
   /** By database. Below feature level 4 there is only database 0. */
   readonly keys: readonly number[];
+}
+
+/** The dashboard sends the token of its login in this header. */
+export const TOKEN_HEADER = 'x-apex-login';
+
+export interface LoginReply {
+  readonly token: string;
+}
+
+/** A key or a prefix that a user may read. */
+export interface Readable {
+  /** Percent-encoded. */
+  readonly name: string;
+  readonly isPrefix: boolean;
+  /** Null: in every database. */
+  readonly db: number | null;
+}
+
+export interface Me {
+  readonly user: string;
+  readonly proof: 'none' | 'token' | 'password' | 'certificate';
+  readonly isAdmin: boolean;
+  readonly readable: readonly Readable[];
+  /** False: the cluster has only the user `default`, unchanged. */
+  readonly hasUsers: boolean;
 }
 
 export interface CommandHelp {

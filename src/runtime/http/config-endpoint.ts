@@ -8,8 +8,9 @@
  *    settings prove nothing, because an earlier change may still be in the log. So the proposal
  *    must be applied in the term in which it was made.
  * 3. Web pages must not change settings. A POST needs our own header, which a form cannot send, and
- *    no Origin. Its Host must be an address, localhost or a name of the cluster, which prevents DNS
- *    rebinding.
+ *    no Origin. Without a login its Host must be an address, localhost or a name of the cluster,
+ *    which prevents DNS rebinding.
+ * 4. The log says who proposed a change.
  */
 import type { IncomingMessage } from 'node:http';
 import net from 'node:net';
@@ -33,11 +34,13 @@ import type { AdminRequest } from '../../node/contract.ts';
 import { type Group, isLeading } from '../../node/group.ts';
 import { checkLevel } from '../../node/replication/feature-level.ts';
 import type { NodeState } from '../../node/state.ts';
-import { type Answer, json } from '../api/answer.ts';
+import { CHANGE_HEADER } from '../api/access.ts';
+import { type Answer, json, LOGIN_ENDED } from '../api/answer.ts';
+import { addressOf, type Caller, isProven } from '../api/callers.ts';
 import type { BodyLimit, Transfer } from '../api/transfer.ts';
 import { unformedFailure } from '../health/health.ts';
+import type { DaemonLog } from '../log/log.ts';
 
-export const CONFIG_HEADER = 'x-apex-kv';
 const BODY_LIMIT: BodyLimit = {
   bytesMax: 4096,
   code: 'BAD_SETTING',
@@ -47,6 +50,7 @@ const LOOK_EVERY_MS = 10;
 
 export interface ConfigEndpoint {
   readonly node: NodeState;
+  readonly log: DaemonLog;
   readonly ask: (request: AdminRequest) => void;
 }
 
@@ -54,16 +58,28 @@ export async function answerConfig(
   endpoint: ConfigEndpoint,
   request: IncomingMessage,
   transfer: Transfer,
+  caller: Caller,
 ): Promise<Answer> {
   if (request.method !== 'POST') return inForce(endpoint.node);
-  if (!isAllowed(endpoint.node, request)) {
+  if (!isAllowed(endpoint.node, request, caller)) {
     return refusal(403, 'HTTP_FORBIDDEN', 'this request might come from a web page');
   }
   const body = await transfer.readBody(BODY_LIMIT);
   if ('status' in body) return body;
   const changes = readChanges(body.toString());
   if ('code' in changes) return refusal(400, changes.code, changes.detail);
-  return change(endpoint, changes);
+  if (!caller.isValid()) return LOGIN_ENDED;
+  return change(endpoint, changes, () => {
+    const [user, address, settings] = [caller.user.name, addressOf(request), parsed(`${body}`)];
+    const line = {
+      component: 'http',
+      event: 'settings.requested',
+      user,
+      address,
+      settings,
+    } as const;
+    endpoint.log.info(line, `${user} at ${address} sets ${JSON.stringify(settings)}`);
+  });
 }
 
 function inForce(node: NodeState): Answer {
@@ -87,8 +103,9 @@ function refusal(status: number, code: ErrorCode, detail: string): Answer {
   return json(status, { code, detail });
 }
 
-function isAllowed({ config }: NodeState, { headers }: IncomingMessage): boolean {
-  if (headers[CONFIG_HEADER] === undefined || headers.origin !== undefined) return false;
+function isAllowed({ config }: NodeState, { headers }: IncomingMessage, caller: Caller): boolean {
+  if (headers[CHANGE_HEADER] === undefined || headers.origin !== undefined) return false;
+  if (isProven(caller)) return true;
   const host = URL.parse(`http://${headers.host}`)?.hostname.replace(/^\[|\]$/g, '') ?? '';
   const names = [...config.addresses.values()].map((address) => address.replace(/:\d+$/, ''));
   return host === 'localhost' || net.isIP(host) !== 0 || names.includes(host);
@@ -126,6 +143,7 @@ function changeOf(name: string, value: unknown): SettingChange | null {
 async function change(
   endpoint: ConfigEndpoint,
   changes: readonly SettingChange[],
+  proposed: () => void,
 ): Promise<Answer> {
   const { node, ask } = endpoint;
   const group = node.groups[0];
@@ -153,6 +171,7 @@ async function change(
   if (through === before && isLeadingIn(group, term)) {
     return refusal(503, 'UNAVAILABLE', 'the leader accepts no changes right now');
   }
+  proposed();
   const giveUpAt = performance.now() + node.config.requestTimeoutMs;
   while (isLeadingIn(group, term) && performance.now() <= giveUpAt) {
     if (group.store.appliedIndex >= through && isInForce(group, changes)) return inForce(node);

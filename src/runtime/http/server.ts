@@ -8,13 +8,14 @@
  *   /api/v1/config    the cluster's settings (config-endpoint.ts)
  *
  * api/ has the dashboard and the rest of /api/v1. Under `--tls require` only the first three
- * answer without TLS.
+ * answer without TLS, and only they answer without a user.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { NOBODY } from '../../base/units.ts';
 import { currentConfiguration } from '../../core/raft/state.ts';
 import type { Group } from '../../node/group.ts';
 import type { NodeState } from '../../node/state.ts';
+import type { Gate } from '../api/access.ts';
 import { type Answer, json, refusal, text, withHeaders } from '../api/answer.ts';
 import { Api, type ApiSources } from '../api/api.ts';
 import { Transfer } from '../api/transfer.ts';
@@ -22,12 +23,11 @@ import { type Check, checksOf, isReady } from '../health/health.ts';
 import { phaseNames } from '../health/phase-names.ts';
 import type { Metrics } from '../metrics/registry.ts';
 import { acceptTls, tlsRefusal } from '../tls/http.ts';
-import type { NodeTls } from '../tls/node-tls.ts';
+
 import { answerConfig, type ConfigEndpoint } from './config-endpoint.ts';
 
 export interface HttpSources extends ConfigEndpoint, ApiSources {
   readonly metrics: Metrics;
-  readonly tls: NodeTls | null;
 }
 
 const CONFIG_PATH = '/api/v1/config';
@@ -54,7 +54,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
     const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
       route === null
-        ? respond(sources, request, transfer)
+        ? respond(sources, api.gate, request, transfer)
         : api.answer(route, { request, response, transfer, query, search, rest });
     answering.then(
       (answer) => answer !== null && transfer.send(answer),
@@ -73,6 +73,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
 
 async function respond(
   sources: HttpSources,
+  gate: Gate,
   request: IncomingMessage,
   transfer: Transfer,
 ): Promise<Answer> {
@@ -89,9 +90,13 @@ async function respond(
       return ready(sources, searchParams.has('verbose'));
     case '/health':
       return health(sources);
-    case CONFIG_PATH:
-      return answerConfig(sources, request, transfer);
+    case CONFIG_PATH: {
+      const caller = await gate.admitUser(request, { needs: mayChange ? 'settings' : 'user' });
+      return 'status' in caller ? caller : answerConfig(sources, request, transfer, caller);
+    }
     case '/metrics': {
+      const caller = await gate.admitUser(request, { needs: 'user' });
+      if ('status' in caller) return caller;
       const { registry } = sources.metrics;
       return { status: 200, type: registry.contentType, body: await registry.metrics() };
     }

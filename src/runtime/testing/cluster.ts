@@ -15,7 +15,7 @@ import { isFormed } from '../../core/raft/configurations.ts';
 import { DEFAULT_SETTINGS } from '../../core/settings.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../node/config.ts';
 import { type Clock, SYSTEM_CLOCK } from '../clock.ts';
-import { Daemon } from '../daemon.ts';
+import { Daemon, type DaemonOptions } from '../daemon.ts';
 import { type DataDirectory, openDataDirectory } from '../disk/data-directory.ts';
 import { DaemonLog } from '../log/log.ts';
 import type { RaftTraceFile } from '../log/raft-trace-file.ts';
@@ -83,6 +83,8 @@ export interface BootOptions {
   readonly traces?: readonly RaftTraceFile[];
   /** Unset: the default implementation. */
   readonly disk?: Choice;
+  /** Further options of each daemon. */
+  readonly daemon?: () => Partial<DaemonOptions>;
   /** Overrides of the daemon's defaults. */
   readonly knobs?: Partial<NodeConfig>;
   readonly tls?: { readonly mode: TlsMode; readonly authority: TestAuthority };
@@ -146,6 +148,7 @@ export async function bootOn<Opened extends Listeners | NativeListeners>(
       journal,
       raftTrace: traces[at] ?? null,
       tls: secured?.[at] ?? null,
+      ...options.daemon?.(),
     });
     members.push({ id, listeners: listeners[at]!, directory, daemon, journal, recorded });
   }

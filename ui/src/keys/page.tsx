@@ -10,6 +10,7 @@ import { DatabaseSelect, useKeyCounts } from './databases.tsx';
 import { Editor } from './editor.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
 import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
+import { ReadableKeys, useReadable } from './readable.tsx';
 
 /** Together with the tree's rows, at most 200 are in the document. */
 const LIST_ROWS = 100;
@@ -18,7 +19,8 @@ const CHILD_ROWS = 70;
 
 export function KeysPage({ view, query }: PageProps) {
   const db = Math.max(0, Math.min(DATABASES - 1, Number(query.get('db')) | 0));
-  const prefix = query.get('prefix') ?? '';
+  const readable = useReadable(db);
+  const prefix = query.get('prefix') ?? readable?.find(({ isPrefix }) => isPrefix)?.name ?? '';
   const key = query.get('key');
   const isEditing = key !== null || query.has('new');
   const { listing, note, more, refresh } = useListing(db, prefix);
@@ -51,6 +53,7 @@ export function KeysPage({ view, query }: PageProps) {
           New key
         </a>
       </form>
+      {readable !== null && <ReadableKeys readable={readable} />}
       {listing.error !== null && <Failure error={listing.error} />}
       <div class={`keys ${isEditing ? 'editing' : ''}`} hidden={isBlank}>
         <Tree listing={listing} total={total} />

@@ -1,4 +1,5 @@
 /** A command of the prompt, and what its arguments turn into. */
+import type { Login } from '../../../client/access.ts';
 import type { Arguments } from '../arguments.ts';
 import type { KeyCondition, RawReply, Row, SingleRequest, Step, Word } from '../connect.ts';
 import { type Reply, replyOf, replyOfCall } from '../reply.ts';
@@ -32,7 +33,16 @@ export interface Listing {
   readonly isStale: boolean;
 }
 
+export interface Subscribe {
+  readonly kind: 'subscribe';
+  readonly command: string;
+  /** Channels or patterns. */
+  readonly names: readonly Uint8Array[];
+}
+
 export type Action =
+  | Subscribe
+  | { readonly kind: 'auth'; readonly login: Login }
   | Steps
   | Call
   | { readonly kind: 'check'; readonly condition: KeyCondition }

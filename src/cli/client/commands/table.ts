@@ -8,6 +8,7 @@ import { toBytes } from '../quoting.ts';
 import { showing } from '../reply.ts';
 import { ANSWERS } from './answers.ts';
 import { type Action, type Command, call, step } from './command.ts';
+import { AUTH_COMMAND, SUBSCRIBE_COMMANDS } from './connection.ts';
 import { COUNTER_COMMANDS } from './counters.ts';
 import { KEY_COMMANDS } from './keys.ts';
 import { COMPARISON_WORDS, CONDITIONS, readCondition, readDatabase } from './options.ts';
@@ -92,7 +93,8 @@ const OWN: readonly Listed[] = Object.entries({
   string: [...VALUE_COMMANDS, ...COUNTER_COMMANDS],
   generic: KEY_COMMANDS,
   transactions: TRANSACTION_COMMANDS,
-  connection: OTHER_COMMANDS,
+  connection: [AUTH_COMMAND, ...OTHER_COMMANDS],
+  pubsub: SUBSCRIBE_COMMANDS,
 }).flatMap(([group, commands]) => commands.map((command) => ({ ...command, group })));
 
 const OWN_NAMES = new Set(OWN.map(({ name }) => name));
@@ -100,7 +102,11 @@ const SENDABLE = ROWS.filter(
   (row) => !hasFlag(row, COMMAND.CONNECTION) && !OWN_NAMES.has(nameOf(row)),
 );
 
-const TITLES: Readonly<Record<string, string>> = { string: 'Strings', generic: 'Keys' };
+const TITLES: Readonly<Record<string, string>> = {
+  string: 'Strings',
+  generic: 'Keys',
+  pubsub: 'Pub/sub',
+};
 const titleOf = (group: string): string =>
   TITLES[group] ?? group.charAt(0).toUpperCase() + group.slice(1);
 
@@ -132,6 +138,9 @@ export const subcommandsOf = (name: string): readonly Command[] =>
 export const needsRedisConnection = (name: string): boolean =>
   commandNamed(name) === null && ROWS.some((row) => nameOf(row) === name.toUpperCase());
 
+const LATER: readonly string[] = [AUTH_COMMAND, ...SUBSCRIBE_COMMANDS].map(({ name }) => name);
+const BASIC_NAMES = new Set([...OWN_NAMES].filter((name) => !LATER.includes(name)));
+
 /** A closed set of names, for rules that a new row must not change. */
 export const isBasicCommand = (name: string): boolean =>
-  OWN_NAMES.has(name.toUpperCase()) || ANSWERS.has(name.toUpperCase());
+  BASIC_NAMES.has(name.toUpperCase()) || ANSWERS.has(name.toUpperCase());

@@ -1,80 +1,14 @@
 /** The prompt of `kv client`. The node parses and runs each line. */
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type {
-  CommandHelp,
-  ConsoleHelp,
-  ConsoleOutput,
-  ConsoleReply,
-  ErrorBody,
-} from '../../../src/runtime/api/types.ts';
+import { openQuoteOf, secretCommandOf, splitCommands } from '../../../src/client/command-text.ts';
+import type { CommandHelp, ConsoleHelp, ErrorBody } from '../../../src/runtime/api/types.ts';
 import { callJson, errorBodyOf } from '../api.ts';
 import { visible } from '../format.ts';
-import { Card, Failure, Prose, Scroll } from '../parts/basics.tsx';
-import { SharedValue, useShared } from '../shared-value.ts';
+import { Card, Failure, FileButton, Prose, Scroll } from '../parts/basics.tsx';
+import { useShared } from '../shared-value.ts';
+import { enter, entered, screen, subscription } from './screen.ts';
 
-const TURNS_MAX = 200;
-/** Older turns leave the screen when all together have more characters. */
-const CHARACTERS_MAX = 300_000;
-const ECHO_LENGTH_MAX = 2000;
-const FIRST_PROMPT = 'apex> ';
-
-interface Turn extends ConsoleOutput {
-  readonly id: number;
-  readonly echo: string;
-}
-
-/** These outlive a visit to another page. */
-const screen = new SharedValue({ turns: [] as readonly Turn[], prompt: FIRST_PROMPT });
-const entered: string[] = [];
-let session: string | null = null;
-/** Lines run one after another, also if they are typed ahead or pasted. */
-let queue = Promise.resolve();
-/** Counts failed requests. Lines that waited behind one are not run: they may need its MULTI. */
-let failures = 0;
-
-async function outputOf(line: string): Promise<ConsoleOutput> {
-  try {
-    const query = session === null ? {} : { session };
-    const reply = await callJson<ConsoleReply>('console', { method: 'POST', query, body: line });
-    session = reply.session;
-    return reply;
-  } catch (error) {
-    const { code, detail, remedy } = errorBodyOf(error);
-    if (code === 'SESSION_EXPIRED') session = null;
-    failures++;
-    const prompt = session === null ? FIRST_PROMPT : screen.get().prompt;
-    return { text: `${code} ${detail}`, isError: true, remedy, prompt };
-  }
-}
-
-function enter(line: string): void {
-  if (line.trim() === '') return;
-  if (entered.at(-1) !== line && entered.push(line) > TURNS_MAX) entered.shift();
-  const failuresBefore = failures;
-  queue = queue.then(async () => {
-    const { prompt } = screen.get();
-    const skipped = {
-      text: 'not run, because of the error above',
-      isError: true,
-      remedy: null,
-      prompt,
-    };
-    show(line, failures > failuresBefore ? skipped : await outputOf(line));
-  });
-}
-
-function show(line: string, output: ConsoleOutput): void {
-  const { turns: before, prompt } = screen.get();
-  const echo =
-    prompt + (line.length > ECHO_LENGTH_MAX ? `${line.slice(0, ECHO_LENGTH_MAX)}…` : line);
-  const all = [...before, { ...output, echo, id: (before.at(-1)?.id ?? 0) + 1 }].slice(-TURNS_MAX);
-  let characters = 0;
-  const tooOld = all.findLastIndex(({ text }) => {
-    characters += text.length;
-    return characters > CHARACTERS_MAX;
-  });
-  screen.set({ turns: all.slice(tooOld + 1), prompt: output.prompt });
-}
+const ROWS_MAX = 12;
 
 export function ConsolePage() {
   const { turns, prompt } = useShared(screen);
@@ -89,10 +23,10 @@ export function ConsolePage() {
     );
   }, []);
   useLayoutEffect(() => terminal.current?.querySelector('.scroll')?.scrollTo(0, 1e9), [turns]);
-  const focus = (): void => terminal.current?.querySelector('input')?.focus();
+  const focus = (): void => terminal.current?.querySelector('textarea')?.focus();
   useLayoutEffect(focus, []);
-  const choose = (name: string): void => {
-    setLine(`${name} `);
+  const fill = (text: string): void => {
+    setLine(text);
     focus();
   };
   if (error !== null) return <Failure error={error} />;
@@ -101,13 +35,13 @@ export function ConsolePage() {
       <section ref={terminal} class="card terminal mono" aria-label="Console">
         <Scroll title="Output">
           <p class="remark">
-            These commands act on the real data, and read no @file. Try{' '}
-            <code>PUT greeting hello</code>, then <code>GET greeting</code>.
+            These commands act on the real data. Try <code>PUT greeting hello</code>, then{' '}
+            <code>GET greeting</code>.
           </p>
           <div role="log">
             {turns.map(({ id, echo, text, isError, remedy }) => (
-              <div key={id} class="turn">
-                <pre class="echo">{visible(echo)}</pre>
+              <div key={id} class={echo === null ? 'turn further' : 'turn'}>
+                {echo !== null && <pre class="echo">{visible(echo)}</pre>}
                 <pre class={isError ? 'refused' : ''}>{visible(text)}</pre>
                 {remedy !== null && (
                   <p class="remark">
@@ -119,11 +53,34 @@ export function ConsolePage() {
           </div>
         </Scroll>
         <Prompt prompt={prompt} line={line} setLine={setLine} commands={commands} />
+        <Actions onCommand={fill} />
       </section>
-      <Reference commands={commands} onChoose={choose} />
+      <Reference commands={commands} onChoose={(name) => fill(`${name} `)} />
     </div>
   );
 }
+
+function Actions({ onCommand }: { onCommand: (text: string) => void }) {
+  const running = useShared(subscription);
+  const open = async (file: File): Promise<void> =>
+    onCommand(`EVAL ${quoted(await file.text())} 0`);
+  return (
+    <div class="toolbar">
+      <FileButton text="Open script" onFile={open} />
+      {running !== null && (
+        <button type="button" class="danger" onClick={() => running.abort()}>
+          Stop
+        </button>
+      )}
+      {running !== null && (
+        <small role="status">Subscribed. Other commands wait until you stop.</small>
+      )}
+    </div>
+  );
+}
+
+const quoted = (source: string): string =>
+  source.includes('`') ? `"${source.replace(/["\\]/g, '\\$&')}"` : `\`${source}\``;
 
 function Prompt(props: {
   prompt: string;
@@ -136,7 +93,7 @@ function Prompt(props: {
   const [help, setHelp] = useState<(Omit<ConsoleHelp, 'commands'> & { line: string }) | null>(null);
   useEffect(() => {
     // Commands and their options are short words. This also spares the node a long value.
-    if (!/^.{0,200}\b[a-z]{1,12}$/i.test(line)) return;
+    if (!/^.{0,200}\b[a-z]{1,12}$/i.test(line) || secretCommandOf(line) !== null) return;
     let isWanted = true;
     callJson<ConsoleHelp>('console', { query: { line } }).then(
       (answer) => isWanted && setHelp({ ...answer, line }),
@@ -155,26 +112,34 @@ function Prompt(props: {
   const onKeyDown = (event: KeyboardEvent): void => {
     const start = sharedStart(completions);
     const typed = help?.typed ?? '';
+    const field = event.currentTarget as HTMLTextAreaElement;
+    const [before, after] = [line.slice(0, field.selectionStart), line.slice(field.selectionEnd)];
+    const isScriptOpen = openQuoteOf(line) !== null;
+    const breaksLine = isScriptOpen || (event.shiftKey && openQuoteOf(before) !== null);
+    if (event.isComposing) return;
     // With nothing to complete, Tab moves the focus as usual.
     if (event.key === 'Tab' && !event.shiftKey && start.length > typed.length)
       setLine(line.slice(0, -typed.length) + start);
-    else if (event.key === 'ArrowUp') recall(stepsBack + 1);
-    else if (event.key === 'ArrowDown') recall(stepsBack - 1);
+    else if (event.key === 'Enter' && !breaksLine) submit();
+    else if (event.key === 'Escape') subscription.get()?.abort();
+    else if (event.key === 'ArrowUp' && !before.includes('\n')) recall(stepsBack + 1);
+    else if (event.key === 'ArrowDown' && !after.includes('\n')) recall(stepsBack - 1);
     else return;
     event.preventDefault();
   };
   const onPaste = (event: ClipboardEvent): void => {
     const text = event.clipboardData?.getData('text') ?? '';
     if (!text.includes('\n')) return;
-    // A text field would join the lines. Like a terminal, run those that are complete.
+    const { selectionStart, selectionEnd } = event.currentTarget as HTMLTextAreaElement;
+    const lines = splitCommands(line.slice(0, selectionStart) + text + line.slice(selectionEnd));
+    if (lines.length === 1) return;
+    // Like a terminal, run the commands that are complete.
     event.preventDefault();
-    const lines = (line + text).split(/\r?\n/);
     setLine(lines.pop()!);
     lines.forEach(enter);
   };
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    enter(line);
+  const submit = (): void => {
+    splitCommands(line).forEach(enter);
     recall(0);
   };
   const command = commands.find(({ name }) =>
@@ -182,13 +147,15 @@ function Prompt(props: {
   );
   const usage =
     command === undefined
-      ? 'Tab completes. ↑ and ↓ recall lines.'
+      ? 'Tab completes. ↑ and ↓ recall lines. A script in `…` may have several lines.'
       : `${command.name} ${command.words}`;
   return (
-    <form onSubmit={submit}>
+    <div>
       <div class="prompt">
         <span aria-hidden="true">{prompt}</span>
-        <input
+        <textarea
+          rows={Math.min(ROWS_MAX, line.split('\n').length)}
+          enterkeyhint="send"
           class="mono grow"
           aria-label="Command"
           aria-describedby="usage"
@@ -204,7 +171,7 @@ function Prompt(props: {
       <p id="usage" class="remark">
         {completions.length > 0 ? `Tab: ${completions.join(' ')}` : usage}
       </p>
-    </form>
+    </div>
   );
 }
 

@@ -1,0 +1,39 @@
+/** Runs a command of the shell, and prints a subscription's messages as they come. */
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import type { Parsed } from './grammar.ts';
+import type { Shell } from './shell.ts';
+
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+
+/** `signal` ends a subscription. */
+export async function runAndPrint(
+  parsed: Parsed,
+  shell: Shell,
+  signal: AbortSignal,
+): Promise<void> {
+  const { interpreter, printer } = shell;
+  const reply = await interpreter.run(parsed, printer.sink, {
+    signal,
+    subscribed: (text) => printer.note(`${text}; Ctrl-C stops`),
+    received: async (messages) => {
+      for (const message of messages) printer.print(parsed, message);
+      const { stdout } = printer;
+      if (stdout.writableNeedDrain) await once(stdout, 'drain', { signal }).catch(() => {});
+    },
+  });
+  printer.print(parsed, reply);
+}
+
+/**
+ * The same without a prompt. A signal lets the output end properly. Returns the exit status for
+ * that signal, or null if none came.
+ */
+export async function listenUntilSignal(parsed: Parsed, shell: Shell): Promise<number | null> {
+  const stop = new AbortController();
+  const abort = (name: NodeJS.Signals): void => stop.abort(128 + constants.signals[name]);
+  for (const name of SIGNALS) process.once(name, abort);
+  await runAndPrint(parsed, shell, stop.signal);
+  for (const name of SIGNALS) process.off(name, abort);
+  return stop.signal.reason ?? null;
+}

@@ -1,0 +1,13 @@
+/** The way from a prompt or a console to its cluster. */
+import type { ApexClient } from '../../clients/js/apex_kv.mjs';
+import type { Login } from './access.ts';
+import type { RespConnection } from './resp-connection.ts';
+
+export interface Link {
+  /** Read it for each command: a login replaces it. */
+  readonly client: ApexClient;
+  /** A further connection as the same user. Throws AccessError or ConnectionLost. */
+  openResp(): Promise<RespConnection>;
+  /** Throws ApexError, and then keeps the old user. Absent: the user cannot change. */
+  logIn?(login: Login): Promise<void>;
+}

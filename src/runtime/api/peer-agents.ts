@@ -1,0 +1,52 @@
+/** Connections to the peers' HTTP ports. With TLS, a peer's certificate must name that node. */
+import { X509Certificate } from 'node:crypto';
+import http from 'node:http';
+import https from 'node:https';
+import { identitiesOf, namesNode } from '../tls/identity.ts';
+import { type NodeTls, PEER_SERVER_NAME } from '../tls/node-tls.ts';
+
+const POOL = { keepAlive: true, maxSockets: 4 };
+
+export class PeerAgents {
+  readonly #tls: NodeTls | null;
+  readonly #plain = new http.Agent(POOL);
+  readonly #secure = new Map<number, https.Agent>();
+
+  constructor(tls: NodeTls | null) {
+    this.#tls = tls;
+    tls?.certificates.onChange(() => this.#closeSecure());
+  }
+
+  /** In the order to try them. Under `--tls allow` a peer may have no TLS yet. */
+  of(node: number): http.Agent[] {
+    const tls = this.#tls;
+    if (tls === null) return [this.#plain];
+    const secure = this.#secure.get(node) ?? secureAgent(tls, node);
+    this.#secure.set(node, secure);
+    return tls.isRequiredOfPeers ? [secure] : [secure, this.#plain];
+  }
+
+  close(): void {
+    this.#plain.destroy();
+    this.#closeSecure();
+  }
+
+  #closeSecure(): void {
+    for (const agent of this.#secure.values()) agent.destroy();
+    this.#secure.clear();
+  }
+}
+
+function secureAgent({ certificates: { set } }: NodeTls, node: number): https.Agent {
+  return new https.Agent({
+    ...POOL,
+    ca: [set.ca],
+    allowPartialTrustChain: true,
+    servername: PEER_SERVER_NAME,
+    checkServerIdentity: (_, { raw }) => {
+      const identities = identitiesOf(new X509Certificate(raw));
+      const fits = identities.some((one) => one.cluster === set.cluster && namesNode(one, node));
+      return fits ? undefined : new Error(`the certificate is not that of node ${node}`);
+    },
+  });
+}

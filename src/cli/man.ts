@@ -50,11 +50,18 @@ function parameters(command: Command): string[] {
   const options = help
     .visibleOptions(command)
     .filter(({ long }) => long !== '--help' || command.parent === null);
+  const groups = Map.groupBy(options, ({ helpGroupHeading = '' }) => helpGroupHeading);
+  const headings = [...groups.keys()].sort();
   return [
     ...help
       .visibleArguments(command)
       .flatMap((argument) => item(help.argumentTerm(argument), help.argumentDescription(argument))),
-    ...options.flatMap((option) => item(help.optionTerm(option), help.optionDescription(option))),
+    ...headings.flatMap((heading) => [
+      ...(heading === '' ? [] : ['.PP', roff(heading)]),
+      ...groups
+        .get(heading)!
+        .flatMap((one) => item(help.optionTerm(one), help.optionDescription(one))),
+    ]),
   ];
 }
 

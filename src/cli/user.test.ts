@@ -1,0 +1,93 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ANONYMOUS } from '../client/access.ts';
+import { openResp } from '../client/resp-login.ts';
+import { textOf } from '../core/protocol/resp/client.ts';
+import {
+  bootCluster,
+  closeCluster,
+  isSettled,
+  type Member,
+  removeDirectory,
+  temporaryDirectory,
+  until,
+} from '../runtime/testing/cluster.ts';
+import { HOST } from '../runtime/testing/ports.ts';
+import { newProgram, runProgram } from './program.ts';
+import * as user from './user.ts';
+
+let directory: string;
+let members: Member[];
+
+beforeAll(async () => {
+  directory = await temporaryDirectory();
+  // No election may disturb a change.
+  members = await bootCluster(directory, 2, { knobs: { electionTimeoutMs: 5000 } });
+  await until(() => isSettled(members));
+});
+
+afterAll(async () => {
+  await closeCluster(members);
+  await removeDirectory(directory);
+});
+
+const addressOf = ({ listeners }: Member) => ({ host: HOST, port: listeners.ports.port });
+
+async function kv(line: string) {
+  let text = '';
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, 'write').mockImplementation((piece) => {
+      text += piece;
+      return true;
+    }),
+  );
+  const nodes = members.map((member) => `${HOST}:${addressOf(member).port}`).join();
+  const args = ['user', ...line.split(' '), '--nodes', nodes, '--timeout', '1m'];
+  const status = await runProgram(newProgram([user]), args).finally(() => {
+    for (const spy of spies) spy.mockRestore();
+  });
+  return `${status ?? 0} ${text}`;
+}
+
+/** The reply of the last node. */
+async function ask(login: { user: string; password: string } | null, ...words: string[]) {
+  const connection = await openResp(addressOf(members[1]!), { ...ANONYMOUS, login }, 60_000);
+  return textOf(await connection.call(...words).finally(() => connection.close()));
+}
+
+test('an operator closes a cluster, changes rights and passwords, and recovers a lost one', async () => {
+  const file = join(directory, 'password');
+  writeFileSync(file, '\ufeffp\u00e4ss word\r\n');
+  const admin = `--user admin --password-file ${file}`;
+  expect(await kv('disable default')).toMatch(/^2 BAD_FLAG default is the only admin/);
+  expect(await kv(`add admin --admin --new-password-file ${file}`)).toBe('0 added user admin\n');
+  expect(await kv('disable default')).toBe('0 turned off user default\n');
+  await expect(ask(null, 'PING')).rejects.toThrow('AUTH_REQUIRED');
+  expect(await kv('list')).toMatch(/^7 AUTH_REQUIRED/);
+
+  const added = await kv(`add app --generate --read-write app:* --channel news ${admin}`);
+  const first = { user: 'app', password: /^0 (\S{32})\nadded user app\n$/.exec(added)![1]! };
+  expect(await ask(first, 'SET', 'app:1', 'v')).toBe('OK');
+  expect(await kv(`add app --no-password ${admin}`)).toMatch(/^2 BAD_FLAG user app exists/);
+  expect(await kv(`grant app --read cfg: --db 3 ${admin}`)).toMatch(/^0 granted/);
+  expect(await kv(`revoke app --write app: ${admin}`)).toMatch(/^0 revoked/);
+  expect(await ask(first, 'SET', 'app:1', 'v')).toMatch(/^NOPERM/);
+  expect(await kv(`revoke app --read other ${admin}`)).toMatch(/^2 .*no such grant/);
+  expect(await kv(`list -o raw ${admin}`)).toContain(
+    'app\ton\t1\tno\t%R3~cfg:* %R~app:*\t&news*\t+@all -@admin\n',
+  );
+
+  const second = { user: 'app', password: 'p\u00e4ss word' };
+  await kv(`passwd app --keep-old --new-password-file ${file} ${admin}`);
+  expect([await ask(first, 'GET', 'app:1'), await ask(second, 'GET', 'app:1')]).toEqual(['v', 'v']);
+  expect(await kv(`passwd app --drop-old ${admin}`)).toMatch(/^0 dropped/);
+  await expect(ask(first, 'PING')).rejects.toThrow('AUTH_FAILED');
+  expect(await kv(`remove app ${admin}`)).toBe('0 removed user app\n');
+  expect(await kv(`remove admin ${admin}`)).toMatch(/^2 BAD_FLAG admin is the only admin/);
+
+  expect(await kv(`list --local ${directory}`)).toMatch(/^2 BAD_FLAG --local: name one of these/);
+  const reset = await kv(`passwd admin --generate --local ${members[1]!.directory.path}`);
+  const password = /^0 (\S{32})\nset the password of user admin\n$/.exec(reset)![1]!;
+  expect(await ask({ user: 'admin', password }, 'ACL', 'WHOAMI')).toBe('admin');
+});

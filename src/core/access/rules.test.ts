@@ -1,0 +1,76 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { latin1Bytes } from '../commands/arguments.ts';
+import { encodeRights, RightsDecoder } from './encoding.ts';
+import { ACCESS, ALL_RIGHTS } from './rights.ts';
+import { accountOf, applyRule, CATEGORY_NAMES, newAccount, rightsOf, rulesOf } from './rules.ts';
+import { Users } from './users.ts';
+
+const rights = (rules: string) => rightsOf(accountOf(rules.split(' '))!);
+const may = (rules: string, access: number, key: string, database = 0): boolean =>
+  rights(rules).allowsKey(access, database, latin1Bytes(`_${key}_`), 1, key.length);
+
+const RULES = [
+  ...CATEGORY_NAMES.flatMap((name) => [`+@${name}`, `-@${name}`]),
+  ...['on', 'off', 'nopass', 'resetpass', 'allkeys', 'resetkeys', 'allchannels', 'reset'],
+  ...['~a*', '~a', '%R~a*', '%W3~a*', '-%W~a*', '-~a', '~\\*\\\\*', '~\xff\xa0', '&c*', '-&c*'],
+];
+
+test('the rules that describe a user make the same user, and so do encoded rights', () => {
+  const decoder = new RightsDecoder();
+  const property = fc.property(fc.array(fc.constantFrom(...RULES), { maxLength: 8 }), (rules) => {
+    const account = newAccount();
+    for (const rule of rules) applyRule(account, rule);
+    expect(accountOf(rulesOf(account))).toEqual(account);
+    const own = rightsOf(account);
+    const bytes = encodeRights(own);
+    expect(decoder.decode(bytes, 0, bytes.length)).toEqual(own.isAll ? ALL_RIGHTS : own);
+  });
+  fc.assert(property, { seed: 1, numRuns: 3000 });
+});
+
+test('a grant is one name or a prefix, for reading or writing, in one database or all', () => {
+  expect(['ab', 'abc', 'a', 'b'].map((key) => may('~ab*', ACCESS.BOTH, key))).toEqual([
+    ...[true, true, false, false],
+  ]);
+  expect(['ab', 'abc'].map((key) => may('~ab', ACCESS.READ, key))).toEqual([true, false]);
+  expect(['a*', 'ab'].map((key) => may('~a\\*', ACCESS.READ, key))).toEqual([true, false]);
+  expect(may('%R~a*', ACCESS.WRITE, 'a')).toBe(false);
+  expect(may('%R~a* %W~ab*', ACCESS.BOTH, 'ab')).toBe(true);
+  expect([0, 3].map((db) => may('%RW3~*', ACCESS.READ, 'a', db))).toEqual([false, true]);
+  expect(may('~a* -%W~a*', ACCESS.WRITE, 'a')).toBe(false);
+});
+
+test('backup reads every key, and is no part of +@all', () => {
+  expect([ACCESS.READ, ACCESS.WRITE].map((to) => may('+@backup', to, 'a'))).toEqual([true, false]);
+  expect(may('+@all', ACCESS.READ, 'a')).toBe(false);
+});
+
+test.each([
+  ['~a*b', 'one name, or a prefix'],
+  ['~a?', 'one name, or a prefix'],
+  ['&[ab]*', 'one name, or a prefix'],
+  ['~a b', 'no spaces'],
+  ['~a\nb', 'no spaces'],
+  ['%R16~a', 'out of range'],
+  ['+get', 'only by these categories'],
+  ['-@connection', 'only by these categories'],
+  ['(~a +@read)', 'Syntax error'],
+  ['-~a', 'no such grant'],
+  ['#abc', 'The hash must be'],
+  ['>password', 'Syntax error'],
+])('%j cannot be enforced or stored, and is refused', (rule, cause) => {
+  const account = newAccount();
+  expect(applyRule(account, rule)).toContain(cause);
+  expect(account).toEqual(newAccount());
+});
+
+test('a login does not pass to a later user of the same name', () => {
+  const users = new Users();
+  const record = (created: number) => `a ${created} on nopass -@all\ndefault 0 off -@all`;
+  expect(users.load(record(5))).toEqual(['default', 'a']);
+  const first = users.find('a')!;
+  expect(users.ofLogin(first)).toBe(first);
+  expect(users.load(record(9))).toEqual(['a']);
+  expect(users.ofLogin(first)).toBeNull();
+});

@@ -108,7 +108,7 @@ function unpack(lua: Lua): number {
     const fits = offset >= 0 && bytes >= 0 && offset + bytes <= length;
     if (!fits) lua.failArgument(2, 'data string too short');
   };
-  need(0);
+  if (lua.length(1) > 0) need(0);
   const before = lua.top;
   while (fields.next()) {
     offset += fields.padding(offset);

@@ -31,7 +31,7 @@ const SIGNATURES: Readonly<Record<string, string>> = {
   ...{ 'bit.arshift': 'ni', 'bit.rol': 'ni', 'bit.ror': 'ni' },
   ...{ 'cjson.encode': 'v', 'cjson.decode': 'j', 'cmsgpack.pack': 'vv', 'cmsgpack.unpack': 'm' },
   ...{ 'cmsgpack.unpack_one': 'mi', 'cmsgpack.unpack_limit': 'mii' },
-  ...{ 'struct.size': 'f', 'struct.unpack': 'fbi' },
+  ...{ 'struct.size': 'f', 'struct.unpack': 'gbi' },
   ...{ 'redis.sha1hex': 'a', 'redis.error_reply': 's', 'redis.status_reply': 's' },
   ...{ 'redis.log': 'isa', 'redis.setresp': 'i', 'redis.set_repl': 'i', 'redis.debug': 'v' },
   ...{ 'redis.breakpoint': '', 'redis.replicate_commands': '' },
@@ -152,6 +152,8 @@ export class RandomScripts {
     const draws: Record<string, () => string> = {
       ...{ i: small, n: number, s: string, a: scalar, l: list, p: pattern, v: draw.value },
       ...{ j: json, m: message, b: bytes, f: layout },
+      // The offset is checked first, so a bad format cannot be a second fault.
+      g: () => `"b" .. ${layout()}`,
     };
     return draws[letter]!();
   }

@@ -24,6 +24,9 @@ const CLIENT_CHECKS = ['tests', 'corpus', 'install', 'snippets', 'counters', '--
 /** One in eight commands. All of them are on demand. */
 const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];
 
+const BOTH_NETS = ['--nets', 'node,native'];
+const LOGIN_CHECKS = [...BOTH_NETS, '--count', '200'];
+
 /** `npm run ci`, `npm test` and `npm start` build this first, if they can. */
 const ADDON = 'native/build/apex.node';
 
@@ -63,12 +66,8 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('integration', ['scripts/integration-test.sh']),
         exclusive('storms', ['node', 'test/system/storms/main.ts', '--scale', '0.01']),
         sanitizedStorms(),
-        exclusive('handshakes', [
-          'node',
-          'test/system/handshakes/main.ts',
-          '--nets',
-          'node,native',
-        ]),
+        exclusive('handshakes', ['node', 'test/system/handshakes/main.ts', ...BOTH_NETS]),
+        exclusive('logins', ['node', 'test/system/handshakes/logins.ts', ...LOGIN_CHECKS]),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),

@@ -4,6 +4,7 @@
  * 1. Addresses take turns, and so do the users of one address.
  * 2. Equal tasks run once. The one that most callers wait for goes first, then the newest. So a
  *    flood of different guesses does not hold back the password that a program really has.
+ * 3. A full queue drops a task of the longest line, so a flood cannot keep a newcomer out.
  */
 
 const TASKS_MAX = 8192;
@@ -24,6 +25,22 @@ interface Waiting<Result> {
 
 type Lane<Result> = Map<string, Waiting<Result>>;
 
+function countOf<Result>(users: ReadonlyMap<string, Lane<Result>>): number {
+  let count = 0;
+  for (const lane of users.values()) count += lane.size;
+  return count;
+}
+
+/** The first key among those with the largest size. The map is not empty. */
+function largest<Value>(map: ReadonlyMap<string, Value>, sizeOf: (value: Value) => number): string {
+  let [found, most] = ['', Number.NEGATIVE_INFINITY];
+  for (const [key, value] of map) {
+    const size = sizeOf(value);
+    if (size > most) [found, most] = [key, size];
+  }
+  return found;
+}
+
 export class FairQueue<Result> {
   /** By host, user and id. The first host and the first user are next. */
   readonly #hosts = new Map<string, Map<string, Lane<Result>>>();
@@ -34,10 +51,9 @@ export class FairQueue<Result> {
     return this.#byId.size;
   }
 
-  /** Null: the queue is full, or the task has failed. */
+  /** Null: the task was dropped from a full queue, or has failed. */
   add(task: Task<Result>): Promise<Result | null> {
     const waiting = this.#byId.get(task.id) ?? this.#enqueue(task);
-    if (waiting === null) return Promise.resolve(null);
     const result = new Promise<Result | null>((resolve) => waiting.callers.push(resolve));
     if (!this.#isRunning) void this.#run();
     return result;
@@ -49,16 +65,28 @@ export class FairQueue<Result> {
     this.#byId.clear();
   }
 
-  #enqueue(task: Task<Result>): Waiting<Result> | null {
+  #enqueue(task: Task<Result>): Waiting<Result> {
     const users = this.#hosts.get(task.host) ?? new Map<string, Lane<Result>>();
-    let count = 0;
-    for (const lane of users.values()) count += lane.size;
-    if (this.#byId.size >= TASKS_MAX || count >= ADDRESS_TASKS_MAX) return null;
+    if (countOf(users) >= ADDRESS_TASKS_MAX) this.#dropOne(task.host);
+    else if (this.#byId.size >= TASKS_MAX) this.#dropOne(largest(this.#hosts, countOf));
     const waiting = { task, callers: [] };
     users.set(task.user, (users.get(task.user) ?? new Map()).set(task.id, waiting));
     this.#hosts.set(task.host, users);
     this.#byId.set(task.id, waiting);
     return waiting;
+  }
+
+  /** Drops the task that would run last, of the user who has the most at this host. */
+  #dropOne(host: string): void {
+    const users = this.#hosts.get(host)!;
+    const user = largest(users, ({ size }) => size);
+    const lane = users.get(user)!;
+    const id = largest(lane, ({ callers }) => -callers.length);
+    for (const caller of lane.get(id)!.callers) caller(null);
+    lane.delete(id);
+    this.#byId.delete(id);
+    if (lane.size === 0) users.delete(user);
+    if (users.size === 0) this.#hosts.delete(host);
   }
 
   async #run(): Promise<void> {

@@ -5,6 +5,7 @@ import { CLIENT_MUTANTS } from './clients.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
+import { PUBSUB_MUTANTS } from './pubsub.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
@@ -20,6 +21,7 @@ const BUGS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
+  ...PUBSUB_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

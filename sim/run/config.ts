@@ -236,7 +236,8 @@ function drawSizes(stream: Stream, appendBytesMax: number) {
   };
   // With 1, every small flush that follows another closely waits.
   const missCredit = stream.pick([1, 4, WAL_SIZES.missCredit]);
-  return { ...sizes, logSizes: { ...sizes.logSizes, missCredit } };
+  const messageBytesMax = stream.pick([12_000, NODE_DEFAULTS.messageBytesMax]);
+  return { ...sizes, messageBytesMax, logSizes: { ...sizes.logSizes, missCredit } };
 }
 
 /** The smallest budget is two or three keys, so most entries and transactions take several turns. */

@@ -62,6 +62,8 @@ export const TEMPLATES = [
   'PTTL key',
   'EXPIRETIME key',
   'PEXPIRETIME key',
+  'PUBLISH key value',
+  'SPUBLISH key value',
   'DBSIZE',
   'KEYS pattern',
   'SCAN cursor scanning scanning',

@@ -37,6 +37,7 @@ import { hasConverged } from './liveness.ts';
 import { MalformedClients } from './malformed-requests.ts';
 import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
+import { PubSubClients } from './pubsub-clients.ts';
 import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
@@ -125,6 +126,7 @@ class Run {
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
   readonly #heavy: HeavyClients;
+  readonly #pubsub: PubSubClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
   readonly #calls: CallClient;
@@ -158,6 +160,7 @@ class Run {
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
+    this.#pubsub = new PubSubClients(this.#scenario);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
       world,
@@ -252,6 +255,7 @@ class Run {
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
+    this.#pubsub.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
@@ -264,6 +268,7 @@ class Run {
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
+    this.#pubsub.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
@@ -297,6 +302,7 @@ class Run {
     this.#edgeCases.isOver = true;
     this.#bursts.end();
     this.#heavy.end();
+    this.#pubsub.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
     world.calm();

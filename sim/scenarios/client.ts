@@ -148,6 +148,6 @@ export class Client {
 }
 
 /** The fields of a session's only request in flight. */
-function within(session: number, sequence: number): Partial<RequestView> {
+export function within(session: number, sequence: number): Partial<RequestView> {
   return { flags: FLAG.TYPED | FLAG.SESSION, session, sequence, lowestUnacknowledged: sequence };
 }

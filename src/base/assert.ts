@@ -22,6 +22,7 @@ export const CHECKERS = [
   'client-oracle',
   'program-order',
   'sessions',
+  'delivery',
   'linearizable',
   'queue-bound',
   'memory-bound',

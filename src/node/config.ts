@@ -88,6 +88,10 @@ export interface NodeConfig extends RaftTuning {
   readonly parkedMax: number;
   /** Request bytes per group that may wait for a leader, or for its replies. */
   readonly waitingBytesMax: number;
+  /** The memory of this node's subscriptions (pubsub/topics.ts). */
+  readonly subscriptionBytesMax: number;
+  /** Messages that wait for subscribers. Beyond it, subscribers are closed (pubsub/fan-out.ts). */
+  readonly messageBytesMax: number;
   readonly limits: ConnectionLimits;
 }
 
@@ -139,6 +143,8 @@ export const NODE_DEFAULTS = {
   turnWorkMax: 4 * MIB,
   parkedMax: 10_000,
   waitingBytesMax: 64 * MIB,
+  subscriptionBytesMax: 256 * MIB,
+  messageBytesMax: 64 * MIB,
   limits: {
     connectionsMax: 10_000,
     pipelineMax: 4096,

@@ -41,6 +41,7 @@ import { ensureGroup } from './lifecycle/create-group.ts';
 import { stepIdentity } from './lifecycle/identity.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
+import { receivePubSub } from './pubsub/step.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
 import { stepWaitingWal, stepWal } from './replication/persist.ts';
@@ -95,6 +96,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       break;
     case 'peer-link':
       if (event.up) peerConnected(node, event.peer);
+      node.pubsub.links.noteConnection(event.peer, event.up);
       break;
     case 'gossip':
       stepGossip(node, { kind: 'datagram', bytes: event.bytes });
@@ -208,6 +210,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
         break;
       case CHANNEL.HASH:
         receiveHash(node, ensureGroup(node, view.group as GroupId), view, from);
+        break;
+      case CHANNEL.PUBSUB:
+        receivePubSub(node, view, from);
         break;
       case CHANNEL.REPAIR:
         receiveRepair(node, view, from);

@@ -23,6 +23,8 @@ import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
 import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
+import { pubSubServer } from './pubsub/server.ts';
+import { newPubSub } from './pubsub/state.ts';
 import { knownLevel } from './replication/feature-level.ts';
 import { PeerLevels } from './replication/peer-levels.ts';
 import { Estimator } from './requests/estimate.ts';
@@ -91,10 +93,12 @@ export class Node implements NodeDriver {
           metrics: () => wireMetrics(state),
           status: () => serverStatus(state),
           level: () => knownLevel(state),
+          pubsub: pubSubServer(() => state),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
       userWatch: newUserWatch(),
+      pubsub: newPubSub(config),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),

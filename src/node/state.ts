@@ -23,6 +23,7 @@ import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
 import type { Stopping } from './lifecycle/stopping.ts';
 import type { Timings } from './metrics/stages.ts';
+import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
 import type { Peers } from './replication/peers.ts';
 import type { ScriptCosts } from './requests/script-costs.ts';
@@ -122,6 +123,7 @@ export interface NodeState {
   readonly levels: PeerLevels;
   readonly connections: Connections;
   readonly userWatch: UserWatch;
+  readonly pubsub: PubSubState;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;

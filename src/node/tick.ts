@@ -10,6 +10,7 @@ import { stoppingDeadline } from './lifecycle/stopping.ts';
 import { stepFormation } from './membership/bootstrap.ts';
 import { gossipDeadline, tickGossip } from './membership/gossip.ts';
 import { noteLeaderContact } from './metrics/leader-contact.ts';
+import { pubSubDeadline } from './pubsub/step.ts';
 import { answerDiscardRequests } from './repair/discard-requests.ts';
 import { hashesDeadline, tickHashes } from './repair/hash-checks.ts';
 import { repairDeadline, tickRepair } from './repair/log-repair.ts';
@@ -51,6 +52,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: sweepDeadline },
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
   { phase: 'serving', tick: null, deadline: throttleDeadline },
+  { phase: 'any', tick: null, deadline: pubSubDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
   { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },
 ];

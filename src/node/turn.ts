@@ -14,6 +14,7 @@ import { continueBoot } from './lifecycle/boot.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
 import { updateMembership } from './membership/update.ts';
+import { servePubSub } from './pubsub/step.ts';
 import { persistRecords } from './replication/persist.ts';
 import { applySettings } from './replication/settings.ts';
 import { applyCommitted } from './requests/apply.ts';
@@ -65,6 +66,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   continueStopping(node); // advance a requested stop
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
+  servePubSub(node); // send messages to subscribers, and their counts to peers
   node.peers?.flush(node.now); // send one frame per peer
   reclaimMemory(node); // compact memory, now that no result points into it
 }

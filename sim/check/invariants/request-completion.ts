@@ -25,6 +25,7 @@ export function checkRequestsTracked({
   groups,
   phase,
   pausedJob,
+  pubsub,
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
   if (phase !== 'serving' || pausedJob !== null) return;
@@ -34,6 +35,7 @@ export function checkRequestsTracked({
     if (slots.pending > 0 || isClosing || protocol.mode !== 'resp') continue;
     if (protocol.resp!.flow === 'answered' && (unsent > 0 || isThrottled)) continue;
     if (protocol.resp!.flow === 'open' || connections.intake.hasQueue) continue;
+    if (pubsub.subscribers.byConnection.get(protocol.connection)?.change) continue;
     violate('liveness', `node ${config.id} blocks a Redis client that has all its replies`);
   }
   if (open === 0) return;

@@ -27,6 +27,7 @@ export interface Page {
 export class Draft {
   /** The database of the running command. */
   database = 0;
+  hasPublished = false;
   /** The revision of every changed key. */
   readonly revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */
@@ -46,7 +47,7 @@ export class Draft {
   }
 
   get isChanged(): boolean {
-    return this.#changes.length > 0;
+    return this.#changes.length > 0 || this.hasPublished;
   }
 
   get clockMs(): number {
@@ -66,6 +67,7 @@ export class Draft {
   }
 
   undo(): void {
+    this.hasPublished = false;
     for (const { database, key, old } of this.#changes.splice(0).reverse()) {
       this.#before.keys.set(database, key, old);
     }

@@ -62,7 +62,7 @@ function checkClock({ raft }: Step, event: RaftEvent, wall: number): void {
 
 function checkHeartbeat({ raft, before, now }: Step, event: RaftEvent): void {
   const isDue = event.kind === 'tick' && now >= before.heartbeatDeadline;
-  if (isDue || event.kind === 'read') return;
+  if (isDue || event.kind === 'read' || event.kind === 'tell-commit') return;
   violate(
     'queue-bound',
     `node ${raft.config.self.id} sends a heartbeat that is not due: ${event.kind}`,

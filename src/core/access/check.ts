@@ -17,6 +17,7 @@ import {
   type TxReader,
   usesKey,
 } from '../transaction.ts';
+import { allowsChannelWords } from './channels.ts';
 import { ACCESS, EVERY_DATABASE, RIGHT, type Rights, splitPattern } from './rights.ts';
 
 export type Denial = 'command' | 'key' | 'listing' | 'channel';
@@ -43,6 +44,9 @@ export function denialOf(
 ): Denial | null {
   if (rights.isAll) return null;
   if (!rights.has(classOf(command))) return 'command';
+  if (command.group === 'pubsub') {
+    return allowsChannelWords(rights, command.name, args) ? null : 'channel';
+  }
   if (hasFlag(command, COMMAND.REVEALS)) return rights.seesEverything ? null : 'listing';
   if (hasFlag(command, COMMAND.SPANS_KEYS)) {
     return allowsSpan(rights, command, args, database) ? null : 'listing';

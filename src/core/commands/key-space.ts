@@ -33,6 +33,8 @@ export interface KeySpace {
   /** Sets the value and removes the expiry. `value` must not change afterwards. */
   replace(key: StringKey, value: Uint8Array): void;
   remove(key: StringKey): void;
+  /** Sends word 2 to the channel in word 1. Like a change, it gives the request a revision. */
+  publish(args: Arguments, isShard: boolean): void;
   /**
    * Counts bytes that the command will process, for the request's limit and the turn's budget.
    * False: the request is too large, so do nothing.

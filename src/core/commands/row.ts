@@ -49,6 +49,8 @@ export const COMMAND = {
   CATALOG: 1 << 20,
   /** It runs other commands, so its entry carries the caller's rights. */
   SCRIPT: 1 << 21,
+  /** It changes no key, but goes through the log like a write. Word 1 is its channel. */
+  PUBLISHES: 1 << 28,
 } as const;
 
 export const { READS, EXPANDS, SPANS_KEYS, NATIVE, LOCAL, SHALLOW, RANGE, SLOW, BLIND } = COMMAND;

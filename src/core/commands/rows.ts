@@ -62,7 +62,7 @@ export class Rows {
       const count = this.nextInteger();
       if (count < 0) continue;
       if (kind === '$' || kind === '=') this.at += count + 2;
-      else if (kind === '*' || kind === '~') left += count;
+      else if (kind === '*' || kind === '~' || kind === '>') left += count;
       else if (kind === '%') left += 2 * count;
     }
   }

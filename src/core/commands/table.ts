@@ -8,6 +8,7 @@ import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
 import { LCS_COMMANDS } from './lcs.ts';
 import { LISTING_COMMANDS } from './listing.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
+import { PUBLISH_COMMANDS } from './publish.ts';
 import { type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SET_COMMANDS } from './set.ts';
@@ -24,6 +25,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LISTING_COMMANDS,
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
+  ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...SCRIPT_COMMANDS,
 ];

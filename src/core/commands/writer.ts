@@ -72,13 +72,18 @@ export class RespWriter {
     this.raw(this.isResp3 ? '_\r\n' : '*-1\r\n');
   }
 
-  /** The caller writes the elements after each of these three. */
+  /** The caller writes the elements after each of these four. */
   array(count: number): void {
     this.#header(0x2a, count, 0);
   }
 
   set(count: number): void {
     this.#header(this.isResp3 ? 0x7e : 0x2a, count, 0);
+  }
+
+  /** What a subscriber gets. In RESP2 it looks like a reply. */
+  push(count: number): void {
+    this.#header(this.isResp3 ? 0x3e : 0x2a, count, 0);
   }
 
   map(pairs: number): void {

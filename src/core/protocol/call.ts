@@ -2,12 +2,13 @@
 import type { ErrorCode } from '../../base/errors.ts';
 import { ACCESS } from '../access/rights.ts';
 import { Arguments } from '../commands/arguments.ts';
-import { error, type Reply } from '../commands/replies.ts';
+import { error, REPLIES, type Reply } from '../commands/replies.ts';
 import { COMMAND, hasFlag } from '../commands/row.ts';
 import { TX_BYTES_MAX } from '../transaction.ts';
 import type { Login, Refusal } from './logins.ts';
 import { waitWithFrame } from './native-rights.ts';
 import type { ProtocolOut } from './requests.ts';
+import { withReceivers } from './resp/receivers.ts';
 import { newRespState } from './resp/state.ts';
 import { findCommand } from './resp/table.ts';
 import { FLAG, REQUEST, SESSION_PREFIX_BYTES } from './wire.ts';
@@ -34,11 +35,19 @@ export function pushCall(login: Login, out: ProtocolOut): void {
     else if ((list.flags & COMMAND.CATALOG) !== 0) pushChange(login, out);
     else {
       if ((list.flags & COMMAND.SCRIPT) !== 0 && !login.rights.isAll) addRights(login, out);
-      if (frame.valueBytes <= TX_BYTES_MAX) requests.push(login.connection, frame);
+      if (frame.valueBytes <= TX_BYTES_MAX) pushList(login, out);
       else requests.pushError(login.connection, frame, 'TRANSACTION_TOO_LARGE');
     }
   }
   list.end();
+}
+
+function pushList({ connection }: Login, out: ProtocolOut): void {
+  const { frame, requests, call } = out;
+  requests.push(connection, frame);
+  if ((call.listReader.flags & COMMAND.PUBLISHES) === 0) return;
+  const reply = withReceivers(out, REPLIES);
+  if (reply !== REPLIES) requests.setReply(reply);
 }
 
 function checkList(login: Login, { frame, call }: ProtocolOut): Refusal | null {

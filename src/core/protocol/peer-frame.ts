@@ -47,6 +47,7 @@ export const CHANNEL = {
   FORMATION: 4,
   HASH: 5,
   REPAIR: 6,
+  PUBSUB: 7,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

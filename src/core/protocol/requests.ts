@@ -24,6 +24,7 @@ import {
   writePlainCommandHead,
 } from '../command.ts';
 import type { Reply } from '../commands/replies.ts';
+import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
 import { Gate } from './logins.ts';
 import { Activity } from './resp/activity/activity.ts';
@@ -47,7 +48,7 @@ export class RequestLane {
   flags = new Uint8Array(ROWS_FIRST);
   operation = new Uint8Array(ROWS_FIRST);
   readonly error: (ErrorCode | null)[] = [];
-  /** Only for a RESP request, or a CALL that the node answers: how to write its reply. */
+  /** Only for a RESP request, or a CALL that the node answers or amends: how to write its reply. */
   readonly reply: (Reply | null)[] = [];
   /** Only for a RESP request: see resp/activity/activity.ts. */
   tag = new Uint16Array(ROWS_FIRST);
@@ -245,6 +246,8 @@ export class ProtocolOut {
   /** Scratch space for the frame or RESP command being parsed. Private to the machine. */
   readonly frame = newFrame();
   readonly call: Call;
+  /** Scratch space for resp/receivers.ts. */
+  readonly rewritten = new RespWriter();
   /** Work that the connection may still ask for (core/budget.ts), and what a request costs. */
   credit = Number.POSITIVE_INFINITY;
   estimate: Estimate = () => 0;

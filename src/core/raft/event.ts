@@ -44,6 +44,8 @@ export type RaftEvent =
     }
   /** A peer reconnected. Messages in flight to it may be lost. */
   | { readonly kind: 'peer-connected'; readonly member: Member }
+  /** The member waits for the commit index, so it should not wait for the next heartbeat. */
+  | { readonly kind: 'tell-commit'; readonly member: Member }
   /**
    * A local snapshot at `index` is durable. `keptMax` limits the log that a leader keeps before it
    * for followers that were sent an older snapshot.

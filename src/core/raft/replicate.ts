@@ -7,11 +7,12 @@
 import { assert } from '../../base/assert.ts';
 import { type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { sameMember } from '../members.ts';
+import type { Member } from '../types.ts';
 import { entriesAfter, findConflictByTerm, lastIndex, termAt } from './log.ts';
 import type { AppendReply } from './message.ts';
 import type { RaftOut } from './out.ts';
 import { send } from './persist.ts';
-import { awaitSnapshot, isWindowFull, probeFrom } from './progress.ts';
+import { awaitSnapshot, findProgress, isWindowFull, probeFrom } from './progress.ts';
 import type { LeaderState, Progress, RaftState } from './state.ts';
 
 /** Sends each follower its missing entries, within its window. */
@@ -41,6 +42,13 @@ export function heartbeatToAll(
   for (const progress of leading.progress) {
     if (!sameMember(progress.member, state.config.self)) heartbeat(state, out, progress, clock);
   }
+}
+
+/** One heartbeat out of turn, for a member whose log is known to match. */
+export function tellCommit(state: RaftState, out: RaftOut, member: Member): void {
+  const progress = state.leading === null ? null : findProgress(state.leading, member);
+  if (progress?.mode !== 'replicate' || sameMember(member, state.config.self)) return;
+  heartbeat(state, out, progress, 0);
 }
 
 function heartbeat(state: RaftState, out: RaftOut, progress: Progress, clock: number): void {

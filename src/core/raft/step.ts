@@ -42,6 +42,7 @@ import { markDurable } from './persist.ts';
 import { findProgress, probeFrom } from './progress.ts';
 import { quarantine, stateRebuilt } from './quarantine.ts';
 import { confirmReads, endReads, receiveRead } from './reads.ts';
+import { tellCommit } from './replicate.ts';
 import { receiveAppendReply } from './replies.ts';
 import { snapshotInstalled, snapshotSent, snapshotTaken } from './snapshot.ts';
 import { formCluster, newRaft } from './start.ts';
@@ -97,6 +98,9 @@ function step(state: RaftState, event: RaftEvent, now: Millis, out: RaftOut): vo
       break;
     case 'peer-connected':
       peerConnected(state, event.member);
+      break;
+    case 'tell-commit':
+      tellCommit(state, out, event.member);
       break;
     case 'snapshot-taken':
       snapshotTaken(state, out, event, now);

@@ -77,6 +77,7 @@ export function applyEntry(
   const header = validateEntry(state, entry);
   state.budget.spent += WORK.KEY + entry.length;
   state.changes = out.changes;
+  state.scratch.transaction.call.messages.target = out.messages;
   advanceTime(state, header.stamp);
   removeExpiredKeys(state);
   expireSessions(state);

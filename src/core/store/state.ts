@@ -11,6 +11,7 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import { Budget } from '../budget.ts';
 import { type CommandView, newCommandView } from '../command.ts';
 import type { Arguments } from '../commands/arguments.ts';
+import type { Published } from '../commands/publish.ts';
 import { type Headroom, ResultLane } from '../results.ts';
 import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
@@ -189,6 +190,10 @@ export interface RecordWrite {
   revision: number;
 }
 
+/** The messages that this replica has applied since the process started. */
+export const publishedMessages = ({ scratch }: StoreState): number =>
+  scratch.transaction.call.messages.committed;
+
 export interface StoreOut {
   /** A row per command of the entry, in order. */
   readonly writes: ResultLane;
@@ -196,6 +201,8 @@ export interface StoreOut {
   readonly reads: ResultLane;
   /** Set it to learn what entries change. */
   changes: ChangeLane | null;
+  /** Set it to get what entries publish. Its owner empties it. */
+  messages: Published[] | null;
   /** The snapshot's next bytes. They must not be modified. */
   snapshot: Uint8Array | null;
   /** `snapshot` is the last slice. */
@@ -213,6 +220,7 @@ export function newStoreOut(headroom?: Headroom, bytesMax?: number): StoreOut {
   return {
     writes: new ResultLane(undefined, bytesMax, true),
     changes: null,
+    messages: null,
     reads: new ResultLane(headroom, bytesMax),
     snapshot: null,
     snapshotDone: false,

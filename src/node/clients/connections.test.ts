@@ -42,6 +42,7 @@ function bench(...ids: number[]) {
     addressOf: () => null,
     status: NO_SERVER.status,
     level: () => 0,
+    pubsub: NO_SERVER.pubsub,
   };
   const connections = new Connections({
     nodeId: 1,

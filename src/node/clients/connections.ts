@@ -9,7 +9,8 @@
  * 4. The total of unsent bytes is limited too. Above it, the connections with the most are closed,
  *    even if their clients are still reading.
  * 5. A client that half-closes is closed once it has read all its replies, or stops reading.
- * 6. A monitor cannot slow its source down, so it is closed at its limit of unsent bytes.
+ * 6. A monitor or a subscriber cannot slow its source down, so it is closed at its limit of unsent
+ *    bytes.
  */
 
 import type { ErrorCode } from '../../base/errors.ts';
@@ -56,7 +57,7 @@ import { SLOT } from './slots.ts';
 /** A stopping node closes a connection that has all its replies and is idle for this long. */
 const IDLE_MS = 100;
 
-const MONITOR_UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+const PUSHED_BYTES_MAX = 32 * 1024 * 1024;
 
 export class Connections {
   readonly out: ProtocolOut;
@@ -118,10 +119,7 @@ export class Connections {
       list: () => [...this.all()].filter(({ protocol }) => protocol.mode !== 'peer').map(statusOf),
       status: (id) => (this.#rows.has(id) ? statusOf(this.#rows.get(id)!) : null),
       addressOf: (id) => this.find(id)?.address ?? '',
-      kill: (id, isCaller) => {
-        if (isCaller) this.close(id);
-        else this.#abort(id, this.#net.unsentBytes(id) > 0);
-      },
+      kill: (id, isCaller) => (isCaller ? this.close(id) : this.kill(id)),
     };
   }
 
@@ -174,7 +172,13 @@ export class Connections {
     this.#partial.forget(connection);
     this.intake.forget(connection);
     this.#activity.monitors.connections.delete(id);
+    if (connection.protocol.resp !== null) this.#local.pubsub.leave(connection.protocol.resp);
     this.#rows.delete(id);
+  }
+
+  /** Closes the connection at once. */
+  kill(id: ConnectionId): void {
+    if (this.#rows.has(id)) this.#abort(id, this.#net.unsentBytes(id) > 0);
   }
 
   #abort(id: ConnectionId, resets = true): void {
@@ -195,7 +199,8 @@ export class Connections {
   }
 
   /** After a change of its rights. False: it has asked for a stream that it may no longer get. */
-  mayStayOpen({ id, protocol: { login } }: Connection): boolean {
+  mayStayOpen({ id, protocol: { login, resp } }: Connection): boolean {
+    if (resp !== null) this.#local.pubsub.checkRights(resp);
     return mayMonitor(login.rights) || !this.#activity.monitors.connections.delete(id);
   }
 
@@ -376,24 +381,38 @@ export class Connections {
     clearList(this.#dirty);
   }
 
-  /** Rule 6. */
   #feedMonitors(): void {
-    const { monitors, counts } = this.#activity;
+    const { monitors } = this.#activity;
     const lines = monitors.take(this.#local.status().wallMs);
-    const bytes = latin1Bytes(lines ?? '');
+    const pieces = [latin1Bytes(lines ?? '')];
     for (const id of monitors.connections) {
-      const connection = this.#rows.get(id)!;
-      const bytesMax = Math.min(MONITOR_UNSENT_BYTES_MAX, unsentLimit(connection, this.#limits));
-      if (lines === null || this.#net.unsentBytes(id) >= bytesMax) {
-        this.slowReadersClosed++;
-        this.#abort(id);
-        continue;
-      }
+      if (lines === null) this.slowReadersClosed++;
+      if (lines === null || !this.push(id, pieces)) this.#abort(id);
+    }
+  }
+
+  /** Sends what no request has asked for. False: the caller must close the connection (rule 6). */
+  push(id: ConnectionId, pieces: readonly Uint8Array[]): boolean {
+    const connection = this.#rows.get(id)!;
+    const limit = connection.isHalfClosed
+      ? this.#limits.unsentBytesMax
+      : unsentLimit(connection, this.#limits);
+    if (this.#net.unsentBytes(id) >= Math.min(PUSHED_BYTES_MAX, limit)) {
+      this.slowReadersClosed++;
+      return false;
+    }
+    for (const bytes of pieces) {
       this.#net.send(id, bytes);
       connection.bytesOut += bytes.length;
-      counts.bytesOut += bytes.length;
-      this.#markDirty(connection);
+      this.#activity.counts.bytesOut += bytes.length;
     }
+    this.#markDirty(connection);
+    return true;
+  }
+
+  /** A Redis client has been pushed the reply that it waited for. */
+  unblock(id: ConnectionId): void {
+    this.#rows.get(id)!.protocol.resp!.flow = 'answered';
   }
 
   /** Measures again, since clients may have read meanwhile, then closes the largest (rule 4). */

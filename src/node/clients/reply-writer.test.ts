@@ -6,6 +6,7 @@ import { millis } from '../../base/units.ts';
 import { newRequestView, writeRequest } from '../../core/protocol/client.ts';
 import { FrameWriter } from '../../core/protocol/frame-writer.ts';
 import { ReplyReader } from '../../core/protocol/replies.ts';
+import { NO_SERVER } from '../../core/protocol/resp/server.ts';
 import { FLAG, REPLY, REQUEST } from '../../core/protocol/wire.ts';
 import { PLAIN_HEADROOM } from '../../core/protocol/writer.ts';
 import { ResultLane } from '../../core/results.ts';
@@ -49,6 +50,7 @@ class Fixture {
       addressOf: () => null,
       status: () => expect.unreachable(),
       level: () => 0,
+      pubsub: NO_SERVER.pubsub,
     };
     this.connections = new Connections({
       access: NO_ACCESS,

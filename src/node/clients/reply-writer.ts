@@ -175,13 +175,24 @@ export class ReplyWriter {
     reply.source = lane.values;
     reply.valueAt = lane.valueAt[row]!;
     reply.valueBytes = lane.valueBytes[row]!;
-    if (isCall(reply.command) && reply.status === STATUS.VALUE) {
-      reply.valueAt += RESULT_HEAD_BYTES;
-      reply.valueBytes -= RESULT_HEAD_BYTES;
-    }
+    if (isCall(reply.command)) this.#takeReplies(slots, at);
     this.#note(slots, at);
     this.#counter.count(connection, at, resultError(slots, at));
     writeResult(this.#writer, reply);
+  }
+
+  /** Narrows the result of a call to its replies. */
+  #takeReplies(slots: Slots, at: number): void {
+    const reply = this.#reply;
+    const amend = slots.reply[at]!;
+    slots.reply[at] = null;
+    if (reply.status !== STATUS.VALUE) return;
+    reply.valueAt += RESULT_HEAD_BYTES;
+    reply.valueBytes -= RESULT_HEAD_BYTES;
+    if (amend === null) return;
+    reply.source = this.#resp.amendedCall(amend, slots.lane[at]!, slots.row[at]!);
+    reply.valueAt = 0;
+    reply.valueBytes = reply.source.length;
   }
 
   #writeLocalCall(connection: Connection, at: number, request: Request): void {

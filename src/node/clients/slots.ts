@@ -134,6 +134,7 @@ export class Slots {
     this.keptBytes -= this.kept[at]?.length ?? 0;
     this.kept[at] = null;
     this.failure[at] = null;
+    this.reply[at] = null;
   }
 
   #grow(): void {

@@ -43,6 +43,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     connectionsEvicted: connections.evicted,
     slowReadersClosed: connections.slowReadersClosed,
     usersRevision: connections.logins.users.revision,
+    topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: sum(({ store }) => store.expiredKeys),
     databases: databasesOf(groups),
     storeBytes: sum(({ store }) => logicalBytes(store)),

@@ -30,7 +30,10 @@ export function listOf({ source, at, bytes }: RoutedRequest): ListReader | null 
   return list;
 }
 
-/** The group of the commands' keys. Null: they belong to several, or a command spans all keys. */
+/**
+ * The group of the commands' keys, or else of their first channel. Null: the keys belong to several,
+ * or a command spans all keys.
+ */
 export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | null {
   const list = listOf(request)!;
   if ((list.flags & COMMAND.SPANS_KEYS) !== 0) return null;
@@ -42,14 +45,18 @@ export function ownerOfCommands(ring: Ring, request: RoutedRequest): GroupId | n
     list.nextCondition();
     if (isOther(list.keyAt, list.keyBytes)) return null;
   }
+  let byChannel: GroupId | null = null;
   for (let left = list.commands; left > 0; left--) {
     const command = list.next();
+    if (hasFlag(command, COMMAND.PUBLISHES)) {
+      byChannel ??= ring.ownerOf(list.args.view(1), 0, list.args.bytes[1]!);
+    }
     if (someKey(command, list.args, ({ at, bytes }, word) => isOther(at[word]!, bytes[word]!))) {
       return null;
     }
   }
   // Sessions are routed like the empty key too.
-  return [...owners][0] ?? ring.ownerOf(request.source, 0, 0);
+  return [...owners][0] ?? byChannel ?? ring.ownerOf(request.source, 0, 0);
 }
 
 /** The group of the transaction's keys. Null: they belong to several. */

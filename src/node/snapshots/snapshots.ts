@@ -21,6 +21,7 @@ import { logicalBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
+import { closeSubscribers } from '../pubsub/gaps.ts';
 import { noteInstalled } from '../repair/hash-checks.ts';
 import { neededIndex } from '../repair/rebuild.ts';
 import { TOO_NEW } from '../replication/feature-level.ts';
@@ -181,6 +182,7 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
     return;
   }
   endWaiting(node, group, meta);
+  closeSubscribers(node, 'gap');
   stopSaving(node, group);
   const stamp = group.store.logTime;
   const { wall } = node;

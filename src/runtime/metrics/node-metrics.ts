@@ -6,6 +6,7 @@ import { FLUSH_ENTRIES_EDGES } from '../../core/wal/state.ts';
 import { STAGES } from '../../node/metrics/stages.ts';
 import type { NodeState } from '../../node/state.ts';
 import { registerDistribution } from './distribution-metric.ts';
+import { registerPubSubMetrics } from './pubsub-metrics.ts';
 
 const MICROS = 1e6;
 const MEMBER_STATES: readonly MemberState[] = ['alive', 'suspect', 'dead', 'left'];
@@ -22,6 +23,7 @@ export function registerNodeMetrics(registry: Registry, node: NodeState): void {
   });
   registerFailures(registry, node);
   registerMembers(registry, node);
+  registerPubSubMetrics(registry, node);
 }
 
 function registerDurations(registry: Registry, node: NodeState): void {

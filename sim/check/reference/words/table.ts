@@ -9,6 +9,7 @@ import { scriptRows } from '../scripts/rows.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
 import { KEY_ROWS } from './keys.ts';
+import { PUBLISH_ROWS } from './publish.ts';
 import { ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { STRING_ROWS } from './strings.ts';
 
@@ -33,6 +34,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...KEY_ROWS,
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
+    ...PUBLISH_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

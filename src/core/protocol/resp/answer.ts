@@ -53,6 +53,13 @@ export class RespAnswers {
     return this.out.arena.take();
   }
 
+  /** The same for a CALL whose replies the node amends. */
+  amendedCall(reply: Reply, lane: ResultLane, row: number): Uint8Array {
+    this.#rows.beginReplies(lane, row);
+    reply(this.out, this.#rows);
+    return this.out.arena.take();
+  }
+
   failure(code: ErrorCode): void {
     const isFollowed = (this.#flags & RESP_FLAG.WRITES_FOLLOW) !== 0;
     this.out.error(isFollowed ? refusalText(code) : failureText(code));

@@ -40,7 +40,7 @@ export interface RespReply {
 export const textOf = ({ value }: RespReply): string | null =>
   value === null ? null : latin1(value);
 
-const KINDS = '+-:,#(_$=*~%';
+const KINDS = '+-:,#(_$=*~%>';
 const DEPTH_MAX = 32;
 
 export class RespReader {

@@ -23,8 +23,10 @@ import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
 import { startListing } from './commands/keys-in-pages.ts';
 import { abortQueue, endTransaction, enqueue } from './commands/multi.ts';
+import { isInSubscribedMode, subscribedModeFault } from './commands/subscribe.ts';
 import { guardSteps, guardWords } from './commands/watch.ts';
 import { type AnyCommand, refuse, WAIT } from './local.ts';
+import { withReceivers } from './receivers.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
 import { findCommand, nameOf } from './table.ts';
 
@@ -51,7 +53,8 @@ const EXEC_WITH_WORDS = error(
 export function dispatch(state: RespState, out: ProtocolOut): boolean {
   const { args } = out.call;
   beginCommand(state);
-  if (state.queue === null && state.watch === null && tryGetOrSet(state, out)) return true;
+  const isPlain = state.queue === null && state.watch === null && state.subscriptions === null;
+  if (isPlain && tryGetOrSet(state, out)) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
   return runCommand(state, out);
@@ -92,6 +95,8 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
     const refused = call.gate.check(state.login, command, args, database);
     if (refused !== null) return reject(call, state, refuse(call, refused));
   }
+  const fault = isInSubscribedMode(state) ? subscribedModeFault(command) : null;
+  if (fault !== null) return reject(call, state, fault);
   const isOnCatalog = hasFlag(command, COMMAND.CATALOG);
   if (isOnCatalog && state.queue !== null) return reject(call, state, NOT_IN_MULTI);
   const number = activity.counts.numberOf(command.name);
@@ -106,6 +111,8 @@ function replyTo(call: Call, state: RespState, command: AnyCommand | Reply): Rep
   if (isOnCatalog) return onCatalog(call, state, command);
   if (!hasFlag(command, COMMAND.LOCAL)) return onKeys(call, state, command);
   const reply = command.translate!(call, state);
+  // The node ends the wait of a SUBSCRIBE, not its row.
+  if (state.flow === 'blocked') return reply;
   call.blocks ||= !hasFlag(command, COMMAND.CONTROL) && args.spanBytes > LOCAL_BYTES_MAX;
   return reply;
 }
@@ -215,7 +222,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
     frame.command = payload.writes ? REQUEST.TRANSACTION : REQUEST.READ;
     frame.valueBytes = payload.used;
   }
-  push(state, out, reply);
+  push(state, out, (list.flags & COMMAND.PUBLISHES) === 0 ? reply : withReceivers(out, reply));
   if (call.failure !== null) out.requests.error[out.requests.count - 1] = call.failure;
 }
 

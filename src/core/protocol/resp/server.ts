@@ -1,10 +1,12 @@
 /** What the commands that a node answers can ask it. */
+import { NO_PUBSUB, type PubSub } from './pubsub.ts';
 import type { RespState } from './state.ts';
 
 export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
   status(): ServerStatus;
+  readonly pubsub: PubSub;
 }
 
 /** The node's client connections. */
@@ -66,6 +68,8 @@ export interface ServerStatus {
   /** Closed because all clients together left too much unread. */
   readonly connectionsEvicted: number;
   readonly slowReadersClosed: number;
+  /** The channels, patterns and shard channels that this node's clients have subscribed to. */
+  readonly topics: readonly number[];
   /** The rest describes this node's replica, which may lag behind. */
   readonly usersRevision: number;
   readonly expiredKeys: number;
@@ -84,6 +88,7 @@ export const NO_CLIENTS: Clients = {
 
 export const NO_SERVER: Server = {
   level: () => 0,
+  pubsub: NO_PUBSUB,
   status: () => ({
     server: '',
     nodeId: 0,
@@ -99,6 +104,7 @@ export const NO_SERVER: Server = {
     connectionsRefused: 0,
     connectionsEvicted: 0,
     slowReadersClosed: 0,
+    topics: [0, 0, 0],
     usersRevision: 0,
     expiredKeys: 0,
     databases: [],

@@ -16,6 +16,7 @@ import type { Gate, Login } from '../logins.ts';
 import type { Activity } from './activity/activity.ts';
 import type { Trace } from './activity/slow-log.ts';
 import { Parser } from './parser.ts';
+import type { Subscriptions } from './pubsub.ts';
 import type { Server } from './server.ts';
 
 /** Bits that a RESP request adds to the FLAG bits of its row. */
@@ -92,13 +93,15 @@ export interface RespState {
   tag: number;
   trace: Trace | null;
   /**
-   * blocked: a request with BLOCKS is unanswered, and input is buffered. answered: it has its
-   * reply, and the machine waits for a `resume` event.
+   * blocked: a request with BLOCKS or a change of subscriptions is unanswered, and input is buffered.
+   * answered: it has its reply, and the machine waits for a `resume` event.
    */
   flow: 'open' | 'blocked' | 'answered';
   queue: Queue | null;
   watch: Watch | null;
   listing: Listing | null;
+  /** The node keeps it current (pubsub.ts). */
+  subscriptions: Subscriptions | null;
 }
 
 export function newRespState(login: Login, now: number): RespState {
@@ -123,6 +126,7 @@ export function newRespState(login: Login, now: number): RespState {
     queue: null,
     watch: null,
     listing: null,
+    subscriptions: null,
   };
 }
 

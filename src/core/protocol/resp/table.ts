@@ -12,6 +12,7 @@ import { CONNECTION_COMMANDS } from './commands/connection.ts';
 import { MULTI_COMMANDS } from './commands/multi.ts';
 import { LOCAL_SCRIPT_COMMANDS, SERVER_COMMANDS } from './commands/server.ts';
 import { SLOWLOG_COMMANDS } from './commands/slowlog.ts';
+import { SUBSCRIBE_COMMANDS } from './commands/subscribe.ts';
 import { helpCommands } from './help.ts';
 import type { AnyCommand } from './local.ts';
 
@@ -24,6 +25,7 @@ export const COMMANDS: readonly AnyCommand[] = [
   ...LOCAL_SCRIPT_COMMANDS,
   ...CONFIG_COMMANDS,
   ...SLOWLOG_COMMANDS,
+  ...SUBSCRIBE_COMMANDS,
   ...ACL_COMMANDS,
   ...describingCommands(() => INDEX),
 ];

@@ -11,6 +11,7 @@ import { NO_DEADLINE } from '../record.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
 import type { Draft, DraftKey } from './draft.ts';
+import { DraftMessages } from './draft-messages.ts';
 import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
@@ -26,6 +27,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   readonly payload = new Payload();
   readonly rows = new Rows();
   readonly out = new RespWriter();
+  readonly messages = new DraftMessages();
   readonly databases = DATABASES;
   targetDatabase = 0;
   needsRows = false;
@@ -59,6 +61,7 @@ export class StoreCall implements ScriptCall, KeySpace {
   end(): void {
     this.payload.clear();
     this.scripts.end();
+    this.messages.clear();
     this.out.arena.rewind();
     this.rows.beginRows(NONE, 0);
   }
@@ -114,6 +117,11 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   remove(key: StringKey): void {
     if (key.exists) this.#draft.remove(key as DraftKey);
+  }
+
+  publish(args: Arguments, isShard: boolean): void {
+    this.#draft.isChanged = true;
+    this.messages.add(args, isShard);
   }
 
   charge(bytes: number): boolean {

@@ -96,6 +96,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
     if (!mayCommit(state, run, lane)) return true;
   }
   if (draft.isChanged && !commit(state, draft)) return false;
+  context.call.messages.commit();
   pushReplies(context, lane);
   return true;
 }

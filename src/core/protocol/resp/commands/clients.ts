@@ -6,6 +6,7 @@ import { error, OK, type Reply, refusal, SYNTAX_ERROR } from '../../../commands/
 import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
 import { ADMIN, type Answer, inOrder, localCommands, REVEALS } from '../local.ts';
+import { TOPIC } from '../pubsub.ts';
 import type { ClientStatus } from '../server.ts';
 import type { Call } from '../state.ts';
 
@@ -16,6 +17,7 @@ const NOTHING: Reply = () => {};
 function flagsOf({ id, resp, isClosing }: ClientStatus, { monitors }: Activity): string {
   const flags = [
     monitors.connections.has(id) ? 'O' : '',
+    resp?.subscriptions ? 'P' : '',
     resp?.queue ? 'x' : '',
     resp?.watch?.isBroken ? 'd' : '',
     isClosing ? 'c' : '',
@@ -35,9 +37,9 @@ function describe(client: ClientStatus, activity: Activity): string {
     idle: Math.floor(client.idleMs / 1000),
     flags: flagsOf(client, activity),
     db: client.database,
-    sub: 0,
-    psub: 0,
-    ssub: 0,
+    sub: resp?.subscriptions?.[TOPIC.CHANNEL]?.size ?? 0,
+    psub: resp?.subscriptions?.[TOPIC.PATTERN]?.size ?? 0,
+    ssub: resp?.subscriptions?.[TOPIC.SHARD]?.size ?? 0,
     multi: resp?.queue?.replies.length ?? -1,
     qbuf: client.unparsedBytes,
     'multi-mem': resp?.queue?.bytes ?? 0,
@@ -60,11 +62,11 @@ function describe(client: ClientStatus, activity: Activity): string {
 const totalsOf = ({ bytesIn, bytesOut, requests }: ClientStatus): string =>
   `tot-net-in=${bytesIn} tot-net-out=${bytesOut} tot-cmds=${requests}`;
 
-/** All our clients are normal ones. */
+/** No client is a master or a replica. */
 function typeFilter(args: Arguments, word: number): Filter | string {
   const type = args.oneOf(word, ['NORMAL', 'MASTER', 'REPLICA', 'SLAVE', 'PUBSUB']);
   if (type === null) return `ERR Unknown client type '${args.quoted(word)}'`;
-  return () => type === 'NORMAL';
+  return ({ resp }) => type === (resp?.subscriptions ? 'PUBSUB' : 'NORMAL');
 }
 
 /** A string is an error. */

@@ -58,14 +58,19 @@ const isFast = ({ flags, arity, keys, group }: Described): boolean =>
   arity > 0 &&
   keys[0] === keys[1];
 
+/** PUBLISH goes through the log, but Redis does not call it a write. */
+const shownFlags = ({ flags }: Described): number =>
+  (flags & COMMAND.PUBLISHES) === 0 ? flags : flags & ~COMMAND.WRITES;
+
 function flagsOf(command: Described): string[] {
-  const { flags } = command;
+  const flags = shownFlags(command);
   return namesOf({
     write: flags & COMMAND.WRITES,
     readonly: flags & COMMAND.READS,
     denyoom: flags & COMMAND.GROWS,
     admin: flags & ADMIN,
     noscript: flags & (ADMIN | COMMAND.CONNECTION) || command.group === 'scripting',
+    pubsub: command.group === 'pubsub' && !command.name.startsWith('pubsub'),
     blocking: flags & COMMAND.BLOCKS,
     loading: flags & LOCAL,
     stale: flags & LOCAL,
@@ -76,8 +81,9 @@ function flagsOf(command: Described): string[] {
 }
 
 function categoriesOf(command: Described): string[] {
-  const { flags, group, arity } = command;
+  const { group, arity } = command;
   if (group === 'scripting') return ['@slow', '@scripting'];
+  const flags = shownFlags(command);
   const own = group in GROUP_CATEGORIES ? GROUP_CATEGORIES[group]! : group;
   const spansKeys = (flags & COMMAND.SPANS_KEYS) !== 0;
   const categories = namesOf({

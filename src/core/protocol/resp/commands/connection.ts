@@ -16,6 +16,7 @@ import {
 import { CONNECTION, CONTROL, LOCAL, NO_KEY } from '../../../commands/row.ts';
 import { type Answer, BEFORE_LOGIN, inOrder, localCommands, SECRET, WAIT } from '../local.ts';
 import type { Call, RespState } from '../state.ts';
+import { isInSubscribedMode } from './subscribe.ts';
 
 /** Programs choose commands by the version. This one promises none that are missing here. */
 export const REDIS_VERSION = '7.2.0';
@@ -41,7 +42,12 @@ const echo: Answer = ({ args }) => {
 
 const ping: Answer = (call, state) => {
   if (call.args.count > 2) return wrongArity('ping');
-  return call.args.count === 1 ? PONG : echo(call, state);
+  if (!isInSubscribedMode(state)) return call.args.count === 1 ? PONG : echo(call, state);
+  const text = call.args.count === 1 ? literal('$0\r\n\r\n') : echo(call, state);
+  return (out, rows) => {
+    out.raw('*2\r\n$4\r\npong\r\n');
+    text(out, rows);
+  };
 };
 
 /** Returns OK, WAIT or an error. */
@@ -139,6 +145,7 @@ const quit: Answer = (call) => {
 const reset: Answer = (call, state) => {
   // A certificate belongs to the connection, so its user stays.
   if (state.login.proof !== 'certificate') call.gate.logOut(state.login);
+  call.server.pubsub.leave(state);
   state.replies = 'ON';
   state.isSilent = false;
   state.isNoEvict = false;

@@ -10,6 +10,7 @@ import { TX } from '../../../transaction.ts';
 import { DATABASES, STATUS } from '../../../types.ts';
 import type { Counts } from '../activity/counts.ts';
 import type { Answer } from '../local.ts';
+import { TOPIC } from '../pubsub.ts';
 import type { DatabaseStatus, ServerStatus } from '../server.ts';
 import type { Call } from '../state.ts';
 import { REDIS_VERSION } from './connection.ts';
@@ -83,6 +84,9 @@ function statsOf(status: ServerStatus, counts: Counts): Fields {
     evicted_keys: 0,
     keyspace_hits: counts.hits,
     keyspace_misses: counts.misses,
+    pubsub_channels: status.topics[TOPIC.CHANNEL]!,
+    pubsub_patterns: status.topics[TOPIC.PATTERN]!,
+    pubsubshard_channels: status.topics[TOPIC.SHARD]!,
     total_error_replies: counts.errorReplies,
   };
 }

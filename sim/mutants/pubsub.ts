@@ -1,0 +1,35 @@
+/** Bugs that make a subscriber miss a message, or get a wrong one. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'PS1',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: 'subscribers stay connected although a snapshot has replaced entries',
+    edits: [
+      {
+        file: 'src/node/snapshots/snapshots.ts',
+        find: "closeSubscribers(node, 'gap');",
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'PS2',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: 'a subscription starts before its node has applied the earlier messages',
+    edits: [
+      {
+        file: 'src/node/pubsub/changes.ts',
+        find: 'indexes !== null && hasApplied(node, indexes);',
+        replace: 'indexes !== null;',
+      },
+    ],
+  },
+];
+
+export const PUBSUB_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,0 +1,29 @@
+/** Checks channels and patterns against rights. */
+import { type Arguments, latin1Bytes } from '../commands/arguments.ts';
+import { PATTERN_BYTES_MAX } from '../commands/publish.ts';
+import { RIGHT, type Rights, splitPattern } from './rights.ts';
+
+/** A pattern needs the right to every channel that it can match. */
+export function allowsName(rights: Rights, name: string, isPattern: boolean): boolean {
+  if (rights.isAll) return true;
+  if (!rights.has(RIGHT.PUBSUB)) return false;
+  const { start, rest } = isPattern ? splitPattern(name) : { start: name, rest: '' };
+  if (rest !== '') return rights.allowsChannels(start);
+  return rights.allowsChannel(latin1Bytes(start), 0, start.length);
+}
+
+/** For a command of the group `pubsub`. Ending a subscription needs no channel. */
+export function allowsChannelWords(rights: Rights, command: string, args: Arguments): boolean {
+  const isPublishing = command === 'publish' || command === 'spublish';
+  if (!isPublishing && !/^[ps]?subscribe$/.test(command)) return true;
+  const { source, at, bytes } = args;
+  for (let word = 1; word < (isPublishing ? 2 : args.count); word++) {
+    // The command itself refuses a pattern that is too long.
+    const isAllowed =
+      command === 'psubscribe'
+        ? bytes[word]! > PATTERN_BYTES_MAX || allowsName(rights, args.text(word), true)
+        : rights.allowsChannel(source, at[word]!, bytes[word]!);
+    if (!isAllowed) return false;
+  }
+  return true;
+}

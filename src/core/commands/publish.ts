@@ -1,0 +1,41 @@
+/** PUBLISH changes no key. It goes through the log so that every node gets the message. */
+import { CHANGES, COMMAND, commands, NO_KEY, type Run } from './row.ts';
+
+/** With these limits, matching one channel against one pattern is a short slice. */
+export const CHANNEL_BYTES_MAX = 8192;
+export const PATTERN_BYTES_MAX = 1024;
+export const LONG_CHANNEL = `ERR a channel's name cannot be longer than ${CHANNEL_BYTES_MAX} bytes`;
+
+/** These keep the messages of one request far below what a node can queue. */
+const MESSAGE_WORK = 512;
+const WORK_PER_BYTE = 4;
+
+/** A message whose transaction has committed. */
+export interface Published {
+  readonly isShard: boolean;
+  readonly channel: Uint8Array;
+  readonly payload: Uint8Array;
+}
+
+/** Replicas do not know the subscribers. The client's node replaces the 0 with their number. */
+const publish =
+  (isShard: boolean): Run =>
+  (args, keys, out) => {
+    if (args.bytes[1]! > CHANNEL_BYTES_MAX) {
+      out.error(LONG_CHANNEL);
+      return;
+    }
+    const work = MESSAGE_WORK + WORK_PER_BYTE * (args.bytes[1]! + args.bytes[2]!);
+    if (keys.charge(work)) keys.publish(args, isShard);
+    out.integer(0);
+  };
+
+const PUBLISHES = CHANGES | COMMAND.PUBLISHES;
+
+// biome-ignore format: a table
+export const PUBLISH_COMMANDS = commands('pubsub', 4, [
+  ['PUBLISH channel message', 3, PUBLISHES, NO_KEY, publish(false),
+    "Sends a message to a channel's subscribers on all nodes"],
+  ['SPUBLISH shardchannel message', 3, PUBLISHES, NO_KEY, publish(true),
+    "Sends a message to a shard channel's subscribers on all nodes"],
+]);

@@ -1,0 +1,185 @@
+/**
+ * Takes SUBSCRIBE and UNSUBSCRIBE from their arrival to their confirmation.
+ *
+ *   learn the commit index → apply through it → change the subscriptions → tell the peers → confirm
+ *
+ * 1. The first two steps put the change behind every message that was published before it.
+ * 2. The peers learn of a subscription only once it is in effect. So whoever counts it reaches it.
+ * 3. The confirmation waits for the peers, so that they count it from then on. Messages wait behind
+ *    the confirmation.
+ */
+import { clearList } from '../../base/lists.ts';
+import { failureText } from '../../core/commands/failures.ts';
+import { RespWriter } from '../../core/commands/writer.ts';
+import { type Change, commandOf } from '../../core/protocol/resp/pubsub.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { isCutOff } from '../metrics/leader-contact.ts';
+import { knownLevel } from '../replication/feature-level.ts';
+import type { NodeState } from '../state.ts';
+import type { Job } from './fan-out.ts';
+import type { Subscriber } from './subscribers.ts';
+
+const NO_ROOM = 'OOM too many subscriptions on this connection or node. End some first.';
+/** A follower hears of a raised level within this many heartbeats. */
+const LEVEL_HEARTBEATS = 3;
+
+/** The changes of one turn share a round. */
+interface Batch {
+  readonly round: number;
+  readonly since: number;
+  readonly subscribers: readonly Subscriber[];
+  /** By position in the node's groups. */
+  indexes: readonly number[] | null;
+}
+
+export class Changes {
+  readonly #arrived: Subscriber[] = [];
+  readonly #reading: Batch[] = [];
+  readonly #made: Subscriber[] = [];
+  readonly #telling: Batch[] = [];
+  /** Their EXEC has made a change, and its reply may wait for an earlier one. */
+  readonly #inExec = new Set<Subscriber>();
+
+  get isWaiting(): boolean {
+    return this.#reading.length + this.#telling.length + this.#inExec.size > 0;
+  }
+
+  get hasArrivals(): boolean {
+    return this.#arrived.length > 0;
+  }
+
+  add(subscriber: Subscriber, change: Change): void {
+    subscriber.change = change;
+    this.#arrived.push(subscriber);
+  }
+
+  /** EXEC cannot wait, so this skips the three rules. */
+  makeNow(node: NodeState, subscriber: Subscriber, change: Change, out: RespWriter): void {
+    const { subscribers, outgoing } = node.pubsub;
+    outgoing.hold(subscriber);
+    this.#inExec.add(subscriber);
+    const fault = change.isAdding ? immediateFault(node) : null;
+    if (fault !== null) out.error(fault);
+    else if (!subscribers.hasRoom(subscriber, change)) out.error(NO_ROOM);
+    else Array.from(subscribers.apply(subscriber, change, out));
+  }
+
+  /** Queues the changes that have passed rule 1. */
+  beforeFanOut(node: NodeState): void {
+    const reading = this.#reading;
+    if (this.#arrived.length > 0) reading.push(newBatch(node, this.#arrived));
+    for (const batch of reading) {
+      batch.indexes ??= readIndexes(node, batch.round);
+      if (batch.indexes === null) break;
+    }
+    while (reading.length > 0 && this.#tryQueue(node, reading[0]!)) reading.shift();
+  }
+
+  /** False: the batch must wait. */
+  #tryQueue(node: NodeState, { indexes, since, subscribers }: Batch): boolean {
+    const { config, now, pubsub } = node;
+    const level = knownLevel(node);
+    const isTooLow = level > 0 && level < COMMANDS_LEVEL;
+    const isReady = knowsUsers(node) && indexes !== null && hasApplied(node, indexes);
+    const patienceMs = isTooLow ? LEVEL_HEARTBEATS * config.heartbeatMs : config.requestTimeoutMs;
+    if (!isReady && now - since < patienceMs) return false;
+    for (const subscriber of subscribers) {
+      if (subscriber.hasLeft) continue;
+      if (isReady || !subscriber.change!.isAdding)
+        pubsub.fanOut.addJob(this.#make(node, subscriber));
+      else if (isTooLow) refuse(node, subscriber, failureText('FEATURE_LEVEL_TOO_LOW'));
+      else {
+        // Client libraries subscribe again after a lost connection, but not after an error.
+        subscriber.isLastReply = true;
+        refuse(node, subscriber, failureText(isCutOff(node) ? 'NO_LEADER' : 'UNAVAILABLE'));
+      }
+    }
+    return true;
+  }
+
+  *#make(node: NodeState, subscriber: Subscriber): Job {
+    const { subscribers, outgoing } = node.pubsub;
+    if (subscriber.hasLeft) return;
+    const change = subscriber.change!;
+    if (!subscribers.hasRoom(subscriber, change)) {
+      refuse(node, subscriber, NO_ROOM);
+      return;
+    }
+    const out = new RespWriter();
+    out.isResp3 = subscriber.listener.isResp3;
+    outgoing.hold(subscriber);
+    yield* subscribers.apply(subscriber, change, out);
+    if (subscriber.hasLeft) return;
+    countCall(node, change, null);
+    outgoing.add(subscriber, out.arena.take());
+    subscriber.isAnswered = true;
+    this.#made.push(subscriber);
+  }
+
+  /** Lets the confirmations go that have passed rule 3. */
+  afterFanOut(node: NodeState): void {
+    const { links, outgoing } = node.pubsub;
+    const telling = this.#telling;
+    if (this.#made.length > 0) telling.push(newBatch(node, this.#made));
+    const overdueAt = node.now - node.config.requestTimeoutMs;
+    for (let batch = telling[0]; batch !== undefined; batch = telling[0]) {
+      if (!links.isSynced(batch.round) && batch.since > overdueAt) break;
+      for (const subscriber of telling.shift()!.subscribers) outgoing.release(subscriber);
+    }
+    for (const subscriber of this.#inExec) {
+      if ((node.connections.find(subscriber.listener.connection)?.slots.pending ?? 0) > 0) continue;
+      this.#inExec.delete(subscriber);
+      outgoing.release(subscriber);
+    }
+  }
+}
+
+/** Empties `waiting`. */
+function newBatch({ pubsub, now }: NodeState, waiting: Subscriber[]): Batch {
+  const subscribers = [...waiting];
+  clearList(waiting);
+  return { round: pubsub.links.newRound(), since: now, subscribers, indexes: null };
+}
+
+/** Below this level, a peer may be of a release that knows no pub/sub. */
+export const hasPubSub = (node: NodeState): boolean =>
+  node.phase === 'serving' && knownLevel(node) >= COMMANDS_LEVEL;
+
+const knowsUsers = ({ connections }: NodeState): boolean => connections.logins.users.isKnown;
+
+function readIndexes(node: NodeState, round: number): number[] | null {
+  if (!hasPubSub(node)) return null;
+  const indexes = node.groups.map((group) => node.pubsub.links.readIndex(node, group, round));
+  return indexes.every((index) => index !== null) ? indexes : null;
+}
+
+/** A paused entry has published only some of its messages. */
+const hasApplied = ({ groups, pausedJob }: NodeState, indexes: readonly number[]): boolean =>
+  pausedJob === null &&
+  groups.every(
+    ({ store, rebuild }, at) => rebuild === null && store.appliedIndex >= (indexes[at] ?? 0),
+  );
+
+/** A node that replays old entries must not get a subscriber. */
+function immediateFault(node: NodeState): string | null {
+  const isCurrent = node.groups.every(
+    ({ store, raft, rebuild }) => rebuild === null && store.appliedTerm === raft.currentTerm,
+  );
+  if (!isCurrent || isCutOff(node) || !knowsUsers(node)) return failureText('UNAVAILABLE');
+  return hasPubSub(node) ? null : failureText('FEATURE_LEVEL_TOO_LOW');
+}
+
+function refuse(node: NodeState, subscriber: Subscriber, text: string): void {
+  const out = new RespWriter();
+  out.error(text);
+  countCall(node, subscriber.change!, text.slice(0, text.indexOf(' ')));
+  node.pubsub.outgoing.add(subscriber, out.arena.take());
+  subscriber.isAnswered = true;
+}
+
+function countCall({ connections }: NodeState, change: Change, error: string | null): void {
+  const { counts } = connections.out.call.activity;
+  const number = counts.numberOf(commandOf(change));
+  if (error === null) counts.commands[number]!.calls++;
+  else counts.noteError(number, error, true);
+}

@@ -1,0 +1,105 @@
+/** The messages of the PUBSUB channel between nodes. See docs/protocol/pubsub.md. */
+import { getU16, getU32, getU64, isSafeU64, putU16, putU32, putU64 } from '../../base/bytes.ts';
+import { latin1, latin1Bytes } from '../../core/commands/arguments.ts';
+import { CHANNEL_BYTES_MAX, PATTERN_BYTES_MAX } from '../../core/commands/publish.ts';
+import { TOPIC, TOPIC_KINDS, type TopicKind } from '../../core/protocol/resp/pubsub.ts';
+
+export const PUBSUB_TYPE = { COUNTS: 1, RECEIPT: 2, RESTART: 3 } as const;
+
+const HEAD_BYTES = 24;
+const COUNT_BYTES = 8;
+const POSITION_BYTES = 24;
+
+/** Names one message of counts. Its answer repeats it. */
+export interface Head {
+  /** Of the sender's process. */
+  readonly nonce: number;
+  readonly stream: number;
+  readonly sequence: number;
+}
+
+export interface Count {
+  readonly kind: TopicKind;
+  readonly name: string;
+  readonly count: number;
+}
+
+/** What a node knows of a group. */
+export interface Position {
+  readonly group: number;
+  readonly term: number;
+  /** 0 unless it leads, and has committed an entry of its term. */
+  readonly commitIndex: number;
+}
+
+function withHead({ nonce, stream, sequence }: Head, rows: number, rowBytes: number): Uint8Array {
+  const bytes = new Uint8Array(HEAD_BYTES + rowBytes);
+  putU32(bytes, 0, nonce);
+  putU32(bytes, 4, rows);
+  putU64(bytes, 8, stream);
+  putU64(bytes, 16, sequence);
+  return bytes;
+}
+
+const arePairSafe = (body: Uint8Array, at: number): boolean =>
+  isSafeU64(body, at) && isSafeU64(body, at + 8);
+
+/** Each of the three readers returns null for a malformed body. */
+export function readHead(body: Uint8Array): Head | null {
+  if (body.length < HEAD_BYTES || !arePairSafe(body, 8)) return null;
+  return { nonce: getU32(body, 0), stream: getU64(body, 8), sequence: getU64(body, 16) };
+}
+
+export function encodeCounts(head: Head, counts: readonly Count[]): Uint8Array {
+  const size = counts.reduce((sum, { name }) => sum + COUNT_BYTES + name.length, 0);
+  const bytes = withHead(head, counts.length, size);
+  let at = HEAD_BYTES;
+  for (const { kind, name, count } of counts) {
+    putU16(bytes, at, kind);
+    putU16(bytes, at + 2, name.length);
+    putU32(bytes, at + 4, count);
+    bytes.set(latin1Bytes(name), at + COUNT_BYTES);
+    at += COUNT_BYTES + name.length;
+  }
+  return bytes;
+}
+
+export function readCounts(body: Uint8Array): Count[] | null {
+  const counts: Count[] = [];
+  for (let at = HEAD_BYTES, left = getU32(body, 4); left > 0; left--) {
+    if (at + COUNT_BYTES > body.length) return null;
+    const kind = TOPIC_KINDS[getU16(body, at)];
+    const size = getU16(body, at + 2);
+    const end = at + COUNT_BYTES + size;
+    const sizeMax = kind === TOPIC.PATTERN ? PATTERN_BYTES_MAX : CHANNEL_BYTES_MAX;
+    if (kind === undefined || size > sizeMax || end > body.length) return null;
+    counts.push({
+      kind,
+      name: latin1(body.subarray(end - size, end)),
+      count: getU32(body, at + 4),
+    });
+    at = end;
+  }
+  return counts;
+}
+
+export function encodeAnswer(head: Head, positions: readonly Position[]): Uint8Array {
+  const bytes = withHead(head, positions.length, POSITION_BYTES * positions.length);
+  for (const [row, { group, term, commitIndex }] of positions.entries()) {
+    const at = HEAD_BYTES + POSITION_BYTES * row;
+    putU32(bytes, at, group);
+    putU64(bytes, at + 8, term);
+    putU64(bytes, at + 16, commitIndex);
+  }
+  return bytes;
+}
+
+export function readPositions(body: Uint8Array): Position[] | null {
+  const positions: Position[] = [];
+  for (let at = HEAD_BYTES, left = getU32(body, 4); left > 0; left--, at += POSITION_BYTES) {
+    if (at + POSITION_BYTES > body.length || !arePairSafe(body, at + 8)) return null;
+    const [term, commitIndex] = [getU64(body, at + 8), getU64(body, at + 16)];
+    positions.push({ group: getU32(body, at), term, commitIndex });
+  }
+  return positions;
+}

@@ -1,0 +1,85 @@
+/**
+ * The pushes that wait for their connections. Subscribers share a message's bytes, and each gets
+ * all that has gathered for it in one piece.
+ */
+import { copyBytes } from '../../base/copy.ts';
+import { Arena } from '../../core/arena.ts';
+import { type Budget, WORK } from '../../core/budget.ts';
+import type { Connections } from '../clients/connections.ts';
+import type { Subscriber, Subscribers } from './subscribers.ts';
+
+/** A piece of this size is not copied to join others. */
+export const LARGE_PIECE_BYTES = 4096;
+/** A system call. */
+const SEND_WORK = 16 * WORK.KEY;
+
+export class Outgoing {
+  /** Of all subscribers. A shared piece counts for each. */
+  bytes = 0;
+  /** They have pieces that may be sent, and take turns. */
+  readonly #ready = new Set<Subscriber>();
+  readonly #joined = new Arena();
+
+  get hasReady(): boolean {
+    return this.#ready.size > 0;
+  }
+
+  add(subscriber: Subscriber, piece: Uint8Array): void {
+    if (subscriber.pieces.length === 0 && !subscriber.isHeld) this.#ready.add(subscriber);
+    subscriber.pieces.push(piece);
+    subscriber.pieceBytes += piece.length;
+    this.bytes += piece.length;
+  }
+
+  hold(subscriber: Subscriber): void {
+    subscriber.isHeld = true;
+    this.#ready.delete(subscriber);
+  }
+
+  release(subscriber: Subscriber): void {
+    subscriber.isHeld = false;
+    if (!subscriber.hasLeft) this.#ready.add(subscriber);
+  }
+
+  drop(subscriber: Subscriber): void {
+    this.bytes -= subscriber.pieceBytes;
+    subscriber.pieces = [];
+    subscriber.pieceBytes = 0;
+    this.#ready.delete(subscriber);
+  }
+
+  send(connections: Connections, subscribers: Subscribers, budget: Budget): void {
+    for (const subscriber of this.#ready) {
+      if (budget.isSpent) return;
+      const { pieces, listener } = subscriber;
+      budget.spent += SEND_WORK + subscriber.pieceBytes + 8 * WORK.STEP * pieces.length;
+      this.drop(subscriber);
+      if (!connections.push(listener.connection, this.#join(pieces))) {
+        subscribers.close(subscriber, 'slow');
+      } else if (subscriber.isAnswered) {
+        subscriber.change = null;
+        subscriber.isAnswered = false;
+        if (subscriber.isLastReply) connections.close(listener.connection);
+        else connections.unblock(listener.connection);
+      }
+      if (subscriber.bytes === 0 && subscriber.change === null) subscribers.leave(subscriber);
+    }
+  }
+
+  #join(pieces: readonly Uint8Array[]): readonly Uint8Array[] {
+    if (pieces.length < 2) return pieces;
+    const arena = this.#joined;
+    const joined: Uint8Array[] = [];
+    for (const piece of pieces) {
+      if (piece.length < LARGE_PIECE_BYTES) {
+        const at = arena.reserve(piece.length);
+        copyBytes(arena.bytes, at, piece, 0, piece.length);
+        continue;
+      }
+      if (arena.pendingBytes > 0) joined.push(arena.take());
+      joined.push(piece);
+    }
+    if (arena.pendingBytes > 0) joined.push(arena.take());
+    return joined;
+  }
+}

@@ -1,0 +1,89 @@
+/**
+ * Pub/sub's part of a turn (ADR 0031).
+ *
+ *   stores → fan-out.ts → outgoing.ts → connections      changes.ts: SUBSCRIBE and UNSUBSCRIBE
+ *   subscribers.ts → links.ts → a peer's remotes.ts      server.ts: what commands ask
+ *
+ * Every node applies every entry once, and so has each message once and in order. Where that fails
+ * or may take long, its subscribers are closed.
+ */
+import { clearList } from '../../base/lists.ts';
+import { Budget } from '../../core/budget.ts';
+import type { PeerFrameView } from '../../core/protocol/peer-frame.ts';
+import type { Member } from '../../core/types.ts';
+import type { NodeState } from '../state.ts';
+import { hasPubSub } from './changes.ts';
+import { PUBSUB_TYPE, readCounts, readHead, readPositions } from './codec.ts';
+import { closeSubscribers, faultOf } from './gaps.ts';
+import type { PubSubState } from './state.ts';
+import type { Subscriber } from './subscribers.ts';
+
+const isIdle = ({ subscribers, changes, fanOut, links }: PubSubState): boolean =>
+  subscribers.byConnection.size + subscribers.leaving.size === 0 &&
+  !changes.isWaiting &&
+  fanOut.isEmpty &&
+  links.deadline === Number.POSITIVE_INFINITY;
+
+const hasEnded = ({ phase }: NodeState): boolean => phase === 'failed' || phase === 'stopped';
+
+/** It runs after the replies, because Redis answers a PUBLISH before it pushes the message. */
+export function servePubSub(node: NodeState): void {
+  const { pubsub, connections } = node;
+  if (pubsub.remotes.byNode.size > 0 && !hasEnded(node)) pubsub.remotes.step(node);
+  if (isIdle(pubsub) || hasEnded(node)) {
+    clearList(pubsub.published);
+    return;
+  }
+  const { subscribers, changes, fanOut, outgoing, links } = pubsub;
+  const { turnWorkMax, heartbeatMs, electionTimeoutMs } = node.config;
+  takeMessages(node);
+  subscribers.removeLeavers(new Budget(turnWorkMax), (it) => disconnect(node, it));
+  changes.beforeFanOut(node);
+  fanOut.run(new Budget(turnWorkMax));
+  changes.afterFanOut(node);
+  outgoing.send(connections, subscribers, new Budget(turnWorkMax));
+  connections.flush(node.now);
+  const isListening = subscribers.byConnection.size > 0;
+  node.storeOut.messages = isListening ? pubsub.published : null;
+  const intervalMs = changes.isWaiting ? heartbeatMs : electionTimeoutMs;
+  if (hasPubSub(node)) links.send(node, isListening ? intervalMs : null);
+  else links.deadline = Number.POSITIVE_INFINITY;
+}
+
+function disconnect({ connections }: NodeState, { listener, closedFor }: Subscriber): void {
+  const login = connections.find(listener.connection)?.protocol.login;
+  if (closedFor === 'rights' && login !== undefined) {
+    connections.logins.gate.report(login, 'forbidden', 'subscribe');
+    connections.logins.flush();
+  }
+  connections.kill(listener.connection);
+}
+
+function takeMessages(node: NodeState): void {
+  const { published, fanOut } = node.pubsub;
+  const fault = faultOf(node);
+  if (fault !== null) closeSubscribers(node, fault);
+  for (const message of published) fanOut.addMessage(message);
+  clearList(published);
+}
+
+export function pubSubDeadline(node: NodeState): number {
+  const { pubsub, now, config } = node;
+  if (isIdle(pubsub) || hasEnded(node)) return Number.POSITIVE_INFINITY;
+  const { subscribers, changes, fanOut, outgoing, links } = pubsub;
+  const hasWork = fanOut.hasWork || outgoing.hasReady || changes.hasArrivals;
+  if (hasWork || subscribers.leaving.size > 0) return now;
+  return Math.min(links.deadline, now + config.heartbeatMs);
+}
+
+export function receivePubSub(node: NodeState, view: PeerFrameView, from: Member): void {
+  const { links, remotes } = node.pubsub;
+  const body = view.bytes.subarray(view.bodyAt, view.bodyAt + view.bodyBytes);
+  const head = readHead(body);
+  const counts = head !== null && view.type === PUBSUB_TYPE.COUNTS ? readCounts(body) : null;
+  const positions = head !== null && view.type === PUBSUB_TYPE.RECEIPT ? readPositions(body) : null;
+  if (counts !== null) remotes.receive(node, from, head!, counts);
+  else if (positions !== null) links.receive(from, head!, positions);
+  else if (head !== null && view.type === PUBSUB_TYPE.RESTART) links.receive(from, head, null);
+  else node.counters.badFrames++;
+}

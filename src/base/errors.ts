@@ -121,6 +121,11 @@ const REQUESTS = {
     'The value, or the amount to add, is not a decimal 64-bit integer.',
     'Set the key to an integer first.',
   ),
+  WRONG_TYPE: notApplied(
+    EXIT.ERROR,
+    'The key holds another type of value than the operation needs.',
+    'Check the key with TYPE, and use the commands of that type or another key.',
+  ),
   NOT_A_FLOAT: notApplied(
     EXIT.ERROR,
     'The value, or the amount to add, is not a decimal number.',

@@ -169,6 +169,8 @@ export const STATUS = {
   TRANSACTION_TOO_LARGE: 28,
   /** The command did not run, because its session must first acknowledge earlier results. */
   RESULTS_FULL: 29,
+  /** The operation needs a string, and the key holds a collection. */
+  WRONG_TYPE: 30,
   /** After these three, the whole request has changed nothing. */
   SCRIPT_WORK_LIMIT: 40,
   SCRIPT_MEMORY_LIMIT: 41,

@@ -1,6 +1,7 @@
 /** The words of one command. They are offsets into `source`, so reading them copies nothing. */
 import { concatBytes } from '../../base/bytes.ts';
 import { equalsIgnoringCase, parseI64 } from '../../base/text.ts';
+import type { Span } from './collection.ts';
 
 /** A command with more words has more keys than the steps of a transaction can hold. */
 export const COMMAND_WORDS_MAX = 2 ** 20;
@@ -62,6 +63,10 @@ export class Arguments {
 
   view(word: number): Uint8Array {
     return this.source.subarray(this.at[word]!, this.at[word]! + this.bytes[word]!);
+  }
+
+  span(word: number): Span {
+    return { source: this.source, at: this.at[word]!, bytes: this.bytes[word]! };
   }
 
   /** The word with one character for each byte. */

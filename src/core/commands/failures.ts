@@ -13,6 +13,7 @@ import { STATUS } from '../types.ts';
 const REDIS_TEXTS: Partial<Record<ErrorCode, string>> = {
   NOT_AN_INTEGER: 'ERR value is not an integer or out of range',
   NOT_A_FLOAT: 'ERR value is not a valid float',
+  WRONG_TYPE: 'WRONGTYPE Operation against a key holding the wrong kind of value',
   OUT_OF_RANGE: 'ERR increment or decrement would overflow',
   VALUE_TOO_LARGE: 'ERR string exceeds maximum allowed size (proto-max-bulk-len)',
   CROSSSLOT: "CROSSSLOT Keys in request don't hash to the same slot",

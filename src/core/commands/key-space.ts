@@ -5,6 +5,7 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 import type { Arguments } from './arguments.ts';
+import type { Collection, CollectionType } from './collection.ts';
 import type { Scripts } from './scripts.ts';
 
 /** It stays current while the request runs. */
@@ -15,6 +16,20 @@ export interface StringKey {
 export interface KeySpace {
   /** The key that a word names. */
   string(args: Arguments, word: number): StringKey;
+  /** The key that a word names. Null: it has another type. */
+  collection(args: Arguments, word: number, type: CollectionType): Collection | null;
+  /** The TYPE of the key that a word names. Null: it is missing. */
+  typeOf(args: Arguments, word: number): number | null;
+  /** An empty collection without a key, for `assign`. Only a command that writes may ask for one. */
+  fresh(type: CollectionType): Collection;
+  /** Replaces a key of any type, and its expiry, by a fresh collection. An empty one deletes it. */
+  assign(args: Arguments, word: number, fresh: Collection): void;
+  /** A job must yield now. It is not resumed if the request has exceeded a limit. */
+  readonly isDue: boolean;
+  /** A random number below `bound`. In a write it is the same on every replica. */
+  below(bound: number): number;
+  /** The time by the clocks in milliseconds. In a write it comes from the entry's stamp. */
+  readonly clockMs: number;
   /** A record of the catalog. `name` must not change. */
   catalog(name: Uint8Array): StringKey;
   readonly scripts: Scripts;

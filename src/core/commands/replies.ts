@@ -33,6 +33,8 @@ export const NULL: Reply = (out) => out.null();
 export const EMPTY_ARRAY = literal('*0\r\n');
 export const SYNTAX_ERROR_TEXT = 'ERR syntax error';
 export const NOT_AN_INTEGER_TEXT = failureText('NOT_AN_INTEGER');
+export const WRONG_TYPE_TEXT = failureText('WRONG_TYPE');
+export const WRONG_TYPE = error(WRONG_TYPE_TEXT);
 export const SYNTAX_ERROR = error(SYNTAX_ERROR_TEXT);
 export const NOT_AN_INTEGER = error(NOT_AN_INTEGER_TEXT);
 

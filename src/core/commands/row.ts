@@ -1,5 +1,6 @@
 /** A row of the table of commands, and the two ways in which a command on keys is written. */
 import type { Arguments } from './arguments.ts';
+import type { Job } from './collection.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';
@@ -94,7 +95,8 @@ export interface Translation {
 export type Translate = (call: Translation) => Reply;
 
 /** Any later command: it acts on the keys, and writes exactly one reply. */
-export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void;
+// biome-ignore lint/suspicious/noConfusingVoidType: most commands return nothing.
+export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void | Job;
 
 export type Reach = (args: Arguments) => number;
 

@@ -6,6 +6,7 @@
  */
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
+import type { Span } from './collection.ts';
 
 const CR = 13;
 const LF = 10;
@@ -51,6 +52,25 @@ export class RespWriter {
 
   bulk(source: Uint8Array, from: number, length: number): void {
     this.#line(this.#header(0x24, length, length + 2), source, from, length);
+  }
+
+  span({ source, at, bytes }: Span): void {
+    this.bulk(source, at, bytes);
+  }
+
+  /** A place in the output, for `insertHeader`. */
+  get mark(): number {
+    return this.arena.pendingBytes;
+  }
+
+  /** Puts a header before what was written since `mark`, for elements that were not counted first. */
+  insertHeader(mark: number, kind: 'array' | 'set' | 'map', count: number): void {
+    const end = this.mark;
+    this[kind](count);
+    const { bytes, start, used } = this.arena;
+    const header = bytes.slice(start + end, used);
+    bytes.copyWithin(start + mark + header.length, start + mark, start + end);
+    bytes.set(header, start + mark);
   }
 
   /** A bulk string. */

@@ -1,0 +1,29 @@
+/** The shape of each type. It is part of the stored format. */
+import { type CollectionType, ORDER, TYPE } from './collection.ts';
+
+const { POSITION, HASH: BY_HASH, BYTES } = ORDER;
+const PLAIN = { metaBytes: 0, staysEmpty: false };
+
+/** A cell is a field and its value. */
+export const HASH: CollectionType = { code: TYPE.HASH, name: 'hash', orders: [BY_HASH], ...PLAIN };
+export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [POSITION], ...PLAIN };
+/** A cell's key is a member. */
+export const SET: CollectionType = { code: TYPE.SET, name: 'set', orders: [BY_HASH], ...PLAIN };
+
+export const ZSET: CollectionType = {
+  code: TYPE.ZSET,
+  name: 'zset',
+  orders: [BY_HASH, BYTES],
+  ...PLAIN,
+};
+
+export const STREAM: CollectionType = {
+  code: TYPE.STREAM,
+  name: 'stream',
+  orders: [BYTES, BYTES, BYTES, BYTES, BYTES],
+  metaBytes: 64,
+  staysEmpty: true,
+};
+
+/** By code. */
+export const COLLECTION_TYPES = [null, HASH, LIST, SET, ZSET, STREAM] as const;

@@ -1,0 +1,135 @@
+/** The collections of a draft, and the memory that their small cells use. Both are reused. */
+import { WORK } from '../../budget.ts';
+import { type CollectionType, TYPE } from '../../commands/collection.ts';
+import { COLLECTION_TYPES } from '../../commands/collection-types.ts';
+import type { StoreState } from '../state.ts';
+import type { KeyHash } from '../table.ts';
+import type { Draft, DraftKey } from '../transactions/draft.ts';
+import type { Workspace } from './cursor.ts';
+import { OpenCollection } from './open-collection.ts';
+import { TYPED } from './typed-value.ts';
+
+const BUFFER_BYTES = 64 * 1024;
+/** So many collections of each type are kept for later requests. */
+const KEPT_MAX = 64;
+/** What a visited cell counts for the turn's budget, and for the request's limit. */
+export const VISIT_WORK = 16 * WORK.STEP;
+const VISIT_BYTES = 8;
+/** What an open collection counts for the request's limit. */
+const OPEN_BYTES = 512;
+
+export class DraftCollections implements Workspace {
+  readonly pages;
+  readonly budget;
+  buffer = new Uint8Array(BUFFER_BYTES);
+  #used = 0;
+  readonly #state: StoreState;
+  readonly #draft: Draft;
+  /** By type. */
+  readonly #spare: OpenCollection[][] = COLLECTION_TYPES.map(() => []);
+  readonly #open: OpenCollection[] = [];
+  readonly #touched: OpenCollection[] = [];
+
+  constructor(state: StoreState, draft: Draft) {
+    this.#state = state;
+    this.#draft = draft;
+    this.pages = state.pages;
+    this.budget = state.budget;
+  }
+
+  get hash(): KeyHash {
+    return this.#state.tables[0]!.hash;
+  }
+
+  visit(): void {
+    this.budget.spent += VISIT_WORK;
+    this.#draft.workBytes += VISIT_BYTES;
+  }
+
+  reserve(length: number): number {
+    if (this.#used + length > BUFFER_BYTES) {
+      this.buffer = new Uint8Array(BUFFER_BYTES);
+      this.#used = 0;
+    }
+    this.budget.spent += length;
+    this.#draft.workBytes += length;
+    this.#used += length;
+    return this.#used - length;
+  }
+
+  /** The collection of a key that exists and has one. */
+  of(key: DraftKey): OpenCollection {
+    if (key.collection !== null) return key.collection;
+    const collection = this.#take(COLLECTION_TYPES[key.type]!, key.database);
+    collection.open(key.value, key.valueAt);
+    collection.key = key;
+    key.collection = collection;
+    return collection;
+  }
+
+  /** Null: the key has another type. */
+  ofType(key: DraftKey, type: CollectionType): OpenCollection | null {
+    if (key.exists) return key.type === type.code ? this.of(key) : null;
+    if (key.collection?.type !== type) {
+      key.collection = this.fresh(type, key.database);
+      key.collection.key = key;
+    }
+    return key.collection;
+  }
+
+  fresh(type: CollectionType, database: number): OpenCollection {
+    const collection = this.#take(type, database);
+    collection.openEmpty();
+    return collection;
+  }
+
+  /** Call it before a key loses its value. */
+  discard(key: DraftKey): void {
+    const isStored = key.exists && key.type !== TYPE.STRING && key.collection === null;
+    if (isStored && key.value[key.valueAt + TYPED.TREES] !== 0) this.of(key);
+    key.collection?.drop();
+    key.collection = null;
+    key.type = TYPE.STRING;
+  }
+
+  noteChange(collection: OpenCollection): void {
+    if (!collection.isTouched) this.#touched.push(collection);
+    collection.isTouched = true;
+    if (collection.key !== null) this.#draft.noteCells(collection.key, collection);
+  }
+
+  /** Deletes the keys that the command has emptied, and the fresh collections that it has left. */
+  endCommand(): void {
+    const touched = this.#touched;
+    while (touched.length > 0) {
+      const collection = touched.pop()!;
+      const { key, cells, type } = collection;
+      collection.isTouched = false;
+      if (key === null) collection.drop();
+      else if (cells.count === 0 && !type.staysEmpty) this.#draft.remove(key);
+    }
+  }
+
+  end(): void {
+    const open = this.#open;
+    if (open.length === 0) return;
+    if (open.length > KEPT_MAX) open.length = KEPT_MAX;
+    while (open.length > 0) {
+      const collection = open.pop()!;
+      const spare = this.#spare[collection.type.code]!;
+      collection.release();
+      if (spare.length < KEPT_MAX) spare.push(collection);
+    }
+    if (this.#touched.length > 0) this.#touched.length = 0;
+    this.#used = 0;
+  }
+
+  #take(type: CollectionType, database: number): OpenCollection {
+    const collection = this.#spare[type.code]!.pop() ?? new OpenCollection(this, type);
+    collection.database = database;
+    this.#open.push(collection);
+    this.budget.spent += WORK.KEY * type.orders.length;
+    this.#draft.workBytes += OPEN_BYTES * type.orders.length;
+    return collection;
+  }
+}

@@ -1,0 +1,148 @@
+/** A collection that a request uses. It owns its trees until the request ends. */
+import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/copy.ts';
+import {
+  type Collection,
+  type CollectionType,
+  EMPTY,
+  type Job,
+} from '../../commands/collection.ts';
+import type { DraftKey } from '../transactions/draft.ts';
+import type { DraftCollections } from './draft-collections.ts';
+import { linkRoot, unlinkRoot } from './garbage.ts';
+import { getU48, putU48 } from './page.ts';
+import { type Owner, Sequence } from './sequence.ts';
+import { SMALL_HEAD_BYTES, TREE_BYTES, TYPED } from './typed-value.ts';
+
+const SMALL_BYTES_MAX = 4096;
+const NO_META = new DataView(new ArrayBuffer(0));
+
+export class OpenCollection implements Collection, Owner {
+  readonly type: CollectionType;
+  readonly cells: Sequence;
+  readonly sequences: readonly Sequence[];
+  readonly meta: DataView;
+  /** It keeps the record below LARGE_VALUE_BYTES. */
+  readonly smallBytesMax: number;
+  /** Null: it is fresh, or its key has got another value. */
+  key: DraftKey | null = null;
+  database = 0;
+  /** The running command has changed it. */
+  isTouched = false;
+  readonly #metaBytes: Uint8Array;
+  readonly #space: DraftCollections;
+
+  constructor(space: DraftCollections, type: CollectionType) {
+    this.#space = space;
+    this.type = type;
+    this.sequences = type.orders.map((order) => new Sequence(space, order, this));
+    this.cells = this.sequences[0]!;
+    this.smallBytesMax = type.orders.length > 2 ? SMALL_BYTES_MAX / 2 : SMALL_BYTES_MAX;
+    this.#metaBytes = type.metaBytes === 0 ? EMPTY.source : new Uint8Array(type.metaBytes);
+    this.meta = type.metaBytes === 0 ? NO_META : new DataView(this.#metaBytes.buffer);
+  }
+
+  get exists(): boolean {
+    return this.key?.exists ?? false;
+  }
+
+  get bytes(): number {
+    const { sequences } = this;
+    let bytes = 0;
+    for (let n = 0; n < sequences.length; n++) bytes += sequences[n]!.bytes;
+    return bytes;
+  }
+
+  touch(): void {
+    this.#space.noteChange(this);
+  }
+
+  openEmpty(): void {
+    if (this.type.metaBytes > 0) this.#metaBytes.fill(0);
+    for (const sequence of this.sequences) sequence.openSmall(EMPTY.source, 0, 0, 0);
+  }
+
+  /** Reads the typed value at `at`. */
+  open(bytes: Uint8Array, at: number): void {
+    const { sequences, type } = this;
+    const trees = bytes[at + TYPED.TREES]!;
+    copyBytes(this.#metaBytes, 0, bytes, at + TYPED.META, type.metaBytes);
+    for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
+      if ((trees & (1 << n)) === 0) {
+        const from = next + SMALL_HEAD_BYTES;
+        sequences[n]!.openSmall(bytes, from, from + getU16(bytes, next + 2), getU16(bytes, next));
+        next = sequences[n]!.end;
+      } else {
+        sequences[n]!.openTree(getU32(bytes, next), getU32(bytes, next + 4), getU48(bytes, next + 8));
+        next += TREE_BYTES;
+      }
+    }
+  }
+
+  /** Sets the key's value to the bytes for its record. */
+  writeValue(key: DraftKey): void {
+    const { sequences, type } = this;
+    let size = TYPED.META + type.metaBytes;
+    for (const { isSmall, start, end } of sequences) {
+      size += isSmall ? SMALL_HEAD_BYTES + end - start : TREE_BYTES;
+    }
+    const at = this.#space.reserve(size);
+    const bytes = this.#space.buffer;
+    let trees = 0;
+    for (let n = 0, next = at + TYPED.META + type.metaBytes; n < sequences.length; n++) {
+      const { root, count, leaf, start, end } = sequences[n]!;
+      if (root === 0) {
+        putU16(bytes, next, count);
+        putU16(bytes, next + 2, end - start);
+        copyBytes(bytes, next + SMALL_HEAD_BYTES, leaf, start, end - start);
+        next += SMALL_HEAD_BYTES + end - start;
+      } else {
+        trees |= 1 << n;
+        putU32(bytes, next, root);
+        putU32(bytes, next + 4, count);
+        putU48(bytes, next + 8, sequences[n]!.bytes);
+        next += TREE_BYTES;
+      }
+    }
+    bytes[at + TYPED.TYPE] = type.code;
+    bytes[at + TYPED.TREES] = trees;
+    putU48(bytes, at + TYPED.QUOTA, this.bytes);
+    copyBytes(bytes, at + TYPED.META, this.#metaBytes, 0, type.metaBytes);
+    key.value = bytes;
+    key.valueAt = at;
+    key.valueBytes = size;
+    key.isInSlab = false;
+  }
+
+  /** Makes its trees garbage. */
+  drop(): void {
+    for (const sequence of this.sequences) sequence.clear();
+    this.key = null;
+  }
+
+  /** Makes it the value of `key`, which may be in another database. */
+  attach(key: DraftKey): void {
+    const { pages } = this.#space;
+    for (const { root } of key.database === this.database ? [] : this.sequences) {
+      if (root === 0) continue;
+      unlinkRoot(pages, root, this.database);
+      linkRoot(pages, root, key.database);
+    }
+    this.key = key;
+    this.database = key.database;
+  }
+
+  /** It is fresh, and has the type of `source`. */
+  *copy(source: OpenCollection, isDue: () => boolean): Job {
+    this.#metaBytes.set(source.#metaBytes);
+    for (const [n, sequence] of this.sequences.entries()) {
+      yield* sequence.copy(source.sequences[n]!, isDue);
+    }
+  }
+
+  release(): void {
+    this.key = null;
+    this.isTouched = false;
+    for (const sequence of this.sequences) sequence.release();
+  }
+}

@@ -1,0 +1,28 @@
+/** Looks at a key of the local replica, outside any request. */
+import { type Span, TYPE } from '../../commands/collection.ts';
+import { hasPassed, newRecordView, readRecord } from '../record.ts';
+import type { StoreState } from '../state.ts';
+import { countOfTyped, quotaOfTyped } from './typed-value.ts';
+
+export interface Peeked {
+  /** A TYPE. */
+  readonly type: number;
+  /** The cells of a collection's first sequence. 0 for a string. */
+  readonly count: number;
+  /** A string's length, or what the cells count towards the quota. */
+  readonly bytes: number;
+}
+
+/** Null: the key is missing or has expired. While the store is paused, it may see half a request. */
+export function peekCollection(state: StoreState, database: number, key: Span): Peeked | null {
+  const { slab, tables } = state;
+  const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
+  if (table?.locate(key.source, key.at, key.at + key.bytes) !== true) return null;
+  const record = newRecordView();
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  if (hasPassed(record.deadline, state.logTime)) return null;
+  const { bytes, valueAt, valueBytes } = record;
+  if (!record.isTyped) return { type: TYPE.STRING, count: 0, bytes: valueBytes };
+  const count = countOfTyped(bytes, valueAt);
+  return { type: bytes[valueAt]!, count, bytes: quotaOfTyped(bytes, valueAt) };
+}

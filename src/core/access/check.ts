@@ -143,6 +143,11 @@ function denialOfGroupStep(rights: Rights, step: TxReader, database: number): De
     const reach = step.keyBytes === ALL_DATABASES.length ? EVERY_DATABASE : database;
     return rights.allowsKeys(ACCESS.WRITE, reach, '') ? null : 'listing';
   }
+  if (operation === TX.SCAN) {
+    const end = step.expectedAt + Math.min(step.expectedBytes, PATTERN_BYTES_MAX);
+    const prefix = latin1(bytes.subarray(step.expectedAt, end));
+    if (rights.allowsKeys(ACCESS.READ, database, prefix)) return null;
+  }
   const pattern = bytes.subarray(valueAt, valueAt + valueBytes);
   return allowsListing(rights, database, pattern) ? null : 'listing';
 }

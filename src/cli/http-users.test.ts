@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import https from 'node:https';
+import { createInterface } from 'node:readline';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Access, basicOf, pemsOf } from '../client/access.ts';
 import { type ClusterLogs, type ClusterView, TOKEN_HEADER } from '../runtime/api/types.ts';
@@ -102,6 +103,8 @@ describe('a restricted user', () => {
     expect(await statusOf('PUT /api/v1/kv/hidden', CHANGE, { as: admin })).toBe(200);
     expect(await statusOf('PUT /api/v1/kv/app:a', headers, { body: 'mine' })).toBe(200);
     expect((await ask('GET /api/v1/kv/app:a', APP)).text).toBe('mine');
+    const { keys } = JSON.parse((await ask('GET /api/v1/keys?prefix=app:', APP)).text);
+    expect(keys).toEqual(['app:a']);
     for (const line of ['GET /api/v1/kv/hidden', 'DELETE /api/v1/kv/hidden', 'GET /api/v1/keys']) {
       expect([line, await statusOf(line, headers)]).toEqual([line, 403]);
     }
@@ -186,6 +189,25 @@ describe('a login', () => {
     expect(await statusOf('GET /api/v1/status', headers, { node: 2 })).toBe(401);
     await until(async () => (await statusOf('GET /api/v1/status', headers)) === 401);
     await closed;
+  });
+
+  test('a console subscribes to its own channels, until the logout', async () => {
+    const headers = await logIn('app', PASSWORD);
+    const refused = await ask('POST /api/v1/console', headers, { body: 'SUBSCRIBE other' });
+    expect(JSON.parse(refused.text).text).toMatch(/^FORBIDDEN /);
+    const response = await begin('POST /api/v1/console', headers, { body: 'SUBSCRIBE app:news' });
+    const texts: string[] = [];
+    const lines = createInterface(response).on(
+      'line',
+      (line) => line && texts.push(JSON.parse(line).text),
+    );
+    const closed = once(lines, 'close');
+    await stage.run('PUBLISH', 'app:news', 'one');
+    await until(() => texts.length >= 2);
+    await ask('DELETE /api/v1/login', headers);
+    await closed;
+    expect(texts.slice(0, 2)).toEqual(['subscribed to app:news', 'app:news\tone']);
+    expect(texts.at(-1)).toMatch(/^AUTH_REQUIRED /);
   });
 
   test('follows the rights of its user, and ends with the password', async () => {

@@ -11,7 +11,10 @@ import { output, run } from './run.ts';
 const RECIPE = new URL('../../../deploy/haproxy/haproxy.cfg', import.meta.url);
 
 /** The recipe with the test's addresses, and a page of statistics. */
-function configure(cluster: Cluster, ports: { clients: number; statistics: number }): string {
+export function configure(
+  cluster: Cluster,
+  ports: { clients: number; statistics: number },
+): string {
   const recipe = readFileSync(RECIPE, 'utf8')
     .replace(/^( +bind) .*/m, `$1 ${HOST}:${ports.clients}`)
     .replace(/^( +server kv(\d)) \S+/gm, (_, start, id) => {
@@ -24,7 +27,7 @@ function configure(cluster: Cluster, ports: { clients: number; statistics: numbe
 }
 
 /** The nodes whose last check passed, and how often each node has left the pool. */
-async function poolAt(port: number): Promise<{ up: number[]; exits: number[] }> {
+export async function poolAt(port: number): Promise<{ up: number[]; exits: number[] }> {
   const page = await fetch(`http://${HOST}:${port}/;csv`).then(
     (response) => response.text(),
     () => '',

@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-setups] [programs] [haproxy]
- *                              [exporter] [--seed N] [--commands N] [--level 3|4]
+ *                              [exporter] [logins] [--seed N] [--commands N] [--level 3|4]
  *
  * The differential test sends that many commands at each feature level, or only at the given one.
  */
@@ -19,6 +19,7 @@ import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importFromSetups } from './import-setups.ts';
+import { logins } from './logins.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
 
@@ -75,6 +76,7 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['programs', () => shared().then(programs)],
   ['haproxy', () => shared().then(behindHaproxy)],
   ['exporter', () => shared().then(exporter)],
+  ['logins', () => logins(folder)],
 ]);
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];

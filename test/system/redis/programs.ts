@@ -17,7 +17,7 @@ import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { type CommandLine, output } from './run.ts';
 import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
 
-const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
+export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
 const LIBRARIES = ['ioredis', 'iovalkey', 'node-redis', 'keyv', 'connect-redis'];
 const ACKS_MIN = 20;
 
@@ -59,8 +59,15 @@ class Writer {
   }
 }
 
-/** Installs the libraries, and returns each writer's command line by name. */
-async function install(folder: string): Promise<Map<string, CommandLine>> {
+let installed: Promise<Map<string, CommandLine>> | undefined;
+
+/** Installs the libraries once, and returns each writer's command line by name. */
+export function install(folder: string): Promise<Map<string, CommandLine>> {
+  installed ??= installAll(folder);
+  return installed;
+}
+
+async function installAll(folder: string): Promise<Map<string, CommandLine>> {
   const goWriter = join(folder, 'go-writer');
   const pip = ['-m', 'pip', 'install', '--quiet', '--target', join(folder, 'python')];
   await Promise.all([

@@ -1,0 +1,102 @@
+/** Real Redis clients at a closed cluster, with `rediss://USER:PASSWORD@HOST:PORT/DATABASE`. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { freePort, HOST } from '../../../src/runtime/testing/ports.ts';
+import { asAdmin, bootClosed, setUser } from '../harness/closed-cluster.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { PATIENCE_MS } from '../harness/redis-server.ts';
+import { configure, poolAt } from './haproxy.ts';
+import { CLIENTS, install } from './programs.ts';
+import { type CommandLine, output, run } from './run.ts';
+
+/** Each character that means something in a URL, and two that are not ASCII. */
+const PASSWORD = 'p@ss:w/o?r#d% +&="\'\\ü✓';
+const RIGHTS = ['%RW2~app:*', '+@all', '-@admin'];
+const NO_LEADER = /CLUSTERDOWN|TRYAGAIN|UNCERTAIN|cluster is down/i;
+
+/** Increments the key, and returns what the program says. */
+type Client = (url: string, key: string) => Promise<string>;
+
+const urlOf = (port: number, password: string): string =>
+  `rediss://app:${encodeURIComponent(password)}@${HOST}:${port}/2`;
+
+async function clientsOf(folder: string, authority: string): Promise<Map<string, Client>> {
+  await install(folder);
+  const goLogin = join(folder, 'go-login');
+  const build = ['go', 'build', '-buildvcs=false', '-o', goLogin, './login'] as const;
+  await output(build, { cwd: join(CLIENTS, 'go') });
+  const said = async (command: CommandLine): Promise<string> => {
+    const env = { PYTHONPATH: join(folder, 'python') };
+    const { stdout, stderr } = await run(command, { cwd: CLIENTS, env });
+    return stderr + stdout;
+  };
+  const cli = ['redis-cli', '--no-auth-warning', '--cacert', authority] as const;
+  return new Map<string, Client>([
+    ['redis-cli', (url, key) => said([...cli, '-u', url, 'INCR', key])],
+    ['ioredis', (url, key) => said([process.execPath, 'login.mjs', url, authority, key])],
+    ['redis-py', (url, key) => said(['python3', 'login.py', url, authority, key])],
+    ['go-redis', (url, key) => said([goLogin, url, authority, key])],
+  ]);
+}
+
+async function checkClient(name: string, client: Client, port: number): Promise<void> {
+  let answer = '';
+  await until(`${name} gets a verdict`, PATIENCE_MS, async () => {
+    answer = await client(urlOf(port, PASSWORD), `app:${name}`);
+    return !NO_LEADER.test(answer);
+  });
+  assert.match(answer, /^[1-9]\d*\n$/, `${name}: ${answer}`);
+  const [wrong, forbidden] = await Promise.all([
+    client(urlOf(port, `${PASSWORD}!`), `app:${name}`),
+    client(urlOf(port, PASSWORD), 'other'),
+  ]);
+  // redis-py turns the first word into the class of its exception.
+  assert.match(wrong, /WRONGPASS|^AuthenticationError/, `${name}: ${wrong}`);
+  assert.match(forbidden, /NOPERM|^NoPermissionError/, `${name}: ${forbidden}`);
+}
+
+/** The recipe's line for a closed cluster: its checks log in with a certificate. */
+async function checkHaproxy(cluster: Cluster, client: Client): Promise<void> {
+  await setUser(cluster, 1, 'haproxy', 'on');
+  const { cert, key } = await cluster.authority.user('haproxy');
+  const folder = join(cluster.folder, 'tls');
+  writeFileSync(join(folder, 'user-haproxy.pem'), `${readFileSync(cert)}${readFileSync(key)}`);
+  const taken = new Set<number>();
+  const ports = { clients: await freePort(taken), statistics: await freePort(taken) };
+  const path = configure(cluster, ports);
+  const recipe = readFileSync(path, 'utf8').replace('# default-server', 'default-server');
+  writeFileSync(path, recipe.replaceAll('/etc/haproxy', folder));
+  const stop = new AbortController();
+  const ended = run(['haproxy', '-db', '-f', path], { stop: stop.signal });
+  const failed = ended.then(({ stderr }) => assert.ok(stop.signal.aborted, stderr));
+  const isFull = async () => (await poolAt(ports.statistics)).up.length === cluster.ids.length;
+  try {
+    await Promise.race([until('all nodes pass the check', PATIENCE_MS, isFull), failed]);
+    await checkClient('haproxy', client, ports.clients);
+  } finally {
+    stop.abort();
+    await ended;
+  }
+}
+
+export async function logins(folder: string): Promise<string> {
+  const cluster = await bootClosed({ name: 'logins', folder: join(folder, 'logins') });
+  try {
+    const clients = await clientsOf(folder, cluster.authority.ca);
+    await setUser(cluster, 1, 'app', 'on', `>${PASSWORD}`, ...RIGHTS);
+    for (const id of cluster.ids) await asAdmin(cluster, id, ['ACL', 'USERS'], /^app$/m);
+    for (const [at, [name, client]] of [...clients].entries()) {
+      await checkClient(name, client, cluster.member((at % cluster.ids.length) + 1).port);
+    }
+    await checkHaproxy(cluster, clients.get('redis-cli')!);
+    for (const id of cluster.ids) {
+      assert.match(cluster.output(id), /access\.login-failed/);
+      assert.doesNotMatch(cluster.output(id), /p@ss/);
+    }
+    const names = [...clients.keys()].join(', ');
+    return `${names} log in over TLS, and are refused a wrong password and a forbidden key`;
+  } finally {
+    await cluster.close();
+  }
+}

@@ -86,6 +86,12 @@ export default {
       { dependencyTypesNot: ['type-only'] },
     ),
     mayImportOnly(
+      'lua-stands-alone',
+      'The engine of scripts imports only base and shared core files. Machines get it as a value.',
+      '^src/lua/',
+      [BASE, CORE_SHARED, '^src/lua/'],
+    ),
+    mayImportOnly(
       'node-is-portable',
       'The node runs in production and in the simulator, so it imports from neither.',
       NODE,

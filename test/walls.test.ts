@@ -66,6 +66,7 @@ const validTree: Readonly<Record<string, string>> = {
 /** [the rule that must fail, the file, its import] */
 const violations: readonly (readonly [string, string, string])[] = [
   ['base-is-a-leaf', 'src/base/upwards.ts', "import '../core/types.ts';"],
+  ['lua-stands-alone', 'src/lua/files.ts', "import 'node:fs';"],
   ['base-is-a-leaf', 'src/base/npm.ts', "import 'pino';"],
   ['base-is-a-leaf', 'src/base/builtin.ts', "import 'node:crypto';"],
   ['core-shared-imports-base', 'src/core/entry.ts', "import './raft/vote.ts';"],

@@ -15,7 +15,7 @@ export const DEPTH = {
   HOST_CALL: 12,
 } as const;
 
-/** The budget for compiling one script. It lasts for about a megabyte of source. */
+/** The budget for compiling one script. It lasts for a megabyte of source or more. */
 export const COMPILE_FUEL = 30_000_000;
 
 /** Nested tables in a reply. */

@@ -28,6 +28,7 @@ const RUNTIME_ERROR = 2;
 const MEMORY_ERROR = 4;
 /** The error handler lies at the bottom of the stack, below the compiled script. */
 const HANDLER = 1;
+const STACK_OVERFLOW = /(: |^ERR C |: C )stack overflow$/;
 const ERROR_BYTES_MAX = 64 * 1024;
 
 export class Sandbox {
@@ -103,8 +104,10 @@ export class Sandbox {
       this.#writer.write(out);
       return SCRIPT_OUTCOME.REPLY;
     }
-    const place = status === RUNTIME_ERROR ? `, on ${this.#errorPlace}` : '';
-    out.error(`${trimLines(this.#raised())} script: ${run.script.sha}${place}.`);
+    const error = trimLines(this.#raised());
+    // Endless recursion exceeds a limit, so its writes must not stay.
+    if (status !== RUNTIME_ERROR || STACK_OVERFLOW.test(error)) throw OUT_OF_MEMORY;
+    out.error(`${error} script: ${run.script.sha}, on ${this.#errorPlace}.`);
     return SCRIPT_OUTCOME.ERROR;
   }
 

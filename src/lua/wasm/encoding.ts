@@ -20,6 +20,7 @@ export const OP = {
   BLOCK: 0x02,
   LOOP: 0x03,
   IF: 0x04,
+  ELSE: 0x05,
   END: 0x0b,
   BR: 0x0c,
   BR_IF: 0x0d,
@@ -122,27 +123,30 @@ export class Reader {
 
   /** Skips one instruction and returns its opcode. It refuses what the meter could not bound. */
   instruction(): number {
-    const op = this.byte();
-    if (op >= OP.I32_EQZ) assert(op <= OP.I64_EXTEND32_S, 'internal', 'unknown instruction');
-    else if (op === OP.F64_CONST) this.at += 8;
-    else if (op === OP.F32_CONST) this.at += 4;
-    else {
-      const count = op === OP.BR_TABLE ? this.unsigned() + 1 : immediates(op);
-      for (let left = count; left > 0; left--) this.unsigned();
-    }
+    const { bytes } = this;
+    const op = bytes[this.at++]!;
+    let numbers = NUMBERS[op]!;
+    if (numbers < 0) numbers = this.#irregular(op);
+    for (; numbers > 0; numbers--) while (bytes[this.at++]! >= 0x80);
     return op;
+  }
+
+  /** Returns how many numbers are left to skip. */
+  #irregular(op: number): number {
+    if (op === OP.BR_TABLE) return this.unsigned() + 1;
+    assert(op === OP.F64_CONST || op === OP.F32_CONST, 'internal', 'unknown instruction');
+    this.at += op === OP.F64_CONST ? 8 : 4;
+    return 0;
   }
 }
 
-/** `unreachable`, `nop`, `else`, `end`, `return`, `drop` and `select`. */
-const BARE = new Set([OP.UNREACHABLE, 0x01, 0x05, OP.END, OP.RETURN, OP.DROP, OP.SELECT]);
-const SINGLE = new Set([OP.BLOCK, OP.LOOP, OP.IF, OP.BR, OP.BR_IF, OP.CALL, OP.MEMORY_SIZE]);
-
-function immediates(op: number): number {
-  if (op >= OP.LOCAL_GET && op <= OP.GLOBAL_SET) return 1;
-  if (op === OP.I32_CONST || op === OP.I64_CONST) return 1;
-  if ((op >= OP.I32_LOAD && op <= OP.I64_STORE32) || op === OP.CALL_INDIRECT) return 2;
-  if (SINGLE.has(op)) return 1;
-  assert(BARE.has(op), 'internal', 'unknown instruction');
-  return 0;
-}
+/** How many numbers follow each opcode, or -1. */
+const NUMBERS = new Int8Array(256)
+  .fill(-1)
+  .fill(0, OP.I32_EQZ, OP.I64_EXTEND32_S + 1)
+  .fill(1, OP.LOCAL_GET, OP.GLOBAL_SET + 1)
+  .fill(2, OP.I32_LOAD, OP.I64_STORE32 + 1)
+  .fill(2, OP.CALL_INDIRECT, OP.CALL_INDIRECT + 1);
+for (const op of [OP.UNREACHABLE, OP.ELSE, OP.END, OP.RETURN, OP.DROP, OP.SELECT]) NUMBERS[op] = 0;
+for (const op of [OP.BLOCK, OP.LOOP, OP.IF, OP.BR, OP.BR_IF, OP.CALL]) NUMBERS[op] = 1;
+for (const op of [OP.MEMORY_SIZE, OP.I32_CONST, OP.I64_CONST]) NUMBERS[op] = 1;

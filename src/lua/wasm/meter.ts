@@ -62,6 +62,11 @@ const ACCESSORS: readonly (readonly [string, number, Code])[] = [
 ];
 const ACCESSOR_TYPES = [functionType(0, 1), functionType(1, 0)];
 
+const IS_OF_INTEREST = new Uint8Array(256).fill(1, OP.F64_CEIL, OP.F64_MAX + 1);
+for (const op of [OP.LOOP, OP.RETURN, OP.GLOBAL_SET, OP.CALL, OP.CALL_INDIRECT]) {
+  IS_OF_INTEREST[op] = 1;
+}
+
 interface Signature {
   readonly parameters: number;
   /** As the type of a block. */
@@ -76,8 +81,9 @@ export function meter(module: Uint8Array): Uint8Array {
   const types = readList(sections.get(SECTION.TYPE)!, readSignature);
   const signatures = readList(sections.get(SECTION.FUNCTION)!, (from) => types[from.unsigned()]!);
   const patchOf = patches(types.length + ACCESSOR_TYPES.length);
+  const scratch = new Uint8Array(module.length);
   const bodies = readList(sections.get(SECTION.CODE)!, (from) => from.sized()).map((body, at) =>
-    sized(meterBody(body, signatures[at]!, patchOf.get(MODULE.IMPORTED_FUNCTIONS + at))),
+    meterBody(body, signatures[at]!, patchOf.get(MODULE.IMPORTED_FUNCTIONS + at), scratch),
   );
   sections.set(SECTION.CODE, concatBytes([Uint8Array.from(unsigned(bodies.length)), ...bodies]));
   const pages = unsigned(MEMORY_BYTES / PAGE_BYTES);
@@ -116,46 +122,77 @@ function withItems(list: Uint8Array, items: readonly Code[]): Uint8Array {
   return concatBytes([count, list.subarray(reader.at), Uint8Array.from(items.flat())]);
 }
 
-function meterBody(body: Uint8Array, signature: Signature, patch: Patch | undefined): Uint8Array {
+/** Returns the new body behind its length. `out` is scratch space. */
+function meterBody(
+  body: Uint8Array,
+  signature: Signature,
+  patch: Patch | undefined,
+  out: Uint8Array,
+): Uint8Array {
+  let used = 0;
+  const put = (bytes: ArrayLike<number>): void => {
+    out.set(bytes, used);
+    used += bytes.length;
+  };
   const reader = new Reader(body);
   const groups = reader.unsigned();
   const groupsAt = reader.at;
   let locals = signature.parameters;
   for (let group = 0; group < groups; group++, reader.byte()) locals += reader.unsigned();
-  const out = [...unsigned(groups + 1), ...body.subarray(groupsAt, reader.at), 1, TYPE.F64];
-  const spare = [OP.LOCAL_GET, ...unsigned(locals)];
-  const canonical = [OP.LOCAL_TEE, ...unsigned(locals), ...NAN, ...spare, ...spare, OP.F64_EQ];
+  put(unsigned(groups + 1));
+  put(body.subarray(groupsAt, reader.at));
+  // One more local holds a result while it is compared with itself.
+  put([1, TYPE.F64]);
 
   const code = patched(body.subarray(reader.at), patch);
-  const calls = hasCall(code);
+  const { ends, ops, calls } = findPlaces(code);
+  put(BURN);
+  if (calls) put(ENTER);
   // The block takes the place of the function's own label, so branches keep their numbers.
-  out.push(...BURN, ...(calls ? ENTER : []), OP.BLOCK, signature.result);
-  for (const from = new Reader(code); !from.isDone; ) {
-    let { at } = from;
-    const op = from.instruction();
-    if (op === OP.RETURN && calls) out.push(...LEAVE);
-    while (at < from.at) out.push(code[at++]!);
-    if (op === OP.LOOP) out.push(...BURN);
-    else if (op === OP.GLOBAL_SET && code[at - 1] === STACK) out.push(...MARK_STACK);
-    else if (op >= OP.F64_CEIL && op <= OP.F64_MAX) out.push(...canonical, OP.SELECT);
+  put([OP.BLOCK, signature.result]);
+  let from = 0;
+  for (let place = 0; place < ops.length; place++) {
+    const op = ops[place]!;
+    const to = op === OP.RETURN ? ends[place]! - 1 : ends[place]!;
+    put(code.subarray(from, to));
+    from = to;
+    if (op === OP.LOOP) put(BURN);
+    else if (op === OP.GLOBAL_SET) put(MARK_STACK);
+    else if (op !== OP.RETURN) put(canonical(locals));
+    else if (calls) put(LEAVE);
   }
-  out.push(...(calls ? LEAVE : []), OP.END);
-  return new Uint8Array(out);
+  put(code.subarray(from));
+  if (calls) put(LEAVE);
+  put([OP.END]);
+  return sized(out.subarray(0, used));
 }
 
-function hasCall(code: Uint8Array): boolean {
-  for (const reader = new Reader(code); !reader.isDone; ) {
+function canonical(local: number): Code {
+  const get = [OP.LOCAL_GET].concat(unsigned(local));
+  return [OP.LOCAL_TEE].concat(unsigned(local), NAN, get, get, OP.F64_EQ, OP.SELECT);
+}
+
+/** The instructions that get code beside them, and whether any instruction is a call. */
+function findPlaces(code: Uint8Array): { ends: number[]; ops: number[]; calls: boolean } {
+  const found = { ends: [] as number[], ops: [] as number[], calls: false };
+  for (const reader = new Reader(code); reader.at < code.length; ) {
     const op = reader.instruction();
-    if (op === OP.CALL || op === OP.CALL_INDIRECT) return true;
+    if (IS_OF_INTEREST[op] === 0) continue;
+    if (op === OP.CALL || op === OP.CALL_INDIRECT) found.calls = true;
+    else if (op !== OP.GLOBAL_SET || code[reader.at - 1] === STACK) {
+      found.ends.push(reader.at);
+      found.ops.push(op);
+    }
   }
-  return false;
+  return found;
 }
 
 function patched(code: Uint8Array, patch: Patch | undefined): Uint8Array {
   if (patch === undefined) return code;
   const replaced = patch.replaces ?? [];
   const reader = new Reader(code);
-  while (!replaced.every((byte, n) => code[reader.at + n] === byte)) {
+  const isSame = (byte: number, n: number): boolean => code[reader.at + n] === byte;
+  while (!replaced.every(isSame)) {
     reader.instruction();
     assert(!reader.isDone, 'internal', 'a patch of Lua does not fit');
   }

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { run } from '../../../scripts/package/run.ts';
 import { addressText } from '../../../src/client/address.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { Cluster } from '../harness/cluster.ts';
+import { Cluster, until } from '../harness/cluster.ts';
 import type { Ended } from '../harness/node-process.ts';
-import { connect } from '../harness/redis-server.ts';
+import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 
 export interface Installation {
   /** The program, and the arguments that come before those of `kv`. */
@@ -34,10 +34,10 @@ export async function exerciseCluster(installation: Installation): Promise<void>
     const [one, three] = [addressText(cluster.address(1)), addressText(cluster.address(3))];
     assert.equal(kv(installation, '--client', one, 'PUT', 'greeting', 'hello'), 'OK');
     assert.equal(kv(installation, '--client', three, 'GET', 'greeting'), 'hello');
-    await exerciseScripts(cluster);
     exerciseCertificates(installation, join(cluster.folder, 'tls'));
     // This load runs in worker threads, which load their own modules.
     kv(installation, '--bench', one, '--threads', '2', '--ops', '200', '--load', 'node');
+    await exerciseScripts(cluster);
   } finally {
     ends = await cluster.stop();
     for (const id of cluster.ids) process.stderr.write(complaintsIn(cluster.output(id)));
@@ -55,12 +55,18 @@ export async function exerciseCluster(installation: Installation): Promise<void>
 
 /** Every replica runs a script, so each node must find Lua's module. */
 async function exerciseScripts(cluster: Cluster): Promise<void> {
-  const script = 'return redis.call("SET", KEYS[1], cjson.encode({ ARGV[1] + 1 }))';
+  const script = `redis.call('SET', KEYS[1], cjson.encode({ ARGV[1] + 1 }))
+    return redis.call('GET', KEYS[1])`;
   for (const id of cluster.ids) {
     const connection = connect(cluster.address(id));
     try {
-      assert.equal(textOf(await connection.call('EVAL', script, '1', 'lua', `${id}`)), 'OK');
-      assert.equal(textOf(await connection.call('GET', 'lua')), `[${id + 1}]`);
+      // On a slow machine, loading the module may cause an election.
+      await until(`a script runs at node ${id}`, PATIENCE_MS, async () => {
+        const reply = textOf(await connection.call('EVAL', script, '1', 'lua', `${id}`))!;
+        if (/^(CLUSTERDOWN|TRYAGAIN|UNCERTAIN)/.test(reply)) return false;
+        assert.equal(reply, `[${id + 1}]`);
+        return true;
+      });
     } finally {
       connection.close();
     }

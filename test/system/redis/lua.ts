@@ -2,8 +2,8 @@
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import type { Cluster } from '../harness/cluster.ts';
-import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { connect, PATIENCE_MS, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
 import { rawText } from './compare.ts';
 import { RandomScripts } from './random-scripts.ts';
@@ -50,6 +50,11 @@ export function luaDifferential(cluster: Cluster, seed: number, count: number): 
     const redis = connect(address);
     const ours = connect(cluster.address(2));
     try {
+      // On a slow machine, loading the module may cause an election.
+      await until('a script runs', PATIENCE_MS, async () => {
+        return (await ours.call('EVAL', 'return 1', '0')).kind === ':';
+      });
+      await cluster.untilReady();
       return await run(redis, ours, seed, count);
     } finally {
       redis.close();

@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-setups] [programs] [haproxy]
- *                              [exporter] [logins] [--seed N] [--commands N] [--level 3|4]
+ *                              [exporter] [logins] [lua] [--seed N] [--commands N] [--level 3|4]
  *
  * The differential test sends that many commands at each feature level, or only at the given one.
  */
@@ -20,6 +20,7 @@ import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importFromSetups } from './import-setups.ts';
 import { logins } from './logins.ts';
+import { luaDifferential } from './lua.ts';
 import { programs } from './programs.ts';
 import { pubSubDifferential } from './pubsub-differential.ts';
 
@@ -32,6 +33,7 @@ const { values, positionals } = parseArgs({
   },
 });
 
+const SCRIPTS_PER_COMMAND = 0.15;
 const LEVELS = [FEATURE_LEVEL_MAX, TRANSACTIONS_LEVEL];
 /** A step of the pub/sub test waits for all its replies, so it has fewer. */
 const PER_PUBSUB_STEP = 40;
@@ -71,6 +73,7 @@ async function differentials(): Promise<string> {
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
+  ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['import', () => shared().then(importFromRedis)],
   ['import-setups', () => shared().then(importFromSetups)],
   ['programs', () => shared().then(programs)],
@@ -88,7 +91,7 @@ if (!Number.isSafeInteger(seed) || !(commands > 0) || !levels.every((it) => LEVE
   console.error(`--seed and --commands take whole numbers, and --level ${LEVELS.join(' or ')}.`);
   process.exit(2);
 }
-const needsRedis = names.some((name) => name !== 'differential' && name !== 'pubsub');
+const needsRedis = names.some((name) => !['differential', 'pubsub', 'lua'].includes(name));
 if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
   console.error('redis-server is missing. Install the packages redis-server and redis-tools.');
   process.exit(1);

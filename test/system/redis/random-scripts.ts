@@ -72,7 +72,7 @@ const TEMPLATES = [
   'error(redis.error_reply($s))',
   'local function f()\nreturn ($v).x.y\nend\n\nreturn 1 + f()',
   'local function f() return 1 + f() end return show(pcall(f))',
-  'local function f() return string.gsub("a", "a", f) end return f()',
+  'local function f() return string.gsub("a", "a", f) end return show(pcall(f))',
   'return show(loadstring("return 1 + " .. $s))',
   'return loadstring("return 1 + " .. $s, $s)()',
   'return show(loadstring("\\27Lua"))',

@@ -14,7 +14,6 @@
 
 import { InvariantViolation } from '../../src/base/assert.ts';
 import { type Millis, NEVER, type NodeId } from '../../src/base/units.ts';
-import { luaEngine } from '../../src/lua/index.ts';
 import { NO_ACCESS } from '../../src/node/clients/logins.ts';
 import type { NodeDriver, NodeEvent, NodePorts } from '../../src/node/contract.ts';
 import type { Clock } from './clock.ts';
@@ -25,6 +24,7 @@ import { SimulatedKeyLookup } from './key-lookup.ts';
 import type { SimulatedNet } from './net.ts';
 import { answerTo } from './passwords.ts';
 import type { Scheduler } from './scheduler.ts';
+import { SIMULATED_SCRIPTS } from './scripts.ts';
 import type { Stream } from './streams.ts';
 import { eventKind } from './trace.ts';
 
@@ -337,7 +337,7 @@ export class SimulatedProcess {
         freeBytes: () => (isAlive() ? disk.freeBytes() : 0),
       },
       entropy: { word: () => (isAlive() ? entropyStream.word() : 0) },
-      scripts: { engine: luaEngine(), log() {} },
+      scripts: SIMULATED_SCRIPTS,
       access: {
         ...NO_ACCESS,
         checkPasswords: (job) => {

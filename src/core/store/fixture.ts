@@ -14,7 +14,6 @@ import type {
   StoreId,
   Term,
 } from '../../base/units.ts';
-import { luaEngine } from '../../lua/index.ts';
 import { encodeCommand } from '../command.ts';
 import { ENTRY_KIND, type EntryKind, encodeEntry } from '../entry.ts';
 import { encodeConfiguration } from '../members.ts';
@@ -54,6 +53,12 @@ export const SETTINGS: Settings = {
   tableSeed: '0123456789abcdef',
 };
 
+function noScripts(): never {
+  throw new Error('a test of scripts must pass `scripts`');
+}
+
+const NO_ENGINE = { compile: noScripts, run: noScripts, fuelUsed: 0, localFuel: 0 };
+
 const CONFIG: StoreConfig = {
   group: GROUP,
   allocate: (bytes) => new Uint8Array(bytes),
@@ -61,7 +66,7 @@ const CONFIG: StoreConfig = {
   regionBytes: 64 * 1024,
   expiredPerEntryMax: 4,
   preimageBytesMax: 1024 * 1024,
-  scripts: { engine: luaEngine(), ran() {}, log() {} },
+  scripts: { engine: NO_ENGINE, ringOf: noScripts, ran() {}, log() {} },
 };
 
 export type Command = Parameters<typeof encodeCommand>[0];

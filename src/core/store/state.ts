@@ -46,12 +46,17 @@ export interface StoreConfig {
   readonly scripts: ScriptServices;
 }
 
-/** Only the engine affects a result. */
+/** Only the engine and the ring affect a result. */
 export interface ScriptServices {
   readonly engine: ScriptEngine;
+  ringOf(groupCount: number): KeyOwners;
   /** The script of these words has cost this much work. `isLogged`: in an entry. */
   ran(args: Arguments, work: number, isLogged: boolean): void;
   log(level: number, line: string, isLogged: boolean): void;
+}
+
+export interface KeyOwners {
+  ownerOf(bytes: Uint8Array, from: number, to: number): number;
 }
 
 export const STORE_DEFAULTS = {

@@ -2,6 +2,7 @@
 import { type GroupId, type LogIndex, ZERO_INDEX } from '../../base/units.ts';
 import { hashes } from '../../core/hashes/step.ts';
 import { raft } from '../../core/raft/step.ts';
+import { buildRing } from '../../core/router/ring.ts';
 import { newSnapshotsOut } from '../../core/snapshots/out.ts';
 import { defaultSnapshotsConfig, type SnapshotsState } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
@@ -29,6 +30,7 @@ function scriptServices(node: NodeState, id: GroupId): ScriptServices {
   const { scripts } = node.ports;
   return {
     engine: scripts.engine,
+    ringOf: buildRing,
     ran: (args, work, isLogged) => node.scriptCosts.ran(args, work, isLogged),
     log(level, line, isLogged) {
       const group = findGroup(node, id);

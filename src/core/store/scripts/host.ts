@@ -14,11 +14,10 @@ import { failureText } from '../../commands/failures.ts';
 import { COMMAND, hasFlag, someKey } from '../../commands/row.ts';
 import { hasLongKey } from '../../commands/table.ts';
 import type { RespWriter } from '../../commands/writer.ts';
-import { buildRing, type Ring } from '../../router/ring.ts';
 import { ABORT_SCRIPT, type ScriptHost } from '../../script-engine.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { VALUE_BYTES_MAX } from '../../types.ts';
-import type { StoreState } from '../state.ts';
+import type { KeyOwners, StoreState } from '../state.ts';
 import { RUN } from '../transactions/progress.ts';
 import { beginSteps, runSteps } from '../transactions/run.ts';
 import { type Callable, findCallable, UNKNOWN } from './callable.ts';
@@ -37,7 +36,7 @@ export class Host implements ScriptHost {
   readonly #words = new Arena();
   readonly #args = new Arguments();
   #wordBytes = 0;
-  #ring: Ring | null = null;
+  #ring: KeyOwners | null = null;
 
   constructor(state: StoreState) {
     this.#state = state;
@@ -100,7 +99,7 @@ export class Host implements ScriptHost {
 
   #staysInGroup(command: Callable, words: Arguments): boolean {
     const { settings, config } = this.#state;
-    this.#ring ??= buildRing(settings!.groupCount);
+    this.#ring ??= config.scripts.ringOf(settings!.groupCount);
     const ring = this.#ring;
     const isForeign = ({ source, at, bytes }: Arguments, word: number): boolean =>
       ring.ownerOf(source, at[word]!, at[word]! + bytes[word]!) !== config.group;

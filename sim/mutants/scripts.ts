@@ -1,0 +1,60 @@
+/** Bugs of scripts. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'LUA1',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'a script runs in the heap that its last run has left, without a restore of the image',
+    edits: [
+      {
+        file: 'src/lua/engine.ts',
+        find: 'machine.restore(image)',
+        replace: 'machine.restore(image.left ?? image)',
+      },
+      {
+        file: 'src/lua/engine.ts',
+        find: 'return sandbox.call(run, host, out);',
+        replace: `const outcome = sandbox.call(run, host, out);
+          image.left = machine.capture();
+          return outcome;`,
+      },
+      {
+        file: 'src/lua/sandbox.ts',
+        find: 'const status = lua.protectedCall(0, 1, HANDLER);',
+        replace: `lua.c.lua_settop(lua.state, 2);
+          lua.pushCopy(2);
+          const status = lua.protectedCall(0, 1, HANDLER);`,
+      },
+    ],
+  },
+  {
+    id: 'LUA2',
+    tier: 2,
+    violates: ['SMS', 'LIN'],
+    note: 'a script that runs out of fuel keeps its writes',
+    edits: [
+      {
+        file: 'src/core/store/scripts/runner.ts',
+        find: 'this.stop = RUN.OUT_OF_FUEL;',
+        replace: "out.error('ERR too slow');",
+      },
+    ],
+  },
+  {
+    id: 'LUA3',
+    tier: 2,
+    violates: ['SMS'],
+    note: "apply ignores the rights of a script's caller",
+    edits: [
+      {
+        file: 'src/core/store/scripts/runner.ts',
+        find: 'host.rights = this.#context.list.rights;',
+        replace: '',
+      },
+    ],
+  },
+];
+
+export const SCRIPT_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -1,0 +1,18 @@
+/** The engine of simulated nodes. All share this thread's, whose cache depends on earlier runs. */
+import type { ScriptEngine } from '../../src/core/script-engine.ts';
+import { luaEngine } from '../../src/lua/index.ts';
+import type { ScriptsPort } from '../../src/ports/scripts.ts';
+
+const shared = luaEngine();
+
+/** Compiling costs nothing here, so the cache cannot change where a turn ends. */
+const engine: ScriptEngine = {
+  compile: (script) => shared.compile(script),
+  run: (run, host, out) => shared.run(run, host, out),
+  get fuelUsed() {
+    return shared.fuelUsed;
+  },
+  localFuel: 0,
+};
+
+export const SIMULATED_SCRIPTS: ScriptsPort = { engine, log() {} };

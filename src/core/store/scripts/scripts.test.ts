@@ -1,0 +1,193 @@
+/** What the reference store does not model: limits, eviction, and the cost of commands. */
+import { describe, expect, test } from 'vitest';
+import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
+import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { COMMAND_FLAG } from '../../command.ts';
+import { encodeCommandList } from '../../commands/list.ts';
+import { buildRing } from '../../router/ring.ts';
+import type { ScriptEngine } from '../../script-engine.ts';
+import { OPERATION, type Settings, STATUS } from '../../types.ts';
+import { checkWholeStore } from '../check.ts';
+import { type Command, commandsEntry, Replica, type Row, rowsOf } from '../fixture.ts';
+import { contentDigest, logicalBytes } from '../state.ts';
+import { store } from '../step.ts';
+import { QUEUE_PLACES, SCRIPTS_BYTES_RESERVED } from './library.ts';
+import { BUDGETS_PER_REQUEST } from './runner.ts';
+
+const { engine } = SIMULATED_SCRIPTS;
+const configOf = (own: ScriptEngine) => ({
+  regionBytes: 16 * 1024 * 1024,
+  scripts: { engine: own, ringOf: buildRing, ran() {}, log() {} },
+});
+const CONFIG = configOf(engine);
+
+const formed = (settings: Partial<Settings> = {}): Replica =>
+  Replica.formed({ scriptBudget: 200_000, ...settings }, CONFIG);
+
+const call = (...commands: string[][]): Command => ({
+  operation: OPERATION.COMMANDS,
+  value: encodeCommandList(commands.map((words) => ({ words, protocol: 2 }))),
+});
+
+const evalOf = (source: string, ...words: string[]): string[] => ['EVAL', source, '0', ...words];
+const repliesOf = ({ value }: Row): string => value.slice(12).replaceAll('\r\n', ' ').trimEnd();
+const run = (replica: Replica, ...commands: string[][]): string =>
+  repliesOf(replica.one(call(...commands)));
+
+const SET = "redis.call('set', 'k', 'v')";
+
+describe('a script that exceeds a limit', () => {
+  test.each([
+    ['a loop', 'while true do end', STATUS.SCRIPT_WORK_LIMIT],
+    ['commands', "while true do redis.pcall('get', 'k') end", STATUS.SCRIPT_WORK_LIMIT],
+    ['a listing', "redis.pcall('keys', '*')", STATUS.SCRIPT_WORK_LIMIT],
+    ['LCS', "redis.pcall('lcs', 'long', 'long')", STATUS.SCRIPT_WORK_LIMIT],
+    ['depth', 'local function f() pcall(f) end f()', STATUS.SCRIPT_MEMORY_LIMIT],
+  ])('by %s undoes its whole request, and the next one runs', (_, rest, status) => {
+    const replica = formed();
+    const keys = Array.from({ length: 1_000 }, (_, n) => [`key${n}`, '1']);
+    run(replica, ['MSET', 'long', 'x'.repeat(2_000), ...keys.flat()]);
+    const before = contentDigest(replica.state);
+    const result = replica.one(
+      call(['SET', 'a', '1'], evalOf(`${SET} ${rest}`), ['SET', 'b', '1']),
+    );
+    expect(result).toEqual({ status, revision: 0, value: '' });
+    expect(contentDigest(replica.state)).toEqual(before);
+    expect(run(replica, ['DBSIZE'], evalOf("return redis.call('get', 'key7')"))).toBe(':1001 $1 1');
+  });
+
+  test('by the words that it sends gets TRANSACTION_TOO_LARGE', () => {
+    const source = "for n = 1, 17 do redis.call('set', n, ARGV[1]) end";
+    const result = formed({ scriptBudget: 100_000_000 }).one(
+      call(evalOf(source, 'x'.repeat(2 ** 20))),
+    );
+    expect(result.status).toBe(STATUS.TRANSACTION_TOO_LARGE);
+  });
+
+  test('may be one of many that each stay within the budget', () => {
+    const replica = formed();
+    const long = evalOf('for n = 1, 120000 do end');
+    expect(replica.one(call(...Array(BUDGETS_PER_REQUEST).fill(long))).status).toBe(STATUS.VALUE);
+    const many = call(...Array(2 * BUDGETS_PER_REQUEST).fill(long));
+    expect(replica.one(many).status).toBe(STATUS.SCRIPT_WORK_LIMIT);
+  });
+});
+
+test('apply pauses between scripts and never inside one, with the same results', () => {
+  const [whole, sliced] = [formed(), formed()];
+  const listing = evalOf(`${SET} return {#redis.call('keys', '*'), math.random(1e9)}`);
+  const mset = ['MSET', ...Array.from({ length: 200 }, (_, n) => `${n}`)];
+  const commands = [
+    call(mset),
+    call(listing, listing),
+    call(evalOf('while true do end')),
+    call(listing),
+  ];
+  const entry = commandsEntry(2, 5, commands);
+  const { state, out } = sliced;
+  state.budget.limit = 1;
+  sliced.step({ kind: 'apply', entry, reads: null });
+  let most = 0;
+  while (state.paused !== null) {
+    state.budget.spent = 0;
+    store.step(state, { kind: 'resume' }, 0 as never, out);
+    most = Math.max(most, state.budget.spent);
+  }
+  const results = whole.apply(entry);
+  expect(rowsOf(out.writes)).toEqual(results);
+  expect(most).toBeLessThan(410_000);
+  const randoms = [results[1]!, results[3]!].flatMap((it) => repliesOf(it).match(/:101 :\d+/g));
+  expect(new Set(randoms).size).toBe(3);
+});
+
+// A change of these numbers changes which scripts exceed their budget, so it needs a new level.
+test('commands cost the same fuel on a replica that was restored', () => {
+  const replica = formed();
+  run(replica, ['MSET', 'a', '1', 'large', 'x'.repeat(40_000)], ['SET', 'e', '1', 'PX', '500']);
+  run(replica, ['APPEND', 'large', 'y']);
+  const lines = ['get a', 'set b 1 px 9', 'setbit large 9 1', 'get large', 'scan 0', 'dbsize'];
+  const fuelOf = (each: Replica): number[] =>
+    [...lines, 'incrbyfloat a 0.5', 'copy large c', 'flushall'].map((line) => {
+      each.one(call(evalOf('redis.call(unpack(ARGV))', ...line.split(' '))));
+      return engine.fuelUsed;
+    });
+  const restored = fuelOf(replica.restored(CONFIG));
+  expect(fuelOf(replica)).toEqual(restored);
+  expect(restored).toMatchInlineSnapshot(`
+    [
+      1283,
+      1512,
+      1101,
+      51543,
+      2925,
+      1314,
+      1474,
+      1313,
+      1277,
+    ]
+  `);
+});
+
+test('a script gets errors for the commands that it cannot call', () => {
+  const replica = formed();
+  const ask = (line: string) =>
+    run(replica, evalOf('return redis.pcall(unpack(ARGV))', ...line.split(' ')));
+  expect(ask('nonsense')).toBe('-ERR Unknown Redis command called from script');
+  expect(ask('get')).toBe('-ERR Wrong number of args calling Redis command from script');
+  for (const line of ['multi', 'eval 1 0', 'script flush', 'acl deluser x', 'client id']) {
+    expect(ask(line)).toBe('-ERR This Redis command is not allowed from script');
+  }
+  expect(['ping', 'echo hi', 'select 16', `get ${'k'.repeat(65_537)}`].map(ask)).toEqual([
+    '+PONG',
+    '$2 hi',
+    '-ERR DB index is out of range',
+    expect.stringContaining('KEY_TOO_LARGE'),
+  ]);
+});
+
+describe('loaded scripts', () => {
+  /** Compiling 20,000 scripts would take seconds. */
+  const accepting: ScriptEngine = {
+    compile: () => null,
+    run(_run, _host, out) {
+      out.integer(1);
+      return 0;
+    },
+    fuelUsed: 0,
+    localFuel: 0,
+  };
+  const exist = (replica: Replica, ...sources: string[]): string =>
+    run(replica, ['SCRIPT', 'EXISTS', ...sources.map(shaOf)]).slice(3);
+
+  test('are evicted oldest first, unless they are pinned or in use', () => {
+    let replica = Replica.formed({}, configOf(accepting));
+    run(replica, ['SCRIPT', 'LOAD', 'pinned'], evalOf('used'), evalOf('idle'), evalOf('late'));
+    run(replica, ['SCRIPT', 'LOAD', 'late'], ['FLUSHALL']);
+    for (let from = 0; from < QUEUE_PLACES; from += 1_000) {
+      expect(exist(replica, 'idle')).toBe(':1');
+      run(replica, ...Array.from({ length: 1_000 }, (_, n) => evalOf(`${from + n}`)));
+      expect(run(replica, ['EVALSHA', shaOf('used'), '0'])).toBe(':1');
+      if (from === 3_000) replica = replica.restored(configOf(accepting));
+    }
+    expect(exist(replica, 'pinned', 'late', 'used', 'idle', '0', '2')).toBe(':1 :1 :1 :0 :0 :1');
+    checkWholeStore(replica.state);
+    run(replica, ['SCRIPT', 'FLUSH']);
+    expect(logicalBytes(replica.state)).toBe(0);
+  });
+
+  test.each([
+    ['quota', 1, 0],
+    ['disk', 2 ** 30, COMMAND_FLAG.NO_GROWTH],
+  ])('have a reserve on a full %s, and then replace each other', (_, quotaBytes, flags) => {
+    const replica = Replica.formed({ quotaBytes }, configOf(accepting));
+    const send = (words: string[]): string => repliesOf(replica.one({ ...call(words), flags }));
+    const [a, b, c, d] = [...'abcd'].map((it) => it.repeat(0.4 * SCRIPTS_BYTES_RESERVED));
+    expect([a, b].map((it) => send(evalOf(it!)))).toEqual([':1', ':1']);
+    expect(send(['SCRIPT', 'LOAD', c!])).toBe(`$40 ${shaOf(c!)}`);
+    expect(exist(replica, a!, b!, c!)).toBe(':0 :1 :1');
+    send(['SCRIPT', 'LOAD', b!]);
+    expect(send(['SCRIPT', 'LOAD', d!])).toMatch(/^-OOM /);
+    expect(send(evalOf(d!))).toBe(':1');
+    expect(exist(replica, b!, c!, d!)).toBe(':1 :1 :0');
+  });
+});

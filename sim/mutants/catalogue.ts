@@ -9,6 +9,7 @@ import { PUBSUB_MUTANTS } from './pubsub.ts';
 import { REDIS_MUTANTS } from './redis.ts';
 import { REPAIR_MUTANTS } from './repair.ts';
 import { REPLICATION_MUTANTS } from './replication.ts';
+import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
 import { WAL_MUTANTS } from './wal.ts';
@@ -22,6 +23,7 @@ const BUGS: readonly Mutant[] = [
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
   ...PUBSUB_MUTANTS,
+  ...SCRIPT_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

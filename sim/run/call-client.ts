@@ -19,6 +19,7 @@ import { CheckedKeys, checkRefusalOf } from './checked-keys.ts';
 import { ClientSession } from './client-session.ts';
 import { type Attempt, type ClientOptions, Pipeline, type Refusal } from './pipeline.ts';
 import { type DrawnCall, drawCall, encodeCall, nameOf } from './random-calls.ts';
+import { scriptMixOf } from './random-scripts.ts';
 import { checkRefusal } from './reply-checks.ts';
 import { Retries } from './retries.ts';
 
@@ -119,7 +120,7 @@ export class CallClient {
       revisions: this.#revisions,
       mayFlush,
       isOneGroup,
-      scriptPermille: 0,
+      scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);
     const name = this.#keys.drawUnique(prefix);
@@ -146,6 +147,9 @@ export class CallClient {
     this.served++;
     this.#options.cluster.probes.sometimes('call-retried', call.isUncertain);
     const { conditions, commands } = call.drawn;
+    const { probes } = this.#options.cluster;
+    probes.sometimes('script-missing', answer.value!.includes('-NOSCRIPT'));
+    probes.sometimes('script-across-groups', answer.value!.includes('a non local key'));
     if (answer.status === STATUS.CONDITION_FAILED) {
       const { database, key } = conditions[answer.value!.charCodeAt(3)]!;
       this.#revisions.set(nameOf(database, key), answer.revision);
@@ -159,6 +163,7 @@ export class CallClient {
   #refused(call: Call, refusal: Refusal, answer: Answer | null): void {
     const { hasSeveralGroups } = call;
     checkRefusalOf({ level: COMMANDS_LEVEL, hasSeveralGroups }, refusal, this.#options.cluster);
+    this.#options.cluster.probes.sometimes('script-stopped', refusal.code === 'SCRIPT_WORK_LIMIT');
     if (refusal.code === 'SESSION_EXPIRED') this.#session.expired(call.view.session);
     if (answer === null) this.#failed(call, refusal.code, refusal.outcome !== 'not-applied');
     else {

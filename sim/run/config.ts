@@ -3,13 +3,14 @@
  * The nodes' limits are small, so that runs reach them.
  */
 import { groupId, type NodeId, nodeId } from '../../src/base/units.ts';
-import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import { COMMANDS_LEVEL, DEFAULT_SETTINGS } from '../../src/core/settings.ts';
 import type { Durability } from '../../src/core/types.ts';
 import { WAL_SIZES } from '../../src/core/wal/state.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../../src/node/config.ts';
 import { calmWorldConfig, drawWorldConfig, type WorldConfig } from '../world/config.ts';
 import type { Stream, Streams } from '../world/streams.ts';
 import { isOldSeed } from './old-seeds.ts';
+import { SCRIPT_BUDGETS } from './random-scripts.ts';
 import { NEMESIS_FAULT_KINDS, type NemesisFaultKind, type Schedule } from './schedule.ts';
 import { uniformWorld } from './uniform-world.ts';
 
@@ -196,7 +197,9 @@ function drawNode(stream: Stream, groupCount: number): NodeKnobs {
   };
   const quotaBytes = stream.pick([...QUOTAS_BYTES, ...DEFAULT_QUOTAS]);
   const limits = drawSessionLimits(stream);
-  return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits } };
+  const scriptBudget =
+    limits.featureLevel < COMMANDS_LEVEL ? {} : { scriptBudget: SCRIPT_BUDGETS[0] };
+  return { ...knobs, settings: { ...knobs.settings, quotaBytes, ...limits, ...scriptBudget } };
 }
 
 const LARGE_VALUE_BYTES = 40_000;

@@ -14,6 +14,7 @@ import { EXPIRY, TX } from '../../src/core/transaction.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { OPERATION } from '../../src/core/types.ts';
 import type { Group } from '../../src/node/group.ts';
+import { RIGHTS } from '../check/reference/scripts/family.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import { drawDatabase } from './checked-keys.ts';
@@ -21,6 +22,7 @@ import type { Cluster } from './cluster.ts';
 import { collidingKeys } from './colliding-keys.ts';
 import { newestLeader } from './membership.ts';
 import { drawCall, encodeCall } from './random-calls.ts';
+import { NO_SCRIPTS, scriptMixOf } from './random-scripts.ts';
 import { drawSettings } from './random-settings.ts';
 import { drawTransaction } from './random-transactions.ts';
 import { encodeSteps } from './raw-commands.ts';
@@ -196,13 +198,21 @@ export class EdgeCaseCommands {
     return payload;
   }
 
-  /** The same for commands as words. */
+  /** The same for commands as words. Scripts run under restricted rights, on the clients' keys. */
   #drawCommands(wall: number): Uint8Array {
     const stream = this.#stream;
-    const setting = { prefix: 'u', wall, revisions: new Map(), mayFlush: false, isOneGroup: true };
-    const payload = encodeCall(
-      drawCall(stream, { ...setting, scriptPermille: 0 }, stream.permille(800)),
-    );
+    const common = { wall, revisions: new Map(), mayFlush: false, isOneGroup: true };
+    const scripts = scriptMixOf(this.#cluster.config.node.settings);
+    if (stream.permille(scripts.permille)) {
+      const drawn = drawCall(
+        stream,
+        { ...common, prefix: '{a}', scripts: { ...scripts, permille: 900 } },
+        true,
+      );
+      return encodeCall(drawn, stream.pick([...RIGHTS.keys()]));
+    }
+    const setting = { ...common, prefix: 'u', scripts: NO_SCRIPTS };
+    const payload = encodeCall(drawCall(stream, setting, stream.permille(800)));
     // The counts, the rights, and the first kind or protocol and its padding.
     if (stream.permille(100)) payload[stream.pick([3, 7, 11, 13, 15])] = stream.below(5);
     return payload;

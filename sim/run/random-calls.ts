@@ -4,7 +4,7 @@ import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
 import { drawDatabase } from './checked-keys.ts';
-import { drawScriptCommand } from './random-scripts.ts';
+import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
 
 /** One line for each command. A word in lower case stands for one of its CHOICES. */
@@ -121,8 +121,7 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly mayFlush: boolean;
   /** With several groups, a node refuses the commands on all keys. */
   readonly isOneGroup: boolean;
-  /** The share of the commands that are about scripts. */
-  readonly scriptPermille: number;
+  readonly scripts: ScriptMix;
 }
 
 interface Condition {
@@ -166,8 +165,9 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
       while (!isAllowed(stream, own, template, database));
       return expand(stream, own, template);
     };
-    const words = stream.permille(setting.scriptPermille)
+    const words = stream.permille(setting.scripts.permille)
       ? drawScriptCommand(stream, {
+          hasRunaways: setting.scripts.hasRunaways,
           isWrite,
           isOneGroup: setting.isOneGroup,
           expand: (template) => expand(stream, setting, template),

@@ -1,4 +1,6 @@
 /** Draws the commands about scripts. The scripts are those that the reference store knows. */
+import { DEFAULT_SETTINGS } from '../../src/core/settings.ts';
+import type { Settings } from '../../src/core/types.ts';
 import { FAMILY } from '../check/reference/scripts/family.ts';
 import { shaOf } from '../check/reference/scripts/rows.ts';
 import type { Stream } from '../world/streams.ts';
@@ -29,7 +31,25 @@ const RUNAWAY_PERMILLE = 200;
 const USUAL: readonly Name[] = ['call', 'call', 'call', 'pcall', 'trace'];
 const SHAS = new Map(NAMES.map((name) => [name, shaOf(FAMILY[name].source)]));
 
+/** Small, so that a runaway script ends soon. */
+export const SCRIPT_BUDGETS = [100_000, 200_000] as const;
+
+export interface ScriptMix {
+  /** The share of the commands that are about scripts. */
+  readonly permille: number;
+  readonly hasRunaways: boolean;
+}
+
+export const NO_SCRIPTS: ScriptMix = { permille: 0, hasRunaways: false };
+
+/** Loaded scripts alone would fill the smallest quotas, for the rest of the run. */
+export function scriptMixOf(first: Pick<Settings, 'quotaBytes' | 'scriptBudget'>): ScriptMix {
+  if (first.quotaBytes < DEFAULT_SETTINGS.quotaBytes) return NO_SCRIPTS;
+  return { permille: 250, hasRunaways: first.scriptBudget <= Math.max(...SCRIPT_BUDGETS) };
+}
+
 export interface ScriptSetting {
+  readonly hasRunaways: boolean;
   readonly isWrite: boolean;
   /** With several groups, a node may turn EVALSHA into EVAL, which no checker of reads can foresee. */
   readonly isOneGroup: boolean;
@@ -50,7 +70,7 @@ export function drawScriptCommand(stream: Stream, setting: ScriptSetting): strin
   if (setting.isWrite && kind < 15) return ['SCRIPT', 'LOAD', source];
   if (setting.isWrite && kind < 17) return ['SCRIPT', 'FLUSH', ...setting.expand('flushing')];
   const words = WORDS[name].split(' ').flatMap((word) => {
-    return word === 'command' ? setting.command() : setting.expand(word);
+    return word === 'command' ? cheapCommand(setting) : setting.expand(word);
   });
   if (stream.permille(30)) words[0] = stream.pick(['-1', '99', '?']);
   const isReadOnly = !setting.isWrite || stream.permille(100);
@@ -59,6 +79,14 @@ export function drawScriptCommand(stream: Stream, setting: ScriptSetting): strin
   return [command, isBySha ? sha : source, ...words];
 }
 
-function isAllowed(stream: Stream, { isWrite }: ScriptSetting, name: Name): boolean {
-  return !RUNAWAYS.includes(name) || (isWrite && stream.permille(RUNAWAY_PERMILLE));
+/** The reference counts no fuel, so a command must not come near a budget. */
+function cheapCommand(setting: ScriptSetting): string[] {
+  for (;;) {
+    const words = setting.command();
+    if (!['KEYS', 'SCAN', 'LCS', 'INCRBYFLOAT'].includes(words[0]!)) return words;
+  }
+}
+
+function isAllowed(stream: Stream, { isWrite, hasRunaways }: ScriptSetting, name: Name): boolean {
+  return !RUNAWAYS.includes(name) || (hasRunaways && isWrite && stream.permille(RUNAWAY_PERMILLE));
 }

@@ -15,13 +15,12 @@ import {
 } from '../../src/core/settings.ts';
 import type { Settings } from '../../src/core/types.ts';
 import type { Stream } from '../world/streams.ts';
+import { SCRIPT_BUDGETS } from './random-scripts.ts';
 
 type First = Omit<Settings, 'clusterId' | 'tableSeed'>;
 
 const NAMES = Object.keys(SETTING_FIELD) as readonly SettingName[];
 const MALFORMED_PERMILLE = 150;
-/** Small, so that a runaway script ends soon. */
-export const SCRIPT_BUDGETS = [100_000, 200_000];
 
 /** The value of a SETTINGS command. `first` holds the cluster's initial settings. */
 export function drawSettings(stream: Stream, first: First): Uint8Array {

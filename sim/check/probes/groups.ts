@@ -16,6 +16,7 @@ import {
 import { FEATURE_LEVEL_MAX } from '../../../src/core/settings.ts';
 import { earliestDeadline } from '../../../src/core/store/state.ts';
 import type { Settings } from '../../../src/core/types.ts';
+import { SCRIPTS } from '../../../src/core/types.ts';
 import type { ForwardStream } from '../../../src/node/forwarding/follower.ts';
 import { isAwaitingOutcomes } from '../../../src/node/forwarding/outcomes.ts';
 import type { Group } from '../../../src/node/group.ts';
@@ -224,6 +225,8 @@ function observeState(group: Group, seen: GroupSeen, context: ProbeContext): voi
   }
   if (group.install.lastIndex !== seen.installedIndex) {
     probes.sometimes('snapshot-installed', true);
+    const scripts = group.store.tables.find(({ database }) => database === SCRIPTS);
+    probes.sometimes('scripts-installed', (scripts?.keys ?? 0) > 0);
     seen.installedIndex = group.install.lastIndex;
     context.restored(group);
   }

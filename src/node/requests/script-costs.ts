@@ -26,6 +26,8 @@ const LONG_WORK = 2 * 1024 * 1024;
 /** Rule 3 adds at most this many timeouts. */
 const TIMEOUTS_ADDED_MAX = 24;
 
+type Config = Pick<NodeConfig, 'limits' | 'requestTimeoutMs'>;
+
 function nameOf({ source, at, bytes }: Arguments): number {
   return crc32c(source, at[1]!, at[1]! + Math.min(bytes[1]!, NAME_BYTES_MAX)) >>> 2;
 }
@@ -33,14 +35,14 @@ function nameOf({ source, at, bytes }: Arguments): number {
 export class ScriptCosts {
   /** What rule 3 adds now. */
   #addedMs = 0;
-  readonly #config: NodeConfig;
+  readonly #config: Config;
   readonly #known = new Map<number, number>();
   #now = 0;
   #waryUntil = 0;
   #hasRunLong = false;
   #ranLongAt = 0;
 
-  constructor(config: NodeConfig) {
+  constructor(config: Config) {
     this.#config = config;
   }
 

@@ -6,6 +6,7 @@ import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
 import { ROWS } from '../../../../sim/check/reference/words/table.ts';
 import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
 import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
+import { NO_SCRIPTS } from '../../../../sim/run/random-scripts.ts';
 import { drawTransaction } from '../../../../sim/run/random-transactions.ts';
 import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
@@ -96,7 +97,7 @@ test.each([1_500, SETTINGS.quotaBytes])('commands under a quota of %d bytes', (q
       revisions: new Map(),
       mayFlush: true,
       isOneGroup: true,
-      scriptPermille: 0,
+      scripts: NO_SCRIPTS,
     };
     const value = encodeCall(drawCall(stream, setting, isWrite));
     if (stream.permille(100)) value[stream.below(value.length)] = stream.pick([0, 1, 2, 16, 255]);
@@ -142,7 +143,11 @@ test.each([
     const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
     const isWrite = stream.permille(800);
     const setting = { prefix, wall, revisions: new Map(), mayFlush: true, isOneGroup };
-    const drawn = drawCall(stream, { ...setting, scriptPermille: 700 }, isWrite);
+    const drawn = drawCall(
+      stream,
+      { ...setting, scripts: { permille: 700, hasRunaways: true } },
+      isWrite,
+    );
     const value = encodeCall(drawn, stream.pick(['', '', '', ...RIGHTS.keys()]));
     const text = textOf(value);
     const write = { operation: OPERATION.COMMANDS, flags: stream.permille(100) ? NO_GROWTH : 0 };

@@ -26,8 +26,8 @@ const WORDS: Readonly<Record<Name, string>> = {
 
 const NAMES = Object.keys(WORDS) as Name[];
 const RUNAWAYS: readonly Name[] = ['loop', 'protectedLoop', 'commandLoop'];
-/** A runaway script costs as much as hundreds of other commands. */
-const RUNAWAY_PERMILLE = 200;
+/** A runaway script undoes the other commands of its call. */
+const RUNAWAY_PERMILLE = 500;
 const USUAL: readonly Name[] = ['call', 'call', 'call', 'pcall', 'trace'];
 const SHAS = new Map(NAMES.map((name) => [name, shaOf(FAMILY[name].source)]));
 
@@ -45,7 +45,7 @@ export const NO_SCRIPTS: ScriptMix = { permille: 0, hasRunaways: false };
 /** Loaded scripts alone would fill the smallest quotas, for the rest of the run. */
 export function scriptMixOf(first: Pick<Settings, 'quotaBytes' | 'scriptBudget'>): ScriptMix {
   if (first.quotaBytes < DEFAULT_SETTINGS.quotaBytes) return NO_SCRIPTS;
-  return { permille: 250, hasRunaways: first.scriptBudget <= Math.max(...SCRIPT_BUDGETS) };
+  return { permille: 350, hasRunaways: first.scriptBudget <= Math.max(...SCRIPT_BUDGETS) };
 }
 
 export interface ScriptSetting {

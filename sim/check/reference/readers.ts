@@ -23,6 +23,7 @@ import { OPERATION, STATUS } from '../../../src/core/types.ts';
 import { violate } from '../online/violate.ts';
 import { bytesOf, textIn } from './commands.ts';
 import type { StoredKey } from './key-space.ts';
+import { DATABASES } from './key-space.ts';
 import type { ReferenceStore } from './store.ts';
 
 /** These limits keep the check cheaper than the run. */
@@ -37,7 +38,7 @@ const EVERY_KEY = bytesOf('*');
 
 /** Checks one database that has keys. The applied index selects it. */
 export function checkReaders(state: StoreState, reference: ReferenceStore): void {
-  const { databases } = reference.keys;
+  const databases = reference.keys.databases.slice(0, DATABASES);
   const used = [...databases.keys()].filter((database) => databases[database]!.size > 0);
   const database = used[(state.appliedIndex >>> 1) % used.length] ?? 0;
   const keys = databases[database]!;

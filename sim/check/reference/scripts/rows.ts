@@ -39,8 +39,9 @@ const FREEING = [
 
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 
-/** The workloads' keys start with a tag, and no other word does. */
-const isKey = (word: string): boolean => /^\{[a-z]\}/.test(word);
+/** The workloads' keys and channels start with a tag, and no other word does. */
+const keysIn = (words: readonly string[]): string[] =>
+  words[0]!.endsWith('PUBLISH') ? [] : words.filter((word) => /^\{[a-z]\}/.test(word));
 
 function compiled(source: string): Known {
   const known = BY_SOURCE.get(source);
@@ -50,11 +51,14 @@ function compiled(source: string): Known {
 }
 
 function checkAllowed(draft: Draft, { name, isWrite }: Found, words: readonly string[]): void {
-  const keys = words.filter(isKey);
+  const keys = keysIn(words);
   const isOnAll = ON_ALL_KEYS.includes(name);
   const forbidden = RIGHTS.get(draft.request.rights);
   if (forbidden === 'writes' && isWrite) {
     fail(`ACL failure in script: No permissions to run the '${name.toLowerCase()}' command`);
+  }
+  if (forbidden === 'keys' && name.endsWith('PUBLISH')) {
+    fail('ACL failure in script: No permissions to access a channel');
   }
   const isListing = isOnAll && name !== 'DBSIZE';
   if (forbidden === 'keys' && (isListing || keys.some((key) => !/^\{[ak]\}[01]$/.test(key)))) {
@@ -82,7 +86,7 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     const found = find(words);
     checkAllowed(draft, found, words);
     if (isReadOnly && found.isWrite) fail('Write commands are not allowed from read-only scripts.');
-    const isForeign = words.some((word) => isKey(word) && !draft.owns(word));
+    const isForeign = keysIn(words).some((key) => !draft.owns(key));
     if (isForeign || (draft.isSplit && ON_ALL_KEYS.includes(found.name))) {
       fail('Script attempted to access a non local key in a cluster node');
     }

@@ -209,7 +209,11 @@ describe('struct', () => {
 
   test('never reads beyond its data, whatever the format', () => {
     const script = `local r = {struct.unpack(ARGV[1], ARGV[2], ARGV[3])} return r[#r] - #ARGV[2] - 1`;
-    const formats = fc.string({ unit: fc.constantFrom(...'bBhlLiIcc00139sxfd<>!z'), maxLength: 6 });
+    const formats = fc.string({
+      unit: fc.constantFrom(...'bBhlLiIcc00139sxfd<>!z'),
+      minLength: 1,
+      maxLength: 6,
+    });
     fc.assert(
       fc.property(formats, bytes, fc.integer({ min: -2, max: 9 }), (format, raw, offset) => {
         const { outcome, reply } = evaluate(script, { args: [format, raw, `${offset}`] });

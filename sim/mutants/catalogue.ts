@@ -1,4 +1,5 @@
 /** All mutants, by area. */
+import { ACCESS_MUTANTS } from './access.ts';
 import { BUDGET_MUTANTS } from './budget.ts';
 import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
@@ -22,6 +23,7 @@ const BUGS: readonly Mutant[] = [
   ...CLIENT_MUTANTS,
   ...REDIS_MUTANTS,
   ...BUDGET_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...WAL_MUTANTS,

@@ -43,6 +43,7 @@ import { Removals } from './removals.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
 import { type Stall, whyStalled } from './stall.ts';
 import { TransactionClient } from './transaction-client.ts';
+import { UserClients } from './user-clients.ts';
 
 export interface RunResult {
   readonly seed: string;
@@ -127,6 +128,7 @@ class Run {
   readonly #bursts: Bursts;
   readonly #heavy: HeavyClients;
   readonly #pubsub: PubSubClients;
+  readonly #users: UserClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
   readonly #calls: CallClient;
@@ -161,6 +163,7 @@ class Run {
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     this.#pubsub = new PubSubClients(this.#scenario);
+    this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
       world,
@@ -256,6 +259,7 @@ class Run {
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
     this.#pubsub.start();
+    this.#users.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
     for (const client of this.#transactions) client.start(transactionMs);
@@ -303,6 +307,7 @@ class Run {
     this.#bursts.end();
     this.#heavy.end();
     this.#pubsub.end();
+    this.#users.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();
     world.calm();

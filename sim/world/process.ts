@@ -33,6 +33,7 @@ const WAKE_EVENT = eventKind('wake');
 const RESUME_EVENT = eventKind('resume');
 const PASSWORD_EVENT = eventKind('password');
 const PASSWORD_DELAY = { min: 100, spread: 100_000, max: 600_000 };
+const FAILED_LOGIN_US = 500_000;
 const POISON_BYTE = 0xdb;
 
 export interface ProcessOptions {
@@ -342,10 +343,12 @@ export class SimulatedProcess {
         ...NO_ACCESS,
         checkPasswords: (job) => {
           const { scheduler, timingStream } = this.options;
-          const event = { kind: 'passwords', connection: job.connection } as const;
-          const doneUs = scheduler.nowUs() + timingStream.delay(PASSWORD_DELAY);
+          const answer = answerTo(job);
+          const delayUs =
+            answer?.length === 0 ? FAILED_LOGIN_US : timingStream.delay(PASSWORD_DELAY);
+          const doneUs = scheduler.nowUs() + delayUs;
           scheduler.at(doneUs, PASSWORD_EVENT, node, () => {
-            if (isAlive()) this.accept({ ...event, answer: answerTo(job) });
+            if (isAlive()) this.accept({ kind: 'passwords', connection: job.connection, answer });
           });
         },
       },

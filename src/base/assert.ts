@@ -22,6 +22,7 @@ export const CHECKERS = [
   'client-oracle',
   'program-order',
   'sessions',
+  'access',
   'delivery',
   'linearizable',
   'queue-bound',

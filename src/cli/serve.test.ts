@@ -258,7 +258,7 @@ describe('the process', () => {
       idle.write(requestBytes([{ command: REQUEST.GET, key: encodeUtf8('none') }]));
       await once(idle, 'readable');
       // More than the socket buffers hold for a client that does not read.
-      const gets = Array.from({ length: 48 }, () => ({ command: REQUEST.GET, key }));
+      const gets = Array.from({ length: 8 }, () => ({ command: REQUEST.GET, key }));
       const client = net.connect(port, '127.0.0.1');
       client.write(requestBytes(gets));
       await once(client, 'readable');

@@ -89,7 +89,7 @@ const withForce = (command: Command): Command =>
 
 function userName(text: string): string {
   if (isUserName(text)) return text;
-  throw new InvalidArgumentError('Expected up to 128 letters, digits and _ - . @ : + = , /');
+  throw new InvalidArgumentError('Expected up to 128 letters, digits and _ - . @ + = , /');
 }
 
 const setting = (password: string | null): string[] =>

@@ -8,6 +8,7 @@ import { bytesOf } from './commands.ts';
 export const DATABASES = 16;
 /** The catalog and the loaded scripts follow the databases. */
 const TABLES = 18;
+export const CATALOG = 16;
 export const KEY_OVERHEAD = 64;
 export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */

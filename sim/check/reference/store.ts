@@ -15,7 +15,7 @@ import { type Answer, answer } from './answer.ts';
 import { commandListOf, mayWrite, runCommandList } from './command-list.ts';
 import { bytesOf, type TextCommand } from './commands.ts';
 import { Draft } from './draft.ts';
-import { KeySpace, NEVER, VALUE_BYTES_MAX } from './key-space.ts';
+import { CATALOG, KeySpace, NEVER, VALUE_BYTES_MAX } from './key-space.ts';
 import { databaseOf, isValidCommand, LEVEL, settingsAfter } from './operands.ts';
 import { Stopped } from './scripts/family.ts';
 import { SCRIPTS } from './scripts/library.ts';
@@ -174,7 +174,7 @@ export class ReferenceStore {
   }
 
   #keyBytes(): number {
-    return this.keys.logicalBytes - this.keys.bytesIn(SCRIPTS);
+    return this.keys.logicalBytes - this.keys.bytesIn(SCRIPTS) - this.keys.bytesIn(CATALOG);
   }
 
   #removeIfExpired(command: TextCommand): void {

@@ -13,7 +13,7 @@ export const DEFAULT_USER = 'default';
 
 const DEFAULT_LINE = `${DEFAULT_USER} 0 on nopass ~* &* +@all`;
 
-export const isUserName = (name: string): boolean => /^[\w.@:+=,/-]{1,128}$/.test(name);
+export const isUserName = (name: string): boolean => /^[\w.@+=,/-]{1,128}$/.test(name);
 
 export interface UserLine {
   readonly name: string;

@@ -32,7 +32,7 @@ import { COMMAND, commands, FREES, NO_KEY, READS, type Run, SLOW } from './row.t
 export const USER_WORDS_MAX = 512;
 
 export const BAD_USER_NAME =
-  'ERR A user name has 1 to 128 letters, digits and characters of _ - . @ : + = , /';
+  'ERR A user name has 1 to 128 letters, digits and characters of _ - . @ + = , /';
 
 /** Work for each byte of the record. */
 const TEXT_WORK = 16;

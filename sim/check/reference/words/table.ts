@@ -12,6 +12,7 @@ import { KEY_ROWS } from './keys.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { STRING_ROWS } from './strings.ts';
+import { USER_ROWS } from './users.ts';
 
 interface Row {
   readonly arity: number;
@@ -35,6 +36,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
     ...PUBLISH_ROWS,
+    ...USER_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

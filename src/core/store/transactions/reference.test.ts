@@ -177,7 +177,8 @@ test.each([
 test('the reference knows every command on keys, and the workload sends it', () => {
   const onKeys = STORE_COMMANDS.filter((row) => !hasFlag(row, COMMAND.CATALOG));
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
-  expect([...ROWS.keys()].sort()).toEqual(names.sort());
+  const known = [...ROWS.keys()].filter((name) => !name.startsWith('ACL '));
+  expect(known.sort()).toEqual(names.sort());
   const isSent = (name: string) =>
     /^(EVAL|SCRIPT)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);

@@ -1,0 +1,42 @@
+/**
+ * The changes of users that the simulator sends: a `reset` with rules in the order in which ACL LIST
+ * shows them, `on` or `off` alone, and DELUSER. The other rules have tests of their own.
+ */
+import type { Draft } from '../draft.ts';
+import { CATALOG, NEVER } from '../key-space.ts';
+import { fail, OK, type Rows } from './row.ts';
+
+const RECORD = 'users';
+
+/** Each user's line as its words. */
+function readUsers(draft: Draft): Map<string, string[]> {
+  const record = draft.find(RECORD, CATALOG)?.value ?? 'default 0 on nopass ~* &* +@all';
+  const lines = record.split('\n').map((line) => line.split(' '));
+  return new Map(lines.map((words) => [words[0]!, words]));
+}
+
+function writeUsers(draft: Draft, users: ReadonlyMap<string, string[]>): void {
+  const lines = [...users.keys()].sort().map((name) => users.get(name)!.join(' '));
+  draft.put(RECORD, lines.join('\n'), NEVER, CATALOG);
+}
+
+function setUser(draft: Draft, name: string, first: string, ...rest: string[]) {
+  const users = readUsers(draft);
+  const [, created, , ...old] = users.get(name) ?? [name, `${draft.revision}`, 'off', '-@all'];
+  if (first !== 'reset' && rest.length > 0) fail('the reference does not know these rules');
+  users.set(name, [name, created!, ...(first === 'reset' ? rest : [first, ...old])]);
+  writeUsers(draft, users);
+  return OK;
+}
+
+function deleteUser(draft: Draft, name: string): boolean {
+  const users = readUsers(draft);
+  const existed = users.delete(name);
+  if (existed) writeUsers(draft, users);
+  return existed;
+}
+
+export const USER_ROWS: Rows = {
+  'ACL SETUSER': [-4, 'write', setUser],
+  'ACL DELUSER': [3, 'write', deleteUser],
+};

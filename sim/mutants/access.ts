@@ -1,0 +1,29 @@
+/** Bugs that let a revoked right live on. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'ACL1',
+    tier: 2,
+    violates: [],
+    also: ['access'],
+    note: 'an open connection keeps the rights of its login',
+    edits: [
+      {
+        file: 'src/node/clients/logins.ts',
+        find: 'for (const connection of this.#connections.all()) this.#update(connection);',
+        replace: '',
+      },
+    ],
+  },
+  {
+    id: 'ACL2',
+    tier: 2,
+    violates: [],
+    also: ['access'],
+    note: 'a node keeps its users when it loads a snapshot',
+    edits: [{ file: 'src/core/store/changes.ts', find: 'state.catalogChanges++;', replace: '' }],
+  },
+];
+
+export const ACCESS_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -11,6 +11,8 @@
 export const WORK = {
   /** Finding, storing or removing one key. */
   KEY: 512,
+  /** Moving to the next cell of a collection. */
+  CELL: 64,
   /** One step of an inner loop, as in matching a pattern. */
   STEP: 4,
   /** One unit of a script's fuel. */

@@ -183,6 +183,9 @@ export const DATABASES = 16;
 /** The tables after the databases. No client can name them, and FLUSHALL leaves them. */
 export const CATALOG = 16;
 export const SCRIPTS = 17;
+/** The pages of large collections. They do not count towards the quota. */
+export const PAGES = 18;
+/** The tables with keys, which are all but PAGES. */
 export const TABLES = 18;
 /** Only this group has a catalog. */
 export const CATALOG_GROUP = 0 as GroupId;

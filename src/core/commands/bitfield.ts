@@ -5,7 +5,7 @@ import { VALUE_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { BAD_OFFSET, isOffset, TOO_LONG } from './bitmaps.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
-import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import { commands, EXPANDS, GROWS, ONE_KEY, READS, type Run, SHALLOW } from './row.ts';
 
 const WORDS = { GET: 3, SET: 4, INCRBY: 4, OVERFLOW: 2 } as const;
@@ -129,6 +129,7 @@ const bitfield =
       return out.error('ERR BITFIELD_RO only supports the GET subcommand');
     }
     const key = keys.string(args, 1);
+    if (key === null) return out.error(WRONG_TYPE_TEXT);
     const length = lengthFor(writes);
     if (length > VALUE_BYTES_MAX) return out.error(TOO_LONG);
     let isChanged = length > keys.length(key);

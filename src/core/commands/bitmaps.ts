@@ -5,7 +5,7 @@ import type { Arguments } from './arguments.ts';
 import { bitAt, combine, countOnes, findBit } from './bits.ts';
 import { failureText } from './failures.ts';
 import type { KeySpace, StringKey } from './key-space.ts';
-import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT } from './replies.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import {
   commands,
   EXPANDS,
@@ -33,8 +33,10 @@ export const isOffset = (offset: number | null): offset is number =>
 const getbit: Run = (args, keys, out) => {
   const offset = args.integer(2);
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
+  const key = keys.string(args, 1);
+  if (key === null) return out.error(WRONG_TYPE_TEXT);
   const at = offset >>> 3;
-  out.integer(bitAt(keys.range(keys.string(args, 1), at, at + 1), offset & 7));
+  out.integer(bitAt(keys.range(key, at, at + 1), offset & 7));
 };
 
 const setbit: Run = (args, keys, out) => {
@@ -43,6 +45,7 @@ const setbit: Run = (args, keys, out) => {
   if (!isOffset(offset)) return out.error(BAD_OFFSET);
   if (bit !== 0 && bit !== 1) return out.error('ERR bit is not an integer or out of range');
   const key = keys.string(args, 1);
+  if (key === null) return out.error(WRONG_TYPE_TEXT);
   const at = offset >>> 3;
   if (at >= VALUE_BYTES_MAX) return out.error(TOO_LONG);
   const before = keys.range(key, at, at + 1);
@@ -80,6 +83,7 @@ const bytesOfBits = (keys: KeySpace, key: StringKey, from: number, to: number): 
 
 const bitcount: Run = (args, keys, out) => {
   const key = keys.string(args, 1);
+  if (key === null) return out.error(WRONG_TYPE_TEXT);
   if (!key.exists) return out.integer(0);
   if (args.count === 3 || args.count > 5) return out.error(SYNTAX_ERROR_TEXT);
   const first = args.count > 2 ? args.integer(2) : 0;
@@ -99,6 +103,7 @@ const bitpos: Run = (args, keys, out) => {
   if (bit === null) return out.error(NOT_AN_INTEGER_TEXT);
   if (bit !== 0 && bit !== 1) return out.error('ERR The bit argument must be 1 or 0.');
   const key = keys.string(args, 1);
+  if (key === null) return out.error(WRONG_TYPE_TEXT);
   if (!key.exists) return out.integer(bit === 1 ? -1 : 0);
   if (args.count > 6) return out.error(SYNTAX_ERROR_TEXT);
   const first = args.count > 3 ? args.integer(3) : 0;
@@ -125,14 +130,18 @@ const bitop: Run = (args, keys, out) => {
   }
   if (!keys.charge(SOURCE_WORK_BYTES * (args.count - 3))) return;
   const sources: StringKey[] = [];
-  for (let word = 3; word < args.count; word++) sources.push(keys.string(args, word));
+  for (let word = 3; word < args.count; word++) {
+    const source = keys.string(args, word);
+    if (source === null) return out.error(WRONG_TYPE_TEXT);
+    sources.push(source);
+  }
   const length = sources.reduce((longest, source) => Math.max(longest, keys.length(source)), 0);
   if (!keys.charge(length * sources.length)) return;
   const result = new Uint8Array(length);
   if (operation === 'AND' || operation === 'NOT') result.fill(0xff);
   const combining = operation === 'NOT' ? 'XOR' : operation;
   for (const source of sources) combine(combining, result, keys.bytes(source));
-  const target = keys.string(args, 2);
+  const target = keys.anyKey(args, 2);
   if (length > 0) keys.replace(target, result);
   else keys.remove(target);
   out.integer(length);

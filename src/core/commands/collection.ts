@@ -49,7 +49,7 @@ export interface Cells {
   readonly value: Span;
   /** The number of cells before the current one. */
   readonly rank: number;
-  /** Only for a large sequence in ORDER.HASH: the current key's 32 bits of hash. */
+  /** Only for a large sequence in ORDER.HASH: the current key's 31 bits of hash. */
   readonly hash: number;
 
   seek(rank: number): boolean;

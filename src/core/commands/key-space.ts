@@ -5,7 +5,7 @@
  * Each type of value has its own way to get a key, so a command cannot mistake one for another.
  */
 import type { Arguments } from './arguments.ts';
-import type { Collection, CollectionType } from './collection.ts';
+import type { Collection, CollectionType, Span } from './collection.ts';
 import type { Scripts } from './scripts.ts';
 
 /** It stays current while the request runs. */
@@ -14,8 +14,10 @@ export interface StringKey {
 }
 
 export interface KeySpace {
-  /** The key that a word names. */
-  string(args: Arguments, word: number): StringKey;
+  /** The key that a word names. Null: it has another type. */
+  string(args: Arguments, word: number): StringKey | null;
+  /** A key of any type, only for `replace` and `remove`. */
+  anyKey(args: Arguments, word: number): StringKey;
   /** The key that a word names. Null: it has another type. */
   collection(args: Arguments, word: number, type: CollectionType): Collection | null;
   /** The TYPE of the key that a word names. Null: it is missing. */
@@ -28,6 +30,8 @@ export interface KeySpace {
   readonly isDue: boolean;
   /** A random number below `bound`. In a write it is the same on every replica. */
   below(bound: number): number;
+  /** 32 bits of a hash that clients cannot predict. It is the same on every replica. */
+  hashOf(bytes: Span): number;
   /** The time by the clocks in milliseconds. In a write it comes from the entry's stamp. */
   readonly clockMs: number;
   /** A record of the catalog. `name` must not change. */

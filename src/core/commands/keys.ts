@@ -5,13 +5,13 @@ import { parseI64 } from '../../base/text.ts';
 import { COMMANDS_LEVEL, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { ALL_DATABASES, TX, TX_FLAG } from '../transaction.ts';
 import { KEY_OVERHEAD_BYTES, STATUS } from '../types.ts';
-import type { Arguments } from './arguments.ts';
+import { type Arguments, latin1 } from './arguments.ts';
 import { readDatabase } from './databases.ts';
+import { encodingOf } from './encodings.ts';
 import {
   COUNT,
   either,
   error,
-  literal,
   NOT_AN_INTEGER,
   NULL,
   OK,
@@ -40,9 +40,15 @@ import {
 import { forEachKey } from './strings.ts';
 
 const SECOND_WORD: KeyWords = [2, 2, 1];
-const TYPE = either(literal('+string\r\n'), literal('+none\r\n'));
 const NO_SUCH_KEY = error('ERR no such key');
 const RENAMED = either(OK, NO_SUCH_KEY);
+
+const TYPE: Reply = (out, rows) => {
+  const status = rows.next();
+  const { source, valueAt, valueBytes } = rows;
+  if (status !== STATUS.WRONG_TYPE) out.raw(status === STATUS.VALUE ? '+string\r\n' : '+none\r\n');
+  else out.raw(`+${latin1(source.subarray(valueAt, valueAt + valueBytes))}\r\n`);
+};
 
 const RENAMED_IF_NEW: Reply = (out, rows) => {
   if (rows.next() === STATUS.NOT_FOUND) NO_SUCH_KEY(out, rows);
@@ -107,15 +113,22 @@ const ENCODING = either((out, { source, valueAt, valueBytes }) => {
   else out.string(valueBytes > EMBEDDED_BYTES_MAX ? 'raw' : 'embstr');
 }, NULL);
 
-const encoding: Translate = ({ args, payload }) => {
+const encoding: Translate = (call) => {
+  const { args, payload } = call;
+  const collection = call.collectionAt?.(2) ?? null;
+  if (collection !== null) return (out) => out.string(encodingOf(collection));
   payload.add(TX.GET_RANGE, args, 2).second(EMBEDDED_BYTES_MAX);
   return ENCODING;
 };
 
-const usage: Translate = ({ args, payload }) => {
+const usage: Translate = (call) => {
+  const { args, payload } = call;
   if (args.count !== (args.is(3, 'SAMPLES') ? 5 : 3)) return SYNTAX_ERROR;
   if (args.count === 5 && args.integer(4) === null) return NOT_AN_INTEGER;
   const keyBytes = args.bytes[2]!;
+  const cellBytes = call.collectionAt?.(2)?.bytes;
+  if (cellBytes !== undefined)
+    return (out) => out.integer(keyBytes + cellBytes + KEY_OVERHEAD_BYTES);
   payload.add(TX.LENGTH, args, 2);
   return either((out, rows) => out.integer(keyBytes + rows.number() + KEY_OVERHEAD_BYTES), NULL);
 };
@@ -129,7 +142,7 @@ export const KEY_COMMANDS = translated('generic', TRANSACTIONS_LEVEL, [
   ['EXISTS key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT),
     'Counts the keys that exist'],
   ['TOUCH key [key ...]', -2, READS | SHALLOW, ALL_KEYS, forEachKey(TX.LENGTH, COUNT), 'The same as EXISTS'],
-  ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Returns string or none'],
+  ['TYPE key', 2, READS | SHALLOW, ONE_KEY, forEachKey(TX.LENGTH, TYPE), 'Names the type of a value'],
   ['RENAME key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, rename,
     'Moves a value and its expiry to another key'],
   ['RENAMENX key newkey', 3, CHANGES | SHALLOW, TWO_KEYS, renamenx, 'Renames a key if the new name is free'],

@@ -105,8 +105,12 @@ function writePlaces(out: RespWriter, matches: readonly Match[], options: Option
 }
 
 const lcs: Run = (args, keys, out) => {
-  const left = keys.bytes(keys.string(args, 1));
-  const right = keys.bytes(keys.string(args, 2));
+  const [first, second] = [keys.string(args, 1), keys.string(args, 2)];
+  if (first === null || second === null) {
+    return out.error('ERR The specified keys must contain string values');
+  }
+  const left = keys.bytes(first);
+  const right = keys.bytes(second);
   const options = readOptions(args);
   if (typeof options === 'string') return out.error(options);
   const cells = (left.length + 1) * (right.length + 1);

@@ -10,6 +10,8 @@ import { getU32BE } from '../../base/bytes.ts';
 import { asciiBytes } from '../../base/text.ts';
 import { TRANSACTIONS_LEVEL } from '../settings.ts';
 import { PATTERN_BYTES_MAX, SCAN_KEYS_MAX, TX } from '../transaction.ts';
+import { TYPE } from './collection.ts';
+import { COLLECTION_TYPES } from './collection-types.ts';
 import {
   error,
   literal,
@@ -24,6 +26,7 @@ import { NO_KEY, READS, SPANS_KEYS, type Translate, translated } from './row.ts'
 import type { Rows } from './rows.ts';
 import type { RespWriter } from './writer.ts';
 
+const TYPE_WORDS = COLLECTION_TYPES.map((type) => (type?.name ?? 'string').toUpperCase());
 const SCAN_KEYS_DEFAULT = 10;
 /** A page gets past two keys whose hashes have the same upper 53 bits. */
 const SCAN_KEYS_MIN = 2;
@@ -31,7 +34,9 @@ const CURSOR_UNIT = 2 ** 11;
 const PAGE_HEAD_BYTES = 12;
 const EVERY_KEY = asciiBytes('*');
 
-export const LONG_PATTERN = error(`ERR the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
+export const INVALID_CURSOR = 'ERR invalid cursor';
+export const LONG_PATTERN_TEXT = `ERR the pattern is longer than ${PATTERN_BYTES_MAX} bytes`;
+export const LONG_PATTERN = error(LONG_PATTERN_TEXT);
 export const TOO_MANY_KEYS = error('ERR too many keys for KEYS. Use SCAN.');
 const LAST_PAGE = literal('*2\r\n$1\r\n0\r\n*0\r\n');
 
@@ -80,7 +85,7 @@ const PAGE: Reply = (out, rows) => {
 };
 
 /** Accepts what C's `strtoul` does. Null: invalid. */
-function readCursor(text: string): number | null {
+export function readCursor(text: string): number | null {
   if (!/^([+-]?[0-9]+)?$/.test(text)) return null;
   const digits = BigInt(text.replace(/^[+-]/, ''));
   return digits < 2n ** 64n ? Number(BigInt.asUintN(53, digits)) : null;
@@ -89,21 +94,23 @@ function readCursor(text: string): number | null {
 const scan: Translate = (call) => {
   const { args } = call;
   const cursor = readCursor(args.quoted(1));
-  if (cursor === null) return error('ERR invalid cursor');
+  if (cursor === null) return error(INVALID_CURSOR);
   let count: number | null = SCAN_KEYS_DEFAULT;
   let pattern = EVERY_KEY;
-  let wantsStrings = true;
+  let type: number | null = null;
   for (let word = 2; word < args.count; word += 2) {
     if (word + 1 === args.count) return SYNTAX_ERROR;
     if (args.is(word, 'COUNT')) count = args.integer(word + 1);
     else if (args.is(word, 'MATCH')) pattern = args.view(word + 1);
-    else if (args.is(word, 'TYPE')) wantsStrings = args.is(word + 1, 'STRING');
+    else if (args.is(word, 'TYPE')) type = TYPE_WORDS.findIndex((it) => args.is(word + 1, it));
     else return SYNTAX_ERROR;
     if (count === null) return NOT_AN_INTEGER;
     if (count < 1) return SYNTAX_ERROR;
   }
   if (pattern.length > PATTERN_BYTES_MAX) return LONG_PATTERN;
-  if (!wantsStrings) return LAST_PAGE;
+  // Only apply knows other types than strings.
+  if (call.collectionAt !== undefined) call.wantedType = type;
+  else if (type !== null && type !== TYPE.STRING) return LAST_PAGE;
   addScan(call, cursor, Math.max(SCAN_KEYS_MIN, count), pattern);
   return PAGE;
 };

@@ -51,6 +51,7 @@ export const NEXT_REPLY: Reply = (out, rows) => {
 /** The value, or null for a missing key. */
 export const VALUE: Reply = (out, rows) => {
   if (rows.next() === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+  else if (rows.status === STATUS.WRONG_TYPE) out.error(WRONG_TYPE_TEXT);
   else out.null();
 };
 
@@ -65,7 +66,8 @@ export const NUMBER: Reply = (out, rows) => {
 /** How many rows found or changed their key. */
 export const COUNT: Reply = (out, rows) => {
   let count = 0;
-  while (rows.hasMore) if (rows.next() <= STATUS.VALUE) count++;
+  while (rows.hasMore)
+    if (rows.next() <= STATUS.VALUE || rows.status === STATUS.WRONG_TYPE) count++;
   out.integer(count);
 };
 

@@ -1,6 +1,6 @@
 /** A row of the table of commands, and the two ways in which a command on keys is written. */
 import type { Arguments } from './arguments.ts';
-import type { Job } from './collection.ts';
+import type { Collection, Job } from './collection.ts';
 import type { KeySpace } from './key-space.ts';
 import type { Reply } from './replies.ts';
 import type { Payload } from './steps.ts';
@@ -12,7 +12,7 @@ export const COMMAND = {
   WRITES: 2,
   /** It may add data, so a full disk refuses it. */
   GROWS: 4,
-  /** It only removes data, so it runs on a full disk too. */
+  /** It only removes or moves data. It runs on a full disk too, and may exceed the quota a little. */
   FREES: 8,
   /** It may wait for a key. */
   BLOCKS: 16,
@@ -84,9 +84,17 @@ export interface Translation {
   targetDatabase: number;
   /** The reply needs a transaction's rows, even for a single step. */
   needsRows: boolean;
+  /** Only in apply: the collection in the key that a word names, if it holds one. */
+  collectionAt?(word: number): Collection | null;
+  /** Only in apply: the TYPE of the keys that a SCAN step returns. Null: any. */
+  wantedType?: number | null;
   /** 32 random bits. In apply they are the same on every replica. */
   random(): number;
 }
+
+/** Whether word 1 names a collection. Steps that follow a refused one would still run. */
+export const holdsCollection = (call: Translation): boolean =>
+  (call.collectionAt?.(1) ?? null) !== null;
 
 /**
  * A command that feature level 3 has: it adds steps to `call.payload`, and returns the reply that
@@ -99,6 +107,13 @@ export type Translate = (call: Translation) => Reply;
 export type Run = (args: Arguments, keys: KeySpace, out: RespWriter) => void | Job;
 
 export type Reach = (args: Arguments) => number;
+
+/** How many cells of a collection with `count` cells these words touch, for the intake's estimate. */
+export interface Portion {
+  cells(args: Arguments, count: number): number;
+}
+
+export const portion = (cells: Portion['cells']): Portion => ({ cells });
 
 export interface Command<Translator = Translate> {
   /** In lower case. A subcommand is `client|id`. */
@@ -118,6 +133,8 @@ export interface Command<Translator = Translate> {
   readonly summary: string;
   /** For a command that pads its key's value: about the length to which these words pad it. */
   readonly reach: Reach | null;
+  /** Null: all of a collection, or with SHALLOW nothing. */
+  readonly portion: Portion | null;
   /** Redis' name for its part of the manual. */
   readonly group: string;
 }
@@ -130,12 +147,14 @@ type Row<Action> = readonly [
   keys: KeyWords,
   action: Action,
   summary: string,
-  reach?: Reach,
+  extent?: Reach | Portion,
 ];
 
-function fieldsOf([usage, arity, flags, keys, , summary, reach]: Row<unknown>) {
+function fieldsOf([usage, arity, flags, keys, , summary, extent]: Row<unknown>) {
   const [name, ...syntax] = usage.split(' ');
-  const fields = { arity, flags, keys, summary, reach: reach ?? null };
+  const reach = typeof extent === 'function' ? extent : null;
+  const part = typeof extent === 'object' ? extent : null;
+  const fields = { arity, flags, keys, summary, reach, portion: part };
   return { name: name!.toLowerCase(), syntax: syntax.join(' '), ...fields };
 }
 

@@ -4,8 +4,28 @@ import { CONDITION, EXPIRY, TX } from '../transaction.ts';
 import { STATUS } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { invalidTime, readTime, type TimeUnit, UNITS } from './expiry.ts';
-import { COUNT, either, NULL, OK, type Reply, SYNTAX_ERROR, VALUE, wrongArity } from './replies.ts';
-import { BLIND, FREES, GROWS, NATIVE, ONE_KEY, PAIRS, type Translate, translated } from './row.ts';
+import {
+  COUNT,
+  either,
+  NULL,
+  OK,
+  type Reply,
+  SYNTAX_ERROR,
+  VALUE,
+  WRONG_TYPE,
+  wrongArity,
+} from './replies.ts';
+import {
+  BLIND,
+  FREES,
+  GROWS,
+  holdsCollection,
+  NATIVE,
+  ONE_KEY,
+  PAIRS,
+  type Translate,
+  translated,
+} from './row.ts';
 
 const TIMES = ['EX', 'PX', 'EXAT', 'PXAT'] as const;
 const SET_OPTIONS = [...TIMES, 'KEEPTTL', 'NX', 'XX', 'IFEQ', 'IFNE', 'GET'] as const;
@@ -66,12 +86,15 @@ function readPositiveTime(args: Arguments, word: number, unit: TimeUnit): number
 
 const OK_IF_SET = either(OK, NULL);
 
-const set: Translate = ({ args, payload }) => {
+const set: Translate = (call) => {
+  const { args, payload } = call;
   const options = readOptions(args, 3, SET_OPTIONS);
   if (options === null) return SYNTAX_ERROR;
   const unit = unitOf(options);
   const ms = unit === null ? 0 : readPositiveTime(args, options.timeWord, unit);
   if (typeof ms !== 'number') return ms;
+  const readsValue = options.returnsOld || options.expectedWord > 0;
+  if (readsValue && holdsCollection(call)) return WRONG_TYPE;
   if (options.returnsOld) payload.add(TX.GET, args, 1);
   payload.add(TX.SET, args, 1).value(args, 2);
   if (options.expiry !== null) payload.expiry(unit?.expiry ?? EXPIRY.KEEP, ms);
@@ -94,14 +117,18 @@ const setex =
     return OK;
   };
 
-const getset: Translate = ({ args, payload }) => {
+const getset: Translate = (call) => {
+  const { args, payload } = call;
+  if (holdsCollection(call)) return WRONG_TYPE;
   payload.add(TX.GET, args, 1).add(TX.SET, args, 1).value(args, 2);
   return VALUE;
 };
 
-const getex: Translate = ({ args, payload }) => {
+const getex: Translate = (call) => {
+  const { args, payload } = call;
   const options = readOptions(args, 2, GETEX_OPTIONS);
   if (options === null) return SYNTAX_ERROR;
+  if (holdsCollection(call)) return WRONG_TYPE;
   payload.add(TX.GET, args, 1);
   if (options.expiry === 'PERSIST') payload.add(TX.PERSIST, args, 1);
   const unit = unitOf(options);

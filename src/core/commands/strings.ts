@@ -13,12 +13,14 @@ import {
   type Reply,
   SYNTAX_ERROR,
   VALUE,
+  WRONG_TYPE,
 } from './replies.ts';
 import {
   ALL_KEYS,
   EXPANDS,
   FREES,
   GROWS,
+  holdsCollection,
   NATIVE,
   ONE_KEY,
   RANGE,
@@ -52,7 +54,10 @@ const VALUES: Reply = (out, rows) => {
   for (; rows.hasMore; rows.next()) count++;
   rows.at = at;
   out.array(count);
-  for (let row = 0; row < count; row++) VALUE(out, rows);
+  for (let row = 0; row < count; row++) {
+    if (rows.next() === STATUS.VALUE) out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+    else out.null();
+  }
 };
 
 const readEach = forEachKey(TX.GET, VALUES);
@@ -62,14 +67,16 @@ const mget: Translate = (call) => {
   return readEach(call);
 };
 
-const getdel: Translate = ({ args, payload }) => {
+const getdel: Translate = (call) => {
+  const { args, payload } = call;
+  if (holdsCollection(call)) return WRONG_TYPE;
   payload.add(TX.GET, args, 1).add(TX.DELETE, args, 1);
   return VALUE;
 };
 
 const VALUE_OR_EMPTY: Reply = (out, rows) => {
-  rows.next();
-  out.bulk(rows.source, rows.valueAt, rows.valueBytes);
+  if (rows.next() === STATUS.WRONG_TYPE) WRONG_TYPE(out, rows);
+  else out.bulk(rows.source, rows.valueAt, rows.valueBytes);
 };
 
 const getrange: Translate = ({ args, payload }) => {
@@ -117,16 +124,20 @@ const FLOAT: Reply = (out, rows) => {
   else out.error(failureText(statusCode(status)));
 };
 
-const delifeq: Translate = ({ args, payload }) => {
+const delifeq: Translate = (call) => {
+  const { args, payload } = call;
+  if (holdsCollection(call)) return WRONG_TYPE;
   payload.add(TX.DELETE, args, 1).condition(CONDITION.EQUALS).expected(args, 2);
   return COUNT;
 };
 
 const DELEX_OPTIONS = ['IFEQ', 'IFNE'] as const;
 
-const delex: Translate = ({ args, payload }) => {
+const delex: Translate = (call) => {
+  const { args, payload } = call;
   const option = args.oneOf(2, DELEX_OPTIONS);
   if (args.count !== (option === null ? 2 : 4)) return SYNTAX_ERROR;
+  if (option !== null && holdsCollection(call)) return WRONG_TYPE;
   payload.add(TX.DELETE, args, 1);
   if (option !== null) payload.condition(CONDITIONS[option]).expected(args, 3);
   return COUNT;

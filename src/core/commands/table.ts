@@ -4,14 +4,18 @@ import type { Arguments } from './arguments.ts';
 import { BITFIELD_COMMANDS } from './bitfield.ts';
 import { BITMAP_COMMANDS } from './bitmaps.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
+import { HASH_COMMANDS } from './hashes.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
 import { LCS_COMMANDS } from './lcs.ts';
 import { LISTING_COMMANDS } from './listing.ts';
+import { LIST_COMMANDS } from './lists.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SET_COMMANDS } from './set.ts';
+import { SET_ALGEBRA_COMMANDS } from './set-algebra.ts';
+import { SET_TYPE_COMMANDS } from './sets.ts';
 import { STRING_COMMANDS } from './strings.ts';
 import { USER_COMMANDS } from './users.ts';
 
@@ -25,6 +29,10 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LISTING_COMMANDS,
   ...BITMAP_COMMANDS,
   ...BITFIELD_COMMANDS,
+  ...HASH_COMMANDS,
+  ...LIST_COMMANDS,
+  ...SET_TYPE_COMMANDS,
+  ...SET_ALGEBRA_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...SCRIPT_COMMANDS,

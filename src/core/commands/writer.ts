@@ -67,6 +67,11 @@ export class RespWriter {
   insertHeader(mark: number, kind: 'array' | 'set' | 'map', count: number): void {
     const end = this.mark;
     this[kind](count);
+    this.moveBefore(mark, end);
+  }
+
+  /** Moves the few bytes that were written since the mark `end` before those since `mark`. */
+  moveBefore(mark: number, end: number): void {
     const { bytes, start, used } = this.arena;
     const header = bytes.slice(start + end, used);
     bytes.copyWithin(start + mark + header.length, start + mark, start + end);

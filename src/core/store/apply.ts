@@ -2,7 +2,7 @@
  * Applies one committed entry.
  *
  *   check the entry → advance time → remove expired items → commands, reads at their ordinals
- *   → hash chain → applied index
+ *   → free and seal pages → hash chain → applied index
  *
  * 1. Entries arrive in order, once each, and their stamps never decrease. Apply checks the CRCs
  *    again, so memory corruption stops this node before it diverges.
@@ -18,6 +18,7 @@
 import { assert } from '../../base/assert.ts';
 import { WORK } from '../budget.ts';
 import { COMMAND_FLAG, type CommandView, readCommand } from '../command.ts';
+import type { Job } from '../commands/collection.ts';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_KIND,
@@ -32,6 +33,7 @@ import { OPERATION, SESSION_WINDOW, STATUS } from '../types.ts';
 import { advanceChain } from './chain.ts';
 import { CHANGE } from './change-lane.ts';
 import { endSession, nextRevision, removeRecord, useSession } from './changes.ts';
+import { endEntry } from './collections/garbage.ts';
 import { closeSession, execute, pushStatus } from './commands.ts';
 import { firstToExpire, isAtCommandsLevel, newTable } from './databases.ts';
 import { addFirstKey } from './first-key.ts';
@@ -66,6 +68,8 @@ export interface EntryRun {
   at: number;
   /** That command has begun. */
   isInCommand: boolean;
+  /** The work on pages that follows the commands, once it has begun. */
+  ending: Job | null;
 }
 
 export function applyEntry(
@@ -87,7 +91,8 @@ export function applyEntry(
   const reads = batch === null ? null : new ReadCursor(batch);
   const firstRow = out.writes.count;
   const at = ENTRY_HEADER_BYTES;
-  continueEntry(state, { entry, header, reads, firstRow, ordinal: 0, at, isInCommand: false }, out);
+  const run = { entry, header, reads, firstRow, ordinal: 0, at, isInCommand: false, ending: null };
+  continueEntry(state, run, out);
 }
 
 export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): void {
@@ -95,7 +100,8 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   const isApplied = header.kind !== ENTRY_KIND.COMMANDS || applyCommands(state, run, out);
   state.table.ahead.reset();
   state.scratch.transaction.rows.release();
-  const isDone = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
+  const isRead = isApplied && reads?.answerThrough(state, run.ordinal, out.reads) !== false;
+  const isDone = isRead && (state.pages.isUnused || endPages(state, run));
   state.paused = isDone ? null : run;
   if (!isDone) return;
   advanceChain(state, header, out.writes, run.firstRow);
@@ -103,6 +109,11 @@ export function continueEntry(state: StoreState, run: EntryRun, out: StoreOut): 
   state.appliedTerm = header.term;
   state.appliedIndex = header.index;
   freeSome(state, FREED_PER_ENTRY + 2 * header.count);
+}
+
+function endPages(state: StoreState, run: EntryRun): boolean {
+  run.ending ??= endEntry(state);
+  return run.ending.next().done === true;
 }
 
 /**

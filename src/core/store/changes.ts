@@ -11,9 +11,12 @@ import { copyBytes } from '../../base/copy.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import { WORK } from '../budget.ts';
 import { CHANGE, type ChangedKey } from './change-lane.ts';
+import { dropTree } from './collections/garbage.ts';
+import { rootsOfTyped } from './collections/typed-value.ts';
 import { newTable } from './databases.ts';
 import { allocateRecord, editRecord } from './large-records.ts';
 import {
+  REVISION_MAX,
   readRecord,
   recordKeyAt,
   recordKeyBytes,
@@ -74,6 +77,7 @@ function writeRecord({ slab, table, scratch }: StoreState, address: number, keyA
   record.valueBytes = write.headBytes + write.tailBytes;
   record.revision = write.revision;
   record.deadline = write.deadline;
+  record.isTyped = write.isTyped;
   const headEnd = write.headAt + write.headBytes;
   const prefetchedCrc = table.ahead.crcOf(write.head, write.headAt, headEnd);
   record.valueCrc = prefetchedCrc < 0 ? crc32c(write.head, write.headAt, headEnd) : prefetchedCrc;
@@ -119,11 +123,28 @@ export function noteDeleted(state: StoreState, key: ChangedKey): void {
   state.changes?.push(CHANGE.DELETE, state.revision, state.table.database, key);
 }
 
-/** Removes the record located last. The caller has advanced the revision. */
+/** Makes the trees of the record located last garbage. No draft may have opened it. */
+export function dropStoredTrees({ table, slab, pages, scratch: { record } }: StoreState): void {
+  if (table.typedKeys === 0 || table.address === 0) return;
+  readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
+  if (!record.isTyped) return;
+  for (const root of rootsOfTyped(record.bytes, record.valueAt)) {
+    dropTree(pages, root, table.database);
+  }
+  pages.commit();
+}
+
+/**
+ * Removes the record located last. The caller has advanced the revision, and has dropped the trees
+ * of a key that has not expired.
+ */
 export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): void {
   const { table, slab, changes } = state;
   state.budget.spent += WORK.KEY;
-  if (kind === CHANGE.EXPIRE) state.expiredKeys++;
+  if (kind === CHANGE.EXPIRE) {
+    state.expiredKeys++;
+    dropStoredTrees(state);
+  }
   if (changes !== null) {
     const key = slab.bytesAt(table.address);
     const at = slab.offsetAt(table.address);
@@ -134,9 +155,10 @@ export function removeRecord(state: StoreState, kind: number = CHANGE.DELETE): v
   table.remove();
 }
 
-/** Reports an expired key whose record is about to be overwritten. */
+/** Reports the located key, which has expired and is about to be overwritten. */
 export function noteExpired(state: StoreState, key: ChangedKey): void {
   state.expiredKeys++;
+  dropStoredTrees(state);
   state.changes?.push(CHANGE.EXPIRE, state.revision, state.table.database, key);
 }
 
@@ -165,7 +187,7 @@ export function retireTable(state: StoreState, table: Table): void {
 
 export function nextRevision(state: StoreState): number {
   state.revision++;
-  assert(Number.isSafeInteger(state.revision), 'internal', 'out of revisions');
+  assert(state.revision <= REVISION_MAX, 'internal', 'out of revisions');
   return state.revision;
 }
 
@@ -190,14 +212,19 @@ export function endSession(state: StoreState, session: Session): void {
 }
 
 function savePreimage(state: StoreState): void {
-  const { snapshot, table, slab } = state;
-  if (snapshot === null || !snapshot.sources.includes(table)) return;
+  if (state.snapshot !== null) state.budget.spent += 2 * saveLocated(state, state.table);
+}
+
+/** Gives a running snapshot the record that the table located last. Returns the bytes that adds. */
+export function saveLocated(state: StoreState, table: Table): number {
+  const { snapshot, slab } = state;
+  if (snapshot === null || !snapshot.sources.includes(table)) return 0;
   const { record } = state.scratch;
   readRecord(slab.bytesAt(table.address), slab.offsetAt(table.address), record);
   const { pendingBytes } = snapshot;
   snapshot.saveRecord(record, table);
-  state.budget.spent += 2 * (snapshot.pendingBytes - pendingBytes);
   dropFullSnapshot(state);
+  return snapshot.pendingBytes - pendingBytes;
 }
 
 /** Abandons a snapshot whose buffer is full, because apply never waits for one. */

@@ -6,24 +6,30 @@
  */
 import { assert } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import { KEY_OVERHEAD_BYTES } from '../types.ts';
+import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
 import { BLOCK_UNITS, UNIT_BYTES } from './blocks.ts';
+import { checkTrees } from './collections/check.ts';
 import { Sum } from './digest.ts';
 import { roomUnitsMax } from './large-records.ts';
 import { NO_DEADLINE, newRecordView, readRecord, unitsOfRecord } from './record.ts';
 import { SHARDS, type Shard, shardOf } from './shard.ts';
 import { EXACT_UNITS_MAX, PAGE_UNITS, PAGED_UNITS_MAX, type Slab } from './slab.ts';
 import { liveKeys, type StoreState } from './state.ts';
-import type { Table } from './table.ts';
+import { logicalBytesOf, type Table } from './table.ts';
 
 export function checkStore(state: StoreState): void {
   checkCounters(state);
-  for (const table of state.tables) checkShard(state, table, state.appliedIndex % SHARDS);
+  for (const table of sealedTables(state)) checkShard(state, table, state.appliedIndex % SHARDS);
 }
+
+/** Within an entry, the pages' CRCs and digest are not current. */
+const sealedTables = ({ tables, paused }: StoreState): Table[] =>
+  paused === null ? tables : tables.filter(({ database }) => database !== PAGES);
 
 export function checkWholeStore(state: StoreState): void {
   checkCounters(state);
-  for (const table of state.tables) {
+  if (state.paused === null) checkTrees(state);
+  for (const table of sealedTables(state)) {
     let logicalBytes = 0;
     for (let shard = 0; shard < SHARDS; shard++) logicalBytes += checkShard(state, table, shard);
     assert(logicalBytes === table.logicalBytes, 'internal', 'logical bytes miscounted');
@@ -91,7 +97,8 @@ function checkTableCounters(table: Table): void {
   }
   assert(keys === table.keys, 'internal', 'keys miscounted');
   assert(expiringKeys === table.expiringKeys, 'internal', 'deadlines miscounted');
-  assert(table.logicalBytes >= keys * KEY_OVERHEAD_BYTES, 'internal', 'logical bytes too few');
+  const least = table.database === PAGES ? 0 : keys * KEY_OVERHEAD_BYTES;
+  assert(table.logicalBytes >= least, 'internal', 'logical bytes too few');
 }
 
 /** Checks one shard and returns its logical bytes. */
@@ -105,8 +112,9 @@ function checkShard(state: StoreState, table: Table, index: number): number {
   for (let slot = shard.usedFrom(0); slot < shard.length; slot = shard.usedFrom(slot + 1)) {
     const address = shard.slots[2 * slot + 1]!;
     const record = checkRecord(state, address);
-    assert(record.revision <= state.revision, 'state-machine-safety', 'record revision too high');
-    logicalBytes += record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
+    const revisionMax = table.database === PAGES ? state.appliedIndex : state.revision;
+    assert(record.revision <= revisionMax, 'state-machine-safety', 'record revision too high');
+    if (table.database !== PAGES) logicalBytes += logicalBytesOf(record);
     if (record.deadline !== NO_DEADLINE) {
       deadlines++;
       assert(

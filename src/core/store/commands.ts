@@ -10,7 +10,8 @@
  *    APPEND the new length, both in decimal ASCII.
  * 5. The quota rejects only writes that would raise the logical bytes above it.
  *
- * INCREMENT and APPEND keep the deadline. PUT and COMPARE_AND_SWAP clear it.
+ * INCREMENT and APPEND keep the deadline. PUT and COMPARE_AND_SWAP clear it. Only PUT and DELETE
+ * accept a key that holds a collection.
  */
 import { assert } from '../../base/assert.ts';
 import { getU32, getU64, isSafeU64 } from '../../base/bytes.ts';
@@ -21,12 +22,20 @@ import type { ResultLane } from '../results.ts';
 import { changeSettings, checkChanges, decodeChanges, TRANSACTIONS_LEVEL } from '../settings.ts';
 import { DATABASES, KEY_OVERHEAD_BYTES, OPERATION, STATUS, VALUE_BYTES_MAX } from '../types.ts';
 import { CHANGE } from './change-lane.ts';
-import { endSession, nextRevision, removeRecord, storeEdited, storeRecord } from './changes.ts';
+import {
+  dropStoredTrees,
+  endSession,
+  nextRevision,
+  removeRecord,
+  storeEdited,
+  storeRecord,
+} from './changes.ts';
 import { isAtCommandsLevel, select } from './databases.ts';
 import { hasPassed, isLarge, NO_DEADLINE, readRecord } from './record.ts';
 import { newSessionId } from './session-ids.ts';
 import type { Session } from './sessions.ts';
 import { logicalBytes, type StoreState } from './state.ts';
+import { logicalBytesOf } from './table.ts';
 import { runTransaction } from './transactions/run.ts';
 import { runWords } from './transactions/words.ts';
 import { isWellFormed, usesDatabase } from './well-formed.ts';
@@ -128,6 +137,7 @@ function compareAndSwap(
     return;
   }
   const exists = findLiveRecord(state, bytes, view);
+  if (exists && refusesCollection(state, lane)) return;
   const matches = wantsAbsent
     ? !exists
     : exists && equalsValue(state, bytes, view.valueAt + 4, expectedBytes);
@@ -146,6 +156,7 @@ function remove(state: StoreState, bytes: Uint8Array, view: CommandView, lane: R
     return;
   }
   lane.push(STATUS.OK, nextRevision(state), NONE, 0, 0);
+  dropStoredTrees(state);
   removeRecord(state);
 }
 
@@ -156,6 +167,7 @@ function increment(
   lane: ResultLane,
 ): void {
   const exists = findLiveRecord(state, bytes, view);
+  if (exists && refusesCollection(state, lane)) return;
   const { record } = state.scratch;
   const delta = parseI64(bytes, view.valueAt, view.valueAt + view.valueBytes);
   const current = exists
@@ -178,6 +190,7 @@ function increment(
 
 function append(state: StoreState, bytes: Uint8Array, view: CommandView, lane: ResultLane): void {
   const exists = findLiveRecord(state, bytes, view);
+  if (exists && refusesCollection(state, lane)) return;
   const { record } = state.scratch;
   const length = (exists ? record.valueBytes : 0) + view.valueBytes;
   if (exists) setHead(state, record.bytes, record.valueAt, record.valueBytes);
@@ -236,6 +249,7 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   write.key = bytes;
   write.keyAt = view.keyAt;
   write.keyBytes = view.keyBytes;
+  write.isTyped = false;
   if (!table.locate(bytes, view.keyAt, keyEnd)) return false;
   readRecord(state.slab.bytesAt(table.address), state.slab.offsetAt(table.address), record);
   if (!hasPassed(record.deadline, state.logTime)) return true;
@@ -243,6 +257,11 @@ function findLiveRecord(state: StoreState, bytes: Uint8Array, view: CommandView)
   removeRecord(state, CHANGE.EXPIRE);
   table.locate(bytes, view.keyAt, keyEnd);
   return false;
+}
+
+function refusesCollection({ scratch: { record } }: StoreState, lane: ResultLane): boolean {
+  if (record.isTyped) pushStatus(lane, STATUS.WRONG_TYPE);
+  return record.isTyped;
 }
 
 function equalsValue(state: StoreState, bytes: Uint8Array, at: number, count: number): boolean {
@@ -263,6 +282,7 @@ function writeValue(state: StoreState, lane: ResultLane): void {
   }
   write.revision = nextRevision(state);
   lane.push(STATUS.OK, write.revision, NONE, 0, 0);
+  if (state.scratch.record.isTyped) dropStoredTrees(state);
   storeRecord(state);
 }
 
@@ -293,10 +313,8 @@ function checkLimits(state: StoreState): number {
   const { table } = state;
   const valueBytes = write.headBytes + write.tailBytes;
   if (valueBytes > VALUE_BYTES_MAX) return STATUS.VALUE_TOO_LARGE;
-  const addedBytes =
-    table.address === 0
-      ? write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES
-      : valueBytes - record.valueBytes;
+  const before = table.address === 0 ? 0 : logicalBytesOf(record);
+  const addedBytes = write.keyBytes + valueBytes + KEY_OVERHEAD_BYTES - before;
   const isOverQuota = logicalBytes(state) + addedBytes > state.settings!.quotaBytes;
   return addedBytes > 0 && isOverQuota ? STATUS.QUOTA_EXCEEDED : STATUS.OK;
 }

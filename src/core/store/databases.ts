@@ -6,14 +6,14 @@
  */
 import { COMMANDS_LEVEL } from '../settings.ts';
 import type { StoreState } from './state.ts';
-import { Table, tableHash } from './table.ts';
+import { hashOfTable, Table } from './table.ts';
 
 /** Whether apply follows the rules of feature level 4. */
 export const isAtCommandsLevel = ({ settings }: StoreState): boolean =>
   settings !== null && settings.featureLevel >= COMMANDS_LEVEL;
 
 export function newTable({ slab, settings }: StoreState, database: number): Table {
-  return new Table(slab, tableHash(settings!.tableSeed), database);
+  return new Table(slab, hashOfTable(database, settings!.tableSeed), database);
 }
 
 export function tableOf(state: StoreState, database: number): Table {

@@ -63,6 +63,7 @@ export function editRecord(state: StoreState, address: number, edits: ValueEdits
   record.keyBytes = write.keyBytes;
   record.revision = write.revision;
   record.deadline = write.deadline;
+  record.isTyped = false;
   writeRecordHead(bytes, slab.offsetAt(moved), record);
   copyBytes(bytes, record.keyAt, write.key, write.keyAt, write.keyBytes);
   budget.spent += WORK.KEY + write.keyBytes + 2 * (valueBytes - oldBytes);

@@ -3,7 +3,7 @@
  *
  * 1. A key that has expired in log time is absent, even before its removal. A read that meets a key
  *    whose deadline lies between log time and the read's arrival is EXPIRY_PENDING.
- * 2. GET returns VALUE with the record's revision, or NOT_FOUND.
+ * 2. GET returns VALUE with the record's revision, NOT_FOUND or WRONG_TYPE.
  * 3. READ is a transaction without writes (transactions/run.ts), and READ_COMMANDS its twin with
  *    words (transactions/words.ts).
  *
@@ -176,6 +176,7 @@ function pushRecord(state: StoreState, isLocated: boolean, lane: ResultLane): vo
   if (readIfLive(state, isLocated)) {
     const isDue = hasPassed(record.deadline, transaction.sentAt);
     if (isDue) lane.push(STATUS.EXPIRY_PENDING, 0, NONE, 0, 0);
+    else if (record.isTyped) lane.push(STATUS.WRONG_TYPE, 0, NONE, 0, 0);
     else lane.push(STATUS.VALUE, record.revision, record.bytes, record.valueAt, record.valueBytes);
   } else {
     lane.push(STATUS.NOT_FOUND, 0, NONE, 0, 0);

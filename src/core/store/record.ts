@@ -1,7 +1,7 @@
 /**
  * The layout of a record in the slab, aligned to 16 bytes.
  *
- *   0  u32 bits 0…23 value bytes · 24…28 revision bits 48…52 · 29 key bytes bit 16
+ *   0  u32 bits 0…23 value bytes · 24…27 revision bits 48…51 · 28 typed · 29 key bytes bit 16
  *          · 30 has a deadline · 31 in use
  *   4  u16 key bytes bits 0…15
  *   6  u16 revision bits 32…47
@@ -23,7 +23,10 @@ const DEADLINE_BYTES = 12;
 const IN_USE = 0x80;
 const HAS_DEADLINE = 0x40;
 const KEY_BIT_16 = 0x20;
-const REVISION_BITS = 0x1f;
+const TYPED = 0x10;
+const REVISION_BITS = 0x0f;
+export const REVISION_MAX = 2 ** 52 - 1;
+export const CRC_AT = 12;
 const TWO_32 = 0x1_0000_0000;
 
 /** A record with such a value has its own run of blocks. */
@@ -66,6 +69,8 @@ export interface RecordView {
   deadline: number;
   /** CRC32C of the value. */
   valueCrc: number;
+  /** The value is no string, but a collection (collections/typed-value.ts). */
+  isTyped: boolean;
 }
 
 export function newRecordView(): RecordView {
@@ -78,6 +83,7 @@ export function newRecordView(): RecordView {
     revision: 0,
     deadline: NO_DEADLINE,
     valueCrc: 0,
+    isTyped: false,
   };
 }
 
@@ -89,12 +95,22 @@ export function readRecord(bytes: Uint8Array, at: number, view: RecordView): voi
   view.valueBytes = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16);
   view.keyAt = recordKeyAt(bytes, at);
   view.valueAt = valueStart(view.keyAt + view.keyBytes, view.valueBytes);
-  view.revision = joinU64(
-    getU16(bytes, at + 6) + (top & REVISION_BITS) * 0x1_0000,
-    getU32(bytes, at + 8),
-  );
-  view.valueCrc = getU32(bytes, at + 12);
+  view.revision = recordRevision(bytes, at);
+  view.isTyped = (top & TYPED) !== 0;
+  view.valueCrc = getU32(bytes, at + CRC_AT);
   view.deadline = hasDeadline ? getU64(bytes, at + HEAD_BYTES) : NO_DEADLINE;
+}
+
+export function recordRevision(bytes: Uint8Array, at: number): number {
+  const high = getU16(bytes, at + 6) + (bytes[at + 3]! & REVISION_BITS) * 0x1_0000;
+  return joinU64(high, getU32(bytes, at + 8));
+}
+
+export function setRevision(bytes: Uint8Array, at: number, revision: number): void {
+  const high = Math.floor(revision / TWO_32);
+  bytes[at + 3] = (bytes[at + 3]! & ~REVISION_BITS) | (high >>> 16);
+  putU16(bytes, at + 6, high);
+  putU32(bytes, at + 8, revision >>> 0);
 }
 
 /** Writes all but key and value at `at`, and sets `view.keyAt`, `view.valueAt`, `view.bytes`. */
@@ -108,11 +124,12 @@ export function writeRecordHead(bytes: Uint8Array, at: number, view: RecordView)
     IN_USE |
     (hasDeadline ? HAS_DEADLINE : 0) |
     (view.keyBytes > 0xffff ? KEY_BIT_16 : 0) |
+    (view.isTyped ? TYPED : 0) |
     (revisionHigh >>> 16);
   putU16(bytes, at + 4, view.keyBytes);
   putU16(bytes, at + 6, revisionHigh);
   putU32(bytes, at + 8, view.revision >>> 0);
-  putU32(bytes, at + 12, view.valueCrc);
+  putU32(bytes, at + CRC_AT, view.valueCrc);
   view.bytes = bytes;
   view.keyAt = at + HEAD_BYTES;
   if (hasDeadline) {

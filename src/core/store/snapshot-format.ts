@@ -72,7 +72,7 @@ export interface SnapshotHead {
   readonly chainLow: number;
   readonly chainHigh: number;
   readonly keys: number;
-  /** The keys of each database. */
+  /** The keys of each table but PAGES, which has the rest of `keys`. */
   readonly databaseKeys: readonly number[];
   readonly clockOffset: number;
   readonly logicalBytes: number;

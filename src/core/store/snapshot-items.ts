@@ -2,7 +2,7 @@
  * Records and sessions in the blocks of a snapshot.
  *
  *   record                                   session
- *    0  u32 key bytes, bit 31: has deadline   0  u64 id
+ *    0  u32 key bytes; 30 typed, 31 deadline  0  u64 id
  *    4  u24 value bytes, u8 database          8  u64 floor
  *    8  u64 revision                         16  u64 last use
  *   16  only then: u64 deadline              24  u64 log time of the last use
@@ -18,8 +18,10 @@
  * id before it.
  */
 import { align8, getU32, getU64, isSafeU64, putU32, putU64 } from '../../base/bytes.ts';
+import { CELL_PART_BYTES_MAX } from '../commands/collection.ts';
 import {
   KEY_BYTES_MAX,
+  PAGES,
   SESSION_RESULT_BYTES_MAX,
   SESSION_WINDOW,
   VALUE_BYTES_MAX,
@@ -30,6 +32,7 @@ import { areSafe, type BlockSink } from './snapshot-format.ts';
 import { type CachedResult, NO_VALUE } from './window.ts';
 
 const HAS_DEADLINE = 0x8000_0000;
+const TYPED = 0x4000_0000;
 const NOT_CACHED = 0xffff_ffff;
 const SESSION_BYTES = 40;
 const RESULT_BYTES = 24;
@@ -41,7 +44,8 @@ export function putRecord(sink: BlockSink, record: RecordView, database: number)
   const fixed = hasDeadline ? 24 : 16;
   const at = sink.reserve(fixed + record.keyBytes + record.valueBytes);
   const { bytes } = sink;
-  putU32(bytes, at, record.keyBytes + (hasDeadline ? HAS_DEADLINE : 0));
+  const flags = (hasDeadline ? HAS_DEADLINE : 0) + (record.isTyped ? TYPED : 0);
+  putU32(bytes, at, record.keyBytes + flags);
   putU32(bytes, at + 4, record.valueBytes);
   bytes[at + DATABASE_AT] = database;
   putU64(bytes, at + 8, record.revision);
@@ -56,9 +60,11 @@ export function readItem(bytes: Uint8Array, at: number, end: number, record: Rec
   const hasDeadline = first >= HAS_DEADLINE;
   const fixed = hasDeadline ? 24 : 16;
   record.bytes = bytes;
-  record.keyBytes = first & (HAS_DEADLINE - 1);
+  record.keyBytes = first & (TYPED - 1);
+  record.isTyped = (first & TYPED) !== 0;
   record.valueBytes = getU32(bytes, at + 4) & 0xff_ffff;
-  if (record.keyBytes > KEY_BYTES_MAX || record.valueBytes > VALUE_BYTES_MAX) return -1;
+  const valueBytesMax = itemDatabase(bytes, at) === PAGES ? CELL_PART_BYTES_MAX : VALUE_BYTES_MAX;
+  if (record.keyBytes > KEY_BYTES_MAX || record.valueBytes > valueBytesMax) return -1;
   const next = at + align8(fixed + record.keyBytes + record.valueBytes);
   if (next > end || (hasDeadline && !isSafeU64(bytes, at + 16))) return -1;
   record.revision = getU64(bytes, at + 8);

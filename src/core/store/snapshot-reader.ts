@@ -29,7 +29,7 @@ import {
 } from './snapshot-format.ts';
 import { itemDatabase, readItem, readResult, readSession, resultsAt } from './snapshot-items.ts';
 import { contentDigest, liveKeys, logicalBytes } from './state.ts';
-import { Table, tableHash } from './table.ts';
+import { hashOfTable, Table } from './table.ts';
 
 const END_BYTES = 16;
 
@@ -186,9 +186,11 @@ export class SnapshotReader {
       this.fault = 'INCOMPATIBLE';
     } else {
       this.head = head;
-      for (const [database, keys] of head.databaseKeys.entries()) {
-        if (database > 0 && keys === 0) continue;
-        const table = new Table(this.#options.slab, tableHash(head.settings.tableSeed), database);
+      const pages = head.databaseKeys.reduce((rest, keys) => rest - keys, head.keys);
+      for (const [database, keys] of [...head.databaseKeys, pages].entries()) {
+        if (database > 0 && keys <= 0) continue;
+        const hash = hashOfTable(database, head.settings.tableSeed);
+        const table = new Table(this.#options.slab, hash, database);
         table.reserve(keys);
         this.tables.push(table);
       }
@@ -238,6 +240,7 @@ export class SnapshotReader {
     target.valueBytes = valueBytes;
     target.revision = revision;
     target.deadline = deadline;
+    target.isTyped = source.isTyped;
     const valueEnd = source.valueAt + valueBytes;
     const prefetchedCrc = table.ahead.crcOf(source.bytes, source.valueAt, valueEnd);
     target.valueCrc =

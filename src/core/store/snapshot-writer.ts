@@ -18,6 +18,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { concatBytes, putU32, putU64 } from '../../base/bytes.ts';
+import { PAGES } from '../types.ts';
 import { Sum } from './digest.ts';
 import { TableIterator } from './iterator.ts';
 import { newRecordView, type RecordView, readRecord } from './record.ts';
@@ -105,7 +106,7 @@ export class SnapshotWriter {
 
   /** Saves a pre-image if needed. Call it before the located record, `record`, changes. */
   saveRecord(record: RecordView, table: Table): void {
-    if (record.revision > this.head.revision) return;
+    if (record.revision > this.#revisionMax(table)) return;
     if (this.#hasPassed(table)) return;
     putRecord(this.#recordSink, record, table.database);
     this.#written.add(table.elementOf(table.address));
@@ -210,7 +211,7 @@ export class SnapshotWriter {
   #writeRecord(source: Table, address: number): void {
     const { slab } = source;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), this.#record);
-    if (this.#record.revision > this.head.revision) return;
+    if (this.#record.revision > this.#revisionMax(source)) return;
     putRecord(this.#recordSink, this.#record, source.database);
     source.hashRecord(address);
     this.#written.add(source.elementOf(address));
@@ -240,6 +241,11 @@ export class SnapshotWriter {
     this.#blocks++;
     this.#ready.push(block);
     this.#readyBytes += block.length;
+  }
+
+  /** A page's revision is the index of the entry that changed it last. */
+  #revisionMax({ database }: Table): number {
+    return database === PAGES ? this.head.meta.index : this.head.revision;
   }
 
   /** Whether the main scan is past the record that the table located last. */

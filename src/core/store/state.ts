@@ -17,6 +17,7 @@ import type { ScriptEngine } from '../script-engine.ts';
 import { type Configuration, DATABASES, type Settings, type SnapshotMeta } from '../types.ts';
 import type { EntryRun } from './apply.ts';
 import type { ChangeLane } from './change-lane.ts';
+import { Pages } from './collections/pages.ts';
 import { Sum } from './digest.ts';
 import type { ReadCursor } from './reads.ts';
 import { newRecordView, type RecordView } from './record.ts';
@@ -133,6 +134,7 @@ export interface StoreState {
   sessions: Sessions;
 
   readonly slab: Slab;
+  readonly pages: Pages;
   /** The stores of a node share it. */
   readonly budget: Budget;
   /** The entry or the reads that stopped at the budget (step.ts). */
@@ -193,6 +195,7 @@ export interface RecordWrite {
   tailBytes: number;
   deadline: number;
   revision: number;
+  isTyped: boolean;
 }
 
 /** The messages that this replica has applied since the process started. */
@@ -255,7 +258,7 @@ const NO_SEED = '0000000000000000';
 export function initStore(config: StoreConfig, budget = new Budget()): StoreState {
   const slab = new Slab(config.allocate, config.regionBytes, config.keyLookup);
   const table = new Table(slab, tableHash(NO_SEED));
-  return {
+  const state: Omit<StoreState, 'pages'> & { pages: Pages | null } = {
     config,
     settings: null,
     configuration: null,
@@ -270,6 +273,7 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     table,
     sessions: new Sessions(),
     slab,
+    pages: null,
     budget,
     paused: null,
     retired: [],
@@ -286,6 +290,8 @@ export function initStore(config: StoreConfig, budget = new Budget()): StoreStat
     shrinkShard: 0,
     scratch: newScratch(budget),
   };
+  state.pages = new Pages(state as StoreState);
+  return state as StoreState;
 }
 
 function newScratch(budget: Budget): Scratch {
@@ -306,6 +312,7 @@ function newScratch(budget: Budget): Scratch {
       tailBytes: 0,
       deadline: 0,
       revision: 0,
+      isTyped: false,
     },
     chainHash: new Wyhash(0, 0),
     chainDigest: new Sum(),
@@ -334,6 +341,13 @@ export function liveKeys({ tables }: Tables): number {
 export function logicalBytes({ tables }: Tables): number {
   let bytes = 0;
   for (let at = 0; at < tables.length; at++) bytes += tables[at]!.logicalBytes;
+  return bytes;
+}
+
+/** The same for the records as they are stored: about the size of a snapshot. */
+export function storedBytes({ tables }: Tables): number {
+  let bytes = 0;
+  for (const table of tables) bytes += table.logicalBytes + table.surplusBytes;
   return bytes;
 }
 

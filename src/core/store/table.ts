@@ -6,27 +6,43 @@
  *    its history.
  * 2. `locate` finds a key's slot. `store` and `remove` act on the slot located last. All changes
  *    update logical bytes, digests and expiry through the same two functions.
- * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it.
+ * 3. `logicalBytes` = Σ(key + value + 64). The quota limits it. A collection counts its cells in
+ *    place of its value, and pages count nothing.
  *
  * A digest element covers the hash, revision, deadline, both lengths and the value's CRC.
  */
 import { assert } from '../../base/assert.ts';
-import { compareBytes, fromHex, getU32BE } from '../../base/bytes.ts';
+import { compareBytes, fromHex, getU32, getU32BE } from '../../base/bytes.ts';
 import { Wyhash } from '../../base/hash.ts';
 import { type KeyLookup, NO_SLOT } from '../../base/key-lookup.ts';
-import { KEY_OVERHEAD_BYTES } from '../types.ts';
+import { KEY_OVERHEAD_BYTES, PAGES } from '../types.ts';
+import { quotaOfTyped } from './collections/typed-value.ts';
 import { Element, Sum } from './digest.ts';
 import { ExpiryHeap } from './expiry.ts';
 import { LookAhead } from './look-ahead.ts';
-import { NO_DEADLINE, newRecordView, readRecord, recordKeyAt, recordKeyBytes } from './record.ts';
+import {
+  NO_DEADLINE,
+  newRecordView,
+  type RecordView,
+  readRecord,
+  recordKeyAt,
+  recordKeyBytes,
+} from './record.ts';
 import { SHARDS, Shard, shardOf, WORDS_MIN } from './shard.ts';
 import type { Slab } from './slab.ts';
 import { TableMap } from './table-map.ts';
 
 /** The kind of a digest element is this, plus 256 times the database. */
 const RECORD_ELEMENT = 1;
+const TYPED_ELEMENT = 129;
 /** The limit for `reserve`. Reserved slots use no physical memory until they are touched. */
 const KEYS_RESERVED_MAX = 2 ** 27;
+
+/** What a key counts towards the quota. */
+export function logicalBytesOf(record: RecordView): number {
+  const value = record.isTyped ? quotaOfTyped(record.bytes, record.valueAt) : record.valueBytes;
+  return record.keyBytes + value + KEY_OVERHEAD_BYTES;
+}
 
 /** The table's hash function. Tests replace it to force collisions. */
 export interface KeyHash {
@@ -50,12 +66,36 @@ export function tableHash(seed: string): KeyHash {
   return new Wyhash(getU32BE(bytes, 0), getU32BE(bytes, 4));
 }
 
+/** Ids come from a counter, so one multiplication spreads them evenly. No two share a hash. */
+export class PageHash implements KeyHash {
+  readonly low = 0;
+  #high = 0;
+
+  static highOf(id: number): number {
+    return Math.imul(id, 0x9e37_79b1) >>> 0;
+  }
+
+  get high(): number {
+    return this.#high >>> 0;
+  }
+
+  hash(bytes: Uint8Array, from: number): void {
+    this.#high = PageHash.highOf(getU32(bytes, from)) | 0;
+  }
+}
+
+export const hashOfTable = (database: number, seed: string): KeyHash =>
+  database === PAGES ? new PageHash() : tableHash(seed);
+
 export class Table {
   readonly slab: Slab;
   readonly database: number;
   readonly shards: readonly Shard[];
   keys = 0;
   logicalBytes = 0;
+  /** Σ(key + value + 64) of the records as they are stored, minus `logicalBytes`. */
+  surplusBytes = 0;
+  typedKeys = 0;
   /** The number of records with a deadline. At 0, expiry skips its search. */
   expiringKeys = 0;
   /** The result of the last `locate`: hash, slot, and record address (0: absent). */
@@ -86,7 +126,11 @@ export class Table {
 
   /** Σ(key + value). */
   get contentBytes(): number {
-    return this.logicalBytes - this.keys * KEY_OVERHEAD_BYTES;
+    return this.database === PAGES ? 0 : this.logicalBytes - this.keys * KEY_OVERHEAD_BYTES;
+  }
+
+  get hash(): KeyHash {
+    return this.#hash;
   }
 
   /** Finds the key in bytes [from, to), or the slot to insert it at. True: the key exists. */
@@ -295,7 +339,7 @@ export class Table {
     const record = this.#record;
     readRecord(this.slab.bytesAt(address), this.slab.offsetAt(address), record);
     const element = this.#element;
-    element.begin(RECORD_ELEMENT | (this.database << 8));
+    element.begin((record.isTyped ? TYPED_ELEMENT : RECORD_ELEMENT) | (this.database << 8));
     element.word(this.hashHigh);
     element.word(this.hashLow);
     element.number(record.revision);
@@ -365,7 +409,7 @@ export class Table {
 
   #trackRecord(shard: Shard, address: number): void {
     shard.digest.add(this.elementOf(address));
-    this.logicalBytes += this.#logicalBytesOfRecord();
+    this.#countRecord(1);
     if (this.#record.deadline !== NO_DEADLINE) {
       shard.expiry.add(address, this.#record.deadline);
       this.expiringKeys++;
@@ -374,14 +418,19 @@ export class Table {
 
   #untrackRecord(shard: Shard, address: number): void {
     shard.digest.subtract(this.elementOf(address));
-    this.logicalBytes -= this.#logicalBytesOfRecord();
+    this.#countRecord(-1);
     if (this.#record.deadline === NO_DEADLINE) return;
     shard.expiry.remove(address);
     this.expiringKeys--;
   }
 
-  #logicalBytesOfRecord(): number {
-    return this.#record.keyBytes + this.#record.valueBytes + KEY_OVERHEAD_BYTES;
+  #countRecord(sign: number): void {
+    const record = this.#record;
+    const stored = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
+    const logical = this.database === PAGES ? 0 : logicalBytesOf(record);
+    this.logicalBytes += sign * logical;
+    if (logical !== stored) this.surplusBytes += sign * (stored - logical);
+    if (record.isTyped) this.typedKeys += sign;
   }
 
   #hasKey(address: number, bytes: Uint8Array, from: number, to: number): boolean {

@@ -84,7 +84,11 @@ function checkPage(pages: Pages, id: number, level: number): [number, number] {
     at += level === 0 ? getU16(bytes, at) : childBytesOf(order);
   }
   assert(count > 0, 'internal', 'an empty page');
-  assert(at === page + PAGE.BODY + getU16(bytes, page + PAGE.USED), 'internal', 'a page is misread');
+  assert(
+    at === page + PAGE.BODY + getU16(bytes, page + PAGE.USED),
+    'internal',
+    'a page is misread',
+  );
   const isClean = bytes.subarray(at, page + PAGE_BYTES).every((byte) => byte === 0);
   assert(isClean, 'internal', 'a page keeps removed data');
   return [count, quota];

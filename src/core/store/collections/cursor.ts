@@ -27,8 +27,8 @@ export interface Workspace {
   readonly pages: Pages;
   readonly budget: Budget;
   readonly hash: KeyHash;
-  /** Counts a cell that was visited, for the request's limit and the turn's budget. */
-  visit(): void;
+  /** Counts cells that were visited, for the request's limit and the turn's budget. */
+  visit(cells: number): void;
   /** Returns the offset of `length` bytes in `buffer`, which last as long as the request. */
   reserve(length: number): number;
   readonly buffer: Uint8Array;
@@ -36,6 +36,7 @@ export interface Workspace {
 
 /** The work of finding a place in one page. */
 const PAGE_WORK = WORK.KEY / 2;
+const SEARCH_VISITS = 4;
 const NONE = EMPTY.source;
 
 export class Part implements Span {
@@ -166,7 +167,7 @@ export class Cursor {
       value.at = valueAt;
       value.bytes = at + getU16(leaf, at) - valueAt;
     }
-    this.space.visit();
+    this.space.visit(1);
     return true;
   }
 
@@ -223,6 +224,7 @@ export class Cursor {
   locate(key: Span): boolean {
     const { budget, hash } = this.space;
     budget.spent += PAGE_WORK + key.bytes;
+    this.space.visit(SEARCH_VISITS);
     if (this.order === ORDER.BYTES) {
       this.#descend(key);
       return this.#searchByBytes(key);

@@ -12,10 +12,8 @@ import { TYPED } from './typed-value.ts';
 const BUFFER_BYTES = 64 * 1024;
 /** So many collections of each type are kept for later requests. */
 const KEPT_MAX = 64;
-/** What a visited cell counts for the turn's budget, and for the request's limit. */
-export const VISIT_WORK = 16 * WORK.STEP;
+/** What a visited cell and an open sequence count for the request's limit. */
 const VISIT_BYTES = 8;
-/** What an open collection counts for the request's limit. */
 const OPEN_BYTES = 512;
 
 export class DraftCollections implements Workspace {
@@ -41,9 +39,9 @@ export class DraftCollections implements Workspace {
     return this.#state.tables[0]!.hash;
   }
 
-  visit(): void {
-    this.budget.spent += VISIT_WORK;
-    this.#draft.workBytes += VISIT_BYTES;
+  visit(cells: number): void {
+    this.budget.spent += WORK.CELL * cells;
+    this.#draft.workBytes += VISIT_BYTES * cells;
   }
 
   reserve(length: number): number {
@@ -69,6 +67,7 @@ export class DraftCollections implements Workspace {
 
   /** Null: the key has another type. */
   ofType(key: DraftKey, type: CollectionType): OpenCollection | null {
+    this.visit(1);
     if (key.exists) return key.type === type.code ? this.of(key) : null;
     if (key.collection?.type !== type) {
       key.collection = this.fresh(type, key.database);

@@ -73,7 +73,11 @@ export class OpenCollection implements Collection, Owner {
         sequences[n]!.openSmall(bytes, from, from + getU16(bytes, next + 2), getU16(bytes, next));
         next = sequences[n]!.end;
       } else {
-        sequences[n]!.openTree(getU32(bytes, next), getU32(bytes, next + 4), getU48(bytes, next + 8));
+        sequences[n]!.openTree(
+          getU32(bytes, next),
+          getU32(bytes, next + 4),
+          getU48(bytes, next + 8),
+        );
         next += TREE_BYTES;
       }
     }

@@ -14,7 +14,15 @@ import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collection.ts';
 
 /** With its record's head and its id, a page takes 1 KiB. */
 export const PAGE_BYTES = 1004;
-export const PAGE = { LEVEL: 0, ORDER: 1, CELLS: 2, USED: 4, PREVIOUS: 8, NEXT: 12, BODY: 16 } as const;
+export const PAGE = {
+  LEVEL: 0,
+  ORDER: 1,
+  CELLS: 2,
+  USED: 4,
+  PREVIOUS: 8,
+  NEXT: 12,
+  BODY: 16,
+} as const;
 export const BODY_BYTES = PAGE_BYTES - PAGE.BODY;
 /** Cells are found by walking, so their number is limited too. */
 export const LEAF_CELLS_MAX = 64;

@@ -19,6 +19,7 @@ export class UndoLog {
   }
 
   save(address: number, at: number, length: number): void {
+    if (length === 0) return;
     const buffers = this.#buffers;
     if (this.#used + length > BYTES_KEPT) {
       buffers.push(new Uint8Array(BYTES_KEPT));

@@ -113,14 +113,19 @@ export class Host implements ScriptHost {
     if (hasFlag(command, COMMAND.WRITES)) this.beganByFreeing ??= hasFlag(command, COMMAND.FREES);
     const { pendingBytes } = out.arena;
     call.args = this.#args;
-    if (command.run !== null) command.run(call.args, call, out);
-    else {
+    if (command.run !== null) {
+      const job = call.start(command.run, out);
+      if (job !== null && job.next().done !== true) {
+        return call.isTooLarge ? RUN.TOO_LARGE : RUN.OUT_OF_FUEL;
+      }
+    } else {
       const reply = beginSteps(context, command.translate!);
       const run = call.payload.used > TX_BYTES_MAX ? RUN.TOO_LARGE : runSteps(context);
       if (run !== RUN.DONE) return run === RUN.PAUSED ? RUN.OUT_OF_FUEL : run;
       call.rows.beginRows(rows.bytes, rows.used);
       reply(out, call.rows);
     }
+    draft.endCommand();
     const replyBytes = out.arena.pendingBytes - pendingBytes;
     budget.spent += replyBytes;
     if (budget.isSpent) return RUN.OUT_OF_FUEL;

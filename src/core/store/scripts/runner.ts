@@ -22,9 +22,6 @@ import { Library, sourceOf } from './library.ts';
 export const BUDGETS_PER_REQUEST = 8;
 /** The work of hashing one byte with SHA-1. */
 const SHA_WORK = 5;
-/** A script may exceed the quota by this share of it, if it is allowed to at all. */
-const MARGIN_SHARE = 16;
-const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
 
 const NO_ROOM = 'OOM The loaded scripts have no room for this one. Use SCRIPT FLUSH or free data.';
 const NOTHING: Script = { sha: '', source: new Uint8Array(0) };
@@ -104,7 +101,7 @@ export class ScriptRunner implements Scripts {
 
   /** Applies the script's flags, and runs it. */
   #start(isReadOnly: boolean, out: RespWriter): void {
-    const { groupCount, quotaBytes } = this.#state.settings!;
+    const { groupCount } = this.#state.settings!;
     const host = this.#host;
     const flags = scriptFlags(this.#run.script.source) as number;
     host.isReadOnly = isReadOnly || (flags & SCRIPT_FLAG.NO_WRITES) !== 0;
@@ -116,8 +113,7 @@ export class ScriptRunner implements Scripts {
       out.error('ERR Can not execute a script with write flag using *_ro command.');
     } else this.#execute(out);
     if ((flags & SCRIPT_FLAG.ALLOW_OOM) !== 0 || host.beganByFreeing === true) {
-      const share = Math.floor(quotaBytes / MARGIN_SHARE);
-      this.#context.draft.marginBytes = Math.min(share, MARGIN_BYTES_MAX);
+      this.#context.draft.hasMargin = true;
     }
   }
 
@@ -132,7 +128,6 @@ export class ScriptRunner implements Scripts {
     budget.spent = 0;
     budget.limit = WORK.FUEL * run.fuel;
     call.isInScript = true;
-    call.clockMs = Math.max(0, this.#context.now - this.#state.clockOffset);
     const outcome = engine.run(run, this.#host, out);
     call.isInScript = false;
     call.args = list.args;

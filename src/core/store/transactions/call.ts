@@ -1,12 +1,22 @@
 /** What a command that runs from its words gets: the draft as its key space, and a place for steps. */
 
+import { WORK } from '../../budget.ts';
 import type { Arguments } from '../../commands/arguments.ts';
+import {
+  type Collection,
+  type CollectionType,
+  type Job,
+  type Span,
+  TYPE,
+} from '../../commands/collection.ts';
 import type { KeySpace, StringKey } from '../../commands/key-space.ts';
+import type { Run } from '../../commands/row.ts';
 import { Rows } from '../../commands/rows.ts';
 import { Payload } from '../../commands/steps.ts';
 import { RespWriter } from '../../commands/writer.ts';
-import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
+import { TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES } from '../../types.ts';
+import type { OpenCollection } from '../collections/open-collection.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { ScriptCall } from '../scripts/callable.ts';
 import type { ScriptRunner } from '../scripts/runner.ts';
@@ -16,11 +26,18 @@ import { beginEdit, copyValue, lengthOf, readRange, writeAt } from './draft-valu
 
 const NONE = new Uint8Array(0);
 
+/** Random numbers are a Weyl sequence through an integer mixer, as in SplitMix. */
+const WEYL_STEP = 0x9e37_79b9;
+
+function mixed(state: number): number {
+  const half = Math.imul(state ^ (state >>> 16), 0x85eb_ca6b);
+  return Math.imul(half ^ (half >>> 13), 0xc2b2_ae35) >>> 0;
+}
+
 export class StoreCall implements ScriptCall, KeySpace {
   /** The words of the running command, which may be a script's. */
   args: Arguments;
   isInScript = false;
-  /** Set while a script runs. */
   clockMs = 0;
   /** The first request sets it. */
   runner: ScriptRunner | null = null;
@@ -31,9 +48,16 @@ export class StoreCall implements ScriptCall, KeySpace {
   readonly databases = DATABASES;
   targetDatabase = 0;
   needsRows = false;
+  wantedType: number | null = null;
   /** Counts reads, to seed their randomness. It is not replicated. */
   reads = 0;
   #random = 0;
+  /** A sequence of its own for `below`, so that a script's seed does not shift it. */
+  #choice = 0;
+  /** Where the running command replies, from which mark on, and up to which that is counted. */
+  #reply = this.out;
+  #replyFrom = 0;
+  #replyCounted = 0;
   readonly #draft: Draft;
 
   constructor(args: Arguments, draft: Draft) {
@@ -55,6 +79,28 @@ export class StoreCall implements ScriptCall, KeySpace {
 
   begin(seed: number): void {
     this.#random = seed | 0;
+    this.#choice = seed | 0;
+  }
+
+  /** Runs a command with the words in `args`, or returns its job. */
+  start(run: Run, out: RespWriter): Job | null {
+    this.#reply = out;
+    this.#replyFrom = out === this.out ? 0 : out.mark;
+    this.#replyCounted = out.mark;
+    return run(this.args, this, out) ?? null;
+  }
+
+  get isTooLarge(): boolean {
+    const isLong = this.#reply.mark - this.#replyFrom > TX_RESULT_BYTES_MAX;
+    return isLong || this.#draft.workBytes > TX_WORK_BYTES_MAX;
+  }
+
+  get isDue(): boolean {
+    const { budget } = this.#draft;
+    const { mark } = this.#reply;
+    budget.spent += mark - this.#replyCounted;
+    this.#replyCounted = mark;
+    return budget.isSpent || this.isTooLarge;
   }
 
   /** Frees what a large request has left. */
@@ -66,18 +112,60 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.rows.beginRows(NONE, 0);
   }
 
-  /** A Weyl sequence through an integer mixer, as in SplitMix. */
   random(): number {
-    this.#random = (this.#random + 0x9e37_79b9) | 0;
-    const mixed = Math.imul(this.#random ^ (this.#random >>> 16), 0x85eb_ca6b);
-    return Math.imul(mixed ^ (mixed >>> 13), 0xc2b2_ae35) >>> 0;
+    this.#random = (this.#random + WEYL_STEP) | 0;
+    return mixed(this.#random);
   }
 
-  string(args: Arguments, word: number): StringKey {
-    const draft = this.#draft;
-    const key = draft.find(args.source, args.at[word]!, args.bytes[word]!, draft.database);
-    draft.countLookup(key);
+  below(bound: number): number {
+    this.#choice = (this.#choice + WEYL_STEP) | 0;
+    return Math.floor((mixed(this.#choice) / 2 ** 32) * bound);
+  }
+
+  string(args: Arguments, word: number): StringKey | null {
+    const key = this.anyKey(args, word);
+    return key.type === TYPE.STRING ? key : null;
+  }
+
+  anyKey(args: Arguments, word: number): DraftKey {
+    const key = this.#find(args, word);
+    this.#draft.countLookup(key);
     return key;
+  }
+
+  collection(args: Arguments, word: number, type: CollectionType): Collection | null {
+    return this.#draft.collections.ofType(this.anyKey(args, word), type);
+  }
+
+  collectionAt(word: number): Collection | null {
+    const key = this.#find(this.args, word);
+    return key.type === TYPE.STRING ? null : this.#draft.collections.of(key);
+  }
+
+  typeOf(args: Arguments, word: number): number | null {
+    const key = this.#find(args, word);
+    return key.exists ? key.type : null;
+  }
+
+  fresh(type: CollectionType): Collection {
+    return this.#draft.collections.fresh(type, this.database);
+  }
+
+  assign(args: Arguments, word: number, fresh: Collection): void {
+    const key = this.#find(args, word);
+    if (fresh.cells.count === 0 && !fresh.type.staysEmpty) this.remove(key);
+    else this.#draft.setCollection(key, fresh as OpenCollection, NO_DEADLINE);
+  }
+
+  hashOf({ source, at, bytes }: Span): number {
+    const { hash, budget } = this.#draft.collections;
+    hash.hash(source, at, at + bytes);
+    budget.spent += WORK.KEY / 2 + bytes;
+    return hash.low | 0;
+  }
+
+  #find({ source, at, bytes }: Arguments, word: number): DraftKey {
+    return this.#draft.find(source, at[word]!, bytes[word]!, this.#draft.database);
   }
 
   catalog(name: Uint8Array): StringKey {

@@ -1,5 +1,6 @@
 /** Moves a draft into the tables. That cannot fail. Every changed key gets the same revision. */
 import { WORK } from '../../budget.ts';
+import { TYPE } from '../../commands/collection.ts';
 import type { ResultLane } from '../../results.ts';
 import { CATALOG, STATUS } from '../../types.ts';
 import { CHANGE } from '../change-lane.ts';
@@ -22,11 +23,22 @@ import { copyValue } from './draft-values.ts';
 
 const NONE = new Uint8Array(0);
 
-export const addsData = ({ addedBytes, scriptBytes }: Draft): boolean => addedBytes > scriptBytes;
+/** A request with a margin may exceed the quota by this share of it. */
+const MARGIN_SHARE = 16;
+const MARGIN_BYTES_MAX = 16 * 1024 * 1024;
+const DISK_MARGIN_BYTES = 64 * 1024;
+
+const addsData = ({ addedBytes, scriptBytes }: Draft): boolean => addedBytes > scriptBytes;
+
+/** Whether a disk that is short of space refuses the request. */
+export const needsDiskSpace = ({ addedBytes, scriptBytes, hasMargin }: Draft): boolean =>
+  addedBytes - scriptBytes > (hasMargin ? DISK_MARGIN_BYTES : 0);
 
 /** The quota refuses only a transaction that raises the logical bytes of the keys. */
 export function exceedsQuota(state: StoreState, draft: Draft): boolean {
-  const allowedBytes = state.settings!.quotaBytes + draft.marginBytes;
+  const { quotaBytes } = state.settings!;
+  const margin = Math.min(Math.floor(quotaBytes / MARGIN_SHARE), MARGIN_BYTES_MAX);
+  const allowedBytes = quotaBytes + (draft.hasMargin ? margin : 0);
   return addsData(draft) && logicalBytes(state) + draft.addedBytes > allowedBytes;
 }
 
@@ -37,6 +49,7 @@ export function exceedsQuota(state: StoreState, draft: Draft): boolean {
 export function commit(state: StoreState, draft: Draft): boolean {
   const selected = state.table.database;
   if (state.revision < draft.revision) nextRevision(state);
+  state.pages.commit();
   const isDone = prepareKeys(state, draft) && commitKeys(state, draft);
   select(state, selected);
   return isDone;
@@ -55,7 +68,11 @@ function prepareKeys(state: StoreState, draft: Draft): boolean {
  * gets a record or a copy of its own. Returns false if it needed neither.
  */
 function prepareKey(state: StoreState, draft: Draft, key: DraftKey): boolean {
-  const { origin } = key;
+  const { origin, collection } = key;
+  if (key.exists && collection !== null) {
+    collection.writeValue(key);
+    return true;
+  }
   if (!key.exists || (!key.isInSlab && key.edits === null)) return false;
   if (origin === null || draft.isFlushed(origin.database)) {
     state.budget.spent += WORK.KEY;
@@ -107,6 +124,7 @@ function commitKey(state: StoreState, { taken }: Draft, key: DraftKey): void {
   write.tailBytes = 0;
   write.deadline = key.deadline;
   write.revision = key.revision;
+  write.isTyped = key.type !== TYPE.STRING;
   if (key.origin === null) storeRecord(state);
   else if (key.origin === key) storeEdited(state, state.table.address, key.edits);
   else {

@@ -23,7 +23,7 @@ export interface TxContext {
   hasDatabases: boolean;
   /** Whether the steps come from a TRANSACTION, and not from a READ. */
   isLogged: boolean;
-  /** The SCAN, RANDOM_KEY or COUNT that has paused. */
+  /** The SCAN, RANDOM_KEY, COUNT or COPY that has paused. */
   listing: Listing | null;
   /** The time that TTL counts from. Between entries it is later than log time. */
   now: number;

@@ -1,5 +1,6 @@
 /** Reads and changes parts of a draft key's value. A small value is copied, a large one is edited. */
 import { equalRanges } from '../../../base/copy.ts';
+import { TYPE } from '../../commands/collection.ts';
 import { isLarge } from '../record.ts';
 import { ValueEdits } from '../value-edits.ts';
 import type { Draft, DraftKey } from './draft.ts';
@@ -53,7 +54,7 @@ export function writeAt(key: DraftKey, offset: number, bytes: Uint8Array): void 
 
 /** Whether the key exists and its value is bytes [at, at + count) of `bytes`. */
 export function hasValue(key: DraftKey, bytes: Uint8Array, at: number, count: number): boolean {
-  if (!key.exists || key.valueBytes !== count) return false;
+  if (!key.exists || key.type !== TYPE.STRING || key.valueBytes !== count) return false;
   const value = key.edits?.read(0, count) ?? key.value;
   return equalRanges(value, key.edits === null ? key.valueAt : 0, bytes, at, count);
 }

@@ -6,15 +6,23 @@
  * 2. A key's value is a range of other bytes: of the entry, of a record, or of a new array. A large
  *    one may have edits on top (draft-values.ts).
  * 3. Key objects are reused, so that a small transaction allocates none.
+ * 4. The pages of collections are the exception. They change in place, and `end` restores them
+ *    unless they were committed (collections/pages.ts).
  */
+
+import { KeyIndex, NO_ROW, ROWS_KEPT } from '../../../base/key-index.ts';
 import { type Budget, WORK } from '../../budget.ts';
+import { TYPE } from '../../commands/collection.ts';
+import { TX_WORK_BYTES_MAX } from '../../transaction.ts';
 import { CATALOG, DATABASES, KEY_OVERHEAD_BYTES, TABLES } from '../../types.ts';
+import { DraftCollections } from '../collections/draft-collections.ts';
+import { dropDatabase } from '../collections/garbage.ts';
+import type { OpenCollection } from '../collections/open-collection.ts';
 import { tableOf } from '../databases.ts';
 import { hasPassed, isLarge, NO_DEADLINE, newRecordView, readRecord } from '../record.ts';
 import type { StoreState } from '../state.ts';
-import type { Table } from '../table.ts';
+import { logicalBytesOf, type Table } from '../table.ts';
 import type { ValueEdits } from '../value-edits.ts';
-import { KeyIndex, NO_ROW, ROWS_KEPT } from './key-index.ts';
 
 const NONE = new Uint8Array(0);
 /** The work of visiting one key object. */
@@ -35,6 +43,10 @@ export class DraftKey {
   /** Changes on top of `value`, which `valueBytes` includes. Only a large value has them. */
   edits: ValueEdits | null = null;
   deadline = NO_DEADLINE;
+  /** A TYPE. A missing key counts as a string. */
+  type: number = TYPE.STRING;
+  /** Once it is open, it stands for `value`. A missing key may have an empty one. */
+  collection: OpenCollection | null = null;
   /** `value` is a region of the slab, which the commit may overwrite. */
   isInSlab = false;
   /** The key whose record holds this large value. The commit reuses it for this key alone. */
@@ -69,8 +81,8 @@ export class Draft {
   addedBytes = 0;
   /** The part of it that belongs to loaded scripts, which have their own rule. */
   scriptBytes = 0;
-  /** How far the commit may exceed the quota. */
-  marginBytes = 0;
+  /** The request drains a queue, so it may add a little to a full quota or disk. */
+  hasMargin = false;
   /** The earliest deadline of the stored keys that were found or counted. */
   earliestDeadline = NO_DEADLINE;
   /** See TX_WORK_BYTES_MAX. */
@@ -86,6 +98,7 @@ export class Draft {
   /** The records that the commit took from renamed keys, by origin. 0: it is stored again. */
   readonly taken = new Map<DraftKey, number>();
   #state: StoreState | null = null;
+  #collections: DraftCollections | null = null;
   /** By row of the index. Those beyond its count are spare. */
   readonly #keys: DraftKey[] = [];
   readonly #index = new KeyIndex();
@@ -109,6 +122,16 @@ export class Draft {
     return tableOf(this.#state!, this.database);
   }
 
+  get collections(): DraftCollections {
+    this.#collections ??= new DraftCollections(this.#state!, this);
+    return this.#collections;
+  }
+
+  /** A long command must pause now, or stop for good. */
+  get isDue(): boolean {
+    return this.budget.isSpent || this.workBytes > TX_WORK_BYTES_MAX;
+  }
+
   /** Starts in the store's selected database. */
   begin(state: StoreState, logTime: number): void {
     this.#state = state;
@@ -120,7 +143,7 @@ export class Draft {
     this.flushed = 0;
     this.addedBytes = 0;
     this.scriptBytes = 0;
-    this.marginBytes = 0;
+    this.hasMargin = false;
     this.earliestDeadline = NO_DEADLINE;
     this.workBytes = 0;
     this.hits = 0;
@@ -146,7 +169,10 @@ export class Draft {
       key.value = NONE;
       key.edits = null;
       key.origin = null;
+      key.collection = null;
     }
+    this.#collections?.end();
+    this.#state?.pages.rollBack();
     if (this.taken.size > 0) this.#freeTaken();
     this.#index.clear();
     this.changedCount = 0;
@@ -172,6 +198,11 @@ export class Draft {
     return key;
   }
 
+  /** Call it after each command that runs from its words. */
+  endCommand(): void {
+    this.#collections?.endCommand();
+  }
+
   countLookup({ exists }: DraftKey): void {
     if (exists) this.hits++;
     else this.misses++;
@@ -179,6 +210,7 @@ export class Draft {
 
   /** Sets the value to bytes [at, at + count) of `bytes`, which must not change afterwards. */
   setValue(key: DraftKey, bytes: Uint8Array, at: number, count: number): void {
+    this.#discard(key);
     if (!key.exists) key.deadline = NO_DEADLINE;
     key.value = bytes;
     key.valueAt = at;
@@ -195,12 +227,31 @@ export class Draft {
     this.#noteChange(key, true);
   }
 
+  /** Notes a change of the key's collection. */
+  noteCells(key: DraftKey, collection: OpenCollection): void {
+    if (!key.exists) key.deadline = NO_DEADLINE;
+    key.type = collection.type.code;
+    key.edits = null;
+    key.origin = null;
+    this.#noteChange(key, true);
+  }
+
+  /** Gives the key a collection that has no other. */
+  setCollection(key: DraftKey, collection: OpenCollection, deadline: number): void {
+    this.#discard(key);
+    collection.attach(key);
+    key.collection = collection;
+    collection.touch();
+    key.deadline = deadline;
+  }
+
   /** The key must exist. */
   setDeadline(key: DraftKey, deadline: number): void {
     key.deadline = deadline;
     this.#noteChange(key, true);
   }
 
+  /** The source is a string. */
   copy(source: DraftKey, target: DraftKey): void {
     const { edits, valueBytes } = source;
     if (edits === null) this.#share(source, target);
@@ -209,14 +260,21 @@ export class Draft {
   }
 
   rename(source: DraftKey, target: DraftKey): void {
-    this.#share(source, target);
-    target.edits = source.edits;
-    target.origin = source.origin;
-    target.deadline = source.deadline;
+    if (source.type === TYPE.STRING) {
+      this.#share(source, target);
+      target.edits = source.edits;
+      target.origin = source.origin;
+      target.deadline = source.deadline;
+    } else {
+      this.setCollection(target, this.collections.of(source), source.deadline);
+      source.collection = null;
+      source.type = TYPE.STRING;
+    }
     this.remove(source);
   }
 
   remove(key: DraftKey): void {
+    this.#discard(key);
     this.#noteChange(key, false);
   }
 
@@ -257,6 +315,10 @@ export class Draft {
     if (deadline < this.earliestDeadline) this.earliestDeadline = deadline;
   }
 
+  #discard(key: DraftKey): void {
+    if (key.type !== TYPE.STRING || key.collection !== null) this.collections.discard(key);
+  }
+
   #share(source: DraftKey, target: DraftKey): void {
     this.setValue(target, source.value, source.valueAt, source.valueBytes);
     target.isInSlab = source.isInSlab;
@@ -269,11 +331,13 @@ export class Draft {
   }
 
   #noteChange(key: DraftKey, exists: boolean): void {
-    const logicalBytes = exists ? key.keyBytes + key.valueBytes + KEY_OVERHEAD_BYTES : 0;
+    const isString = key.type === TYPE.STRING;
+    const valueBytes = isString ? key.valueBytes : this.collections.of(key).bytes;
+    const logicalBytes = exists ? key.keyBytes + valueBytes + KEY_OVERHEAD_BYTES : 0;
     // A full quota must not keep an operator from changing users.
     if (key.database !== CATALOG) this.addedBytes += logicalBytes - key.logicalBytes;
     this.#addedKeys[key.database]! += Number(exists) - Number(key.exists);
-    if (exists) this.workBytes += key.valueBytes;
+    if (exists && isString) this.workBytes += valueBytes;
     if (!key.isChanged) this.changed[this.changedCount++] = key;
     this.#changedDatabases |= 1 << key.database;
     this.isChanged = true;
@@ -307,7 +371,7 @@ export class Draft {
   #load({ slab, address }: Table, key: DraftKey): void {
     const record = this.#record;
     readRecord(slab.bytesAt(address), slab.offsetAt(address), record);
-    key.logicalBytes = record.keyBytes + record.valueBytes + KEY_OVERHEAD_BYTES;
+    key.logicalBytes = logicalBytesOf(record);
     key.storedBytes = key.logicalBytes;
     key.wasExpired = hasPassed(record.deadline, this.logTime);
     if (key.wasExpired) return;
@@ -318,6 +382,7 @@ export class Draft {
     key.valueAt = record.valueAt;
     key.valueBytes = record.valueBytes;
     key.isInSlab = true;
+    if (record.isTyped) key.type = record.bytes[record.valueAt]!;
     if (isLarge(record.valueBytes)) key.origin = key;
     key.deadline = record.deadline;
     key.revision = record.revision;
@@ -329,6 +394,7 @@ export class Draft {
     const forgotten = this.#forgetKeys(databases);
     for (const { database, logicalBytes } of this.#state!.tables) {
       if ((databases & (1 << database)) === 0) continue;
+      if (database < DATABASES) dropDatabase(this.#state!.pages, database);
       if (!this.isFlushed(database)) this.addedBytes -= logicalBytes;
       keptKeys -= forgotten[database]!;
       this.workBytes += KEY_OVERHEAD_BYTES * keptKeys;
@@ -373,6 +439,8 @@ export class Draft {
 
 function makeMissing(key: DraftKey): void {
   key.exists = false;
+  key.type = TYPE.STRING;
+  key.collection = null;
   key.revision = 0;
   key.logicalBytes = 0;
   key.storedBytes = 0;

@@ -1,4 +1,7 @@
 /** The commands of a transaction that read one key. Each pushes one row. */
+import { asciiBytes } from '../../../base/text.ts';
+import { TYPE } from '../../commands/collection.ts';
+import { COLLECTION_TYPES } from '../../commands/collection-types.ts';
 import { TX } from '../../transaction.ts';
 import { STATUS } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
@@ -14,6 +17,8 @@ export function readKey(context: TxContext, key: DraftKey): void {
     return;
   }
   const { revision, deadline } = key;
+  const isAboutExpiry = command.operation === TX.TTL || command.operation === TX.EXPIRE_TIME;
+  if (!isAboutExpiry && refusesCollection(rows, key)) return;
   switch (command.operation) {
     case TX.GET:
       rows.push(STATUS.VALUE, revision);
@@ -34,6 +39,15 @@ export function readKey(context: TxContext, key: DraftKey): void {
         deadline === NO_DEADLINE ? -1 : Math.max(0, deadline - draft.clockOffset),
       );
   }
+}
+
+/** If the key holds a collection, pushes WRONG_TYPE with the name of its type. */
+export function refusesCollection(rows: TxRows, { type, revision }: DraftKey): boolean {
+  if (type === TYPE.STRING) return false;
+  const name = asciiBytes(COLLECTION_TYPES[type]!.name);
+  rows.push(STATUS.WRONG_TYPE, revision);
+  rows.append(name, 0, name.length);
+  return true;
 }
 
 /** As in Redis 7, an end before the start of the value counts as its first byte. */

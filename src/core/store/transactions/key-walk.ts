@@ -43,6 +43,8 @@ export class KeyWalk implements Hashed {
   hashLow = 0;
   /** False for a key that has expired and is still in the table. */
   exists = false;
+  /** The TYPE of a key that exists. */
+  type = 0;
   /** Whether the key before had the same hash. */
   hasSameHash = false;
   /** False: the caller will not look at the hash of the next key, nor compare another with it. */
@@ -89,9 +91,11 @@ export class KeyWalk implements Hashed {
       const exists = !hasPassed(record.deadline, draft.logTime);
       if (exists) draft.noteDeadline(record.deadline);
       this.#moveTo(record.bytes, record, this.#table, exists);
+      this.type = record.isTyped ? record.bytes[record.valueAt]! : 0;
       return true;
     }
     this.#changes!.pop();
+    this.type = change!.type;
     if (change!.exists) this.#moveTo(change!.key, change!, change!, true);
     return change!.exists;
   }

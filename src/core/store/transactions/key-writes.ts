@@ -7,16 +7,20 @@ import {
 } from '../../../base/long-double.ts';
 import { asciiBytes, formatI64, I64_MAX, I64_MIN, parseI64 } from '../../../base/text.ts';
 import { WORK } from '../../budget.ts';
+import { type Job, TYPE } from '../../commands/collection.ts';
 import { EXPIRY, TX, TX_FLAG } from '../../transaction.ts';
 import { STATUS, VALUE_BYTES_MAX } from '../../types.ts';
 import { NO_DEADLINE } from '../record.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { beginEdit, lengthOf, writeAt } from './draft-values.ts';
+import { refusesCollection } from './key-reads.ts';
 
-/** The command's condition has held. */
+/** The command's condition has held. A long one only leaves a job in `context.listing`. */
 export function writeKey(context: TxContext, key: DraftKey): void {
   const { command } = context;
+  const needsString = command.operation >= TX.INCREMENT && command.operation <= TX.SET_RANGE;
+  if (needsString && refusesCollection(context.rows, key)) return;
   switch (command.operation) {
     case TX.SET:
       set(context, key);
@@ -116,7 +120,8 @@ function comparable({ command, draft }: TxContext, deadline: number): number {
   return (left - rest) / 1000 + (rest < 500 ? 0 : 1);
 }
 
-function renameOrCopy({ command, draft, rows, call }: TxContext, key: DraftKey): void {
+function renameOrCopy(context: TxContext, key: DraftKey): void {
+  const { command, draft, rows, call } = context;
   const target = draft.find(
     command.bytes,
     command.valueAt,
@@ -129,8 +134,20 @@ function renameOrCopy({ command, draft, rows, call }: TxContext, key: DraftKey):
   }
   if (target !== key) {
     if (command.operation === TX.RENAME) draft.rename(key, target);
-    else draft.copy(key, target);
+    else if (key.type === TYPE.STRING) draft.copy(key, target);
+    else {
+      context.listing = copyCollection(context, key, target);
+      return;
+    }
   }
+  rows.push(STATUS.OK, target.revision);
+}
+
+function* copyCollection({ draft, rows }: TxContext, key: DraftKey, target: DraftKey): Job {
+  const source = draft.collections.of(key);
+  const copy = draft.collections.fresh(source.type, target.database);
+  yield* copy.copy(source, () => draft.isDue);
+  draft.setCollection(target, copy, key.deadline);
   rows.push(STATUS.OK, target.revision);
 }
 

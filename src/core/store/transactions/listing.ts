@@ -40,7 +40,8 @@ const positionOf = ({ bytes, numberAt }: TxReader): Hashed => ({
 });
 
 /** The row's value: u64 next cursor, u32 keys, then a u32 length and the bytes of each key. */
-function* writePage({ budget, command, draft, rows }: TxContext): Listing {
+function* writePage({ budget, call, command, draft, rows }: TxContext): Listing {
+  const { wantedType } = call;
   const { bytes, valueAt, valueBytes } = command;
   const glob = new Glob(bytes.subarray(valueAt, valueAt + valueBytes));
   budget.spent += WORK.STEP * glob.takeSteps();
@@ -61,8 +62,9 @@ function* writePage({ budget, command, draft, rows }: TxContext): Listing {
     keysLeft--;
     bytesLeft -= keyBytes;
     draft.workBytes += KEY_OVERHEAD_BYTES + keyBytes;
+    const isWanted = walk.exists && (wantedType === null || walk.type === wantedType);
     const isFound =
-      walk.exists && hasPrefix(command, walk) && glob.matches(walk.bytes, keyAt, keyAt + keyBytes);
+      isWanted && hasPrefix(command, walk) && glob.matches(walk.bytes, keyAt, keyAt + keyBytes);
     budget.spent += WORK.STEP * glob.takeSteps() + Math.min(command.expectedBytes, keyBytes);
     if (!isFound) continue;
     rows.appendU32(keyBytes);

@@ -1,4 +1,5 @@
 /** Where a transaction stands, so that it can stop at the budget and go on in a later turn. */
+import type { Job } from '../../commands/collection.ts';
 import type { Reply } from '../../commands/replies.ts';
 import type { DraftKey } from './draft.ts';
 
@@ -21,9 +22,13 @@ export class Progress {
   isRead = false;
   /** COMMAND_FLAG.NO_GROWTH is set. */
   mustNotGrow = false;
+  /** All commands so far that write have the flag FREES. */
+  onlyFrees = false;
   commandsLeft = 0;
   /** Writes the reply of the command whose steps are running. */
   reply: Reply | null = null;
+  /** The command that has paused, if it has no steps. */
+  job: Job | null = null;
   readonly observed: DraftKey[] = [];
 
   begin(isWords: boolean): void {
@@ -32,5 +37,6 @@ export class Progress {
     this.skipped = 0;
     this.isWords = isWords;
     this.mustNotGrow = false;
+    this.onlyFrees = isWords;
   }
 }

@@ -23,7 +23,7 @@ import { OPERATION, STATUS } from '../../types.ts';
 import { isAtCommandsLevel } from '../databases.ts';
 import type { StoreState } from '../state.ts';
 import type { StoreCall } from './call.ts';
-import { addsData, commit, endDraft, exceedsQuota } from './commit.ts';
+import { commit, endDraft, exceedsQuota, needsDiskSpace } from './commit.ts';
 import type { TxContext } from './context.ts';
 import type { DraftKey } from './draft.ts';
 import { hasValue } from './draft-values.ts';
@@ -57,6 +57,7 @@ export function runTransaction(
   context.hasDatabases = isAtCommandsLevel(state);
   context.isLogged = operation === OPERATION.TRANSACTION;
   context.call.targetDatabase = draft.database;
+  context.call.wantedType = null;
   progress.begin(false);
   progress.stepsLeft = command.commands;
   continueTransaction(state, lane);
@@ -105,7 +106,8 @@ export function mayCommit(state: StoreState, run: number, lane: ResultLane): boo
   if (run === RUN.TOO_LARGE) lane.push(STATUS.TRANSACTION_TOO_LARGE, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_FUEL) lane.push(STATUS.SCRIPT_WORK_LIMIT, 0, NONE, 0, 0);
   else if (run === RUN.OUT_OF_MEMORY) lane.push(STATUS.SCRIPT_MEMORY_LIMIT, 0, NONE, 0, 0);
-  else if (progress.mustNotGrow && addsData(draft)) lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
+  else if (progress.mustNotGrow && needsDiskSpace(draft))
+    lane.push(STATUS.DISK_FULL, 0, NONE, 0, 0);
   else if (exceedsQuota(state, draft)) lane.push(STATUS.QUOTA_EXCEEDED, 0, NONE, 0, 0);
   else progress.phase = PHASE.COMMIT;
   return progress.phase === PHASE.COMMIT;
@@ -118,6 +120,7 @@ export function beginSteps(context: TxContext, translate: (call: StoreCall) => R
   // The draft refers to the steps of earlier commands, so these are appended.
   const { used, count } = payload;
   call.targetDatabase = draft.database;
+  call.wantedType = null;
   const reply = translate(call);
   progress.stepsLeft = payload.count - count;
   budget.spent += payload.used - used;
@@ -148,8 +151,17 @@ function runStep(context: TxContext): boolean {
     progress.skipped--;
     rows.push(STATUS.SKIPPED, 0);
   } else if (!usesKey(command.operation)) return runOnGroup(context);
-  else if (!runOnKey(context) && command.operation === TX.CHECK) progress.skipped = command.number;
-  return true;
+  else if (context.listing === null && !runOnKey(context) && command.operation === TX.CHECK) {
+    progress.skipped = command.number;
+  }
+  return context.listing === null || continueCopy(context);
+}
+
+/** A copy that exceeds the limit on work ends here, and so does its request. */
+function continueCopy(context: TxContext): boolean {
+  const isDone = context.listing!.next().done === true;
+  if (isDone || context.draft.workBytes > TX_WORK_BYTES_MAX) context.listing = null;
+  return context.listing === null;
 }
 
 /** Returns false if the command's condition does not hold. */

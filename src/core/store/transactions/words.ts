@@ -8,7 +8,7 @@ import { clearList } from '../../../base/lists.ts';
 import { WORK } from '../../budget.ts';
 import { COMMAND_FLAG, type CommandView } from '../../command.ts';
 import { CONDITION_KIND } from '../../commands/list.ts';
-import { COMMAND } from '../../commands/row.ts';
+import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
 import type { ResultLane } from '../../results.ts';
 import { TX_BYTES_MAX, TX_RESULT_BYTES_MAX, TX_WORK_BYTES_MAX } from '../../transaction.ts';
@@ -50,6 +50,7 @@ export function runWords(
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
   call.begin(isRead ? ++call.reads : state.revision + state.logTime);
+  call.clockMs = Math.max(0, context.now - state.clockOffset);
   call.out.arena.reserve(RESULT_HEAD_BYTES);
   progress.begin(true);
   progress.isRead = isRead;
@@ -71,6 +72,7 @@ function continueWords(state: StoreState, lane: ResultLane): void {
   if (!advance(state, context, lane)) return;
   progress.phase = PHASE.IDLE;
   progress.reply = null;
+  progress.job = null;
   clearList(progress.observed);
   endDraft(context, lane);
   context.call.end();
@@ -93,6 +95,7 @@ function advance(state: StoreState, context: TxContext, lane: ResultLane): boole
   if (progress.phase !== PHASE.COMMIT) {
     const run = runCommands(context);
     if (run === RUN.PAUSED) return false;
+    draft.hasMargin ||= progress.onlyFrees;
     if (!mayCommit(state, run, lane)) return true;
   }
   if (draft.isChanged && !commit(state, draft)) return false;
@@ -116,12 +119,16 @@ function runCommands(context: TxContext): number {
   const { call, draft, rows, progress, budget } = context;
   const { out } = call;
   for (; progress.commandsLeft > 0; progress.commandsLeft--) {
-    if (progress.reply === null) {
+    if (progress.reply === null && progress.job === null) {
       if (budget.isSpent) return RUN.PAUSED;
       beginCommand(context);
       if (call.scripts.stop !== RUN.DONE) return call.scripts.stop;
       if (call.payload.used > TX_BYTES_MAX) return RUN.TOO_LARGE;
     }
+    if (progress.job !== null && progress.job.next().done !== true) {
+      return call.isTooLarge ? RUN.TOO_LARGE : RUN.PAUSED;
+    }
+    progress.job = null;
     if (progress.reply !== null) {
       const run = runSteps(context);
       if (run !== RUN.DONE) return run;
@@ -129,6 +136,7 @@ function runCommands(context: TxContext): number {
       progress.reply(out, call.rows);
       progress.reply = null;
     }
+    draft.endCommand();
     const isTooLarge = out.arena.pendingBytes > TX_RESULT_BYTES_MAX;
     if (isTooLarge || draft.workBytes > TX_WORK_BYTES_MAX) return RUN.TOO_LARGE;
   }
@@ -138,11 +146,12 @@ function runCommands(context: TxContext): number {
 /** Runs the next command, or prepares its steps and its reply. */
 function beginCommand(context: TxContext): void {
   const { list, call, draft, progress, budget } = context;
-  const { args, out } = call;
+  const { out } = call;
   const command = list.next();
   draft.database = list.database;
   out.isResp3 = list.isResp3;
   budget.spent += WORK.KEY;
-  if (command.run !== null) command.run(args, call, out);
+  if (hasFlag(command, COMMAND.WRITES)) progress.onlyFrees &&= hasFlag(command, COMMAND.FREES);
+  if (command.run !== null) progress.job = call.start(command.run, out);
   else progress.reply = beginSteps(context, command.translate!);
 }

@@ -17,7 +17,7 @@ import { ADMIN, type Answer, type AnyCommand, inOrder, localCommands } from '../
 import { type Argument, argumentsOf } from '../syntax.ts';
 
 type Index = CommandIndex<Answer>;
-type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | 'reach'>;
+type Described = Omit<AnyCommand, 'level' | 'translate' | 'run' | 'reach' | 'portion'>;
 
 /** Bounds the reply. Later names are ignored. */
 const NAMED_MAX = 1024;

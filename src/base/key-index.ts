@@ -1,5 +1,5 @@
 /**
- * Finds the rows of a draft's keys by their hash. It is a chained hash table in typed arrays, so
+ * Finds the rows of a caller's keys by their hash. It is a chained hash table in typed arrays, so
  * growing it touches no key object.
  */
 

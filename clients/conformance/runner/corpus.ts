@@ -1,9 +1,15 @@
 /** Runs the scripts with each driver, against the fake and against a real cluster. */
 import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { CALLS } from '../scripts/calls.ts';
 import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
+import { LOGINS } from '../scripts/logins.ts';
+import { LUA } from '../scripts/lua.ts';
 import { RETRIES } from '../scripts/retries.ts';
+import { SUBSCRIPTIONS } from '../scripts/subscriptions.ts';
 import { WORDS } from '../scripts/words.ts';
 import type { Backend } from './backend.ts';
 import type { Driver } from './driver.ts';
@@ -12,9 +18,18 @@ import { type Cluster, RealBackend } from './real-backend.ts';
 import { PATIENCE_MS, type Script } from './script.ts';
 import { ScriptedServer } from './server.ts';
 
-export const SCRIPTS: readonly Script[] = [...CALLS, ...FAULTS, ...RETRIES, ...LIMITS, ...WORDS];
+export const SCRIPTS: readonly Script[] = [
+  ...CALLS,
+  ...FAULTS,
+  ...RETRIES,
+  ...LIMITS,
+  ...WORDS,
+  ...LOGINS,
+  ...LUA,
+  ...SUBSCRIPTIONS,
+];
 
-const PATIENT = {
+export const PATIENT = {
   timeoutMs: PATIENCE_MS,
   connectTimeoutMs: PATIENCE_MS,
   stallTimeoutMs: PATIENCE_MS,
@@ -60,12 +75,14 @@ export async function runScript(
   const on = backend instanceof FakeBackend ? 'fake' : 'real';
   const names = { script: script.name, driver: driver.name, on } as const;
   const server = await ScriptedServer.open(backend);
+  const folder = mkdtempSync(join(tmpdir(), 'apex-kv-script-'));
   const hung = Promise.withResolvers<never>();
   const timer = setTimeout(() => hung.reject(new Error('the script hangs')), PATIENCE_MS + 5000);
   try {
     const run = script.run({
       server,
       backend,
+      folder,
       key: `${driver.name}/${script.name}:`,
       open: (options, addresses = server.addresses) =>
         driver.open(addresses, { ...PATIENT, ...options }),
@@ -80,5 +97,6 @@ export async function runScript(
   } finally {
     clearTimeout(timer);
     server.close();
+    rmSync(folder, { recursive: true });
   }
 }

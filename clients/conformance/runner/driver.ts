@@ -35,15 +35,18 @@ function withHex(value: unknown, name = ''): unknown {
 
 export class Driver {
   readonly name: string;
+  readonly #command: readonly string[];
   readonly #child: ChildProcess;
   readonly #exited: Promise<unknown>;
   readonly #waiting = new Map<number, PromiseWithResolvers<Answer>>();
   #id = 0;
 
-  constructor(name: string, [program, ...args]: readonly string[]) {
+  constructor(name: string, command: readonly string[], variables: NodeJS.ProcessEnv = {}) {
+    const [program, ...args] = command;
     this.name = name;
+    this.#command = command;
     this.#child = spawn(program!, args, {
-      env: { ...process.env, PATH: USER_PATH },
+      env: { ...process.env, PATH: USER_PATH, ...variables },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#child.stdin!.on('error', () => {});
@@ -58,6 +61,11 @@ export class Driver {
     this.#exited.catch((error) => {
       for (const { reject } of this.#waiting.values()) reject(error);
     });
+  }
+
+  /** Another process of the same program. */
+  withEnvironment(variables: NodeJS.ProcessEnv): Driver {
+    return new Driver(this.name, this.#command, variables);
   }
 
   start(call: Call): Promise<Answer> & { id: number } {

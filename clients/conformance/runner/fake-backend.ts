@@ -50,6 +50,8 @@ export class FakeBackend implements Backend {
   #serve(request: frames.Request, leader: string | null): Buffer {
     const { command, seq } = request;
     if (command === 'HELLO') return frames.welcome(seq);
+    if (command === 'AUTH')
+      return frames.result(seq, { status: STATUS.OK, revision: 0, value: '' });
     if (command === 'PING') return frames.pong(seq);
     if (command === 'METRICS') return frames.metrics(seq);
     if (leader !== null && request.wantsRedirect && !request.isStale) {

@@ -1,9 +1,10 @@
 /** What a script is, and the words that scripts are written in. */
 
 import { errorRow, isErrorCode } from '../../../src/base/errors.ts';
+import { STATUS } from '../../../src/core/types.ts';
 import type { ClientOptions } from '../../js/apex_kv.js';
 import type { Backend } from './backend.ts';
-import type { Call, Client } from './driver.ts';
+import { type Call, type Client, hex } from './driver.ts';
 import * as frames from './frames.ts';
 import { untilWithin } from './polling.ts';
 import type { Fate, Rule, ScriptedServer } from './server.ts';
@@ -16,6 +17,8 @@ export interface World {
   readonly backend: Backend;
   /** A key that no other run uses. */
   readonly key: string;
+  /** An empty folder. */
+  readonly folder: string;
   /** A new client, by default of all three addresses. */
   open(options?: ClientOptions, addresses?: readonly string[]): Promise<Client>;
 }
@@ -33,6 +36,26 @@ export const get = (key: string): Call => ({ op: 'get', key });
 export const put = (key: string, value: string | Buffer): Call => ({ op: 'put', key, value });
 export const increment = (key: string, by = '1'): Call => ({ op: 'increment', key, by });
 export const call = (...words: string[]): Call => ({ op: 'call', words });
+export const evaluate = (
+  source: string,
+  keys: string[] = [],
+  words: (string | Buffer)[] = [],
+): Call => ({ op: 'eval', source, keys, words });
+export const publish = (key: string, value: string): Call => ({ op: 'publish', key, value });
+export const subscribe = (channels: string[], patterns: string[] = []): Call => ({
+  op: 'subscribe',
+  channels,
+  patterns,
+});
+export const RECEIVE: Call = { op: 'receive' };
+
+export const bytes = (text: string | Buffer) => ({ bytes: hex(text) });
+export const integer = (digits: number | string) => ({ integer: `${digits}` });
+export const message = (channel: string, data: string | Buffer, pattern: string | null = null) => ({
+  channel,
+  pattern,
+  data: hex(data),
+});
 
 export const times = <T>(count: number, make: (at: number) => T): T[] =>
   Array.from({ length: count }, (_, at) => make(at));
@@ -47,6 +70,12 @@ export function refuse(code: string, retryAfterMs = 0): Fate {
   const outcome = isErrorCode(code) ? errorRow(code).outcome : 'not-applied';
   return { isServed: false, reply: (seq) => frames.refusal(seq, { code, outcome, retryAfterMs }) };
 }
+
+/** The result of a CALL, in RESP3. */
+export const answer = (value: string, revision = 0): Fate => ({
+  isServed: false,
+  reply: (seq) => frames.result(seq, { status: STATUS.VALUE, revision, value }),
+});
 
 export const redirectTo = (address: string): Fate => ({
   isServed: false,

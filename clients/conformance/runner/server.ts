@@ -9,6 +9,7 @@ import { FRAME_MAGIC } from '../../../src/core/protocol/wire.ts';
 import { SESSION_WINDOW } from '../../../src/core/types.ts';
 import { type Backend, NODES } from './backend.ts';
 import { frameCutter, type Request, readRequest } from './frames.ts';
+import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
 const HOST = '127.0.0.1';
 const TYPED_REPLIES = 4;
@@ -39,6 +40,9 @@ export class ScriptedServer {
   readonly seen: Seen[] = [];
   readonly violations: string[] = [];
   rule: Rule = () => undefined;
+  /** Connections that speak RESP3. They never reach the backend. */
+  readonly subscribers: FakeSubscriber[] = [];
+  subscriberRule: SubscriberRule = () => undefined;
   connections = 0;
   readonly sockets = new Set<net.Socket>();
   readonly #backend: Backend;
@@ -108,11 +112,26 @@ export class ScriptedServer {
       });
     };
     this.sockets.add(socket);
-    socket.on('data', frameCutter(receive)).on('error', () => {});
+    socket
+      .on('error', () => {})
+      .once('data', (first: Buffer) => {
+        const read =
+          first.toString('latin1', 0, 1) === '*'
+            ? this.#subscriber(node, socket)
+            : frameCutter(receive);
+        socket.on('data', read);
+        read(first);
+      });
     socket.on('close', () => {
       this.sockets.delete(socket);
       link.close();
     });
+  }
+
+  #subscriber(node: number, socket: net.Socket): (chunk: Buffer) => void {
+    const subscriber = new FakeSubscriber(node, socket, (...what) => this.subscriberRule(...what));
+    this.subscribers.push(subscriber);
+    return (chunk) => subscriber.receive(chunk);
   }
 
   #check(request: Seen, last: Seen | null): void {
@@ -121,6 +140,10 @@ export class ScriptedServer {
     demand(frame.readUInt32BE(0) === FRAME_MAGIC, 'a frame has a wrong magic');
     demand((command === 'HELLO') === (last === null), 'HELLO must come first, and only once');
     demand(last?.command !== 'HELLO' || request.behind === 0, 'a request did not wait for WELCOME');
+    demand(
+      last?.command !== 'AUTH' || request.behind === 0,
+      'a request did not wait for the login',
+    );
     if (command === 'HELLO') demand(payload.readUInt32BE(4) === TYPED_REPLIES, 'wrong features');
     if (session === 0) return;
     const isInWindow = floor >= 1 && sequence >= floor && sequence < floor + SESSION_WINDOW;

@@ -1,14 +1,15 @@
 /** What feature level 4 adds: the generic call, databases, and sessions that keep whole results. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { STATUS } from '../../../src/core/types.ts';
 import { hex } from '../runner/driver.ts';
-import { result } from '../runner/frames.ts';
 import {
+  answer,
+  bytes,
   call,
   get,
   holdReplies,
   increment,
+  integer,
   LOSE_REPLY,
   next,
   put,
@@ -20,19 +21,8 @@ import {
   until,
   warm,
 } from '../runner/script.ts';
-import type { Fate } from '../runner/server.ts';
 
 const MIB = 1024 * 1024;
-
-const bytes = (text: string | Buffer) => ({ bytes: hex(text) });
-const integer = (digits: number | string) => ({ integer: `${digits}` });
-
-function answer(value: string, revision = 0): Fate {
-  return {
-    isServed: false,
-    reply: (seq) => result(seq, { status: STATUS.VALUE, revision, value }),
-  };
-}
 
 /** RESP3 with one character for each byte, and what the driver makes of it. */
 const REPLIES: [resp: string, described: unknown][] = [

@@ -34,7 +34,8 @@ export async function counters(run: Run): Promise<void> {
   }
 }
 
-async function count(client: Client, key: string, over: AbortSignal) {
+/** Adds to the key until `over`. It pauses for `restMs` between calls. */
+export async function count(client: Client, key: string, over: AbortSignal, restMs = 0) {
   let asked = 0;
   const errors = new Set<string>();
   const caller = async (depth: number) => {
@@ -42,6 +43,7 @@ async function count(client: Client, key: string, over: AbortSignal) {
       asked += depth;
       const answers = await client.pipeline(times(depth, () => increment(key)));
       for (const answer of answers) if (!/^\d+$/.test(`${answer}`)) errors.add(`${answer}`);
+      if (restMs > 0) await sleep(restMs);
     }
   };
   await Promise.all(DEPTHS.map((depth) => caller(depth).catch((error) => errors.add(`${error}`))));

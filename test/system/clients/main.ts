@@ -7,12 +7,26 @@ import { bench } from './bench.ts';
 import { corpus } from './corpus.ts';
 import { counters } from './counters.ts';
 import { install, snippets, tests } from './packages.ts';
+import { pubsub } from './pubsub.ts';
 import { released } from './released.ts';
+import { rollout } from './rollout.ts';
 import { Run } from './run.ts';
+import { secure } from './secure.ts';
 
-const STAGES = { tests, corpus, install, snippets, counters, released, bench };
+const STAGES = {
+  tests,
+  corpus,
+  secure,
+  pubsub,
+  install,
+  snippets,
+  counters,
+  rollout,
+  released,
+  bench,
+};
 type StageName = keyof typeof STAGES;
-const USUAL: readonly StageName[] = ['tests', 'corpus', 'install', 'snippets'];
+const USUAL: readonly StageName[] = ['tests', 'corpus', 'secure', 'pubsub', 'install', 'snippets'];
 const NAMES = LANGUAGES.map(({ name }) => name);
 
 interface Flags {
@@ -64,7 +78,7 @@ await program
   .option('--script <text>', 'corpus, released: only the scripts with this in their name', '')
   .option(
     '--seconds <n>',
-    'counters: the duration (60); bench: that of one measurement (1)',
+    'counters, rollout: the duration (60); bench: that of one measurement (1)',
     positive,
   )
   .option('--write-docs', 'corpus, bench: rewrite their tables in docs/clients.md')

@@ -5,6 +5,7 @@ package apexkv
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -46,6 +47,7 @@ func TestClient(t *testing.T) {
 		"it reads while it writes":            testLargeValues,
 		"an ended context sends nothing":      testEndedContext,
 		"an expiry of zero is refused":        testZeroExpiry,
+		"a subscription outlives a context":   testSubscription,
 		"Call returns text":                   testCallText,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -57,6 +59,32 @@ func TestClient(t *testing.T) {
 			must(client.Do(context.Background(), Flush()).OK())
 			test(t, context.Background(), client)
 		})
+	}
+}
+
+func TestNoPasswordShows(t *testing.T) {
+	options := Options{User: "app", Password: "hunter2"}
+	client := must(NewWithOptions([]string{"a:1"}, options))
+	shown := fmt.Sprintf("%v %+v %#v %s %+v %s", options, &options, options, options.Password, client, must(json.Marshal(options.Password)))
+	if strings.Contains(shown, "hunter2") {
+		t.Error(shown)
+	}
+}
+
+func testSubscription(t *testing.T, ctx context.Context, client *Client) {
+	brief, cancel := context.WithCancel(ctx)
+	subscription := must(client.Subscribe(brief, Topics{Channels: []string{"c"}}))
+	cancel()
+	if _, err := subscription.Receive(brief); !errors.Is(err, context.Canceled) {
+		t.Error(err)
+	}
+	must(client.Publish(ctx, "c", "one"))
+	if got := must(subscription.Receive(ctx)); got != (Message{Channel: "c", Data: "one"}) {
+		t.Error(got)
+	}
+	go subscription.Close()
+	if _, err := subscription.Receive(ctx); !errors.Is(err, ErrNotApplied) {
+		t.Error(err)
 	}
 }
 

@@ -19,13 +19,14 @@ type rejections struct {
 	failed        map[string]bool // For each address that failed: whether it was by a rejection.
 	count         int
 	wasOpen       bool
+	accepted      bool // A connection has opened since the last failure.
 }
 
 func newRejections(addresses []string) rejections {
 	return rejections{addresses: addresses, failed: map[string]bool{}}
 }
 
-func (r *rejections) opened() { r.latest, r.wasOpen = nil, true }
+func (r *rejections) opened() { r.latest, r.wasOpen, r.accepted = nil, true, true }
 
 // clear starts a new round.
 func (r *rejections) clear() {
@@ -42,6 +43,10 @@ func (r *rejections) note(address string, cause *Error) bool {
 	} else if address == r.latestAddress {
 		r.latest = nil
 	}
+	if r.accepted && !byNode {
+		r.clear()
+	}
+	r.accepted = false
 	// Files that worked before are probably being replaced.
 	if r.failed[address] = byNode || byFile && !r.wasOpen; !r.failed[address] {
 		return false

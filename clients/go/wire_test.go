@@ -53,6 +53,10 @@ func (v vector) call() *call {
 		return commandCall("", Append(key, value))
 	case "CALL":
 		return wordsCall(3, []string{"SETBIT", "k", "7", "1"})
+	case "READ_CALL":
+		return &call{command: cmdReadCall, payload: wordsCall(0, []string{"GETBIT", "k", "7"}).payload}
+	case "AUTH":
+		return &call{command: cmdAuth, payload: appendStrings(nil, key, value)}
 	case "HELLO":
 		return &call{command: cmdHello, payload: helloPayload(v.Features, v.Client)}
 	case "COMPARE_AND_SWAP":
@@ -74,9 +78,6 @@ func TestRequestsEncode(t *testing.T) {
 		t.Fatal("no vectors")
 	}
 	for _, v := range requests {
-		if v.Command == "READ_CALL" {
-			continue // A library sends CALL for reads too.
-		}
 		c, p := v.call(), prefix{v.Session, v.Sequence, v.LowestUnacknowledged}
 		frame := appendFrame(nil, header{c.command, v.Flags &^ flagSession, v.Seq}, p, c.payload)
 		if !bytes.Equal(frame, unhex(v.Frame)) {

@@ -146,7 +146,9 @@ const RUST: Language = {
   installs: {
     'cargo add --path': `${CARGO_ADD}
       cp "$ROOT/clients/rust/examples/quickstart.rs" src/main.rs
-      cargo run --quiet -- "$ADDRESS"`,
+      cargo run --quiet -- "$ADDRESS"
+      # Without the feature, a wish for TLS is an error.
+      APEX_TLS=on target/debug/example "$ADDRESS" 2>&1 | grep -q 'with the feature'`,
   },
   snippet: `${CARGO_ADD}
     { echo 'use apex_kv::ApexClient; fn main() -> Result<(), apex_kv::Error> {'; cat "$SNIPPET"

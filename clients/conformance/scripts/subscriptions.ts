@@ -87,7 +87,7 @@ export const SUBSCRIPTIONS: Script[] = [
     async run({ server, open }) {
       const client = await open({ password: 'secret', backoffMaxMs: 10 });
       for (const [command, error, code, tries] of [
-        ['PING', 'ERR TLS_REQUIRED No.', 'TLS_REQUIRED', 3],
+        ['PING', 'TLS_REQUIRED No.', 'TLS_REQUIRED', 3],
         ['HELLO', 'WRONGPASS No.', 'AUTH_FAILED', 3],
         ['SUBSCRIBE', "ERR unknown command 'SUBSCRIBE'", 'FEATURE_LEVEL_TOO_LOW', 3],
         ['SUBSCRIBE', 'NOPERM No.', 'FORBIDDEN', 1],

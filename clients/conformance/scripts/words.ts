@@ -1,7 +1,9 @@
 /** What feature level 4 adds: the generic call, databases, and sessions that keep whole results. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { STATUS } from '../../../src/core/types.ts';
 import { hex } from '../runner/driver.ts';
+import { result } from '../runner/frames.ts';
 import {
   answer,
   bytes,

@@ -10,8 +10,8 @@ const CODES = [
   [/^NOAUTH/, 'AUTH_REQUIRED'],
   [/^WRONGPASS/, 'AUTH_FAILED'],
   [/^NOPERM/, 'FORBIDDEN'],
-  [/^\w+ TLS_REQUIRED/, 'TLS_REQUIRED'],
-  [/^\w+ TLS_FAILED/, 'TLS_FAILED'],
+  [/^TLS_REQUIRED/, 'TLS_REQUIRED'],
+  [/^TLS_FAILED/, 'TLS_FAILED'],
   [/FEATURE_LEVEL_TOO_LOW|^ERR unknown command/, 'FEATURE_LEVEL_TOO_LOW'],
 ];
 

@@ -5,9 +5,15 @@
 
 /** @import { Failure } from './errors.js' */
 
-const BY_NODES = ['AUTH_REQUIRED', 'AUTH_FAILED', 'TLS_REQUIRED', 'TLS_FAILED'];
+const BY_NODES = [
+  'AUTH_REQUIRED',
+  'AUTH_FAILED',
+  'TLS_REQUIRED',
+  'TLS_FAILED',
+  'FEATURE_LEVEL_TOO_LOW',
+];
 const BY_FILES = ['BAD_CERTIFICATE', 'BAD_ARGUMENT'];
-const CODES = [...BY_NODES, ...BY_FILES, 'FEATURE_LEVEL_TOO_LOW'];
+const CODES = [...BY_NODES, ...BY_FILES];
 /** One address may stand for several nodes. */
 const REJECTIONS_MIN = 3;
 
@@ -20,6 +26,8 @@ class Rejections {
   #failed = new Map();
   #count = 0;
   #wasOpen = false;
+  /** A connection has opened since the last failure. */
+  #isAccepted = false;
 
   /** @param {readonly string[]} addresses */
   constructor(addresses) {
@@ -29,6 +37,7 @@ class Rejections {
   opened() {
     this.latest = null;
     this.#wasOpen = true;
+    this.#isAccepted = true;
   }
 
   /** Starts a new round. */
@@ -45,6 +54,8 @@ class Rejections {
     const isRejection = cause !== null && CODES.includes(cause.code);
     if (isRejection) [this.latest, this.#latestAddress] = [cause, address];
     else if (address === this.#latestAddress) this.latest = null;
+    if (this.#isAccepted && !BY_NODES.includes(cause?.code ?? '')) this.clear();
+    this.#isAccepted = false;
     // Files that worked before are probably being replaced.
     const counts = isRejection && !(this.#wasOpen && BY_FILES.includes(cause.code));
     this.#failed.set(address, counts);

@@ -6,7 +6,7 @@ const { getEventListeners, once } = require('node:events');
 const net = require('node:net');
 const { resolve } = require('node:path');
 const { after, before, describe, test } = require('node:test');
-const { promisify } = require('node:util');
+const { inspect, promisify } = require('node:util');
 const { ApexClient, NotAppliedError, ResultLostError } = require('../apex_kv.js');
 
 const ROOT = resolve(__dirname, '../../..');
@@ -32,6 +32,19 @@ test('addresses come as text, as a list, or as host and port', () => {
   for (const options of [{ timeout: 1 }, { timeoutMs: 0 }, { attempts: 1.5 }, { sessions: 'no' }]) {
     assert.throws(() => new ApexClient('a:1', wrong(options)), BAD_ARGUMENT);
   }
+});
+
+test('no password shows in a client, its options or its errors', () => {
+  const login = { user: 'app', password: 'hunter2' };
+  const { checkOptions } = require('../src/options.js');
+  for (const shown of [new ApexClient('a:1', login), checkOptions(login)]) {
+    assert.doesNotMatch(
+      inspect(shown, { depth: null, showHidden: true }) + JSON.stringify(shown),
+      /hunter2/,
+    );
+  }
+  const refused = () => new ApexClient('a:1', wrong({ password: ['hunter2'] }));
+  assert.throws(refused, { message: 'BAD_ARGUMENT password must be a string' });
 });
 
 describe('with a node', () => {
@@ -65,6 +78,32 @@ describe('with a node', () => {
     });
     await assert.rejects(client.call(['GETDEL', 'word']), { code: 'NOT_TEXT', outcome: 'applied' });
     await assert.rejects(client.call(['GET', wrong(null)]), BAD_ARGUMENT);
+  });
+
+  test('closing a subscription ends its loop, and so does `break`', async () => {
+    const [first, second] = [
+      await client.subscribe({ channels: ['c'] }),
+      await client.subscribe({ channels: ['c'] }),
+    ];
+    await client.publish('c', 'one');
+    for await (const item of first) {
+      assert.deepEqual(item, {
+        kind: 'message',
+        channel: 'c',
+        pattern: null,
+        data: Buffer.from('one'),
+      });
+      break;
+    }
+    assert.equal((await first.next()).done, true);
+    const [one, none] = [second.next(), second.next()];
+    assert.equal((await one).done, false);
+    second.close();
+    assert.equal((await none).done, true);
+    const controller = new AbortController();
+    const cancelled = client.subscribe({ patterns: ['*'] }, { signal: controller.signal });
+    controller.abort();
+    await assert.rejects(cancelled, { code: 'CANCELLED', operation: 'subscribe' });
   });
 
   test('callAll is one transaction with conditions, in the database of the call', async () => {

@@ -3,6 +3,7 @@ const { readFileSync } = require('node:fs');
 const { test } = require('node:test');
 const { ReplyParser } = require('../src/replies.js');
 const {
+  auth,
   bare,
   COMMAND,
   encodeFrames,
@@ -29,10 +30,9 @@ const TRANSACTIONS = {
 };
 
 const SETBIT = encodeWords([['SETBIT', 'k', 7, 1]], { conditions: [], db: 3, isStale: false });
+const GETBIT = encodeWords([['GETBIT', 'k', 7]], { conditions: [], db: 0, isStale: false });
 
 for (const vector of corpus('requests.json')) {
-  // A library sends CALL for reads too.
-  if (vector.command === 'READ_CALL') continue;
   test(`request: ${vector.name}`, () => {
     const { key, value, expected, flags, seq, session, sequence } = vector;
     const command = COMMAND[/** @type {keyof typeof COMMAND} */ (vector.command)];
@@ -41,6 +41,9 @@ for (const vector of corpus('requests.json')) {
     else if (command === COMMAND.TRANSACTION) request = TRANSACTIONS.TRANSACTION;
     else if (command === COMMAND.READ) request = TRANSACTIONS.READ;
     else if (command === COMMAND.CALL) request = SETBIT;
+    else if (command === COMMAND.READ_CALL) request = { ...GETBIT, command };
+    else if (command === COMMAND.AUTH)
+      request = auth({ user: `${unhex(key)}`, password: unhex(value) });
     else if (expected !== undefined)
       request = swap(unhex(key), expected && unhex(expected), unhex(value));
     else if (value !== undefined) request = withValue(command, unhex(key), unhex(value));

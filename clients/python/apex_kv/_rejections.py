@@ -21,9 +21,11 @@ class Rejections:
         """For each address that failed: whether it was by a rejection."""
         self._count = 0
         self._was_open = False
+        self._accepted = False
+        """A connection has opened since the last failure."""
 
     def opened(self) -> None:
-        self.latest, self._was_open = None, True
+        self.latest, self._was_open, self._accepted = None, True, True
 
     def clear(self) -> None:
         """Starts a new round."""
@@ -37,6 +39,9 @@ class Rejections:
             self.latest, self._latest_address = cause, address
         elif address == self._latest_address:
             self.latest = None
+        if self._accepted and code not in _BY_NODES:
+            self.clear()
+        self._accepted = False
         # Files that worked before are probably being replaced.
         counts = code in _BY_NODES or (code in _BY_FILES and not self._was_open)
         self._failed[address] = counts

@@ -69,7 +69,7 @@ class Request(Generic[T]):
             raise outcome
         try:
             return self.read(outcome)
-        except (_wire.WireError, ValueError) as error:
+        except (_wire.WireError, ValueError, RecursionError) as error:
             kind = ResultLostError if self.writes else NotAppliedError
             raise kind("MALFORMED", f"The result cannot be read: {error}.") from None
 

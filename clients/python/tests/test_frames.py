@@ -42,7 +42,9 @@ def encode(it: Vector) -> tuple[int, bytes]:
         case "CALL":
             request = _words.call(["SETBIT", "k", 7, 1], 3, False, True)
         case "READ_CALL":
-            pytest.skip("a library sends CALL for reads too")
+            return _wire.READ_CALL, _words.call(["GETBIT", "k", 7], 0, False, True).payload
+        case "AUTH":
+            return _wire.AUTH, _wire.string(key) + _wire.string(value)
         case name:
             return getattr(_wire, name), bytes.fromhex(it.get("payload", ""))
     return request.command, request.payload

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import ctypes
+import gc
 import itertools
 import os
 import sys
@@ -15,7 +16,7 @@ from types import FrameType
 import pytest
 from conftest import PATIENT
 
-from apex_kv import ApexClient, AsyncApexClient, Event, NotAppliedError
+from apex_kv import ApexClient, AsyncApexClient, Event, Gap, Message, NotAppliedError, Options
 
 FORKS: dict[str, Callable[[], int]] = {"os.fork": os.fork, "in C": ctypes.PyDLL(None).fork}
 pytestmark = pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
@@ -37,6 +38,73 @@ def test_a_forked_child_gets_its_own_session(client: ApexClient, fork: str) -> N
     in_child(fork, lambda: client.increment("n", 100))
     in_child(fork, client.close)
     assert client.increment("n", 1000) == 1111
+
+
+@pytest.mark.parametrize("fork", FORKS)
+def test_a_forked_child_leaves_the_parents_tls_alone(
+    client: ApexClient, address: str, secure: Options, fork: str
+) -> None:
+    events: list[Event] = []
+    with ApexClient(address, options=replace(secure, on_event=events.append)) as parent:
+        subscription = parent.subscribe(["c"])
+        parent.increment("n")
+
+        def work() -> None:
+            parent.increment("n", 10 if isinstance(subscription.receive(), Gap) else 0)
+            subscription.close()
+            parent.close()
+            gc.collect()
+
+        in_child(fork, work)
+        in_child(fork, subscription.close)
+        assert parent.increment("n") == 12
+        assert [event.kind for event in events].count("connect") == 1
+        parent.publish("c", "one")
+        assert subscription.receive() == Message("c", b"one")
+        subscription.close()
+
+
+def test_threads_share_one_tls_connection(
+    client: ApexClient, address: str, secure: Options
+) -> None:
+    def work(number: int) -> None:
+        for value in (bytes([number]) * size for size in (1, 20_000, 300_000)):
+            shared.put(f"k{number}", value)
+            assert shared.get_bytes(f"k{number}") == value
+
+    with ApexClient(address, options=secure) as shared, ThreadPoolExecutor(8) as threads:
+        list(threads.map(work, range(16)))
+
+
+def test_another_thread_closes_a_subscription(client: ApexClient) -> None:
+    subscription = client.subscribe(patterns=["*"])
+    assert subscription.receive(timeout=0) is None
+    with ThreadPoolExecutor(1) as threads:
+        items = threads.submit(list, subscription)
+        client.ping()
+        subscription.close()
+    assert not items.result()
+    with pytest.raises(NotAppliedError, match="CLOSED"):
+        subscription.receive()
+
+
+def test_a_cancelled_receive_loses_no_message(address: str) -> None:
+    async def main() -> None:
+        client = AsyncApexClient(address, options=PATIENT)
+        async with client, await client.subscribe(["c"]) as subscription:
+            for _ in range(3):
+                waiting = asyncio.create_task(subscription.receive())
+                await asyncio.sleep(0)
+                waiting.cancel()
+            await client.publish("c", "one")
+            assert await anext(subscription) == Message("c", b"one")
+
+    asyncio.run(main())
+
+
+def test_no_password_shows() -> None:
+    client = ApexClient(options=Options(user="app", password="hunter2"))
+    assert "hunter2" not in repr(vars(client))
 
 
 def test_a_child_that_keeps_the_event_loop_gets_its_own_session(

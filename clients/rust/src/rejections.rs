@@ -21,6 +21,8 @@ pub struct Rejections {
     failed: BTreeMap<String, bool>,
     count: usize,
     was_open: bool,
+    /// A connection has opened since the last failure.
+    is_accepted: bool,
 }
 
 impl Rejections {
@@ -29,7 +31,7 @@ impl Rejections {
     }
 
     pub fn opened(&mut self) {
-        (self.latest, self.was_open) = (None, true);
+        (self.latest, self.was_open, self.is_accepted) = (None, true, true);
     }
 
     /// Starts a new round.
@@ -46,6 +48,9 @@ impl Rejections {
             (self.latest, self.latest_address) = (cause, address.into());
         } else if address == self.latest_address {
             self.latest = None;
+        }
+        if std::mem::take(&mut self.is_accepted) && !by_node {
+            self.clear();
         }
         // Files that worked before are probably being replaced.
         let counts = by_node || (by_file && !self.was_open);

@@ -72,9 +72,33 @@ impl Answer {
     }
 }
 
+/// A script's reply may be nested 1,000 deep, so this function keeps its frame small.
 fn read(rest: &mut &[u8]) -> Option<Reply> {
     let end = rest.windows(2).position(|pair| pair == b"\r\n")?;
     let (kind, line) = take(rest, end)?.split_first()?;
+    if !b"*~%".contains(kind) {
+        return read_leaf(*kind, line, rest);
+    }
+    let count: u32 = str::from_utf8(line).ok()?.parse().ok()?;
+    let mut items = Vec::new();
+    for _ in 0..u64::from(count) * if *kind == b'%' { 2 } else { 1 } {
+        items.push(read(rest)?);
+    }
+    Some(aggregate(*kind, items))
+}
+
+fn aggregate(kind: u8, items: Vec<Reply>) -> Reply {
+    match kind {
+        b'*' => Reply::Array(items),
+        b'~' => Reply::Set(items),
+        _ => {
+            let mut items = items.into_iter();
+            Reply::Map(std::iter::from_fn(|| items.next().zip(items.next())).collect())
+        }
+    }
+}
+
+fn read_leaf(kind: u8, line: &[u8], rest: &mut &[u8]) -> Option<Reply> {
     let line = String::from_utf8_lossy(line);
     let count = line.parse::<usize>().ok();
     Some(match kind {
@@ -90,9 +114,6 @@ fn read(rest: &mut &[u8]) -> Option<Reply> {
             let text = take(rest, count?)?.get(FORMAT_BYTES..)?;
             Reply::Verbatim(String::from_utf8_lossy(text).into())
         }
-        b'*' => Reply::Array((0..count?).map(|_| read(rest)).collect::<Option<_>>()?),
-        b'~' => Reply::Set((0..count?).map(|_| read(rest)).collect::<Option<_>>()?),
-        b'%' => Reply::Map((0..count?).map(|_| read(rest).zip(read(rest))).collect::<Option<_>>()?),
         _ => return None,
     })
 }

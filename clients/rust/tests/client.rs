@@ -7,7 +7,10 @@ use std::process::{self, Child, Stdio};
 use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, thread};
 
-use apex_kv::{ApexClient, Command, Condition, Flag, Options, Result, Row, Transaction};
+use apex_kv::{
+    Access, ApexClient, Command, Condition, Delivery, Flag, Message, Options, Result, Row,
+    Transaction,
+};
 
 struct Node {
     process: Child,
@@ -63,6 +66,25 @@ fn large_commands() -> Vec<Command> {
     (0..8)
         .flat_map(|byte| [Command::put("big", vec![byte; 2 << 20]), Command::get("big")])
         .collect()
+}
+
+#[test]
+fn no_password_shows() {
+    let access = Access { password: Some("hunter2".into()), ..Access::default() };
+    let client = ApexClient::with_access("a:1", patient(), access.clone()).unwrap();
+    let shown = format!("{access:?} {client:?}");
+    assert!(shown.contains("password: Some([hidden])") && !shown.contains("hunter2"), "{shown}");
+}
+
+#[test]
+fn a_receive_that_times_out_loses_no_message() {
+    let node = Node::start();
+    let client = ApexClient::new(&node.address, patient()).unwrap();
+    let mut subscription = client.subscribe(&["c"], &[]).unwrap();
+    assert_eq!(subscription.receive_timeout(Duration::ZERO), Ok(None));
+    client.publish("c", "one").unwrap();
+    let message = Message { channel: "c".into(), pattern: None, data: "one".into() };
+    assert_eq!(subscription.next(), Some(Ok(Delivery::Message(message))));
 }
 
 fn check_large(rows: Vec<Result<Row>>) {

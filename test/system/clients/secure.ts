@@ -51,7 +51,7 @@ const filesOf = ({ ca, cert, key }: TestFiles): TlsOptions => ({
 
 async function demandError(client: Client, call: Call, code: string, text = ''): Promise<void> {
   const { error } = await client.start(call);
-  assert.equal(`${error?.code} ${error?.outcome}`, `${code} not-applied`, error?.message);
+  assert.equal(`${error?.code} ${error?.outcome}`, `${code} not-applied`, `${error?.message}`);
   assert(error!.message.includes(text), error!.message);
   assert(![PASSWORD, WRONG].some((one) => error!.message.includes(one)), 'it shows a password');
 }
@@ -203,12 +203,13 @@ export async function secure(run: Run): Promise<void> {
       password: PASSWORD,
     };
     for (const [name, check] of Object.entries(CHECKS)) {
-      for (const driver of drivers) {
+      const checks = drivers.map((driver) => {
         const open: Scene['open'] = (options, addresses = addressesOf(cluster)) =>
           driver.open(addresses, { ...login, ...options });
         const own = { driver, open, folder: run.emptyFolder(), key: `app:${driver.name}/${name}` };
-        await run.check(`${driver.name}: ${name}`, () => check({ ...shared, ...own }));
-      }
+        return run.check(`${driver.name}: ${name}`, () => check({ ...shared, ...own }));
+      });
+      await Promise.all(checks);
     }
     await run.check(
       'a disabled user is refused on its open connections, until it is enabled',

@@ -51,8 +51,8 @@ pub fn refusal(text: &[u8]) -> Error {
         Some("NOAUTH") => "AUTH_REQUIRED",
         Some("WRONGPASS") => "AUTH_FAILED",
         Some("NOPERM") => "FORBIDDEN",
-        _ if text.split(' ').nth(1) == Some("TLS_REQUIRED") => "TLS_REQUIRED",
-        _ if text.split(' ').nth(1) == Some("TLS_FAILED") => "TLS_FAILED",
+        Some("TLS_REQUIRED") => "TLS_REQUIRED",
+        Some("TLS_FAILED") => "TLS_FAILED",
         _ if text.contains("FEATURE_LEVEL_TOO_LOW") || text.starts_with("ERR unknown command") => {
             "FEATURE_LEVEL_TOO_LOW"
         }

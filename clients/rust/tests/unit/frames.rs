@@ -42,6 +42,10 @@ fn encode(it: &Value) -> (u8, Vec<u8>) {
         }
         "APPEND" => Request::single("", &Command::append(key, value)),
         "CALL" => Request::words(3, &["SETBIT", "k", "7", "1"]),
+        "READ_CALL" => {
+            return (READ_CALL, Request::words(0, &["GETBIT", "k", "7"]).unwrap().payload);
+        }
+        "AUTH" => return (AUTH, strings(&[&key, &value])),
         "READ" => return (READ, unhex(&it["payload"])),
         "PING" => return (PING, vec![]),
         "METRICS" => return (METRICS, vec![]),
@@ -53,8 +57,7 @@ fn encode(it: &Value) -> (u8, Vec<u8>) {
 
 #[test]
 fn requests_encode() {
-    // A library sends CALL for reads too.
-    for it in vectors("requests").into_iter().filter(|it| it["command"] != "READ_CALL") {
+    for it in vectors("requests") {
         let number = |name: &str| it[name].as_u64().unwrap();
         let (command, payload) = encode(&it);
         let session =
@@ -64,6 +67,13 @@ fn requests_encode() {
         Header { command, flags, seq: number("seq") as u32, session }.write(&payload, &mut frame);
         assert_eq!(frame, unhex(&it["frame"]), "{}", it["name"]);
     }
+}
+
+#[test]
+fn the_deepest_reply_of_a_script_fits_a_small_stack() {
+    let value = [b"*1\r\n".repeat(1001), b"_\r\n".to_vec()].concat();
+    let read = move || assert!(Answer { value, ..Answer::default() }.reply().is_ok());
+    std::thread::Builder::new().stack_size(1 << 20).spawn(read).unwrap().join().unwrap();
 }
 
 fn describe(reply: Reply) -> Value {

@@ -77,12 +77,14 @@ class _RespReader:
                 return data.decode() if self._as_text else data
             case "=":
                 return self._take(int(line))[_FORMAT_BYTES:].decode(errors="replace")
-            case "*":
-                return [self.reply() for _ in range(int(line))]
-            case "~":
-                return {_hashable(self.reply()) for _ in range(int(line))}
-            case "%":
-                return {_hashable(self.reply()): self.reply() for _ in range(int(line))}
+            case "*" | "~" | "%" as kind:
+                items = []
+                # A script's reply may be 500 deep, and a comprehension would double the frames.
+                for _ in range(int(line) * (2 if kind == "%" else 1)):
+                    items.append(self.reply())
+                if kind == "%":
+                    return dict(zip(map(_hashable, items[::2]), items[1::2], strict=True))
+                return items if kind == "*" else set(map(_hashable, items))
         raise WireError(f"a reply has the unknown type {head[:1]!r}")
 
     def _take(self, count: int) -> bytes:

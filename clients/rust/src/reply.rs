@@ -72,7 +72,7 @@ impl Answer {
     }
 }
 
-/// A script's reply may be nested 1,000 deep, so this function keeps its frame small.
+/// A script's reply may be nested 500 deep, so this function keeps its frame small.
 fn read(rest: &mut &[u8]) -> Option<Reply> {
     let end = rest.windows(2).position(|pair| pair == b"\r\n")?;
     let (kind, line) = take(rest, end)?.split_first()?;

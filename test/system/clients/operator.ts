@@ -2,12 +2,25 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { ApexClient, type ClientOptions } from '../../../clients/js/apex_kv.mjs';
 import { addressText } from '../../../src/client/address.ts';
-import { type Cluster, until } from '../harness/cluster.ts';
+import { type Cluster, type ClusterNode, until } from '../harness/cluster.ts';
 
 export const WITHIN_MS = 120_000;
 
 export const addressesOf = (cluster: Cluster): string[] =>
   cluster.ids.map((id) => addressText(cluster.address(id)));
+
+/** Ends a node, starts it with these changes, and waits until all nodes are ready. */
+export async function restart(
+  cluster: Cluster,
+  id: number,
+  signal: NodeJS.Signals,
+  change: Partial<ClusterNode> = {},
+): Promise<void> {
+  await cluster.end(id, signal);
+  Object.assign(cluster.member(id), change);
+  cluster.start(id);
+  await cluster.untilReady(cluster.ids, WITHIN_MS);
+}
 
 /** A reader sees the old content or the new one. */
 export function replaceFile(path: string, content: string | Buffer): void {

@@ -13,7 +13,7 @@ import {
   until,
 } from '../../../clients/conformance/runner/script.ts';
 import { Cluster } from '../harness/cluster.ts';
-import { addressesOf, setUser } from './operator.ts';
+import { addressesOf, restart, setUser } from './operator.ts';
 import type { Run } from './run.ts';
 
 const IN_A_ROW = 20;
@@ -52,8 +52,7 @@ export async function pubsub(run: Run): Promise<void> {
     for (const stream of streams) stream.expectGap();
     // Every subscriber is at one of them.
     for (const id of [leader, ...cluster.others(leader)]) {
-      await cluster.end(id, 'SIGKILL');
-      await cluster.bringBack(id);
+      await restart(cluster, id, 'SIGKILL');
       if (streams.every((it) => it.gaps > 0)) break;
     }
     await untilFlowing();

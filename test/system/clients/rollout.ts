@@ -15,14 +15,14 @@ import { CURRENT } from '../harness/node-process.ts';
 import { raiseLevel } from '../integration/feature-levels.ts';
 import { RELEASES, unpackRelease } from '../integration/released.ts';
 import { count } from './counters.ts';
-import { addressesOf, metricOf, replaceFile, setUser, WITHIN_MS } from './operator.ts';
+import { addressesOf, metricOf, replaceFile, restart, setUser, WITHIN_MS } from './operator.ts';
 import type { Run } from './run.ts';
 
 const RELEASE = RELEASES.find(({ commit }) => commit === '199d320')!;
 const SECONDS = 60;
 const STEPS = 9;
 /** The load leaves the nodes time to start. */
-const REST_MS = 50;
+const REST_MS = 100;
 const PLAIN_CLIENTS = /^apex_tls_connections\{(?=.*kind="client")(?=.*encrypted="false")/;
 
 /** A program that adds to its counter. Only its deadline differs from the defaults. */
@@ -149,9 +149,7 @@ async function operate(run: Run, cluster: Cluster, programs: Program[]): Promise
       Promise.all(programs.map(async (it) => (await it.client.events('connect')).length));
     const before = await connects();
     await until('new connections', WITHIN_MS, async () => {
-      const leader = await cluster.untilLeader();
-      await cluster.end(leader, 'SIGKILL');
-      await cluster.bringBack(leader);
+      await restart(cluster, await cluster.untilLeader(), 'SIGKILL');
       await Promise.all(programs.map((program) => program.untilProgress()));
       return (await connects()).every((now, at) => now > before[at]!);
     });
@@ -160,11 +158,7 @@ async function operate(run: Run, cluster: Cluster, programs: Program[]): Promise
 }
 
 async function restartEach(cluster: Cluster, change: Partial<ClusterNode>): Promise<void> {
-  for (const id of cluster.ids) {
-    await cluster.end(id, 'SIGTERM');
-    Object.assign(cluster.member(id), change);
-    await cluster.bringBack(id);
-  }
+  for (const id of cluster.ids) await restart(cluster, id, 'SIGTERM', change);
 }
 
 /** Trust both, change the nodes' certificates, and then trust only the new one. Nothing restarts. */

@@ -1,5 +1,5 @@
 /** What the stages of one run share: the options, a real cluster, the drivers and the tally. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Driver } from '../../../clients/conformance/runner/driver.ts';
@@ -77,7 +77,8 @@ export class Run {
   async close(): Promise<void> {
     await Promise.all([...this.#drivers.values()].flat().map((driver) => driver.stop()));
     await (await this.#cluster?.catch(() => null))?.close();
-    if (this.failed > 0 && this.#cluster !== null) console.log(`The nodes' logs: ${this.folder}`);
+    if (this.failed > 0 && readdirSync(this.folder).length > 0)
+      console.log(`The nodes' logs: ${this.folder}`);
     else rmSync(this.folder, { recursive: true });
   }
 }

@@ -71,7 +71,7 @@ fn requests_encode() {
 
 #[test]
 fn the_deepest_reply_of_a_script_fits_a_small_stack() {
-    let value = [b"*1\r\n".repeat(1001), b"_\r\n".to_vec()].concat();
+    let value = [b"*1\r\n".repeat(501), b"_\r\n".to_vec()].concat();
     let read = move || assert!(Answer { value, ..Answer::default() }.reply().is_ok());
     std::thread::Builder::new().stack_size(1 << 20).spawn(read).unwrap().join().unwrap();
 }

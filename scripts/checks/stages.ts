@@ -18,8 +18,9 @@ const SIMULATOR_SEEDS = '1..12';
 const ENGINE_SEEDS = '1..3';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
-/** The counters' full minute is on demand. */
-const CLIENT_CHECKS = ['tests', 'corpus', 'install', 'snippets', 'counters', '--seconds', '9'];
+/** The full minutes of the counters and the rollout are on demand. */
+const CLIENT_CHECKS =
+  'tests corpus secure pubsub install snippets counters rollout --seconds 9'.split(' ');
 
 /** One in eight commands. All of them are on demand. */
 const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];

@@ -91,6 +91,8 @@ export async function programs(cluster: Cluster): Promise<string> {
   const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);
   await checkCli(port);
   await checkBenchmark(port);
+  const ports = cluster.members.map((member) => `${member.port}`);
+  await output([process.execPath, 'socket-io.mjs', ...ports], { cwd: CLIENTS });
   const writes = await writeThroughKill(cluster, commands);
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) await countThrough(cluster, signal);
   for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
@@ -98,7 +100,7 @@ export async function programs(cluster: Cluster): Promise<string> {
   const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
   const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
   const names = [...commands.keys(), 'redis-benchmark'].join(', ');
-  return `${names}: all ${writes} acknowledged writes survive a kill; ${passed} tests of Keyv pass`;
+  return `${names}: all ${writes} acknowledged writes survive a kill; ${passed} tests of Keyv pass; Socket.IO spans the nodes`;
 }
 
 async function writeThroughKill(

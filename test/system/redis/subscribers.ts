@@ -16,6 +16,7 @@ class Publisher {
   /** By number. Absent: the outcome is unknown. */
   readonly outcomes = new Map<number, 'published' | 'refused'>();
   sent = 0;
+  isPaused = false;
   isStopped = false;
   readonly ended: Promise<void>;
 
@@ -32,7 +33,8 @@ class Publisher {
         if (textOf(reply)!.startsWith('UNCERTAIN')) continue;
         this.outcomes.set(numbers[at]!, reply.kind === ':' ? 'published' : 'refused');
       }
-      await sleep(PAUSE_MS);
+      do await sleep(PAUSE_MS);
+      while (this.isPaused && !this.isStopped);
       if (connection.lostBecause !== null) connection = connect(cluster.address(id));
     }
     connection.close();
@@ -102,6 +104,13 @@ export class Subscribers {
     if (reply?.kind !== '*') return connection.close();
     this.#all.push(new Subscriber(connection, this.#publishers));
     this.#current.set(id, this.#all.at(-1)!);
+  }
+
+  /** Lets the log come to rest while `action` runs. */
+  async pausing(action: () => Promise<void>): Promise<void> {
+    for (const publisher of this.#publishers) publisher.isPaused = true;
+    await action();
+    for (const publisher of this.#publishers) publisher.isPaused = false;
   }
 
   async stop(): Promise<void> {

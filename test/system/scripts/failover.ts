@@ -1,6 +1,7 @@
 /**
  * A client at a follower pipelines EVALSHA while leaders are killed, and while a node that has missed
- * the loading of the scripts gets a snapshot. It never loads a script again.
+ * the loading of the scripts gets a snapshot. It never loads a script again. Meanwhile, subscribers at
+ * the nodes that stay up miss no message.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.t
 import { type Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { demand } from '../harness/verdict.ts';
+import { Subscribers } from '../redis/subscribers.ts';
 import { demandSameState, insist, isUnavailable } from './agreement.ts';
 
 const PIPELINE = 64;
@@ -73,13 +75,22 @@ class Counter {
 }
 
 export async function failover(cluster: Cluster, kills: number): Promise<string> {
+  const subscribers = new Subscribers(cluster);
+  const counted = await countThrough(cluster, kills, subscribers).finally(() => subscribers.stop());
+  return `${counted}. ${subscribers.check()}`;
+}
+
+async function countThrough(cluster: Cluster, kills: number, subscribers: Subscribers) {
   const counter = new Counter();
+  await subscribers.catchUp([]);
   const first = await cluster.untilLeader();
   const [follower, absent] = cluster.others(first) as [number, number];
   await cluster.end(absent, 'SIGKILL');
   await insist(cluster, follower, 'SCRIPT', 'LOAD', PINNED);
   await insist(cluster, follower, 'EVAL', EVALUATED, '2', 'other', 'other');
   await installSnapshot(cluster, follower, absent, counter);
+  await subscribers.pausing(() => demandSameState(cluster));
+  await subscribers.catchUp([absent]);
   await counter.during(cluster, absent, async () => {});
   for (let kill = 0; kill < kills; kill++) {
     const leader = await cluster.untilLeader();
@@ -88,7 +99,9 @@ export async function failover(cluster: Cluster, kills: number): Promise<string>
       await cluster.untilLeader(cluster.others(leader));
     });
     await cluster.bringBack(leader);
+    await subscribers.catchUp([leader]);
   }
+  await subscribers.stop();
   const { acknowledged, uncertain } = counter;
   for (const id of cluster.ids) {
     const [count, twin] = (await insist(cluster, id, 'MGET', 'count', 'twin')).items.map(textOf);
@@ -109,7 +122,6 @@ async function installSnapshot(cluster: Cluster, at: number, absent: number, cou
   });
   for (let n = 0; n < TRAILING_MIB; n++) await insist(cluster, at, 'SET', 'filler', filler);
   await counter.during(cluster, at, () => cluster.bringBack(absent));
-  await demandSameState(cluster);
   await until(`node ${absent} has received a snapshot`, PATIENCE_MS, async () => {
     return readFileSync(join(cluster.folder, traceOf(absent)), 'utf8').includes('ReceiveSnapshot');
   });

@@ -37,8 +37,8 @@ export class Changes {
   readonly #reading: Batch[] = [];
   readonly #made: Subscriber[] = [];
   readonly #telling: Batch[] = [];
-  /** Their EXEC has made a change, and its reply may wait for an earlier one. */
-  readonly #inExec = new Set<Subscriber>();
+  /** Their EXEC has made a change, and its reply may wait until this slot is the oldest. */
+  readonly #inExec = new Map<Subscriber, number>();
 
   get isWaiting(): boolean {
     return this.#reading.length + this.#telling.length + this.#inExec.size > 0;
@@ -57,7 +57,7 @@ export class Changes {
   makeNow(node: NodeState, subscriber: Subscriber, change: Change, out: RespWriter): void {
     const { subscribers, outgoing } = node.pubsub;
     outgoing.hold(subscriber);
-    this.#inExec.add(subscriber);
+    this.#inExec.set(subscriber, slotsOf(node, subscriber)!.tail);
     const fault = change.isAdding ? immediateFault(node) : null;
     if (fault !== null) out.error(fault);
     else if (!subscribers.hasRoom(subscriber, change)) out.error(NO_ROOM);
@@ -126,13 +126,17 @@ export class Changes {
       if (!links.isSynced(batch.round) && batch.since > overdueAt) break;
       for (const subscriber of telling.shift()!.subscribers) outgoing.release(subscriber);
     }
-    for (const subscriber of this.#inExec) {
-      if ((node.connections.find(subscriber.listener.connection)?.slots.pending ?? 0) > 0) continue;
+    for (const [subscriber, slot] of this.#inExec) {
+      if ((slotsOf(node, subscriber)?.head ?? slot) < slot) continue;
       this.#inExec.delete(subscriber);
-      outgoing.release(subscriber);
+      // A later change holds the messages until its own reply.
+      if (subscriber.change === null) outgoing.release(subscriber);
     }
   }
 }
+
+const slotsOf = ({ connections }: NodeState, { listener }: Subscriber) =>
+  connections.find(listener.connection)?.slots;
 
 /** Empties `waiting`. */
 function newBatch({ pubsub, now }: NodeState, waiting: Subscriber[]): Batch {
@@ -174,6 +178,7 @@ function refuse(node: NodeState, subscriber: Subscriber, text: string): void {
   out.error(text);
   countCall(node, subscriber.change!, text.slice(0, text.indexOf(' ')));
   node.pubsub.outgoing.add(subscriber, out.arena.take());
+  node.pubsub.outgoing.release(subscriber);
   subscriber.isAnswered = true;
 }
 

@@ -88,7 +88,9 @@ export class Subscribers {
   hasRoom(subscriber: Subscriber, { kind, isAdding, names }: Change): boolean {
     if (!isAdding) return true;
     let added = 0;
-    for (const name of names) if (!subscriber.names[kind]!.has(name)) added += bytesOf(kind, name);
+    for (const name of new Set(names)) {
+      if (!subscriber.names[kind]!.has(name)) added += bytesOf(kind, name);
+    }
     const ownMax = this.#bytesMax / CONNECTIONS_AT_LIMIT;
     return this.bytes + added <= this.#bytesMax && subscriber.bytes + added <= ownMax;
   }
@@ -109,7 +111,7 @@ export class Subscribers {
       if (own.has(name) !== isAdding) this.#toggle(subscriber, kind, name);
       subscriber.listener.subscriptions = subscriber.bytes > 0 ? subscriber.names : null;
       writeConfirmation(out, change, name, subscriber.names);
-      yield WORK.KEY + bytesOf(kind, name);
+      yield 2 * WORK.KEY + WORK.STEP * name.length;
     }
   }
 

@@ -1,9 +1,10 @@
 # Three nodes and Prometheus on one machine. docs/production.md describes a real deployment.
 #
-#   docker compose up -d                      nodes at 127.0.0.1:7001-7003, Prometheus at :9090
+#   docker compose up -d                      nodes at 127.0.0.1:7001-7003, Prometheus at :9090,
+#                                             the dashboard at http://127.0.0.1:9001/ui/
 #   docker compose --profile grafana up -d    also Grafana at :3000
 #
-# Ports are published on 127.0.0.1 only, because the store has no authentication.
+# Ports are published on 127.0.0.1 only, because these nodes have neither TLS nor users.
 name: apex-kv
 
 x-node: &node
@@ -22,6 +23,10 @@ x-environment: &environment
   APEX_PEERS: kv1:7001:1,kv2:7002:2,kv3:7003:3
   # Redirects name the published ports. Remove this line if your clients run in containers.
   APEX_ADVERTISE: 127.0.0.1
+  # Where the host's browser reaches each node's dashboard.
+  APEX_HTTP_URL: "http://127.0.0.1:{port}"
+  # To a container, the host is not loopback. Without this, keys, console and logs would be refused.
+  APEX_HTTP_ANONYMOUS: anywhere
 
 services:
   kv1:

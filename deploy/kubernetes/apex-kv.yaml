@@ -1,5 +1,7 @@
 # Three APEX-KV nodes, for Kubernetes 1.31 or newer. Set `image` to the registry that you pushed to.
 #
+# The nodes are open to everyone, unless closed/settings.yaml and its secrets are there first.
+#
 # The headless Service gives each pod the name in APEX_PEERS.
 apiVersion: v1
 kind: Service
@@ -94,6 +96,8 @@ spec:
         - name: kv
           image: apex-kv:latest
           imagePullPolicy: IfNotPresent
+          envFrom:
+            - configMapRef: { name: apex-kv, optional: true }
           env:
             - name: APEX_ID
               valueFrom:
@@ -111,6 +115,7 @@ spec:
             - { name: client, containerPort: 7001 }
             - { name: gossip, containerPort: 8001, protocol: UDP }
             - { name: http, containerPort: 9001 }
+          # These two routes need neither TLS nor a login.
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
@@ -133,6 +138,16 @@ spec:
               drop: [ALL]
           volumeMounts:
             - { name: data, mountPath: /data }
+            # Without subPath, so that a renewed certificate reaches the running node.
+            - { name: secrets, mountPath: /etc/apex-kv, readOnly: true }
+      volumes:
+        - name: secrets
+          projected:
+            # Octal 440. The files belong to root and to fsGroup.
+            defaultMode: 288
+            sources:
+              - secret: { name: apex-kv-tls, optional: true }
+              - secret: { name: apex-kv-admin, optional: true }
   volumeClaimTemplates:
     - metadata:
         name: data

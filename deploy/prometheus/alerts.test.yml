@@ -470,3 +470,20 @@ tests:
               summary: The certificate files of kv1:9001 are invalid, so it could not restart.
               remedy: >-
                 Look for tls.reload-failed in its log, which names the file and the cause.
+
+  - interval: 1m
+    input_series:
+      - { series: 'apex_access_refusals_total{job="a",instance="1",reason="login-failed"}', values: 0+3x30 }
+      - { series: 'apex_access_refusals_total{job="a",instance="2",reason="login-failed"}', values: 0+3x30 }
+      - { series: 'apex_access_refusals_total{job="b",instance="1",reason="login-failed"}', values: 0+1x30 }
+      - { series: 'apex_access_refusals_total{job="b",instance="1",reason="forbidden"}', values: 0+99x30 }
+    alert_rule_test:
+      - alertname: ApexLoginsFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: "warning", job: "a" }
+            exp_annotations:
+              summary: More than 20 logins at a fail in five minutes.
+              remedy: >-
+                Look for access.login-failed in the logs, which names the user and the address. Update
+                that program's password, or block the address.

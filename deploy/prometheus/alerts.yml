@@ -226,3 +226,14 @@ groups:
             The certificate files of {{ $labels.instance }} are invalid, so it could not restart.
           remedy: >-
             Look for tls.reload-failed in its log, which names the file and the cause.
+
+      - alert: ApexLoginsFailing
+        expr: sum by (job) (increase(apex_access_refusals_total{reason="login-failed"}[5m])) > 20
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            More than 20 logins at {{ $labels.job }} fail in five minutes.
+          remedy: >-
+            Look for access.login-failed in the logs, which names the user and the address. Update that
+            program's password, or block the address.

@@ -4,6 +4,10 @@ rule_files: [alerts.yml]
 scrape_configs:
   - job_name: apex-kv
     scrape_interval: 15s
+    # For pods that require TLS and a login:
+    # scheme: https
+    # tls_config: { ca_file: apex-kv-ca.crt, server_name: apex-kv }
+    # basic_auth: { username: prometheus, password_file: apex-kv.password }
     kubernetes_sd_configs:
       - role: pod
         selectors:

@@ -20,7 +20,7 @@ trap 'rm -r "$scratch"' EXIT
 set -x
 hadolint Dockerfile
 check-jsonschema --builtin-schema vendor.compose-spec docker-compose.yml
-kubernetes-validate --strict deploy/kubernetes/apex-kv.yaml
+kubernetes-validate --strict deploy/kubernetes/apex-kv.yaml deploy/kubernetes/closed/settings.yaml
 promtool check config --lint-fatal scripts/prometheus.yml
 promtool test rules deploy/prometheus/alerts.test.yml
 go run -C scripts/deploy/dashboard-schema . <deploy/grafana/dashboard.json

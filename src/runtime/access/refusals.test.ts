@@ -166,6 +166,17 @@ describe.each(TLS_NETS.slice(0, 2))('on the $name net', ({ open }) => {
     }
   });
 
+  test('a forbidden key or channel inside a script, whatever keys it declares', async () => {
+    await admin('ACL SETUSER lua on nopass ~app:* &app:* +@all -@admin');
+    const ask = await logIn('lua');
+    const run = (words: string) => ask(`EVAL return(redis.call(unpack(ARGV))) 1 app:k ${words}`);
+    expect(await run('SET app:lua v')).toBe('+OK');
+    const forbidden = ['GET secret:k', 'DEL secret:k', 'KEYS *', 'PUBLISH secret x', 'ACL USERS'];
+    for (const words of forbidden)
+      expect(await run(words), words).toMatch(/^-.*(ACL|PERM|allowed)/);
+    expect(await admin('GET secret:k')).toContain('hidden');
+  });
+
   test('a revoked right or user on an open connection, also in a queued transaction', async () => {
     await admin('ACL SETUSER gone on nopass ~a ~b +@all');
     const ask = await logIn('gone');

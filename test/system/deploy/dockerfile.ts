@@ -6,6 +6,10 @@ import { REPOSITORY, run, SYSTEM_PATH, step } from './processes.ts';
 
 export interface Image {
   readonly root: string;
+  /** Its `kv`, as a path of this machine. */
+  readonly executable: string;
+  /** Folders of this machine that stand in for its own, by their path in the image. */
+  readonly borrowed: Record<string, string>;
   readonly environment: Record<string, string>;
   workdir: string;
   user: string;
@@ -14,12 +18,47 @@ export interface Image {
   healthcheck: string[];
 }
 
+function instructions(): RegExpExecArray[] {
+  const text = readFileSync(join(REPOSITORY, 'Dockerfile'), 'utf8').replaceAll('\\\n', '');
+  return [...text.matchAll(/^([^#\s]+) (.*)$/gm)];
+}
+
+const emptyImage = (root: string): Image => ({
+  root,
+  executable: join(root, 'usr/local/bin/kv'),
+  borrowed: {},
+  environment: { PATH: SYSTEM_PATH },
+  workdir: '/',
+  user: '0:0',
+  entrypoint: [],
+  command: [],
+  healthcheck: [],
+});
+
+/** The settings of the last stage, with the given `kv` and this machine's other programs. */
+export async function borrowImage(executable: string, folder: string): Promise<Image> {
+  const image = {
+    ...emptyImage(join(folder, 'image')),
+    executable,
+    borrowed: { '/usr': '/usr' },
+    environment: { PATH: `/opt:${SYSTEM_PATH}` },
+  };
+  const all = instructions();
+  for (const [, word, rest] of all.slice(all.findLastIndex(([, it]) => it === 'FROM') + 1)) {
+    if (word !== 'RUN' && word !== 'COPY') await apply(image, word!, rest!, new Map());
+  }
+  const script = `mkdir "$0"; cd "$0"; mkdir data dev etc opt proc; touch etc/hosts; chown "$2" data
+    for link in bin sbin lib lib64; do ln -s usr/$link $link; done
+    cp -a /dev/null /dev/urandom dev; install "$1" opt/kv`;
+  await run(['sh', '-ec', script, image.root, executable, image.user]);
+  return image;
+}
+
 /** `base` is an unpacked Debian. Returns the last stage. */
 export async function buildImage(base: string, folder: string): Promise<Image> {
-  const text = readFileSync(join(REPOSITORY, 'Dockerfile'), 'utf8').replaceAll('\\\n', '');
   const stages = new Map<string, Image>();
   let image: Image | null = null;
-  for (const [line, word, rest] of text.matchAll(/^([^#\s]+) (.*)$/gm)) {
+  for (const [line, word, rest] of instructions()) {
     await step(line.slice(0, 80), async () => {
       if (word !== 'FROM') return await apply(image!, word!, rest!, stages);
       const [from, name = 'last'] = rest!.split(' AS ');
@@ -36,15 +75,7 @@ async function unpack(from: string, base: string, root: string): Promise<Image> 
   await run(['cp', '-a', base, root]);
   // An engine supplies these.
   await run(['cp', '-L', '/etc/hosts', '/etc/resolv.conf', join(root, 'etc')]);
-  const image: Image = {
-    root,
-    environment: { PATH: SYSTEM_PATH },
-    workdir: '/',
-    user: '0:0',
-    entrypoint: [],
-    command: [],
-    healthcheck: [],
-  };
+  const image = emptyImage(root);
   if (from === node) await addNode(image);
   return image;
 }

@@ -1,105 +1,41 @@
 /**
- * Builds the image in a chroot and runs it as containers would: as process 1, as the image's user,
- * without capabilities, on a read-only root. It takes a few minutes.
+ * Builds the image in a chroot, and runs it with the settings of the compose file and the
+ * StatefulSet. It takes a few minutes.
  *
- *   node scripts/deploy/image.ts [--base FOLDER]     FOLDER: Debian 13, unpacked by debootstrap
+ *   node scripts/deploy/image.ts [--base FOLDER | --kv EXECUTABLE] [PART…]
+ *
+ *   --base   Debian 13, unpacked by debootstrap
+ *   --kv     builds nothing: the image is this executable and this machine's /usr
  */
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parse, parseAllDocuments } from 'yaml';
-import { buildImage, type Image } from './dockerfile.ts';
-import { Network } from './network.ts';
-import {
-  type Defer,
-  eventually,
-  initOf,
-  REPOSITORY,
-  run,
-  runTest,
-  type Started,
-  signalInit,
-  start,
-  step,
-} from './processes.ts';
-
-interface Spec {
-  /** The name under which the others reach it. */
-  readonly host: string;
-  readonly environment: Record<string, string>;
-  readonly args: readonly string[] | null;
-}
-
-interface Container extends Started {
-  exec(command: readonly string[]): Promise<string>;
-}
-
-const IDS = [1, 2, 3];
-const MOUNTS = `mount --bind -o ro "$0" "$0"; cp -a "$0/data" "$1"; mount --bind "$1/data" "$0/data"
-  mount --bind "$2" "$0/etc/hosts"; mount -t proc proc "$0/proc"
-  shift 2; exec "$@"`;
+import { parse } from 'yaml';
+import { type Container, Engine, type Spec } from './containers.ts';
+import { borrowImage, buildImage, type Image } from './dockerfile.ts';
+import { closedPodSpecs, guideLines, makeSecretFiles, PROBED_PATHS, podSpecs } from './pods.ts';
+import { eventually, initOf, REPOSITORY, run, runTest, signalInit, step } from './processes.ts';
 
 const read = (path: string): string => readFileSync(join(REPOSITORY, path), 'utf8');
 
-function composeSpecs(): Spec[] {
-  const { services } = parse(read('docker-compose.yml'), { merge: true });
-  return IDS.map((id) => ({
-    host: `kv${id}`,
-    environment: services[`kv${id}`].environment,
+const { services } = parse(read('docker-compose.yml'), { merge: true });
+const SERVICES = ['kv1', 'kv2', 'kv3'];
+const composeSpecs = (): Spec[] =>
+  SERVICES.map((name) => ({
+    hosts: [name],
+    environment: services[name].environment,
     args: null,
+    mounts: {},
   }));
+
+async function startHealthy(engine: Engine, specs: Spec[], prefix?: string): Promise<Container[]> {
+  const containers = engine.startAll(specs, prefix);
+  await awaitHealthy(engine, containers);
+  return containers;
 }
 
-function podSpecs(): Spec[] {
-  const documents = parseAllDocuments(read('deploy/kubernetes/apex-kv.yaml'));
-  const { metadata, spec } = documents
-    .map((it) => it.toJS())
-    .find((it) => it.kind === 'StatefulSet');
-  return IDS.map((_, at) => {
-    const ordinal = `${spec.ordinals.start + at}`;
-    const fields: Record<string, string> = {
-      "metadata.labels['apps.kubernetes.io/pod-index']": ordinal,
-      'metadata.namespace': 'default',
-    };
-    const environment: Record<string, string> = {};
-    for (const { name, value, valueFrom } of spec.template.spec.containers[0].env) {
-      const expanded = value?.replace(/\$\((\w+)\)/g, (_: string, it: string) => environment[it]);
-      environment[name] = expanded ?? fields[valueFrom.fieldRef.fieldPath];
-    }
-    return { host: `${metadata.name}-${ordinal}.${spec.serviceName}`, environment, args: null };
-  });
-}
-
-/** Starts each container in a network namespace of its own. */
-function starter(image: Image, folder: string, defer: Defer) {
-  const network = new Network();
-  defer(() => network.remove());
-  const [uid, gid] = image.user.split(':');
-  const asUser = ['chroot', image.root, 'setpriv', `--reuid=${uid}`, `--regid=${gid}`];
-  asUser.push('--clear-groups', '--bounding-set=-all', '--no-new-privs');
-  let count = 0;
-  return (specs: Spec[], prefix = '10.0.0.'): Container[] => {
-    const addresses = specs.map(() => `${prefix}${++count}`);
-    const hosts = join(folder, `hosts-${count}`);
-    writeFileSync(hosts, specs.map(({ host }, at) => `${addresses[at]} ${host}\n`).join(''));
-    return specs.map(({ environment, args }, at) => {
-      const env = { ...image.environment, ...environment };
-      const net = ['nsenter', `--net=/run/netns/${network.add(addresses[at]!)}`];
-      const volume = mkdtempSync(join(folder, 'volume-'));
-      const unshare = ['unshare', '--mount', '--pid', '--kill-child'];
-      const mounts = ['sh', '-ec', MOUNTS, image.root, volume, hosts];
-      const command = [...image.entrypoint, ...(args ?? image.command)];
-      const started = start([...net, ...unshare, ...mounts, ...asUser, ...command], env);
-      defer(() => signalInit(started, 'SIGKILL'));
-      const exec = (other: readonly string[]) =>
-        run(['nsenter', '--all', `--target=${initOf(started.child)}`, ...asUser, ...other], env);
-      return { ...started, exec };
-    });
-  };
-}
-
-async function awaitHealthy(image: Image, containers: readonly Container[]): Promise<void> {
+async function awaitHealthy({ image }: Engine, containers: readonly Container[]): Promise<void> {
   for (const container of containers) {
     await eventually(async () => assert.match(container.output(), /"node.starting"/));
     await eventually(() => container.exec(image.healthcheck));
@@ -109,41 +45,100 @@ async function awaitHealthy(image: Image, containers: readonly Container[]): Pro
   }
 }
 
-async function checkSingleNode(image: Image, [node]: Container[]): Promise<void> {
-  await awaitHealthy(image, [node!]);
+async function checkSingleNode(engine: Engine): Promise<void> {
+  const spec = {
+    hosts: ['kv'],
+    environment: {},
+    args: ['--id', '1', '--port', '7001'],
+    mounts: {},
+  };
+  const [node] = await startHealthy(engine, [spec]);
   assert.equal(await node!.exec(['kv', 'client', 'kv:7001', 'PUT', 'a', 'b']), 'OK\n');
   await node!.exec(['sh', '-c', 'command -v chattr && command -v lsattr']);
   assert.equal(await signalInit(node!, 'SIGTERM'), 0);
 }
 
-async function checkCluster(image: Image, nodes: Container[]): Promise<void> {
-  await awaitHealthy(image, nodes);
+async function checkCluster(engine: Engine, specs: Spec[], prefix?: string): Promise<void> {
+  const nodes = await startHealthy(engine, specs, prefix);
   const roleOf = ({ output }: Container) => [...output().matchAll(/"role":"([\w-]+)"/g)].at(-1)![1];
   const leader = nodes.find((node) => roleOf(node) === 'leader')!;
   assert.equal(await signalInit(leader, 'SIGTERM'), 0);
   // Only a transfer lets another node start a term while the leader still runs.
   assert.match(leader.output(), /"node.stopping".*"role":"follower".*"node.stopped"/s);
   const others = nodes.filter((node) => node !== leader);
-  await awaitHealthy(image, others);
+  await awaitHealthy(engine, others);
   for (const node of others) assert.equal(await signalInit(node, 'SIGTERM'), 0);
 }
 
-const { values: flags } = parseArgs({ options: { base: { type: 'string' } } });
+async function checkDashboard(engine: Engine): Promise<void> {
+  const nodes = await startHealthy(engine, composeSpecs());
+  const published = SERVICES.flatMap((name, at): string[] =>
+    services[name].ports.map((it: string) => it.replace(/\d+$/, `${nodes[at]!.address}:$&`)),
+  );
+  const browser = [process.execPath, 'test/system/deploy/compose-browser.ts'];
+  await engine.onHost(...browser, `${initOf(nodes[0]!.child)}`, ...published);
+  await Promise.all(nodes.slice(1).map((node) => signalInit(node, 'SIGKILL')));
+}
 
-await runTest(['debootstrap', 'ip', 'unshare', 'npm', 'git'], async (folder, defer) => {
+async function checkClosedPods(engine: Engine, parent: string): Promise<void> {
+  const folder = mkdtempSync(join(parent, 'secrets-'));
+  await makeSecretFiles(folder, engine.image.executable);
+  const nodes = await startHealthy(engine, closedPodSpecs(folder));
+  const { address, exec } = nodes[0]!;
+  const passwords: string[] = [];
+  for (const line of guideLines(/^kubectl exec apex-kv-1 -- /)) {
+    const said = await exec(line.split(/ -- | \| /)[1]!.split(' '));
+    passwords.push(/^\S+$/m.exec(said)![0]);
+  }
+  const [app, prometheus] = passwords;
+  // Each pod's name is one that a client can be redirected to.
+  for (const id of [1, 2, 3]) {
+    const client = ['kv', 'client', `apex-kv-${id}.apex-kv-peers.default.svc:7001`];
+    const login = ['env', 'APEX_USER=app', `APEX_PASSWORD=${app}`];
+    await eventually(() => exec([...login, ...client, 'PUT', 'app:a', 'b']));
+  }
+  await assert.rejects(exec(['kv', 'client', 'localhost:7001', 'GET', 'app:a']), /AUTH_REQUIRED/);
+  const curl = (...words: string[]) => eventually(() => engine.onHost('curl', '-fsS', ...words));
+  for (const path of PROBED_PATHS) await curl(`http://${address}:9001${path}`);
+  const [{ scheme, tlsConfig }] = parse(read('deploy/kubernetes/closed/pod-monitor.yaml')).spec
+    .podMetricsEndpoints;
+  const scraped = await curl(
+    ...['--cacert', join(folder, 'tls/ca.crt'), '-u', `prometheus:${prometheus}`],
+    ...['--resolve', `${tlsConfig.serverName}:9001:${address}`],
+    `${scheme}://${tlsConfig.serverName}:9001/metrics`,
+  );
+  assert.match(scraped, /^apex_tls_certificate_days_left/m);
+  await Promise.all(nodes.map((node) => signalInit(node, 'SIGKILL')));
+}
+
+const PARTS = new Map<string, (engine: Engine, folder: string) => Promise<void>>([
+  ['single', checkSingleNode],
+  ['compose', (engine) => checkCluster(engine, composeSpecs())],
+  ['compose-dashboard', checkDashboard],
+  ['pods', (engine) => checkCluster(engine, podSpecs())],
+  ['pods-ipv6', (engine) => checkCluster(engine, podSpecs(), 'fd00::')],
+  ['pods-closed', checkClosedPods],
+]);
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { base: { type: 'string' }, kv: { type: 'string' } },
+});
+
+async function makeImage(folder: string): Promise<Image> {
+  if (flags.kv !== undefined) return await borrowImage(resolve(flags.kv), folder);
   const base = flags.base ?? join(folder, 'base');
   if (flags.base === undefined) {
     await step('debootstrap', () => run(['debootstrap', '--variant=minbase', 'trixie', base]));
   }
-  const image = await buildImage(base, folder);
-  const startAll = starter(image, folder, defer);
-  const single: Spec = { host: 'kv', environment: {}, args: ['--id', '1', '--port', '7001'] };
-  await step('--id 1 --port 7001', () => checkSingleNode(image, startAll([single])));
-  await step('the services of the compose file', () =>
-    checkCluster(image, startAll(composeSpecs())),
-  );
-  await step('the pods of the StatefulSet', () => checkCluster(image, startAll(podSpecs())));
-  await step('the same pods with only IPv6', () =>
-    checkCluster(image, startAll(podSpecs(), 'fd00::')),
-  );
+  return await buildImage(base, folder);
+}
+
+const builders = flags.kv === undefined ? ['debootstrap', 'npm', 'git'] : [];
+await runTest(['ip', 'unshare', 'curl', ...builders], async (folder, defer) => {
+  const names = positionals.length > 0 ? positionals : [...PARTS.keys()];
+  const isKnown = names.every((name) => PARTS.has(name));
+  assert.ok(isKnown, `the parts are: ${[...PARTS.keys()].join(', ')}`);
+  const engine = new Engine(await makeImage(folder), folder, defer);
+  for (const name of names) await step(name, () => PARTS.get(name)!(engine, folder));
 });

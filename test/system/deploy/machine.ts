@@ -68,11 +68,12 @@ export class Machine {
     await eventually(async () => removeCgroup(this.#cgroup));
   }
 
-  /** Runs shell commands as root in /root. Throws at the first that fails. */
+  /** Runs commands in a new shell of root. Throws at the first that fails. */
   async run(commands: string): Promise<string> {
     if (this.#init === null) throw new Error(`${this.name} is off`);
     const enter = ['nsenter', '--all', `--target=${initOf(this.#init.child)}`];
-    return await run([...enter, 'bash', '-euo', 'pipefail', '-c', `cd\n${commands}`], ENVIRONMENT);
+    const script = `cd; [ ! -e .bashrc ] || . ./.bashrc\n${commands}`;
+    return await run([...enter, 'bash', '-euo', 'pipefail', '-c', script], ENVIRONMENT);
   }
 }
 

@@ -1,0 +1,83 @@
+/**
+ * Runs an image as an engine would: as process 1, as the image's user, without capabilities, on a
+ * read-only root, and in a network namespace of its own.
+ */
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Image } from './dockerfile.ts';
+import { Network } from './network.ts';
+import { type Defer, initOf, run, type Started, signalInit, start } from './processes.ts';
+
+export interface Spec {
+  /** The names under which the others reach it. */
+  readonly hosts: readonly string[];
+  readonly environment: Record<string, string>;
+  readonly args: readonly string[] | null;
+  /** Folders of this machine, by the path at which the container reads them. */
+  readonly mounts: Record<string, string>;
+}
+
+export interface Container extends Started {
+  readonly address: string;
+  exec(command: readonly string[]): Promise<string>;
+}
+
+export class Engine {
+  readonly image: Image;
+  readonly #folder: string;
+  readonly #defer: Defer;
+  readonly #network = new Network();
+  readonly #host: string;
+  #count = 0;
+
+  constructor(image: Image, folder: string, defer: Defer) {
+    defer(() => this.#network.remove());
+    this.image = image;
+    this.#folder = folder;
+    this.#defer = defer;
+    this.#host = this.#network.add('10.0.1.1');
+  }
+
+  /** Runs a command of this machine on the containers' bridge. It knows none of their names. */
+  onHost(...command: string[]): Promise<string> {
+    return run(['nsenter', `--net=/run/netns/${this.#host}`, 'env', 'no_proxy=*', ...command]);
+  }
+
+  startAll(specs: readonly Spec[], prefix = '10.0.0.'): Container[] {
+    const addresses = specs.map(() => `${prefix}${++this.#count}`);
+    const hosts = join(this.#folder, `hosts-${this.#count}`);
+    const lines = specs.map((spec, at) => `${addresses[at]} ${spec.hosts.join(' ')}\n`);
+    writeFileSync(hosts, `127.0.0.1 localhost\n${lines.join('')}`);
+    return specs.map((spec, at) => this.#start(spec, addresses[at]!, hosts));
+  }
+
+  #start({ environment, args, mounts }: Spec, address: string, hosts: string): Container {
+    const { root, user, entrypoint, command, borrowed } = this.image;
+    const [uid, gid] = user.split(':');
+    const asUser = ['chroot', root, 'setpriv', `--reuid=${uid}`, `--regid=${gid}`];
+    asUser.push('--clear-groups', '--bounding-set=-all', '--no-new-privs');
+    const env = { ...this.image.environment, ...environment };
+    const volume = mkdtempSync(join(this.#folder, 'volume-'));
+    const folders = Object.entries({ ...borrowed, ...mounts });
+    for (const [path] of folders) mkdirSync(join(root, path), { recursive: true });
+    const script = [
+      `mount --bind -o ro '${root}' '${root}'`,
+      `cp -a '${root}/data' '${volume}'; mount --bind '${volume}/data' '${root}/data'`,
+      `mount --bind '${hosts}' '${root}/etc/hosts'; mount -t proc proc '${root}/proc'`,
+      ...folders.map(([path, source]) => `mount --bind -o ro '${source}' '${root}${path}'`),
+      'exec "$@"',
+    ];
+    const started = start(
+      [
+        ...['nsenter', `--net=/run/netns/${this.#network.add(address)}`],
+        ...['unshare', '--mount', '--pid', '--kill-child', 'sh', '-ec', script.join('\n'), 'sh'],
+        ...[...asUser, ...entrypoint, ...(args ?? command)],
+      ],
+      env,
+    );
+    this.#defer(() => signalInit(started, 'SIGKILL'));
+    const exec = (other: readonly string[]) =>
+      run(['nsenter', '--all', `--target=${initOf(started.child)}`, ...asUser, ...other], env);
+    return { ...started, address, exec };
+  }
+}

@@ -54,6 +54,7 @@ function nodeOf({
     phase: 'serving',
     failure: null,
     stopping: null,
+    connections: { logins: { users: { isKnown: true } } },
     cluster,
     now: NOW,
     self: { id: 1, store: 'old-1' },
@@ -187,6 +188,15 @@ test('a formed cluster is not reported as unformed while its commit index is unk
   expect(formed()).toMatch(/^UNAVAILABLE: /);
   raft.commitIndex = 3 as LogIndex;
   expect(formed()).toBe('every initial member holds the first entry');
+});
+
+test('a node that admits nobody is not ready', () => {
+  const node = nodeOf({ cluster: 'c', heard: [] });
+  const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 2, appliedIndex: 2 };
+  Object.assign(node.groups[0]!.raft, { lastLeaderContact: NOW, leader: 2, ...log });
+  expect(isReady(checksOf(node, around))).toBe(true);
+  node.connections.logins.users.isKnown = false;
+  expect(isReady(checksOf(node, around))).toBe(false);
 });
 
 test('a replacement store is not ready until it is a full voter', () => {

@@ -77,6 +77,9 @@ function serving(node: NodeState): Check {
   const { phase, failure } = node;
   const isStopping = node.stopping !== null;
   const isGood = phase === 'serving' && !isStopping;
+  if (isGood && !node.connections.logins.users.isKnown) {
+    return { name: 'serving', isGood: false, detail: 'admits nobody until its users are current' };
+  }
   const detail =
     failure === null ? (isStopping ? 'stopping' : phaseText(node)) : failureText(failure);
   return { name: 'serving', isGood, detail };

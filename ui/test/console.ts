@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { SESSIONS_MAX } from '../../src/runtime/api/consoles.ts';
-import { checkView, type Site, see, textOf, until } from './browser.ts';
+import { button, checkView, type Site, see, textOf, until } from './browser.ts';
 
 const input = (page: Page) => page.getByRole('textbox', { name: 'Command' });
 
 /** Returns the output. */
-async function enter(page: Page, line: string): Promise<string> {
+export async function enter(page: Page, line: string): Promise<string> {
   await input(page).fill(line);
   await input(page).press('Enter');
   const turn = page.locator('.turn:last-child', { hasText: `> ${line}` });
@@ -35,6 +35,50 @@ export function consoleTests(site: Site): void {
       await input(page).press('Tab');
       await until(async () => (await input(page).inputValue()) === 'APPEND ');
       await checkView(page, 'console');
+    }));
+
+  test('a script may have several lines, or come from a file', () =>
+    site.visit(async (page) => {
+      const last = page.locator('.turn:last-child pre:last-of-type');
+      await page.goto(site.url(2, 'console'));
+      await input(page).fill('EVAL `local mark = "<b>" -- it\'s a comment');
+      await input(page).press('Enter');
+      await input(page).pressSequentially('return mark .. ARGV[1]` 0 a');
+      await input(page).press('Enter');
+      await last.getByText('<b>a', { exact: true }).waitFor();
+      const buffer = Buffer.from('-- a `tick`\r\nreturn "from\\65 file"\r\n');
+      await page
+        .getByLabel('Open script')
+        .setInputFiles({ name: 'a.lua', mimeType: 'text/plain', buffer });
+      await until(async () => (await input(page).inputValue()).endsWith(' 0'));
+      await input(page).press('Enter');
+      await last.getByText('fromA file', { exact: true }).waitFor();
+    }));
+
+  test('a subscription shows messages as text, until Stop', () =>
+    site.visit(async (page) => {
+      await page.goto(site.url(2, 'console'));
+      assert.equal(await enter(page, 'PSUBSCRIBE news.*'), 'subscribed to news.*');
+      await site.client.publish('news.a', '<img src=x>');
+      await see(page, 'news.a <img src=x>');
+      await checkView(page, 'console-subscribed');
+      await button(page, 'Stop').click();
+      await until(async () => Number(await site.client.call(['PUBSUB', 'NUMPAT'])) === 0);
+      assert.equal(await enter(page, 'PING'), 'PONG');
+    }));
+
+  test('a password is not shown again, recalled, or sent for completion', () =>
+    site.visit(async (page) => {
+      const urls: string[] = [];
+      page.on('request', (request) => urls.push(request.url()));
+      await page.goto(site.url(2, 'console'));
+      await enter(page, 'PING');
+      await input(page).pressSequentially('auth ada sesame');
+      await input(page).press('Enter');
+      await see(page, 'the console runs as the user of the page');
+      await input(page).press('ArrowUp');
+      await until(async () => (await input(page).inputValue()) === 'PING');
+      assert.doesNotMatch(`${urls} ${await textOf(page.locator('body'))}`, /sesam/);
     }));
 
   test('the prompt has the focus, after a link and after a reload', () =>

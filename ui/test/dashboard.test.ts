@@ -4,6 +4,7 @@ import { Site } from './browser.ts';
 import { clusterTests, failureTests } from './cluster.ts';
 import { consoleTests } from './console.ts';
 import { keyTests } from './keys.ts';
+import { loginTests } from './login.ts';
 import { proxyTests } from './proxy.ts';
 import { simulatorTests } from './simulator.ts';
 
@@ -13,6 +14,7 @@ after(() => site.close());
 suite('overview, ring, latency and logs', () => clusterTests(site));
 suite('console', () => consoleTests(site));
 suite('behind nginx', () => proxyTests(site));
+suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));
 suite('failing nodes', () => failureTests(site));
 // Last, because a million keys make restarts slow.

@@ -57,7 +57,7 @@ export class RespConnection {
       if (this.#reader.isBroken) this.#lose("it does not speak Redis' protocol");
       this.#wake();
     });
-    socket.on('timeout', () => this.#lose(`no reply within ${(socket as net.Socket).timeout} ms`));
+    socket.on('timeout', () => this.#lose(`no reply within ${timeoutMs} ms`));
     socket.on('error', (error: NodeJS.ErrnoException) => {
       this.tlsFailure ??= tlsFailureOf(error);
       this.#lose(reasonOf(error), error.code);
@@ -90,7 +90,11 @@ export class RespConnection {
 
   /** What has come, or none if the connection ends. Nothing is read until the next call. */
   async readSome(timeoutMsMin: number): Promise<RespReply[]> {
-    await this.#await(1, Math.max(timeoutMsMin, this.#timeoutMs));
+    // Not the socket's timeout, which a write resets.
+    const timeoutMs = Math.max(timeoutMsMin, this.#timeoutMs);
+    const timer = setTimeout(() => this.#lose(`no reply within ${timeoutMs} ms`), timeoutMs);
+    await this.#await(1, 0);
+    clearTimeout(timer);
     this.#socket.pause();
     return this.#replies.splice(0);
   }

@@ -43,8 +43,13 @@ export class Gate {
   /** The caller or the refusal. Null: it may go on without a user. */
   async admit(request: IncomingMessage, rule: Rule): Promise<Caller | Answer | null> {
     if (rule.needs === 'nothing') return null;
-    const verdict = rule.needs === 'peer' ? ONLY_PEERS : await this.admitUser(request, rule);
-    if (!('status' in verdict) || !(rule.isShared || rule.needs === 'peer')) return verdict;
+    if (rule.needs === 'peer' || rule.needs === 'logs') {
+      if (await this.#members.isPeer(request.headers)) return null;
+      return rule.needs === 'peer' ? ONLY_PEERS : await this.admitUser(request, rule);
+    }
+    // A peer's first check needs a request back to it, which an open cluster can spare.
+    const verdict = await this.admitUser(request, rule);
+    if (!('status' in verdict) || !rule.isShared) return verdict;
     return (await this.#members.isPeer(request.headers)) ? null : verdict;
   }
 

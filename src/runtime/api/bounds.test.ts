@@ -21,6 +21,14 @@ test.each([
   }
 });
 
+test("where any address is allowed, the Host must still be one of the cluster's names", () => {
+  const members = [{ node: 1, address: 'kv1:7001', url: 'https://one.example.test/kv' }];
+  const isAllowed = (host: string): boolean =>
+    whyNotLocal({ address: null, headers: { host }, isEncrypted: false }, members) === null;
+  const hosts = ['127.0.0.1:9001', 'kv1:9001', 'one.example.test', 'other.example.test', ''];
+  expect(hosts.map(isAllowed)).toEqual([true, true, true, false, false]);
+});
+
 test('pages of log lines are bounded, and together hold each kept line once', () => {
   const lines = new RecentLines();
   const fields = { component: 'node', event: 'test' };

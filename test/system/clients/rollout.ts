@@ -166,12 +166,12 @@ async function replaceAuthority(cluster: Cluster, caFile: string, folder: string
   const next = await TestAuthority.create(join(folder, 'next'));
   const [old, fresh] = [readFileSync(caFile, 'utf8'), readFileSync(next.ca, 'utf8')];
   const reload = async (ids: readonly number[], change: () => void) => {
-    const reloads = (id: number) => metricOf(cluster, id, /^apex_tls_reloads_total/);
-    const before = await Promise.all(ids.map(reloads));
+    const reloads = (id: number) => cluster.output(id).split('"tls.reloaded"').length;
+    const before = ids.map(reloads);
     change();
     for (const id of ids) cluster.signal(id, 'SIGHUP');
     for (const [at, id] of ids.entries()) {
-      await until(`node ${id} reloads`, WITHIN_MS, async () => (await reloads(id)) > before[at]!);
+      await until(`node ${id} reloads`, WITHIN_MS, async () => reloads(id) > before[at]!);
     }
   };
   const trust = (bundle: string) =>

@@ -75,7 +75,7 @@ function copyRelease(): void {
 async function copyCommit(commit: string): Promise<void> {
   for (const name of NODES) {
     const old = join(on(name).home, '../opt');
-    const script = `git archive "$0" src sim package.json | tar -xC "$1"
+    const script = `git archive "$0" | tar -xC "$1"
       cp -aL node_modules "$1" && cp "$3" "$1/node"
       printf '#!/bin/sh\\nexec /opt/node /opt/src/main.ts "$@"\\n' > "$2/kv"`;
     await run(['bash', '-ec', script, commit, old, on(name).home, process.execPath]);

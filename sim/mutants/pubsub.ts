@@ -4,7 +4,7 @@ import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 const rows: readonly MutantRow[] = [
   {
     id: 'PS1',
-    tier: 2,
+    tier: 'directed',
     violates: [],
     also: ['delivery'],
     note: 'subscribers stay connected although a snapshot has replaced entries',

@@ -28,6 +28,7 @@ end`;
 const SHA = sha1Hex(Buffer.from(UNLOCK), 0, UNLOCK.length);
 const TOKEN = '0123456789abcdef0123456789abcdef';
 const RATIO_MAX = 2;
+const WARM_UP_ROUNDS = 2;
 
 /** `share` of `--ops` go into a round, because requests without a pipeline take longer. */
 const LOADS = [
@@ -95,7 +96,10 @@ async function measure(server: LocalContestant, load: Load): Promise<number> {
 
 async function compare(load: Load, servers: readonly LocalContestant[]) {
   const micros = new Map(servers.map((server) => [server, [] as number[]]));
-  for (const server of servers) await measure(server, load);
+  // V8 compiles the node's code and Lua's on other threads, which would count as the requests' CPU.
+  for (let round = 0; round < WARM_UP_ROUNDS; round++) {
+    for (const server of servers) await measure(server, load);
+  }
   for (let round = 0; round < Number(values.rounds); round++) {
     for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
       micros.get(server)!.push(await measure(server, load));

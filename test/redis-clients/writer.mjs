@@ -76,7 +76,45 @@ async function connectRedis() {
   return (key, value) => store.set(key.slice(prefix.length + 1), session(value));
 }
 
+async function connectIoredis() {
+  const { Redis } = await import('ioredis');
+  return new Redis(url).on('error', ignore);
+}
+
+async function redlock() {
+  const { default: Redlock } = await import('redlock');
+  const redis = await connectIoredis();
+  const locks = new Redlock([redis], { retryCount: 0 }).on('clientError', ignore);
+  const held = await locks.lock(own('lock'), 3_600_000);
+  await assert.rejects(locks.lock(own('lock'), 3_600_000), { name: 'LockError' });
+  await held.extend(7_200_000);
+  assert.ok((await redis.pttl(own('lock'))) > 3_600_000);
+  await held.unlock();
+  assert.equal(await redis.exists(own('lock')), 0);
+  return async (key, value) => {
+    const lock = await locks.lock(`${key}-lock`, 3_600_000);
+    await redis.set(key, value);
+    await lock.unlock();
+  };
+}
+
+async function rateLimiter() {
+  const { RateLimiterRedis } = await import('rate-limiter-flexible');
+  const redis = await connectIoredis();
+  const options = { storeClient: redis, keyPrefix: own('limit'), points: 5, duration: 3600 };
+  const limiter = new RateLimiterRedis(options);
+  const tries = await Promise.allSettled(Array.from({ length: 20 }, () => limiter.consume('ann')));
+  assert.equal(tries.filter(({ status }) => status === 'fulfilled').length, 5);
+  assert.equal((await limiter.get('ann')).consumedPoints, 20);
+  return async (key, value) => {
+    await limiter.consume(key);
+    await redis.set(key, value);
+  };
+}
+
 const LIBRARIES = {
+  redlock,
+  'rate-limiter-flexible': rateLimiter,
   ioredis: () => ioredis('ioredis'),
   iovalkey: () => ioredis('iovalkey'),
   'node-redis': nodeRedis,

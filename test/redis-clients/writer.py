@@ -16,6 +16,12 @@ def check(client: redis.Redis, other: redis.Redis, own: str) -> None:
     assert client.getex(f"{own}-lock", persist=True) == b"me"
     assert client.info()["role"] == "master"
 
+    with client.lock(f"{own}-held", timeout=3600) as lock:
+        assert not other.lock(f"{own}-held").acquire(blocking=False)
+        lock.extend(3600)
+        assert client.ttl(f"{own}-held") > 3600
+    assert not client.exists(f"{own}-held")
+
     # It sends all of these 10 MB before it reads a reply.
     pipeline = client.pipeline(transaction=False)
     for _ in range(10_000):

@@ -1,4 +1,5 @@
 /** Derives from a row's syntax the ways to write its command: bare, and with each option. */
+import { createHash } from 'node:crypto';
 import type { Command } from '../../../src/core/commands/row.ts';
 import { type Argument, argumentsOf } from '../../../src/core/protocol/resp/syntax.ts';
 
@@ -18,11 +19,22 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   command: ['MGET'],
   cursor: ['0'],
   end: ['-1'],
+  numkeys: ['0'],
   protover: ['3'],
   setting: ['hash-max-listpack-entries'],
   start: ['0'],
   type: ['i64', 'normal', 'string'],
   username: ['default'],
+};
+
+/** A form's keys reach it as arguments. */
+const SCRIPT = "return ARGV[1] and redis.call('get', ARGV[1])";
+
+/** The same for placeholders that are also tried with the largest words. */
+const OPEN_WORDS: Readonly<Record<string, string>> = {
+  pattern: '*',
+  script: SCRIPT,
+  sha1: createHash('sha1').update(SCRIPT).digest('hex'),
 };
 
 /** In any unit, as a duration or as a time, it keeps the key alive. */
@@ -59,7 +71,7 @@ function formsWithoutToken({ type, name, parts }: Argument): Form[] {
     case 'key':
       return [[{ kind: 'key', name, word: name, repeats: false }]];
     default: {
-      const word = name === 'pattern' ? '*' : name.endsWith('seconds') ? FAR_TIME : '1';
+      const word = OPEN_WORDS[name] ?? (name.endsWith('seconds') ? FAR_TIME : '1');
       return (
         WORDS[name]?.map((it) => [fixed(it)]) ?? [[{ kind: 'open', name, word, repeats: false }]]
       );

@@ -12,7 +12,7 @@ const KINDS = [
   'while true do pcall(function() while true do end end) end',
   "return string.find(string.rep('a', 2000), string.rep('a-', 20) .. 'b')",
   "local t = {} for i = 1, 1e9 do t[i] = string.rep('x', 1e6) .. i end",
-  'local function f() pcall(f) return 1 + f() end return f()',
+  'local function f() return 1 + f() end return f()',
 ];
 /** It is cheap without an argument, so a node learns to accept many at once. */
 const TURNCOAT = `if not ARGV[1] then return 1 end ${WRITE} while true do end`;

@@ -22,6 +22,9 @@ const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as 
 const CLIENT_CHECKS =
   'tests corpus secure pubsub install snippets counters rollout --seconds 9'.split(' ');
 
+/** Twenty kills and the default budget are on demand. */
+const SCRIPT_CHECKS = ['--kills', '3', '--budget', '200k'];
+
 /** One in eight commands. All of them are on demand. */
 const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];
 
@@ -71,6 +74,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('logins', ['node', 'test/system/handshakes/logins.ts', ...LOGIN_CHECKS]),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
+        exclusive('scripts', ['node', 'test/system/scripts/main.ts', ...SCRIPT_CHECKS]),
         exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),
         exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
         exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball', '--short']),

@@ -18,7 +18,15 @@ import { type CommandLine, output } from './run.ts';
 import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
 
 export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
-const LIBRARIES = ['ioredis', 'iovalkey', 'node-redis', 'keyv', 'connect-redis'];
+const LIBRARIES = [
+  'ioredis',
+  'iovalkey',
+  'node-redis',
+  'keyv',
+  'connect-redis',
+  'redlock',
+  'rate-limiter-flexible',
+];
 const ACKS_MIN = 20;
 
 class Writer {

@@ -4,6 +4,7 @@
  * A compiled script is an image of Lua's memory. Each run starts from that image, so it cannot
  * tell what ran before, or whether the image came from the cache.
  */
+import { equalRanges } from '../base/copy.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import {
   SCRIPT_OUTCOME,
@@ -31,6 +32,7 @@ interface Instance {
 }
 
 interface Compiled {
+  readonly source: Uint8Array;
   readonly image: Image;
   /** Whether it ran since the cache last looked for an image to drop. */
   wasUsed: boolean;
@@ -84,14 +86,16 @@ export class LuaEngine implements ScriptEngine {
   #imageOf(script: Script): Image | string {
     this.localFuel = 0;
     const known = this.#cache.get(script.sha);
-    if (known !== undefined) {
+    // Two sources can have one SHA-1, and replicas may have compiled different ones.
+    if (known !== undefined && isSame(known.source, script.source)) {
       known.wasUsed = true;
       return known.image;
     }
     const flags = scriptFlags(script.source);
     if (typeof flags === 'string') return flags;
     const image = this.#compile(script);
-    if (typeof image !== 'string') this.#remember(script.sha, image);
+    if (typeof image === 'string' || known !== undefined) return image;
+    this.#remember(script.sha, { image, source: new Uint8Array(script.source), wasUsed: false });
     return image;
   }
 
@@ -112,19 +116,23 @@ export class LuaEngine implements ScriptEngine {
   }
 
   /** Drops the oldest images first, but gives one that was used a second chance. */
-  #remember(sha: string, image: Image): void {
-    this.#cacheBytes += sizeOf(image);
+  #remember(sha: string, compiled: Compiled): void {
+    this.#cacheBytes += sizeOf(compiled);
     for (const [oldSha, old] of this.#cache) {
       if (this.#cacheBytes <= this.#cacheBytesMax) break;
       this.#cache.delete(oldSha);
-      if (old.wasUsed) this.#cache.set(oldSha, { image: old.image, wasUsed: false });
-      else this.#cacheBytes -= sizeOf(old.image);
+      if (old.wasUsed) this.#cache.set(oldSha, { ...old, wasUsed: false });
+      else this.#cacheBytes -= sizeOf(old);
     }
-    this.#cache.set(sha, { image, wasUsed: false });
+    this.#cache.set(sha, compiled);
   }
 }
 
-const sizeOf = ({ variables, heap }: Image): number => variables.length + heap.length;
+const sizeOf = ({ image, source }: Compiled): number =>
+  image.variables.length + image.heap.length + source.length;
+
+const isSame = (left: Uint8Array, right: Uint8Array): boolean =>
+  left.length === right.length && equalRanges(left, 0, right, 0, left.length);
 
 function instantiate(binary: Uint8Array): Instance {
   const machine = new Machine(binary);

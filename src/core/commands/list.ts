@@ -21,6 +21,8 @@ export const CONDITION_KIND = { REVISION: 0, OBSERVED: 1 } as const;
 
 const CONDITION_BYTES = 16;
 const COMMAND_BYTES = 8;
+/** The copier's views cost more than they save on so few. */
+const FEW_WORDS = 12;
 const BYTES_FIRST = 256;
 /** A larger buffer is freed by `clear`. */
 const BYTES_KEPT_MAX = 1024 * 1024;
@@ -70,7 +72,8 @@ export class CommandList {
     for (let word = 0; word < args.count; word++) {
       const length = args.bytes[word]!;
       putU32BE(bytes, at, length);
-      this.#copier.copy(bytes, at + 4, args.source, args.at[word]!, length);
+      if (args.count <= FEW_WORDS) copyBytes(bytes, at + 4, args.source, args.at[word]!, length);
+      else this.#copier.copy(bytes, at + 4, args.source, args.at[word]!, length);
       at += 4 + length;
     }
     this.#copier.release();

@@ -4,9 +4,8 @@
  * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
  * script nor the commands before it have changed anything.
  */
-import { sha1Hex } from '../../../base/sha1.ts';
 import { WORK } from '../../budget.ts';
-import { type Arguments, latin1, latin1Bytes } from '../../commands/arguments.ts';
+import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import { NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES } from '../../commands/scripts.ts';
 import type { RespWriter } from '../../commands/writer.ts';
 import { SCRIPT_OUTCOME, type Script, type ScriptRun } from '../../script-engine.ts';
@@ -17,6 +16,7 @@ import type { DraftKey } from '../transactions/draft.ts';
 import { RUN } from '../transactions/progress.ts';
 import { Host } from './host.ts';
 import { Library, sourceOf } from './library.ts';
+import { Names } from './names.ts';
 
 /** All scripts of a request together may use this many budgets. */
 export const BUDGETS_PER_REQUEST = 8;
@@ -37,6 +37,7 @@ export class ScriptRunner implements Scripts {
   readonly #context: TxContext;
   readonly #host: Host;
   readonly #run: ScriptRun;
+  readonly #names = new Names();
   #fuelUsed = 0;
   /** The next request probably names the same script. */
   #lastSha = '';
@@ -163,8 +164,9 @@ export class ScriptRunner implements Scripts {
 
   #recordOf(source: Uint8Array): DraftKey {
     this.#state.budget.spent += SHA_WORK * source.length;
-    this.#lastSha = sha1Hex(source, 0, source.length);
-    return this.library.find(latin1Bytes(this.#lastSha), 0);
+    const { sha, key } = this.#names.of(source);
+    this.#lastSha = sha;
+    return this.library.find(key, 0);
   }
 
   /** The word has SHA_BYTES, in any case. */

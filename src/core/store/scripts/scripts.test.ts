@@ -128,6 +128,15 @@ test('commands cost the same fuel on a replica that was restored', () => {
   `);
 });
 
+test("a source runs as it is, whatever the engine's cache has under its SHA-1", () => {
+  const colliding: ScriptEngine = {
+    ...engine,
+    run: (it, host, out) => engine.run({ ...it, script: { ...it.script, sha: 'same' } }, host, out),
+  };
+  const replica = Replica.formed({}, configOf(colliding));
+  expect(run(replica, ...[1, 2, 1, 2].map((n) => evalOf(`return ${n}`)))).toBe(':1 :2 :1 :2');
+});
+
 test('a script gets errors for the commands that it cannot call', () => {
   const replica = formed();
   const ask = (line: string) =>

@@ -3,12 +3,13 @@ import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/list.
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
+import { TYPE_CALLS } from './calls/index.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
 
 /** One line for each command. A word in lower case stands for one of its CHOICES. */
-export const TEMPLATES = [
+const GENERAL_TEMPLATES = [
   'GET key',
   'MGET keys',
   'STRLEN key',
@@ -71,6 +72,12 @@ export const TEMPLATES = [
   'FLUSHALL flushing',
 ];
 
+const TYPE_TEMPLATES = TYPE_CALLS.flatMap(({ templates }) => templates);
+export const TEMPLATES = [...GENERAL_TEMPLATES, ...TYPE_TEMPLATES];
+/** What also happens to the large collections. */
+const ON_LARGE = /^(DEL |RENAME|COPY|MOVE|PEXPIRE |GETSET|SET key value$|OBJECT|MEMORY)/;
+const LARGE_TEMPLATES = [...TYPE_TEMPLATES, ...GENERAL_TEMPLATES.filter((it) => ON_LARGE.test(it))];
+
 const I64_MAX = '9223372036854775807';
 const I64_MIN = '-9223372036854775808';
 
@@ -106,9 +113,15 @@ const CHOICES: Readonly<Record<string, readonly string[]>> = {
   cursor: ['0', '0', '4503599627370496', '?'],
   scanning: ['', 'COUNT number', 'MATCH pattern', 'TYPE STRING', 'TYPE LIST'],
   flushing: ['', '', 'ASYNC', '?'],
+  ...Object.assign({}, ...TYPE_CALLS.map(({ choices }) => choices)),
 };
 
 const KEYS = 5;
+const KEYS_PER_TYPE = 2;
+/** How often a command gets a key that was meant for another type, and how often the large keys. */
+const OTHER_KEY_PERMILLE = 80;
+const LARGE_PERMILLE = 150;
+const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
 const TIMED = /^P?TTL /;
@@ -122,6 +135,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   /** With several groups, a node refuses the commands on all keys. */
   readonly isOneGroup: boolean;
   readonly scripts: ScriptMix;
+  /** The command is on the large collections. */
+  readonly isLarge?: boolean;
 }
 
 interface Condition {
@@ -144,11 +159,13 @@ export interface DrawnCall {
 
 export const nameOf = (database: number, key: string): string => `${database} ${key}`;
 
-const READS = TEMPLATES.filter((template) => {
-  const words = template.split(' ');
-  const isWrite = [1, 2, 3, 4, 5, 6].some((count) => mayWrite([...words, '', ''].slice(0, count)));
-  return !isWrite && !TIMED.test(template);
-});
+const READS = new Set(
+  TEMPLATES.filter((template) => {
+    const words = [...template.split(' '), ...Array<string>(8).fill('')];
+    const isWrite = words.some((_, last) => mayWrite(words.slice(0, last + 1)));
+    return !isWrite && !TIMED.test(template);
+  }),
+);
 
 export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean): DrawnCall {
   const usual = drawDatabase(stream);
@@ -159,10 +176,10 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
   });
   const commands = Array.from({ length: stream.pick([1, 1, 2, 3, 6]) }, (): Command => {
     const database = stream.permille(750) ? usual : drawDatabase(stream);
-    const command = (own = setting): string[] => {
+    const command = (own: CallSetting): string[] => {
       let template: string;
-      do template = stream.pick(isWrite ? TEMPLATES : READS);
-      while (!isAllowed(stream, own, template, database));
+      do template = stream.pick(own.isLarge ? LARGE_TEMPLATES : TEMPLATES);
+      while (!(isWrite || READS.has(template)) || !isAllowed(stream, own, template, database));
       return expand(stream, own, template);
     };
     const words = stream.permille(setting.scripts.permille)
@@ -173,7 +190,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
           expand: (template) => expand(stream, setting, template),
           command: () => command(insideScript(stream, setting)),
         })
-      : command();
+      : command({ ...setting, isLarge: stream.permille(LARGE_PERMILLE) });
     return { database, protocol: stream.pick([2, 3]), words };
   });
   if (isWrite && !commands.some(({ words }) => mayWrite(words))) {
@@ -193,17 +210,30 @@ function insideScript(stream: Stream, setting: CallSetting): CallSetting {
 }
 
 function isAllowed(stream: Stream, setting: CallSetting, template: string, database: number) {
-  if (template.includes(' key')) return true;
+  if (/[ -]key/.test(template)) return true;
   if (!setting.isOneGroup || !template.startsWith('FLUSH')) return setting.isOneGroup;
   const sparesOthers = template.startsWith('FLUSHDB') && database > 0;
   return (setting.mayFlush || sparesOthers) && stream.permille(FLUSH_PERMILLE);
+}
+
+/** `wanted` is the letter of a type, or empty. */
+function drawKey(stream: Stream, { prefix, isLarge }: CallSetting, wanted: string): string {
+  const isOther = stream.permille(OTHER_KEY_PERMILLE);
+  if (!isLarge && (wanted === '') !== isOther) return `${prefix}${stream.below(KEYS)}`;
+  const letter = wanted === '' || isOther ? stream.pick(TYPE_CALLS).letter : wanted;
+  return `${prefix}${isLarge ? 'large-' : ''}${letter}${stream.below(KEYS_PER_TYPE)}`;
 }
 
 function expand(stream: Stream, setting: CallSetting, template: string): string[] {
   return template.split(' ').flatMap((word) => {
     if (word === '') return [];
     if (word === 'empty') return [''];
-    if (word === 'key') return [`${setting.prefix}${stream.below(KEYS)}`];
+    if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
+    if (word === 'serial') return [`${stream.below(setting.isLarge ? 400 : 8)}`];
+    if (word.startsWith('many*')) {
+      const length = setting.isLarge ? stream.pick(MANY) : 1 + stream.below(3);
+      return Array.from({ length }, () => expand(stream, setting, word.slice(5))).flat();
+    }
     if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];
     if (word === 'unix-seconds') return [`${Math.floor(setting.wall / 1_000) + stream.below(4)}`];
     const choices = CHOICES[word];

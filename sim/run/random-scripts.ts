@@ -83,7 +83,7 @@ export function drawScriptCommand(stream: Stream, setting: ScriptSetting): strin
 function cheapCommand(setting: ScriptSetting): string[] {
   for (;;) {
     const words = setting.command();
-    if (!['KEYS', 'SCAN', 'LCS', 'INCRBYFLOAT'].includes(words[0]!)) return words;
+    if (!['KEYS', 'SCAN', 'LCS', 'INCRBYFLOAT', 'HINCRBYFLOAT'].includes(words[0]!)) return words;
   }
 }
 

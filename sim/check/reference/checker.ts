@@ -6,7 +6,7 @@
  * 2. sessions: both have the same sessions, in order of last use, with the same results.
  * 3. linearizable: reads on the replica return that state (readers.ts).
  *
- * This finds bugs that all replicas share, which comparing replicas with each other cannot.
+ * witness.ts compares collections. This finds bugs that all replicas share, which comparing replicas with each other cannot.
  */
 import { putU32, putU64 } from '../../../src/base/bytes.ts';
 import { Wyhash } from '../../../src/base/hash.ts';
@@ -21,15 +21,16 @@ import { TableIterator } from '../../../src/core/store/iterator.ts';
 import { newRecordView, readRecord } from '../../../src/core/store/record.ts';
 import type { Session } from '../../../src/core/store/sessions.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
-import { STATUS } from '../../../src/core/types.ts';
+import { PAGES, STATUS } from '../../../src/core/types.ts';
 import { TransactionResults } from '../invariants/transaction-results.ts';
 import { violate } from '../online/violate.ts';
-import type { Answer } from './answer.ts';
+import { type Answer, answer } from './answer.ts';
 import { commandsOf, type TextCommand, textIn } from './commands.ts';
 import { LEVEL } from './operands.ts';
 import { checkReaders } from './readers.ts';
 import type { StoredSession } from './sessions.ts';
 import { ReferenceStore } from './store.ts';
+import { type Structure, Witness } from './witness.ts';
 
 const CHAIN_HEAD_BYTES = 40;
 const DIGEST_BYTES = 8;
@@ -47,6 +48,7 @@ export class ReferenceChecker {
   readonly transactions = new TransactionResults();
   #index = 0;
   #store: ReferenceStore | null = null;
+  #witness: Witness | null = null;
   #chain: Chain = { low: 0, high: 0 };
   readonly #chains = new Map<number, Chain>();
   readonly #ahead = new Map<number, Uint8Array>();
@@ -74,7 +76,8 @@ export class ReferenceChecker {
     if (header.kind === ENTRY_KIND.FORMATION) {
       const { settings } = decodeFormation(entry, ENTRY_HEADER_BYTES, entry.length)!;
       this.#store = new ReferenceStore(settings, header.group, this.#expiredPerEntryMax);
-      this.#store.onExecuted = (command, answer) => this.transactions.applied(command, answer);
+      this.#witness = new Witness(header.group, this.#expiredPerEntryMax);
+      this.#store.onExecuted = (command, result) => this.transactions.applied(command, result);
     }
     const store = this.#store;
     store?.atTime(header.stamp, () => this.transactions.changed(store));
@@ -82,13 +85,14 @@ export class ReferenceChecker {
     if (store !== null) this.transactions.changed(store);
     const isOfCommands = store !== null && header.kind === ENTRY_KIND.COMMANDS;
     const commands = isOfCommands ? commandsOf(entry, header) : [];
-    const statuses = commands.map((command) =>
-      command === null ? STATUS.MALFORMED : this.#apply(store!, command).status,
+    const answers = commands.map((command) =>
+      command === null ? answer(STATUS.MALFORMED) : this.#apply(store!, command),
     );
-    this.#advanceChain(header, statuses);
+    const statuses = answers.map(({ status }) => status);
+    this.#advanceChain(header, statuses, store && this.#witness!.follow(entry, answers, store));
   }
 
-  #advanceChain(header: EntryHeader, statuses: readonly number[]): void {
+  #advanceChain(header: EntryHeader, statuses: readonly number[], rest: Structure | null): void {
     const store = this.#store;
     const hasDigest = store !== null && store.settings.featureLevel >= LEVEL.COMMANDS;
     const statusesAt = CHAIN_HEAD_BYTES + (hasDigest ? DIGEST_BYTES : 0);
@@ -98,11 +102,11 @@ export class ReferenceChecker {
     putU32(bytes, 8, header.headerCrc);
     putU32(bytes, 12, header.count);
     putU64(bytes, 16, store?.revision ?? 0);
-    putU64(bytes, 24, store?.keys.size ?? 0);
+    putU64(bytes, 24, (store?.keys.size ?? 0) + (rest?.pages ?? 0));
     putU64(bytes, 32, store?.keys.logicalBytes ?? 0);
     if (hasDigest) {
-      putU32(bytes, CHAIN_HEAD_BYTES, store.keys.digest.low);
-      putU32(bytes, CHAIN_HEAD_BYTES + 4, store.keys.digest.high);
+      putU32(bytes, CHAIN_HEAD_BYTES, (store.keys.digest.low + rest!.digest.low) >>> 0);
+      putU32(bytes, CHAIN_HEAD_BYTES + 4, (store.keys.digest.high + rest!.digest.high) >>> 0);
     }
     bytes.set(statuses, statusesAt);
     const hash = new Wyhash(0, 0);
@@ -113,9 +117,9 @@ export class ReferenceChecker {
   }
 
   #apply(store: ReferenceStore, command: TextCommand): Answer {
-    const answer = store.apply(command);
+    const result = store.apply(command);
     this.transactions.changed(store);
-    return answer;
+    return result;
   }
 
   /** Checks a replica's hash chain, and periodically its whole state. */
@@ -151,13 +155,18 @@ function checkKeys(state: StoreState, { keys }: ReferenceStore): void {
   const record = newRecordView();
   let count = 0;
   for (const table of state.tables) {
+    if (table.database === PAGES) continue;
     const walk = new TableIterator(table);
     for (walk.seek(0, 0); walk.address !== 0; walk.next(), count++) {
       readRecord(state.slab.bytesAt(walk.address), state.slab.offsetAt(walk.address), record);
       const key = textIn(record.bytes, record.keyAt, record.keyBytes);
       const stored = keys.databases[table.database]!.get(key);
       const isSame =
-        stored?.value === textIn(record.bytes, record.valueAt, record.valueBytes) &&
+        stored !== undefined &&
+        (typeof stored.value === 'object'
+          ? record.isTyped
+          : !record.isTyped &&
+            stored.value === textIn(record.bytes, record.valueAt, record.valueBytes)) &&
         stored.revision === record.revision &&
         stored.deadline === record.deadline;
       if (isSame) continue;

@@ -105,7 +105,8 @@ const isValidCommand = ({ database, protocol, words }: Command): boolean =>
   words.every(({ length }) => length <= VALUE_BYTES_MAX) &&
   rowOf(words) !== null;
 
-export const mayWrite = (words: readonly string[]): boolean => rowOf(words)?.access === 'write';
+export const mayWrite = (words: readonly string[]): boolean =>
+  (rowOf(words)?.access ?? 'read') !== 'read';
 
 /**
  * The caller still has to check the size of the result and the quota. Hits and misses are 0, as they
@@ -123,6 +124,7 @@ export function runCommandList(draft: Draft, list: TextCommandList): Answer {
     draft.database = database;
     return replyTo(draft, words, protocol);
   });
+  draft.request.hasMargin ||= commands.every(({ words }) => rowOf(words)!.access !== 'write');
   const isTouched = conditions.some(
     (condition, at) =>
       condition.kind === OBSERVED && (revisions[at]! > 0 || draft.wasWritten(condition)),

@@ -4,7 +4,14 @@
  */
 import { bytesOf } from './commands.ts';
 import { matchesGlob } from './glob.ts';
-import { DATABASES, type KeySpace, NEVER, type Place, type StoredKey } from './key-space.ts';
+import {
+  DATABASES,
+  type KeySpace,
+  NEVER,
+  type Place,
+  type StoredKey,
+  type Value,
+} from './key-space.ts';
 
 const PAGE_KEYS_MAX = 65_536;
 const PAGE_BYTES_MAX = 1024 * 1024;
@@ -34,6 +41,7 @@ export class Draft {
   readonly request = { rights: '', hasMargin: false };
   readonly #before: Before;
   readonly #now: number;
+  #draws = 0;
   readonly #changes: (Place & { readonly old: StoredKey | null })[] = [];
 
   /** `now`: the time that TTL counts from. */
@@ -79,18 +87,37 @@ export class Draft {
     return stored === undefined || stored.deadline < this.#before.time ? null : stored;
   }
 
-  put(key: string, value: string, deadline: number, database = this.database): void {
+  /** The value of a key that can only hold a string. */
+  text(key: string, database: number): string | undefined {
+    return this.find(key, database)?.value as string | undefined;
+  }
+
+  hashOf(key: string): bigint {
+    return this.#before.keys.hashOf(key);
+  }
+
+  /** The next random number of a write, as docs/protocol/commands.md defines it. */
+  below(bound: number): number {
+    const { revision, time } = this.#before;
+    const word = (value: bigint): bigint => BigInt.asUintN(32, value);
+    let mixed = word(BigInt(revision + time) + BigInt(++this.#draws) * 0x9e37_79b9n);
+    mixed = word((mixed ^ (mixed >> 16n)) * 0x85eb_ca6bn);
+    mixed = word((mixed ^ (mixed >> 13n)) * 0xc2b2_ae35n);
+    return Number((mixed * BigInt(bound)) >> 32n);
+  }
+
+  put(key: string, value: Value, deadline: number, database = this.database): void {
     this.#written.push({ database, key });
     this.#change(database, key, { value, revision: this.revision, deadline });
   }
 
   /** Writes a value and keeps the key's deadline. */
-  rewrite(key: string, value: string): void {
+  rewrite(key: string, value: Value): void {
     this.put(key, value, this.find(key)?.deadline ?? NEVER);
   }
 
   /** A deadline that is not in the future deletes the key. Returns whether anything changed. */
-  putUntil(key: string, value: string, deadline: number): boolean {
+  putUntil(key: string, value: Value, deadline: number): boolean {
     this.#written.push({ database: this.database, key });
     if (deadline <= this.#before.time) return this.remove(key);
     this.put(key, value, deadline);

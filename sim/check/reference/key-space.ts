@@ -14,8 +14,26 @@ export const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 /** The deadline of a key that does not expire. */
 export const NEVER = Number.POSITIVE_INFINITY;
 
+/** A collection. It never changes, and each type adds its own fields. */
+export interface Model {
+  /** As TYPE and OBJECT ENCODING reply. */
+  readonly type: string;
+  readonly encoding: string;
+  /** What its cells count towards the quota. */
+  readonly bytes: number;
+  /** Commands that only read, and show all of it. */
+  probes(key: string): string[][];
+}
+
+export type Value = string | Model;
+
+export const quotaOf = (key: string, value: Value): number =>
+  key.length + (typeof value === 'string' ? value.length : value.bytes) + KEY_OVERHEAD;
+
+export const typeOf = (value: Value): string => (typeof value === 'string' ? 'string' : value.type);
+
 export interface StoredKey {
-  readonly value: string;
+  readonly value: Value;
   readonly revision: number;
   readonly deadline: number;
 }
@@ -29,7 +47,10 @@ export class KeySpace {
   /** All fields include expired keys that are not yet removed. */
   size = 0;
   logicalBytes = 0;
+  /** Only of the strings. witness.ts has the rest. */
   readonly digest = new Sum();
+  readonly collections = new Map<StoredKey, Place>();
+  hasHadCollections = false;
   readonly #databases = Array.from({ length: TABLES }, () => new Map<string, StoredKey>());
   readonly #elements = new Map<StoredKey, Element>();
   readonly #hash: Wyhash;
@@ -49,7 +70,7 @@ export class KeySpace {
   bytesIn(database: number): number {
     let bytes = 0;
     for (const [key, { value }] of this.#databases[database]!) {
-      bytes += key.length + value.length + KEY_OVERHEAD;
+      bytes += quotaOf(key, value);
     }
     return bytes;
   }
@@ -61,17 +82,23 @@ export class KeySpace {
     if (old !== null) {
       keys.delete(key);
       this.size--;
-      this.logicalBytes -= key.length + old.value.length + KEY_OVERHEAD;
-      this.digest.subtract(this.#elements.get(old)!);
+      this.logicalBytes -= quotaOf(key, old.value);
+      if (!this.collections.delete(old)) this.digest.subtract(this.#elements.get(old)!);
       this.#elements.delete(old);
     }
     if (stored !== null) {
-      const element = this.#elementOf(database, key, stored);
+      const { value } = stored;
       keys.set(key, stored);
       this.size++;
-      this.logicalBytes += key.length + stored.value.length + KEY_OVERHEAD;
-      this.digest.add(element);
-      this.#elements.set(stored, element);
+      this.logicalBytes += quotaOf(key, value);
+      if (typeof value === 'string') {
+        const element = this.#elementOf(database, key, value, stored);
+        this.digest.add(element);
+        this.#elements.set(stored, element);
+      } else {
+        this.collections.set(stored, { database, key });
+        this.hasHadCollections = true;
+      }
     }
     return old;
   }
@@ -106,7 +133,12 @@ export class KeySpace {
     return (BigInt(this.#hash.high) << 32n) | BigInt(this.#hash.low);
   }
 
-  #elementOf(database: number, key: string, { value, revision, deadline }: StoredKey): Element {
+  #elementOf(
+    database: number,
+    key: string,
+    value: string,
+    { revision, deadline }: StoredKey,
+  ): Element {
     const hash = this.hashOf(key);
     const element = new Element();
     element.begin(1 + 256 * database);

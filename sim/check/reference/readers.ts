@@ -87,6 +87,7 @@ function checkGet(key: string, stored: StoredKey | null, lane: ResultLane, row: 
       violate('linearizable', `GET finds key ${key}, which does not exist`);
     return;
   }
+  if (typeof stored.value === 'object' && status === STATUS.WRONG_TYPE) return;
   const isSame = valueIn(lane, row) === stored.value && lane.revision[row] === stored.revision;
   if (status === STATUS.VALUE && isSame) return;
   violate('linearizable', `GET returns the wrong result for key ${key}`);

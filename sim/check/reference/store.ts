@@ -25,6 +25,7 @@ import { transactionOf } from './transaction-payload.ts';
 import { type Calculated, integerSum, overwritten } from './values.ts';
 
 const RESULT_BYTES_MAX = 15 * 1024 * 1024;
+const DISK_MARGIN_BYTES = 64 * 1024;
 const ABSENT = 0xffff_ffff;
 const MALFORMED = answer(STATUS.MALFORMED);
 
@@ -77,6 +78,7 @@ export class ReferenceStore {
   get(key: string, database = 0): Answer {
     const stored = new Draft(this).find(key, database);
     if (stored === null) return answer(STATUS.NOT_FOUND);
+    if (typeof stored.value !== 'string') return answer(STATUS.WRONG_TYPE);
     return answer(STATUS.VALUE, stored.revision, stored.value);
   }
 
@@ -160,7 +162,8 @@ export class ReferenceStore {
       const result = run();
       if (result.value!.length > RESULT_BYTES_MAX) throw new Stopped(STATUS.TRANSACTION_TOO_LARGE);
       if (!draft.isChanged || this.#keyBytes() <= before) return result;
-      if (!mayGrow) throw new Stopped(STATUS.DISK_FULL);
+      const diskMargin = draft.request.hasMargin ? DISK_MARGIN_BYTES : 0;
+      if (!mayGrow && this.#keyBytes() > before + diskMargin) throw new Stopped(STATUS.DISK_FULL);
       const { quotaBytes } = this.settings;
       const margin = Math.min(Math.floor(quotaBytes / 16), 16 * 1024 * 1024);
       if (this.keys.logicalBytes <= quotaBytes + (draft.request.hasMargin ? margin : 0))
@@ -216,21 +219,23 @@ export class ReferenceStore {
 }
 
 function runOnKey(draft: Draft, { operation, key, value }: TextCommand): Answer {
+  if (operation === OPERATION.PUT) return put(draft, key, value);
+  if (operation === OPERATION.DELETE) {
+    return draft.remove(key) ? answer(STATUS.OK, draft.revision) : answer(STATUS.NOT_FOUND);
+  }
   const stored = draft.find(key);
+  const current = stored?.value;
+  if (typeof current === 'object') return answer(STATUS.WRONG_TYPE);
   switch (operation) {
-    case OPERATION.PUT:
-      return put(draft, key, value);
     case OPERATION.COMPARE_AND_SWAP: {
       const { expected, next } = splitSwap(value)!;
-      if ((stored?.value ?? null) === expected) return put(draft, key, next);
-      return answer(STATUS.CONDITION_FAILED, stored?.revision, stored?.value);
+      if ((current ?? null) === expected) return put(draft, key, next);
+      return answer(STATUS.CONDITION_FAILED, stored?.revision, current);
     }
-    case OPERATION.DELETE:
-      return draft.remove(key) ? answer(STATUS.OK, draft.revision) : answer(STATUS.NOT_FOUND);
     case OPERATION.INCREMENT:
-      return rewrite(draft, key, integerSum(stored?.value ?? '0', value), (sum) => sum);
+      return rewrite(draft, key, integerSum(current ?? '0', value), (sum) => sum);
     case OPERATION.APPEND: {
-      const old = stored?.value ?? '';
+      const old = current ?? '';
       return rewrite(draft, key, overwritten(old, old.length, value), ({ length }) => `${length}`);
     }
     default:

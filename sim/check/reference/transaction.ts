@@ -14,6 +14,11 @@ import { bigEndian, floatSum, integerSum, overwritten, rangeOf } from './values.
 /** The key of a FLUSH that acts on every database. */
 const ALL_DATABASES = '\0all';
 
+const ON_STRINGS: readonly number[] = [
+  ...[TX.GET, TX.LENGTH, TX.GET_RANGE],
+  ...[TX.INCREMENT, TX.INCREMENT_FLOAT, TX.APPEND, TX.SET_RANGE],
+];
+
 /** The caller still has to check the size of the result and the quota. */
 export function runTransaction(draft: Draft, { conditions, commands }: TextTransaction): Answer {
   const failed = conditions.findIndex((condition) => !holds(draft, condition));
@@ -41,6 +46,12 @@ const done = (draft: Draft, isChanged: boolean): string =>
 
 const revisionOf = (draft: Draft, key: string): number => draft.find(key)?.revision ?? 0;
 
+/** Empty for a missing key and for a collection. */
+function textOf(draft: Draft, key: string): string {
+  const value = draft.find(key)?.value;
+  return typeof value === 'string' ? value : '';
+}
+
 function holds(draft: Draft, { condition, key, expected, second }: TextTxCommand): boolean {
   const stored = draft.find(key);
   if (condition === CONDITION.ABSENT) return stored === null;
@@ -56,6 +67,10 @@ function execute(draft: Draft, command: TextTxCommand): string {
   const stored = draft.find(key);
   const revision = stored?.revision ?? 0;
   if (!holds(draft, command)) return row(STATUS.CONDITION_FAILED, revision);
+  if (typeof stored?.value === 'object' && ON_STRINGS.includes(operation)) {
+    return row(STATUS.WRONG_TYPE, revision, stored.value.type);
+  }
+  const text = textOf(draft, key);
   switch (operation) {
     case TX.CHECK:
       return row(STATUS.OK, revision);
@@ -78,12 +93,12 @@ function execute(draft: Draft, command: TextTxCommand): string {
       return done(draft, true);
     case TX.INCREMENT:
     case TX.INCREMENT_FLOAT:
-      return add(draft, command, stored);
+      return add(draft, command, stored === null ? '0' : text);
     case TX.APPEND:
-      return overwrite(draft, command, stored?.value.length ?? 0);
+      return overwrite(draft, command, text.length);
     case TX.SET_RANGE:
       if (value !== '') return overwrite(draft, command, Number(command.number));
-      return row(STATUS.VALUE, revision, stored?.value.length ?? 0);
+      return row(STATUS.VALUE, revision, text.length);
     default:
       return stored === null ? row(STATUS.NOT_FOUND) : onExisting(draft, command, stored);
   }
@@ -92,13 +107,14 @@ function execute(draft: Draft, command: TextTxCommand): string {
 function onExisting(draft: Draft, command: TextTxCommand, stored: StoredKey): string {
   const { operation, key } = command;
   const { value, revision, deadline } = stored;
+  const text = textOf(draft, key);
   switch (operation) {
     case TX.GET:
-      return row(STATUS.VALUE, revision, value);
+      return row(STATUS.VALUE, revision, text);
     case TX.LENGTH:
-      return row(STATUS.VALUE, revision, value.length);
+      return row(STATUS.VALUE, revision, text.length);
     case TX.GET_RANGE:
-      return row(STATUS.VALUE, revision, rangeOf(value, command.number, command.second));
+      return row(STATUS.VALUE, revision, rangeOf(text, command.number, command.second));
     case TX.TTL:
       return row(STATUS.VALUE, revision, draft.timeToLive(stored));
     case TX.EXPIRE_TIME:
@@ -138,16 +154,16 @@ function move(draft: Draft, command: TextTxCommand, stored: StoredKey): string {
   return done(draft, true);
 }
 
-function add(draft: Draft, command: TextTxCommand, stored: StoredKey | null): string {
+function add(draft: Draft, command: TextTxCommand, current: string): string {
   const { operation, key, value } = command;
-  const sum = (operation === TX.INCREMENT ? integerSum : floatSum)(stored?.value ?? '0', value);
+  const sum = (operation === TX.INCREMENT ? integerSum : floatSum)(current, value);
   if (typeof sum === 'number') return row(sum, revisionOf(draft, key));
   draft.rewrite(key, sum);
   return row(STATUS.VALUE, draft.revision, sum);
 }
 
 function overwrite(draft: Draft, { key, value }: TextTxCommand, offset: number): string {
-  const whole = overwritten(draft.find(key)?.value ?? '', offset, value);
+  const whole = overwritten(textOf(draft, key), offset, value);
   if (typeof whole === 'number') return row(whole, revisionOf(draft, key));
   draft.rewrite(key, whole);
   return row(STATUS.VALUE, draft.revision, whole.length);

@@ -127,13 +127,7 @@ export const popFirstOf = (numkeys: number): Run =>
   };
 
 /** Moves an element from the list in word 1 to that in word 2. */
-export function moveOne(
-  args: Arguments,
-  keys: KeySpace,
-  out: RespWriter,
-  from: Side,
-  to: Side,
-) {
+export function moveOne(args: Arguments, keys: KeySpace, out: RespWriter, from: Side, to: Side) {
   const source = keys.collection(args, 1, LIST)?.cells;
   if (source === undefined) return out.error(WRONG_TYPE_TEXT);
   if (source.count === 0) return out.null();

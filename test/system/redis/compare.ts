@@ -1,7 +1,10 @@
 /** Compares Redis' reply with ours. They must be the same bytes, except as listed here. */
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
-import { ABSOLUTE_MS_MIN, type Words } from './random-commands.ts';
+import { ABSOLUTE_MS_MIN, type Words, WRAPPERS } from './random-commands.ts';
+import { TYPE_TESTS, type TypeTest } from './types/index.ts';
+
+const VIEWS: TypeTest['views'] = Object.assign({}, ...TYPE_TESTS.map(({ views }) => views));
 
 /** These name the server or are random, so only the type of the reply must match. */
 const ONLY_TYPE = /^(HELLO|TIME|INFO( SERVER|$)|CLIENT ID|COMMAND(?! \w+ ZZ$)|WAIT|RANDOMKEY)/;
@@ -22,6 +25,12 @@ export class Comparison {
 
   /** `slackMs`: how far times that came from a relative expiry may differ. */
   isSame(words: Words, theirs: RespReply, ours: RespReply, slackMs: number): boolean {
+    if (words[0] === 'EVAL' && WRAPPERS.includes(words[1]!)) {
+      // A Lua table loses the order of a RESP3 map or set, so the key gets no promise of one.
+      const [name, key, ...rest] = words.slice(3);
+      const inner = [name!, words[1]!.includes('setresp') ? '' : key!, ...rest];
+      return this.isSame(inner, theirs, ours, slackMs);
+    }
     const name = words[0]!.toUpperCase();
     const text = rawText(theirs);
     if (name === 'MULTI' && text === '+OK\r\n') this.#queued = [];
@@ -31,6 +40,8 @@ export class Comparison {
     if (ONLY_TYPE.test(words.join(' ').toUpperCase())) {
       return (theirs.value === null) === (ours.value === null);
     }
+    const view = VIEWS[name]?.(theirs, words) ?? null;
+    if (view !== null) return view === VIEWS[name]!(ours, words);
     if (theirs.items.length !== ours.items.length) return false;
     if (name === 'EXEC') {
       const isSameItem = (item: RespReply, at: number): boolean =>

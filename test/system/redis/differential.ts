@@ -156,6 +156,7 @@ class Run {
     const reads = this.#draw.databases.flatMap((database) => [
       ['SELECT', database],
       ['MGET', ...KEYS],
+      ...this.#draw.types.flatMap(({ probes }) => probes),
     ]);
     await this.#send(pair, [...reads, this.#draw.select()]);
     const count = `${1 + this.#draw.below(12)}`;

@@ -7,6 +7,7 @@
 import { newPrng, nextBelow, type Prng } from '../../../src/base/prng.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { RandomBits } from './random-bits.ts';
+import { TYPE_TESTS, type TypeTest } from './types/index.ts';
 
 export type Words = string[];
 
@@ -21,6 +22,7 @@ const NOT_DATABASES = ['16', '-1', '2147483647', '2147483648', '-2147483649', ''
 
 export const KEYS = [
   ...['a', 'b', 'c', 'ab', 'abc', 'hello', 'hallo', 'h[a]llo', 'n1', 'n2', 'f', 'user:1', 'user:2'],
+  ...[...'hlszx'].flatMap((letter) => [`${letter}1`, `${letter}2`]),
   ...['', ' ', '*', '\\', 'a\0b', '\r\n', '\xff\xfe', '\xa9\xec\xbd\x10', 'k'.repeat(300)],
 ];
 const NOT_INTEGERS = ['', 'x', '1.5', '01', '+1', '-0', ' 1', '1 ', '1e3', '9223372036854775808'];
@@ -70,9 +72,18 @@ const LOCAL = [
 /** Redis 7.2 drops the reply to a wrong password if earlier replies are unsent. */
 const ALONE = ['HELLO 3 AUTH other x', 'AUTH x', 'AUTH other x'];
 
+/** Each runs the command in ARGV, and returns its reply. */
+export const WRAPPERS = [
+  'return redis.call(unpack(ARGV))',
+  'return redis.pcall(unpack(ARGV))',
+  'redis.setresp(3) return redis.pcall(unpack(ARGV))',
+];
+
 export class RandomCommands {
   /** The databases that may get keys. */
   readonly databases: readonly string[];
+  readonly types: readonly TypeTest[];
+  readonly #typeKinds: readonly (() => Words[])[];
   readonly #prng: Prng;
   readonly #kinds: readonly (() => Words)[];
   #hours = 0;
@@ -84,6 +95,8 @@ export class RandomCommands {
     this.databases = isLevel4 ? DATABASES : ['0'];
     const later = isLevel4 ? [...this.#databaseKinds, ...new RandomBits(this).kinds()] : [];
     this.#kinds = [...this.#stringKinds, ...later];
+    this.types = isLevel4 ? TYPE_TESTS : [];
+    this.#typeKinds = this.types.flatMap((type) => type.kinds(this));
   }
 
   below(bound: number): number {
@@ -100,8 +113,15 @@ export class RandomCommands {
 
   readonly key = (): string => this.pick(KEYS);
 
-  /** One command on keys, or sometimes two that belong together. */
+  /** One command on keys, or sometimes several that belong together. */
   data(): Words[] {
+    const isTyped = this.below(this.#kinds.length + this.#typeKinds.length) >= this.#kinds.length;
+    const typed = isTyped ? this.pick(this.#typeKinds)() : [];
+    if (typed.length > 1) return typed;
+    if (typed.length === 1) {
+      const words = this.#damage(typed[0]!);
+      return [this.below(6) === 0 ? ['EVAL', this.pick(WRAPPERS), '0', ...words] : words];
+    }
     const words = this.#damage(this.pick(this.#kinds)());
     // Redis counts a key that was set with a past expiry until something looks at it.
     const mayBePast = /^set$/i.test(words[0]!) && words.some((word) => /^[ep]xat$/i.test(word));
@@ -113,15 +133,15 @@ export class RandomCommands {
     if (kind < 80) return this.data();
     if (kind < 82) return [this.#damage(this.select())];
     if (kind < 87) return [this.#damage(this.pick(LOCAL).split(' '))];
-    if (kind < 88) return [[this.pick(['nosuch', 'GE', '', 'a\nb']), ...this.some(4, this.#value)]];
+    if (kind < 88) return [[this.pick(['nosuch', 'GE', '', 'a\nb']), ...this.some(4, this.value)]];
     if (kind < 89)
       return [
-        ['SET', 'e', this.#value()],
+        ['SET', 'e', this.value()],
         ['OBJECT', 'ENCODING', 'e'],
         ['DEL', 'e'],
       ];
     if (kind < 90)
-      return [this.pick([['ECHO', this.#value()], ['CLUSTER', 'INFO'], this.#flush()])];
+      return [this.pick([['ECHO', this.value()], ['CLUSTER', 'INFO'], this.#flush()])];
     if (kind < 93) return [this.#damage(['WATCH', ...this.some(3, this.key)])];
     if (kind < 96) return [this.#damage([this.pick(['MULTI', 'EXEC', 'EXEC', 'DISCARD'])])];
     return this.transaction();
@@ -171,7 +191,7 @@ export class RandomCommands {
     return words;
   }
 
-  readonly #value = (): string => {
+  readonly value = (): string => {
     const kind = this.below(10);
     if (kind < 3) return this.pick(INTEGERS);
     if (kind < 5) return this.pick([...FLOATS, ...NOT_INTEGERS]);
@@ -229,7 +249,7 @@ export class RandomCommands {
   #scan(): Words {
     const cursor = this.pick(['0', '0', '0', '0', '00', '', 'x', ' 0', '18446744073709551616']);
     const match = this.pick([[], ['MATCH', this.#pattern()]]);
-    const type = this.pick([[], [], ['TYPE', this.pick(['string', 'STRING', 'list'])]]);
+    const type = this.pick([[], [], ['TYPE', this.pick(['string', 'STRING', 'list', 'hash', 'Set', 'nosuch'])]]);
     return ['SCAN', cursor, 'COUNT', this.integer('1000', '1000', '0', '-1'), ...match, ...type];
   }
 
@@ -240,24 +260,24 @@ export class RandomCommands {
 
   readonly #stringKinds: readonly (() => Words)[] = [
     () => ['GET', this.key()],
-    () => ['SET', this.key(), this.#value()],
-    () => ['SET', this.key(), this.#value(), ...this.#options(3, ['NX', 'XX', 'get', 'KEEPTTL'])],
-    () => ['SET', this.key(), this.#value(), ...this.#options(1, ['NX', 'XX', 'GET', 'keepttl'])],
-    () => [this.pick(['SETNX', 'GETSET', 'APPEND']), this.key(), this.#value()],
-    () => ['SETEX', this.key(), this.#time('EX'), this.#value()],
-    () => ['PSETEX', this.key(), this.#time('PX'), this.#value()],
+    () => ['SET', this.key(), this.value()],
+    () => ['SET', this.key(), this.value(), ...this.#options(3, ['NX', 'XX', 'get', 'KEEPTTL'])],
+    () => ['SET', this.key(), this.value(), ...this.#options(1, ['NX', 'XX', 'GET', 'keepttl'])],
+    () => [this.pick(['SETNX', 'GETSET', 'APPEND']), this.key(), this.value()],
+    () => ['SETEX', this.key(), this.#time('EX'), this.value()],
+    () => ['PSETEX', this.key(), this.#time('PX'), this.value()],
     () => ['GETEX', this.key(), ...this.#options(2, ['PERSIST'])],
     () => [this.pick(['GETDEL', 'STRLEN', 'TYPE', 'PERSIST', 'INCR', 'DECR']), this.key()],
     () => [this.pick(['TTL', 'PTTL', 'EXPIRETIME', 'PEXPIRETIME']), this.key()],
     () => [this.pick(['MGET', 'DEL', 'UNLINK', 'EXISTS', 'TOUCH']), ...this.some(4, this.key)],
     () => [
       this.pick(['MSET', 'MSETNX']),
-      ...this.some(3, () => [this.key(), this.#value()]).flat(),
+      ...this.some(3, () => [this.key(), this.value()]).flat(),
     ],
     () => [this.pick(['INCRBY', 'DECRBY']), this.key(), this.integer(...INTEGERS)],
     () => ['INCRBYFLOAT', this.key(), this.pick([...FLOATS, ...INTEGERS, ...NOT_INTEGERS])],
     () => [this.pick(['GETRANGE', 'SUBSTR']), this.key(), this.#position(), this.#position()],
-    () => ['SETRANGE', this.key(), this.integer('0', '3', '70', '-1', '536870912'), this.#value()],
+    () => ['SETRANGE', this.key(), this.integer('0', '3', '70', '-1', '536870912'), this.value()],
     () => this.#expire(),
     () => this.#expire(),
     () => [this.pick(['RENAME', 'RENAMENX', 'COPY']), this.key(), this.key()],

@@ -10,13 +10,13 @@ const numberAt = (text: string, at: number): number =>
   [...text.slice(at, at + 8)].reduce((sum, letter) => 256 * sum + letter.charCodeAt(0), 0);
 
 export const sourceOf = (draft: Draft, sha: string): string | null =>
-  sha.length === 40 ? (draft.find(sha.toLowerCase(), SCRIPTS)?.value.slice(8) ?? null) : null;
+  sha.length === 40 ? (draft.text(sha.toLowerCase(), SCRIPTS)?.slice(8) ?? null) : null;
 
 export function keep(draft: Draft, sha: string, source: string, isPinned: boolean): void {
-  const stored = draft.find(sha, SCRIPTS)?.value;
+  const stored = draft.text(sha, SCRIPTS);
   const place = stored === undefined ? null : numberAt(stored, 0);
   if (place === 0 || (place !== null && !isPinned)) return;
-  const queue = draft.find('queue', SCRIPTS)?.value;
+  const queue = draft.text('queue', SCRIPTS);
   const field = (n: number): number =>
     queue === undefined ? Number(n < 2) : numberAt(queue, 8 * n);
   const fields = [field(0), field(1), field(2), field(3)] as [number, number, number, number];

@@ -19,6 +19,7 @@ import { flushScripts, keep, sourceOf } from './library.ts';
 export interface Found {
   readonly name: string;
   readonly isWrite: boolean;
+  readonly frees: boolean;
   run(draft: Draft): Reply;
 }
 
@@ -26,16 +27,6 @@ type Find = (words: readonly string[]) => Found;
 
 const BY_SOURCE = new Map<string, Known>(Object.values(FAMILY).map((it) => [it.source, it]));
 const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'FLUSHDB', 'FLUSHALL'];
-const FREEING = [
-  'DEL',
-  'UNLINK',
-  'GETDEL',
-  'DELIFEQ',
-  'DELEX',
-  'GETEX',
-  'FLUSHDB',
-  'FLUSHALL',
-].concat(['EXPIRE', 'PEXPIRE', 'EXPIREAT', 'PEXPIREAT']);
 
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 
@@ -70,6 +61,10 @@ function checkAllowed(draft: Draft, { name, isWrite }: Found, words: readonly st
 function throughLua(reply: Reply): Reply {
   if (typeof reply === 'bigint') return BigInt.asIntN(64, BigInt(Number(reply)));
   if (typeof reply !== 'object' || reply === null || 'simple' in reply) return reply;
+  if ('resp2' in reply) return throughLua(reply.resp2);
+  // Only the null array is raw in RESP2.
+  if ('raw' in reply) return null;
+  if ('members' in reply) return reply.members.map(throughLua);
   return ('pairs' in reply ? reply.pairs.flat() : reply).map(throughLua);
 }
 
@@ -90,7 +85,7 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     if (isForeign || (draft.isSplit && ON_ALL_KEYS.includes(found.name))) {
       fail('Script attempted to access a non local key in a cluster node');
     }
-    if (found.isWrite && !hasWritten) draft.request.hasMargin ||= FREEING.includes(found.name);
+    if (found.isWrite && !hasWritten) draft.request.hasMargin ||= found.frees;
     hasWritten ||= found.isWrite;
     return throughLua(found.run(draft));
   };
@@ -143,5 +138,5 @@ export const scriptRows = (find: Find): Rows => ({
   EVALSHA_RO: [-3, 'read', evaluate(find, true, true)],
   'SCRIPT LOAD': [3, 'write', load],
   'SCRIPT EXISTS': [-3, 'read', (draft, ...shas) => shas.map((it) => sourceOf(draft, it) !== null)],
-  'SCRIPT FLUSH': [-2, 'write', flush],
+  'SCRIPT FLUSH': [-2, 'free', flush],
 });

@@ -38,6 +38,11 @@ const setbit: Run = (draft, key, place, bit) => {
   return before[offset] === '1';
 };
 
+const getbit: Run = (draft, key, place) => {
+  const offset = offsetIn(place);
+  return bitsAt(draft, key)[offset] === '1';
+};
+
 const unitIn = (word = 'BYTE'): number => ({ BYTE: 8, BIT: 1 })[upper(word)] ?? fail(SYNTAX);
 
 /** The bits of the range, and the offset of the first. */
@@ -143,7 +148,7 @@ const bitfield =
 
 export const BITMAP_ROWS: Rows = {
   SETBIT: [4, 'write', setbit],
-  GETBIT: [3, 'read', (draft, key, place) => bitsAt(draft, key)[offsetIn(place)] === '1'],
+  GETBIT: [3, 'read', getbit],
   BITCOUNT: [-2, 'read', bitcount],
   BITPOS: [-3, 'read', bitpos],
   BITOP: [-4, 'write', bitop],

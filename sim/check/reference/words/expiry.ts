@@ -68,10 +68,10 @@ export function persist(draft: Draft, key: string): boolean {
 }
 
 export const EXPIRY_ROWS: Rows = {
-  EXPIRE: [-3, 'write', expire('expire', 'EX')],
-  PEXPIRE: [-3, 'write', expire('pexpire', 'PX')],
-  EXPIREAT: [-3, 'write', expire('expireat', 'EXAT')],
-  PEXPIREAT: [-3, 'write', expire('pexpireat', 'PXAT')],
+  EXPIRE: [-3, 'free', expire('expire', 'EX')],
+  PEXPIRE: [-3, 'free', expire('pexpire', 'PX')],
+  EXPIREAT: [-3, 'free', expire('expireat', 'EXAT')],
+  PEXPIREAT: [-3, 'free', expire('pexpireat', 'PXAT')],
   TTL: [2, 'read', time('EX')],
   PTTL: [2, 'read', time('PX')],
   EXPIRETIME: [2, 'read', time('EXAT')],

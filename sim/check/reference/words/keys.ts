@@ -1,18 +1,8 @@
 /** The commands that find, list, delete, move and describe keys. */
 import type { Draft } from '../draft.ts';
-import { KEY_OVERHEAD, type Place } from '../key-space.ts';
+import { type Place, quotaOf, typeOf } from '../key-space.ts';
 import { integerOf } from '../values.ts';
-import {
-  databaseIn,
-  fail,
-  integer,
-  OK,
-  type Rows,
-  type Run,
-  SYNTAX,
-  upper,
-  valueAt,
-} from './row.ts';
+import { databaseIn, fail, integer, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
 
 const PATTERN_BYTES_MAX = 1024;
 /** A client's cursor lacks this many low bits of the hash. */
@@ -70,19 +60,24 @@ const flush =
   };
 
 const encoding: Run = (draft, key) => {
-  const value = valueAt(draft, key);
-  if (value === null) return null;
+  const value = draft.find(key)?.value;
+  if (typeof value !== 'string') return value?.encoding ?? null;
   return integerOf(value) !== null ? 'int' : value.length <= 44 ? 'embstr' : 'raw';
 };
 
 const usage: Run = (draft, key, ...rest) => {
   if (rest.length !== (upper(rest[0]) === 'SAMPLES' ? 2 : 0)) fail(SYNTAX);
   if (rest.length > 0) integer(rest[1]!);
-  const value = valueAt(draft, key);
-  return value === null ? null : key.length + value.length + KEY_OVERHEAD;
+  const stored = draft.find(key);
+  return stored && quotaOf(key, stored.value);
 };
 
-function checkPattern(pattern: string): void {
+const type: Run = (draft, key) => {
+  const stored = draft.find(key);
+  return { simple: stored === null ? 'none' : typeOf(stored.value) };
+};
+
+export function checkPattern(pattern: string): void {
   if (pattern.length <= PATTERN_BYTES_MAX) return;
   fail(`the pattern is longer than ${PATTERN_BYTES_MAX} bytes`);
 }
@@ -93,11 +88,15 @@ const keys: Run = (draft, pattern) => {
   return page.cursor === 0n ? page.keys : fail('too many keys for KEYS. Use SCAN.');
 };
 
-const scan: Run = (draft, typed, ...rest) => {
+export function cursorIn(typed: string): bigint {
   // Redis reads the cursor as a C string.
   const word = typed.split('\0')[0]!;
   const from = /^([+-]?[0-9]+)?$/.test(word) ? BigInt(word.replace(/^[+-]/, '')) : 2n ** 64n;
-  if (from >= 2n ** 64n) fail('invalid cursor');
+  return from < 2n ** 64n ? from : fail('invalid cursor');
+}
+
+const scan: Run = (draft, typed, ...rest) => {
+  const from = cursorIn(typed);
   const options = new Map<string, string>();
   while (rest.length > 0) {
     const [name, operand] = [upper(rest.shift()), rest.shift() ?? fail(SYNTAX)];
@@ -107,24 +106,25 @@ const scan: Run = (draft, typed, ...rest) => {
   }
   const pattern = options.get('MATCH') ?? '*';
   checkPattern(pattern);
-  if (upper(options.get('TYPE') ?? 'string') !== 'STRING') return ['0', []];
+  const isWanted = (key: string): boolean =>
+    !options.has('TYPE') || upper(options.get('TYPE')) === upper(typeOf(draft.find(key)!.value));
   const count = Math.max(2, Number(options.get('COUNT') ?? 10));
   const { cursor, keys: found } = draft.page(from << CURSOR_SHIFT, count, pattern);
-  return [`${cursor === 0n ? 0 : cursor >> CURSOR_SHIFT || 1}`, found];
+  return [`${cursor === 0n ? 0 : cursor >> CURSOR_SHIFT || 1}`, found.filter(isWanted)];
 };
 
 export const KEY_ROWS: Rows = {
-  DEL: [-2, 'write', del],
-  UNLINK: [-2, 'write', del],
+  DEL: [-2, 'free', del],
+  UNLINK: [-2, 'free', del],
   EXISTS: [-2, 'read', exists],
   TOUCH: [-2, 'read', exists],
-  TYPE: [2, 'read', (draft, key) => ({ simple: draft.find(key) === null ? 'none' : 'string' })],
+  TYPE: [2, 'read', type],
   RENAME: [3, 'write', rename],
   RENAMENX: [3, 'write', renamenx],
   COPY: [-3, 'write', copy],
   MOVE: [3, 'write', move],
-  FLUSHDB: [-1, 'write', flush('database')],
-  FLUSHALL: [-1, 'write', flush('all')],
+  FLUSHDB: [-1, 'free', flush('database')],
+  FLUSHALL: [-1, 'free', flush('all')],
   'OBJECT ENCODING': [3, 'read', encoding],
   'MEMORY USAGE': [-3, 'read', usage],
   DBSIZE: [1, 'read', (draft) => draft.count()],

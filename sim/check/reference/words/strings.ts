@@ -37,9 +37,9 @@ function optionsIn(words: string[], ...kinds: (readonly string[])[]): (Option | 
   return options;
 }
 
-function holds({ name, operand }: Option, value: string | null): boolean {
-  if (name === 'NX' || name === 'XX') return (value === null) === (name === 'NX');
-  return (value === operand) === (name === 'IFEQ');
+function holds({ name, operand }: Option, draft: Draft, key: string): boolean {
+  if (name === 'NX' || name === 'XX') return (draft.find(key) === null) === (name === 'NX');
+  return (valueAt(draft, key) === operand) === (name === 'IFEQ');
 }
 
 const set: Run = (draft, key, value, ...rest) => {
@@ -47,8 +47,8 @@ const set: Run = (draft, key, value, ...rest) => {
   const keeps = expiry?.name === 'KEEPTTL';
   const time = expiry && !keeps && { command: 'set', unit: expiry.name, word: expiry.operand };
   const deadline = time ? deadlineIn(draft, time) : NEVER;
-  const old = valueAt(draft, key);
-  if (condition && !holds(condition, old)) return get ? old : null;
+  const old = get ? valueAt(draft, key) : null;
+  if (condition && !holds(condition, draft, key)) return old;
   if (keeps) draft.rewrite(key, value);
   else draft.putUntil(key, value, deadline);
   return get ? old : OK;
@@ -93,7 +93,7 @@ const msetnx: Run = (draft, ...words) => {
 const delex: Run = (draft, key, ...rest) => {
   if (rest.length > 2) fail(SYNTAX);
   const [condition] = optionsIn(rest, ['IFEQ', 'IFNE']);
-  return (!condition || holds(condition, valueAt(draft, key))) && draft.remove(key);
+  return (!condition || holds(condition, draft, key)) && draft.remove(key);
 };
 
 const FAILURES = new Map<number, string>([
@@ -109,8 +109,10 @@ function rewrite(draft: Draft, key: string, value: Calculated): string {
   return value;
 }
 
-const incrby: Run = (draft, key, by) =>
-  BigInt(rewrite(draft, key, integerSum(valueAt(draft, key) ?? '0', by)));
+const incrby: Run = (draft, key, by) => {
+  integer(by);
+  return BigInt(rewrite(draft, key, integerSum(valueAt(draft, key) ?? '0', by)));
+};
 
 const decrby: Run = (draft, key, by) => {
   if (integer(by) === -(2n ** 63n)) fail('decrement would overflow');
@@ -135,8 +137,16 @@ const setrange: Run = (draft, key, offset, part) => {
   return rewrite(draft, key, overwritten(value, Number(offset), part)).length;
 };
 
-const getrange: Run = (draft, key, first, last) =>
-  rangeOf(valueAt(draft, key) ?? '', integer(first), integer(last));
+const getrange: Run = (draft, key, ...ends) => {
+  const [first, last] = ends.map(integer) as [bigint, bigint];
+  return rangeOf(valueAt(draft, key) ?? '', first, last);
+};
+
+const holdsCollection = (draft: Draft, key: string): boolean =>
+  typeof draft.find(key)?.value === 'object';
+
+const mget: Run = (draft, ...keys) =>
+  keys.map((key) => (holdsCollection(draft, key) ? null : valueAt(draft, key)));
 
 /** The places in both texts of a longest common subsequence. A tie drops a byte of `right`. */
 function commonPlaces(left: string, right: string): [number, number][] {
@@ -158,6 +168,9 @@ function commonPlaces(left: string, right: string): [number, number][] {
 }
 
 const lcs: Run = (draft, first, second, ...words) => {
+  if ([first, second].some((key) => holdsCollection(draft, key))) {
+    fail('The specified keys must contain string values');
+  }
   const options = new Set<string>();
   let least = 0n;
   while (words.length > 0) {
@@ -190,7 +203,7 @@ const lcs: Run = (draft, first, second, ...words) => {
 export const STRING_ROWS: Rows = {
   LCS: [-3, 'read', lcs],
   GET: [2, 'read', valueAt],
-  MGET: [-2, 'read', (draft, ...keys) => keys.map((key) => valueAt(draft, key))],
+  MGET: [-2, 'read', mget],
   STRLEN: [2, 'read', (draft, key) => valueAt(draft, key)?.length ?? 0],
   GETRANGE: [4, 'read', getrange],
   SUBSTR: [4, 'read', getrange],
@@ -199,8 +212,8 @@ export const STRING_ROWS: Rows = {
   SETEX: [4, 'write', setex('setex', 'EX')],
   PSETEX: [4, 'write', setex('psetex', 'PX')],
   GETSET: [3, 'write', (draft, key, value) => set(draft, key, value, 'GET')],
-  GETEX: [-2, 'write', getex],
-  GETDEL: [2, 'write', getdel],
+  GETEX: [-2, 'free', getex],
+  GETDEL: [2, 'free', getdel],
   MSET: [-3, 'write', mset],
   MSETNX: [-3, 'write', msetnx],
   SETRANGE: [4, 'write', setrange],
@@ -210,6 +223,6 @@ export const STRING_ROWS: Rows = {
   INCRBY: [3, 'write', incrby],
   DECRBY: [3, 'write', decrby],
   INCRBYFLOAT: [3, 'write', incrbyfloat],
-  DELIFEQ: [3, 'write', (draft, key, value) => delex(draft, key, 'IFEQ', value)],
-  DELEX: [-2, 'write', delex],
+  DELIFEQ: [3, 'free', (draft, key, value) => delex(draft, key, 'IFEQ', value)],
+  DELEX: [-2, 'free', delex],
 };

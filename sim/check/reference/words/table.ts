@@ -2,21 +2,25 @@
  * The reference's commands on keys, written from Redis' documentation and docs/redis.md. They do not
  * use src/core/commands, because a shared bug would go unnoticed.
  *
- * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts.
+ * To add a command, write its row in the file of its group, and a line in sim/run/random-calls.ts or
+ * in sim/run/calls.
  */
 import type { Draft } from '../draft.ts';
 import { scriptRows } from '../scripts/rows.ts';
 import { BITMAP_ROWS } from './bitmaps.ts';
 import { EXPIRY_ROWS } from './expiry.ts';
+import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
+import { LIST_ROWS } from './lists.ts';
 import { PUBLISH_ROWS } from './publish.ts';
-import { ErrorReply, type Reply, type Run, upper } from './row.ts';
+import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
+import { SET_ROWS } from './sets.ts';
 import { STRING_ROWS } from './strings.ts';
 import { USER_ROWS } from './users.ts';
 
 interface Row {
   readonly arity: number;
-  readonly access: 'read' | 'write';
+  readonly access: Access;
   readonly run: Run;
   /** 2 for a subcommand. */
   readonly nameWords: number;
@@ -25,7 +29,13 @@ interface Row {
 const SCRIPT_ROWS = scriptRows((words) => {
   const { access, run, nameWords } = rowOf(words)!;
   const name = words.slice(0, nameWords).map(upper).join('|');
-  return { name, isWrite: access === 'write', run: (it) => run(it, ...words.slice(nameWords)) };
+  const rest = words.slice(nameWords);
+  return {
+    name,
+    isWrite: access !== 'read',
+    frees: access === 'free',
+    run: (it) => run(it, ...rest),
+  };
 });
 
 export const ROWS: ReadonlyMap<string, Row> = new Map(
@@ -35,6 +45,9 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...KEY_ROWS,
     ...EXPIRY_ROWS,
     ...BITMAP_ROWS,
+    ...HASH_ROWS,
+    ...LIST_ROWS,
+    ...SET_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
   }).map(([name, [arity, access, run]]) => [
@@ -67,7 +80,10 @@ function encode(reply: Reply, protocol: number): string {
   if (typeof reply === 'string') return `$${reply.length}\r\n${reply}\r\n`;
   if (typeof reply !== 'object') return `:${BigInt(reply)}\r\n`;
   if ('simple' in reply) return `+${reply.simple}\r\n`;
-  const items = 'pairs' in reply ? reply.pairs.flat() : reply;
-  const head = items !== reply && protocol === 3 ? `%${items.length / 2}` : `*${items.length}`;
+  if ('raw' in reply) return reply.raw;
+  if ('resp2' in reply) return encode(protocol === 3 ? reply.resp3 : reply.resp2, protocol);
+  const items = 'pairs' in reply ? reply.pairs.flat() : 'members' in reply ? reply.members : reply;
+  const own = 'pairs' in reply ? `%${items.length / 2}` : `~${items.length}`;
+  const head = items !== reply && protocol === 3 ? own : `*${items.length}`;
   return `${head}\r\n${items.map((item) => encode(item, protocol)).join('')}`;
 }

@@ -10,7 +10,7 @@ const RECORD = 'users';
 
 /** Each user's line as its words. */
 function readUsers(draft: Draft): Map<string, string[]> {
-  const record = draft.find(RECORD, CATALOG)?.value ?? 'default 0 on nopass ~* &* +@all';
+  const record = draft.text(RECORD, CATALOG) ?? 'default 0 on nopass ~* &* +@all';
   const lines = record.split('\n').map((line) => line.split(' '));
   return new Map(lines.map((words) => [words[0]!, words]));
 }
@@ -37,6 +37,6 @@ function deleteUser(draft: Draft, name: string): boolean {
 }
 
 export const USER_ROWS: Rows = {
-  'ACL SETUSER': [-4, 'write', setUser],
-  'ACL DELUSER': [3, 'write', deleteUser],
+  'ACL SETUSER': [-4, 'free', setUser],
+  'ACL DELUSER': [3, 'free', deleteUser],
 };

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
 import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
 import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { structureOf } from '../../../../sim/check/reference/witness.ts';
 import { ROWS } from '../../../../sim/check/reference/words/table.ts';
 import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
 import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
@@ -161,7 +162,11 @@ test.each([
     const from = !isWrite && actual.status === STATUS.VALUE ? REPLIES_AT - 4 : 0;
     const compared = { ...expected, value: expected.value!.slice(from) };
     expect({ ...actual, value: actual.value.slice(from) }, JSON.stringify(text)).toEqual(compared);
-    expect(recordsDigest(replica.state)).toEqual(reference.keys.digest);
+    const { digest } = structureOf(replica.state, reference.keys);
+    const { low, high } = recordsDigest(replica.state);
+    expect({ low: (low - digest.low) >>> 0, high: (high - digest.high) >>> 0 }).toEqual({
+      ...reference.keys.digest,
+    });
     statuses.add(actual.status);
     for (const { words } of drawn.commands) sent.add(words[0] === 'SCRIPT' ? words[1]! : words[0]!);
   }
@@ -179,6 +184,8 @@ test('the reference knows every command on keys, and the workload sends it', () 
   const names = onKeys.map(({ name }) => name.toUpperCase().replace('|', ' '));
   const known = [...ROWS.keys()].filter((name) => !name.startsWith('ACL '));
   expect(known.sort()).toEqual(names.sort());
+  const freeing = onKeys.filter((row) => hasFlag(row, COMMAND.FREES)).length;
+  expect(known.filter((name) => ROWS.get(name)!.access === 'free')).toHaveLength(freeing);
   const isSent = (name: string) =>
     /^(EVAL|SCRIPT)/.test(name) || TEMPLATES.some((it) => `${it} `.startsWith(`${name} `));
   expect(names.filter((name) => !isSent(name))).toEqual(['RANDOMKEY']);

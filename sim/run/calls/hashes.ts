@@ -1,0 +1,35 @@
+import type { TypeCalls } from './index.ts';
+
+export const HASH_CALLS: TypeCalls = {
+  letter: 'h',
+  templates: [
+    'HSET key:h many*hash-pair',
+    'HSET key:h many*hash-pair',
+    'HSET key:h member value pair-rest',
+    'HMSET key:h member value pair-rest',
+    'HSETNX key:h member value',
+    'HDEL key:h many*member',
+    'HINCRBY key:h member number',
+    'HINCRBYFLOAT key:h member number',
+    'HGET key:h member',
+    'HMGET key:h many*member',
+    'HGETALL key:h',
+    'HKEYS key:h',
+    'HVALS key:h',
+    'HLEN key:h',
+    'HEXISTS key:h member',
+    'HSTRLEN key:h member',
+    'HRANDFIELD key:h all-or-none with-values',
+    'HSCAN key:h cell-cursor cell-scanning cell-scanning',
+  ],
+  choices: {
+    member: [...Array<string>(30).fill('serial'), 'empty', 'M\r\n\xff', 'm'.repeat(300)],
+    element: [...Array<string>(30).fill('serial'), 'value', 'e'.repeat(70), 'f'.repeat(250)],
+    'hash-pair': ['member element'],
+    'pair-rest': ['', '', '', 'member'],
+    'all-or-none': ['0', '100000', '100000', '9223372036854775807', '-9223372036854775808', '?'],
+    'with-values': ['', '', 'WITHVALUES', 'WithValues', '?'],
+    'cell-cursor': ['0', '0', '0', '1073741824', '2000000000', '?'],
+    'cell-scanning': ['', 'COUNT number', 'COUNT 100', 'MATCH pattern', 'TYPE HASH'],
+  },
+};

@@ -1,0 +1,38 @@
+import type { TypeCalls } from './index.ts';
+
+export const LIST_CALLS: TypeCalls = {
+  letter: 'l',
+  templates: [
+    'LPUSH key:l many*element',
+    'RPUSH key:l many*element',
+    'LPUSH key:l value',
+    'RPUSH key:l value',
+    'LPUSHX key:l many*element',
+    'RPUSHX key:l many*element',
+    'LPOP key:l taken',
+    'RPOP key:l taken',
+    'LMPOP list-keys side taken-option',
+    'LMOVE key:l key:l side side',
+    'RPOPLPUSH key:l key:l',
+    'LLEN key:l',
+    'LINDEX key:l rank',
+    'LSET key:l rank element',
+    'LRANGE key:l rank rank',
+    'LTRIM key:l near-head near-tail',
+    'LTRIM key:l rank rank',
+    'LINSERT key:l beside element element',
+    'LREM key:l index element',
+    'LPOS key:l element finding finding',
+  ],
+  choices: {
+    taken: ['', '', '', '0', '2', 'serial', 'serial', '-1', '1 1'],
+    'taken-option': ['', '', 'COUNT serial', 'COUNT 2', 'COUNT', 'COUNT 1 COUNT 1'],
+    'list-keys': ['1 key:l', '2 key:l key:l', '2 key:l key:l', '0 key:l', '7 key:l'],
+    side: ['LEFT', 'Left', 'LEFT', 'RIGHT', 'Right', 'RIGHT', '?'],
+    rank: ['index', 'index', 'serial', '0', '-1', '-70'],
+    'near-head': ['0', '0', '1', '65'],
+    'near-tail': ['-1', '-1', '-2', '-66', '299'],
+    beside: ['BEFORE', 'AFTER', 'After', '?'],
+    finding: ['', '', 'RANK index', 'COUNT index', 'MAXLEN rank', 'RANK'],
+  },
+};

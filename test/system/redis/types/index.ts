@@ -1,0 +1,20 @@
+/** What the differential test knows about collections, one file for each type. */
+import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
+import type { RandomCommands, Words } from '../random-commands.ts';
+import { HASHES } from './hashes.ts';
+import { LISTS } from './lists.ts';
+import { SETS } from './sets.ts';
+
+export interface TypeTest {
+  /** Each draws one command, or several that belong together. */
+  kinds(draw: RandomCommands): (() => Words[])[];
+  /** Commands that show the whole of its usual keys. */
+  readonly probes: readonly Words[];
+  /**
+   * For replies that differ in their bytes, by the command's name: what must be equal. Null: their
+   * bytes.
+   */
+  readonly views: Readonly<Record<string, (reply: RespReply, words: Words) => string | null>>;
+}
+
+export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS];

@@ -20,12 +20,16 @@ export type LongDouble = Finite | 'infinite';
 
 export const LONG_DOUBLE_ZERO: Finite = { mantissa: 0n, exponent: 0 };
 
-const MANTISSA_BITS = 64;
-/** The value of the lowest bit of a subnormal number. */
-const EXPONENT_MIN = -16_445;
-/** Finite numbers are below 2^16384. */
-const MAGNITUDE_MAX = 16_384;
-const TEXT_BYTES_MAX = 5119;
+export interface Format {
+  readonly mantissaBits: number;
+  /** The value of the lowest bit of a subnormal number. */
+  readonly exponentMin: number;
+  /** Finite numbers are below 2 to this power. */
+  readonly magnitudeMax: number;
+}
+
+const X87: Format = { mantissaBits: 64, exponentMin: -16_445, magnitudeMax: 16_384 };
+export const TEXT_BYTES_MAX = 5119;
 /** No mantissa of TEXT_BYTES_MAX digits brings a number with this exponent into range. */
 const WRITTEN_EXPONENT_MAX = 40_000;
 const DECIMALS = 17;
@@ -38,7 +42,15 @@ const INFINITY = /^[+-]?inf(inity)?$/i;
 /** The number that bytes [from, to) spell, or null. */
 export function parseLongDouble(bytes: Uint8Array, from: number, to: number): LongDouble | null {
   if (to - from > TEXT_BYTES_MAX) return null;
-  const text = decodeUtf8(bytes, from, to);
+  const value = readFloat(decodeUtf8(bytes, from, to), X87);
+  return value === 'overflow' || value === 'underflow' ? null : value;
+}
+
+/** The nearest float of that format. Null: the text is no number. It has at most TEXT_BYTES_MAX. */
+export function readFloat(
+  text: string,
+  format: Format,
+): LongDouble | 'overflow' | 'underflow' | null {
   if (INFINITY.test(text)) return 'infinite';
   const hexadecimal = HEXADECIMAL.exec(text);
   const [, sign, whole = '', fraction = '', written = '0'] =
@@ -47,26 +59,29 @@ export function parseLongDouble(bytes: Uint8Array, from: number, to: number): Lo
   const digits = BigInt(`${hexadecimal === null ? '' : '0x'}${whole}${fraction}`);
   if (digits === 0n) return LONG_DOUBLE_ZERO;
   const exponent = Number.parseInt(written, 10);
-  if (Math.abs(exponent) > WRITTEN_EXPONENT_MAX) return null;
+  if (Math.abs(exponent) > WRITTEN_EXPONENT_MAX) return exponent < 0 ? 'underflow' : 'overflow';
   const mantissa = sign === '-' ? -digits : digits;
   const value =
     hexadecimal === null
-      ? roundDecimal(mantissa, exponent - fraction.length)
-      : round(mantissa, 1n, exponent - 4 * fraction.length);
-  return value === 'infinite' || value.mantissa === 0n ? null : value;
+      ? roundDecimal(mantissa, exponent - fraction.length, format)
+      : round(mantissa, 1n, exponent - 4 * fraction.length, format);
+  return value === 'infinite' ? 'overflow' : value.mantissa === 0n ? 'underflow' : value;
 }
 
 /** digits · 10^exponent, as digits · 5^exponent · 2^exponent. */
-function roundDecimal(digits: bigint, exponent: number): LongDouble {
+function roundDecimal(digits: bigint, exponent: number, format: Format): LongDouble {
+  // Far out of range, the power would be large for nothing.
+  if (3 * exponent > format.magnitudeMax) return 'infinite';
+  if (bitLength(digits) + 3 * exponent < format.exponentMin - 1) return LONG_DOUBLE_ZERO;
   const fives = 5n ** BigInt(Math.abs(exponent));
-  return exponent < 0 ? round(digits, fives, exponent) : round(digits * fives, 1n, exponent);
+  return exponent < 0 ? round(digits, fives, exponent, format) : round(digits * fives, 1n, exponent, format);
 }
 
 export function addLongDoubles(left: LongDouble, right: LongDouble): LongDouble {
   if (left === 'infinite' || right === 'infinite') return 'infinite';
   const exponent = Math.min(left.exponent, right.exponent);
   const aligned = (value: Finite): bigint => value.mantissa << BigInt(value.exponent - exponent);
-  return round(aligned(left) + aligned(right), 1n, exponent);
+  return round(aligned(left) + aligned(right), 1n, exponent, X87);
 }
 
 export function formatLongDouble({ mantissa, exponent }: Finite): string {
@@ -78,15 +93,15 @@ export function formatLongDouble({ mantissa, exponent }: Finite): string {
 }
 
 /** The float nearest to numerator / denominator · 2^exponent. */
-function round(numerator: bigint, denominator: bigint, exponent: number): LongDouble {
+function round(numerator: bigint, denominator: bigint, exponent: number, format: Format): LongDouble {
   if (numerator === 0n) return LONG_DOUBLE_ZERO;
   const size = absolute(numerator);
   // The quotient's whole part has this many bits, or one more.
   let bits = bitLength(size) - bitLength(denominator);
   if (size << BigInt(Math.max(0, -bits)) >= denominator << BigInt(Math.max(0, bits))) bits++;
-  const lowest = Math.max(EXPONENT_MIN, exponent + bits - MANTISSA_BITS);
+  const lowest = Math.max(format.exponentMin, exponent + bits - format.mantissaBits);
   const mantissa = divide(size, denominator, exponent - lowest);
-  if (bitLength(mantissa) + lowest > MAGNITUDE_MAX) return 'infinite';
+  if (bitLength(mantissa) + lowest > format.magnitudeMax) return 'infinite';
   return { mantissa: numerator < 0n ? -mantissa : mantissa, exponent: lowest };
 }
 

@@ -6,7 +6,7 @@
  * 2. A listing needs the right to read everything that its pattern can match.
  */
 import { type Arguments, latin1 } from '../commands/arguments.ts';
-import { COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../commands/row.ts';
+import { beforeCounted, COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../commands/row.ts';
 import {
   ALL_DATABASES,
   CONDITION,
@@ -63,8 +63,8 @@ function allowsKeys(rights: Rights, command: Row, args: Arguments, database: num
   for (let word = first; word <= last; word += step) {
     if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
   }
-  for (let n = countedKeys(command, args) ?? 0; n > 0; n--) {
-    const word = command.keys[3]! + n;
+  const before = beforeCounted(command, args);
+  for (let word = before + (countedKeys(command, args) ?? 0); word > before; word--) {
     if (!rights.allowsKey(access, database, source, at[word]!, bytes[word]!)) return false;
   }
   return true;

@@ -3,6 +3,7 @@ import { I64_MAX } from '../../base/text.ts';
 import { WORK } from '../budget.ts';
 import type { Cells, CollectionType, Job } from './collection.ts';
 import { eachCell, readSigned } from './collection-words.ts';
+import type { KeySpace } from './key-space.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import type { Run } from './row.ts';
 import type { RespWriter } from './writer.ts';
@@ -13,7 +14,7 @@ const REPEATS_MAX = 2 ** 24;
 export interface ValueOption {
   /** The word that asks for each key's value. */
   readonly word: string;
-  write(out: RespWriter, cells: Cells): void;
+  write(out: RespWriter, cells: Cells, keys: KeySpace): void;
 }
 
 /** `key [count [option]]`, on the type's first sequence. */
@@ -40,7 +41,7 @@ export const randomCells = (type: CollectionType, option: ValueOption | null): R
     const write = (): void => {
       if (hasValues && out.isResp3) out.array(2);
       out.span(cells.key);
-      if (hasValues) option!.write(out, cells);
+      if (hasValues) option!.write(out, cells, keys);
     };
     if (wanted >= size) return yield* eachCell(cells, keys, { rank: 0, count }, write);
     // A shuffle that stops early (Durstenfeld 1964). The map has the places that it has changed.

@@ -6,9 +6,10 @@ import { Glob } from '../../base/glob.ts';
 import { WORK } from '../budget.ts';
 import { PATTERN_BYTES_MAX, SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../transaction.ts';
 import type { Arguments } from './arguments.ts';
-import type { Cells, CollectionType, Job } from './collection.ts';
+import type { Cells, Collection, CollectionType, Job, Span } from './collection.ts';
 import { countOption } from './collection-words.ts';
 import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from './listing.ts';
+import type { KeySpace } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import type { Run } from './row.ts';
 import type { RespWriter } from './writer.ts';
@@ -36,10 +37,18 @@ function readOptions(args: Arguments): { count: number; glob: Glob | null } | st
   return { count: Math.min(count, SCAN_KEYS_MAX), glob };
 }
 
+/** Another order for the one page of a small collection. */
+export interface SmallOrder {
+  cellsOf(collection: Collection): Cells;
+  keyOf(cells: Cells): Span;
+  writeValue(out: RespWriter, cells: Cells, keys: KeySpace): void;
+}
+
 /** A scan of the type's first sequence. `writeValue` writes what follows each key, if anything. */
 export const scanCells = (
   type: CollectionType,
-  writeValue: ((out: RespWriter, cells: Cells) => void) | null,
+  writeValue: ((out: RespWriter, cells: Cells, keys: KeySpace) => void) | null,
+  smallOrder: SmallOrder | null = null,
 ): Run =>
   function* (args, keys, out): Job {
     const cursor = readCursor(args.quoted(2));
@@ -48,23 +57,25 @@ export const scanCells = (
     if (collection === null) return out.error(WRONG_TYPE_TEXT);
     const options = collection.exists ? readOptions(args) : { count: 1, glob: null };
     if (typeof options === 'string') return out.error(options);
-    const { cells } = collection;
+    const { isSmall } = collection.cells;
+    const order = isSmall ? smallOrder : null;
+    const cells = order?.cellsOf(collection) ?? collection.cells;
     const { glob } = options;
     out.array(2);
     const { mark } = out;
     let found = 0;
     let bytes = 0;
-    let has = cells.isSmall ? cells.seek(0) : cells.seekHash(cursor % HASHES);
+    let has = isSmall ? cells.seek(0) : cells.seekHash(cursor % HASHES);
     for (let left = options.count, hash = -1; has; has = cells.next(), left--) {
-      if (!cells.isSmall) {
+      if (!isSmall) {
         if ((left <= 0 || bytes >= SCAN_BYTES_MAX) && cells.hash !== hash) break;
         hash = cells.hash;
       }
-      const { key } = cells;
+      const key = order?.keyOf(cells) ?? cells.key;
       bytes += key.bytes + cells.value.bytes;
       if (glob?.matches(key.source, key.at, key.at + key.bytes) !== false) {
         out.span(key);
-        writeValue?.(out, cells);
+        (order?.writeValue ?? writeValue)?.(out, cells, keys);
         found++;
       }
       if (glob !== null) keys.charge(WORK.STEP * glob.takeSteps());

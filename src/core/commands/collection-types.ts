@@ -10,6 +10,7 @@ export const LIST: CollectionType = { code: TYPE.LIST, name: 'list', orders: [PO
 /** A cell's key is a member. */
 export const SET: CollectionType = { code: TYPE.SET, name: 'set', orders: [BY_HASH], ...PLAIN };
 
+/** zsets/sorted-set.ts has the cells. */
 export const ZSET: CollectionType = {
   code: TYPE.ZSET,
   name: 'zset',
@@ -17,11 +18,12 @@ export const ZSET: CollectionType = {
   ...PLAIN,
 };
 
+/** streams/stream.ts and streams/groups.ts have the cells. */
 export const STREAM: CollectionType = {
   code: TYPE.STREAM,
   name: 'stream',
   orders: [BYTES, BYTES, BYTES, BYTES, BYTES],
-  metaBytes: 64,
+  metaBytes: 48,
   staysEmpty: true,
 };
 

@@ -28,6 +28,9 @@ export interface KeySpace {
   assign(args: Arguments, word: number, fresh: Collection): void;
   /** A job must yield now. It is not resumed if the request has exceeded a limit. */
   readonly isDue: boolean;
+  /** Counts work for the turn's budget, but not for the request's limit. */
+  spend(work: number): void;
+  readonly isInScript: boolean;
   /** A random number below `bound`. In a write it is the same on every replica. */
   below(bound: number): number;
   /** 32 bits of a hash that clients cannot predict. It is the same on every replica. */

@@ -61,11 +61,27 @@ export const FREES = COMMAND.WRITES | COMMAND.FREES;
 export const CONNECTION = LOCAL | COMMAND.CONNECTION;
 export const CONTROL = CONNECTION | COMMAND.CONTROL;
 
+/** An option that keys follow. */
+export interface Keyword {
+  readonly word: string;
+  /** The first word that it can be. */
+  readonly from: number;
+  /** True: half of the words after it are keys. False: one is. */
+  readonly isList: boolean;
+  /** Its position, as the command itself reads the options. 0: it is not there. */
+  find(args: Arguments): number;
+}
+
 /**
  * The first key, the last (-1: the last word) and the step, as COMMAND INFO reports them. More keys
- * may follow the word `numkeys`, which holds their number.
+ * may follow a keyword, or the word `numkeys`, which holds their number.
  */
-export type KeyWords = readonly [first: number, last: number, step: number, numkeys?: number];
+export type KeyWords = readonly [
+  first: number,
+  last: number,
+  step: number,
+  numkeys?: number | Keyword,
+];
 
 export const NO_KEY: KeyWords = [0, 0, 0];
 export const ONE_KEY: KeyWords = [1, 1, 1];
@@ -179,10 +195,21 @@ export const lastKey = ({ keys }: Command<unknown>, args: Arguments): number =>
 
 export const hasKeys = ({ keys }: Pick<Command, 'keys'>): boolean => keys[0] > 0 || keys.length > 3;
 
-/** How many keys follow the word `numkeys`. Null: that word is invalid, so the command fails. */
+/** The position of `numkeys` or of the keyword. */
+export function beforeCounted({ keys }: Command<unknown>, args: Arguments): number {
+  const word = keys[3] ?? 0;
+  return typeof word === 'number' ? word : word.find(args);
+}
+
+/** How many keys follow `numkeys` or the keyword. Null: the words are invalid, so the command fails. */
 export function countedKeys({ keys }: Command<unknown>, args: Arguments): number | null {
   if (keys.length === 3) return 0;
   const word = keys[3]!;
+  if (typeof word !== 'number') {
+    const at = word.find(args);
+    if (!word.isList) return at === 0 ? 0 : 1;
+    return at > 0 && (args.count - at) % 2 === 1 ? (args.count - at - 1) / 2 : null;
+  }
   const count = args.integer(word);
   return count !== null && count >= 0 && count < args.count - word ? count : null;
 }
@@ -197,6 +224,7 @@ export function someKey(
   const last = keys[0] === 0 ? -1 : lastKey(command, args);
   for (let word = keys[0]; word <= last; word += keys[2]) if (test(args, word)) return true;
   const counted = countedKeys(command, args) ?? 0;
-  for (let n = 1; n <= counted; n++) if (test(args, keys[3]! + n)) return true;
+  const before = counted === 0 ? 0 : beforeCounted(command, args);
+  for (let n = 1; n <= counted; n++) if (test(args, before + n)) return true;
   return false;
 }

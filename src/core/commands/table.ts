@@ -16,8 +16,11 @@ import { SCRIPT_COMMANDS } from './scripts.ts';
 import { SET_COMMANDS } from './set.ts';
 import { SET_ALGEBRA_COMMANDS } from './set-algebra.ts';
 import { SET_TYPE_COMMANDS } from './sets.ts';
+import { SORT_COMMANDS } from './sort.ts';
+import { STREAM_COMMANDS } from './streams/table.ts';
 import { STRING_COMMANDS } from './strings.ts';
 import { USER_COMMANDS } from './users.ts';
+import { ZSET_COMMANDS } from './zsets/table.ts';
 
 export const STORE_COMMANDS: readonly Command[] = [
   ...STRING_COMMANDS,
@@ -33,6 +36,9 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...LIST_COMMANDS,
   ...SET_TYPE_COMMANDS,
   ...SET_ALGEBRA_COMMANDS,
+  ...ZSET_COMMANDS,
+  ...STREAM_COMMANDS,
+  ...SORT_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
   ...SCRIPT_COMMANDS,

@@ -2,7 +2,7 @@
  * Encodes RESP values, which are the replies of all commands. All connections use one writer in turn,
  * and a store has its own.
  *
- * Strings have one character for each byte. RESP3 differs only in nulls, maps, sets and text.
+ * Strings have one character for each byte. RESP3 differs only in nulls, doubles, maps, sets and text.
  */
 import { copyBytes } from '../../base/copy.ts';
 import { Arena } from '../arena.ts';
@@ -81,6 +81,12 @@ export class RespWriter {
   /** A bulk string. */
   string(text: string): void {
     this.raw(`$${text.length}\r\n${text}\r\n`);
+  }
+
+  /** `text` is from `formatDouble`. */
+  double(text: string): void {
+    if (this.isResp3) this.raw(`,${text}\r\n`);
+    else this.string(text);
   }
 
   /** Text for people, which a RESP3 client shows without escapes. */

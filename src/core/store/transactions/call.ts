@@ -212,6 +212,10 @@ export class StoreCall implements ScriptCall, KeySpace {
     this.messages.add(args, isShard);
   }
 
+  spend(work: number): void {
+    this.#draft.budget.spent += work;
+  }
+
   charge(bytes: number): boolean {
     const draft = this.#draft;
     draft.workBytes += bytes;

@@ -7,6 +7,7 @@ import {
   COMMAND,
   countedKeys,
   hasKeys,
+  type Keyword,
   LOCAL,
   NO_KEY,
   SLOW,
@@ -112,31 +113,37 @@ function writeStatuses(out: RespWriter, statuses: readonly string[]): void {
   for (const status of statuses) out.raw(`+${status}\r\n`);
 }
 
-function writeSearch(out: RespWriter, type: string, spec: Readonly<Record<string, number>>): void {
+type Spec = Readonly<Record<string, number | string>>;
+
+function writeSearch(out: RespWriter, type: string, spec: Spec): void {
   out.map(2);
   for (const text of ['type', type, 'spec']) out.string(text);
   out.map(Object.keys(spec).length);
-  for (const [name, number] of Object.entries(spec)) {
+  for (const [name, value] of Object.entries(spec)) {
     out.string(name);
-    out.integer(number);
+    if (typeof value === 'number') out.integer(value);
+    else out.string(value);
   }
 }
 
 function writeKeySpecifications(out: RespWriter, command: Described): void {
-  const [first, last, keystep, numkeys = 0] = command.keys;
-  const write = (index: number, type: string, spec: Readonly<Record<string, number>>): void => {
+  const [first, last, keystep, more = 0] = command.keys;
+  const write = (start: number | Keyword, type: string, spec: Spec): void => {
     out.map(3);
     out.string('flags');
     writeStatuses(out, keyFlagsOf(command));
     out.string('begin_search');
-    writeSearch(out, 'index', { index });
+    if (typeof start === 'number') writeSearch(out, 'index', { index: start });
+    else writeSearch(out, 'keyword', { keyword: start.word, startfrom: start.from });
     out.string('find_keys');
     writeSearch(out, type, spec);
   };
-  out.set(Number(first > 0) + Number(numkeys > 0));
+  out.set(Number(first > 0) + Number(more !== 0));
   const lastkey = last < 0 ? last : last - first;
   if (first > 0) write(first, 'range', { lastkey, keystep, limit: 0 });
-  if (numkeys > 0) write(numkeys, 'keynum', { keynumidx: 0, firstkey: 1, keystep: 1 });
+  if (typeof more !== 'number') {
+    write(more, 'range', { lastkey: more.isList ? -1 : 0, keystep: 1, limit: more.isList ? 2 : 0 });
+  } else if (more > 0) write(more, 'keynum', { keynumidx: 0, firstkey: 1, keystep: 1 });
 }
 
 function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
@@ -145,7 +152,7 @@ function writeInfo(out: RespWriter, entry: Entry<Answer>): void {
   out.string(command.name);
   out.integer(command.arity);
   writeStatuses(out, flagsOf(command));
-  for (let n = 0; n < 3; n++) out.integer(command.keys[n]!);
+  for (let n = 0; n < 3; n++) out.integer(command.keys[n] as number);
   writeStatuses(out, categoriesOf(command));
   // Tips are for clients of a Redis Cluster.
   out.set(0);

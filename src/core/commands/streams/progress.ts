@@ -1,0 +1,57 @@
+/**
+ * How many entries a group has read, and how many it has not: its lag.
+ *
+ * The tree could count them exactly. But programs compare these two fields with the stream's other
+ * counters and expect null in the same cases as in Redis, so they follow its rules.
+ */
+import type { Collection } from '../collection.ts';
+import { type Group, UNKNOWN } from './groups.ts';
+import type { Id } from './ids.ts';
+import { addedOf, deletedIdOf, firstIdOf, lastIdOf } from './stream.ts';
+
+/** It is valid until the entries change. Making one moves their current cell. */
+export class Progress {
+  readonly #length: bigint;
+  readonly #added: bigint;
+  readonly #first: Id;
+  readonly #last: Id;
+  /** The last id that XDEL removed after the first entry. 0: the entries have no gap. */
+  readonly #gap: Id;
+
+  constructor(stream: Collection) {
+    const deleted = deletedIdOf(stream);
+    this.#length = BigInt(stream.cells.count);
+    this.#added = addedOf(stream);
+    this.#first = firstIdOf(stream);
+    this.#last = lastIdOf(stream);
+    this.#gap = this.#length > 0n && deleted >= this.#first ? deleted : 0n;
+  }
+
+  /** Moves the group on to the next entry. */
+  advance(group: Group, id: Id): void {
+    if (this.#isCounting(group, id)) group.entriesRead = BigInt.asIntN(64, group.entriesRead + 1n);
+    else if (this.#added !== 0n) group.entriesRead = this.#positionOf(id);
+    group.lastId = id;
+  }
+
+  /** Null: it is unknown. */
+  lagOf(group: Group): bigint | null {
+    if (this.#added === 0n) return 0n;
+    const { lastId, entriesRead } = group;
+    const read = this.#isCounting(group, lastId) ? entriesRead : this.#positionOf(lastId);
+    return read === UNKNOWN ? null : BigInt.asIntN(64, this.#added - read);
+  }
+
+  /** Whether the group's counter stays right from this id on. */
+  #isCounting({ entriesRead }: Group, id: Id): boolean {
+    return entriesRead !== UNKNOWN && (this.#gap === 0n || this.#gap < id);
+  }
+
+  /** How many entries were ever added up to this id. */
+  #positionOf(id: Id): bigint {
+    if (id > this.#last) return UNKNOWN;
+    if (id === this.#last || this.#length === 0n) return this.#added;
+    if (this.#gap !== 0n || id > this.#first) return UNKNOWN;
+    return BigInt.asIntN(64, this.#added - this.#length + (id === this.#first ? 1n : 0n));
+  }
+}

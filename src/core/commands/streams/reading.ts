@@ -1,0 +1,237 @@
+/** XREAD and XREADGROUP. They check BLOCK, but never wait. */
+import { I64_MAX } from '../../../base/text.ts';
+import { WORK } from '../../budget.ts';
+import { COMMANDS_LEVEL } from '../../settings.ts';
+import type { Arguments } from '../arguments.ts';
+import type { Collection, Job } from '../collection.ts';
+import { STREAM } from '../collection-types.ts';
+import { eachCell } from '../collection-words.ts';
+import type { KeySpace } from '../key-space.ts';
+import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import { commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import { noGroup } from './group-commands.ts';
+import { type Consumer, Group } from './groups.ts';
+import { formatId, ID_MAX, ID_WORK, type Id, INVALID_ID, idIn, idText, parseId } from './ids.ts';
+import { Progress } from './progress.ts';
+import { atMost, entryKey, lastIdOf, rankOf, writeEntries, writeEntry } from './stream.ts';
+
+const DELIVERY_WORK = 2 * WORK.KEY;
+/** The first word of each option, and how many follow it. */
+const OPERANDS = { BLOCK: 1, COUNT: 1, STREAMS: 1, GROUP: 2, NOACK: 0 } as const;
+const OPTIONS = ['COUNT', 'STREAMS', 'GROUP', 'BLOCK', 'NOACK'] as const;
+
+export interface ReadRequest {
+  /** -1: no BLOCK. 0: no time limit. */
+  blockMs: number;
+  /** 0: no limit. */
+  count: number;
+  /** The word of the group's name, which the consumer's follows. 0: none. */
+  group: number;
+  needsAck: boolean;
+  /** The word of the first key. The ids follow the keys. */
+  streams: number;
+  keys: number;
+}
+
+function optionIn(args: Arguments, word: number) {
+  const option = args.oneOf(word, OPTIONS);
+  return option !== null && word + OPERANDS[option] < args.count ? option : null;
+}
+
+function findStreams(args: Arguments): number {
+  for (let word = 1; ; ) {
+    const option = optionIn(args, word);
+    if (option === null) return 0;
+    if (option === 'STREAMS') return word;
+    word += 1 + OPERANDS[option];
+  }
+}
+
+function readTimeout(args: Arguments, word: number, keys: KeySpace | null): number | string {
+  if (keys?.isInScript === true) {
+    return `ERR ${args.quoted(0)} command is not allowed with BLOCK option from scripts`;
+  }
+  const ms = args.bigint(word);
+  if (ms === null) return 'ERR timeout is not an integer or out of range';
+  if (ms < 0n) return 'ERR timeout is negative';
+  const isTooLong = ms + BigInt(keys?.clockMs ?? 0) > I64_MAX;
+  return isTooLong ? 'ERR timeout is out of range' : args.integer(word)!;
+}
+
+/** The options, or the text of an error. Outside the store, `keys` is null. */
+export function readRequest(
+  args: Arguments,
+  isGroup: boolean,
+  keys: KeySpace | null = null,
+): ReadRequest | string {
+  const request = { blockMs: -1, count: 0, group: 0, needsAck: true, streams: 0, keys: 0 };
+  for (let word = 1; request.streams === 0; ) {
+    const option = optionIn(args, word);
+    if (option === null) return SYNTAX_ERROR_TEXT;
+    if (option === 'STREAMS') request.streams = word + 1;
+    else if (option === 'COUNT') {
+      const count = args.integer(word + 1);
+      if (count === null) return NOT_AN_INTEGER_TEXT;
+      request.count = Math.max(0, count);
+    } else if (option === 'BLOCK') {
+      const ms = readTimeout(args, word + 1, keys);
+      if (typeof ms === 'string') return ms;
+      request.blockMs = ms;
+    } else if (!isGroup) {
+      return `ERR The ${option} option is only supported by XREADGROUP. You called XREAD instead.`;
+    } else if (option === 'GROUP') request.group = word + 1;
+    else request.needsAck = false;
+    word += 1 + OPERANDS[option];
+  }
+  if ((args.count - request.streams) % 2 === 1) {
+    const [name, id] = isGroup ? ['xreadgroup', '>'] : ['xread', '$'];
+    return `ERR Unbalanced '${name}' list of streams: for each stream key an ID or '${id}' must be specified.`;
+  }
+  request.keys = (args.count - request.streams) / 2;
+  return isGroup && request.group === 0 ? 'ERR Missing GROUP option for XREADGROUP' : request;
+}
+
+const DOLLAR_IN_GROUP =
+  'ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history of this ' +
+  'consumer by specifying a proper ID, or use the > ID to get new messages. The $ ID would just ' +
+  'return an empty result set.';
+const NEW_WITHOUT_GROUP =
+  'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.';
+
+interface Source {
+  readonly word: number;
+  readonly stream: Collection;
+  /** As in Redis, `>` is the greatest id. */
+  readonly after: Id;
+}
+
+function readSource(args: Arguments, keys: KeySpace, request: ReadRequest, word: number): Source | string {
+  const stream = keys.collection(args, word, STREAM);
+  if (stream === null) return WRONG_TYPE_TEXT;
+  const isGroup = request.group > 0;
+  if (isGroup && Group.find(stream, args.span(request.group)) === null) {
+    return `${noGroup(args, word, request.group)} in XREADGROUP with GROUP option`;
+  }
+  keys.spend(ID_WORK);
+  const text = idText(args, word + request.keys);
+  if (text === '$') return isGroup ? DOLLAR_IN_GROUP : { word, stream, after: lastIdOf(stream) };
+  if (text === '>') return isGroup ? { word, stream, after: ID_MAX } : NEW_WITHOUT_GROUP;
+  const after = parseId(text, 0n);
+  return after === null ? INVALID_ID : { word, stream, after };
+}
+
+interface Reading {
+  readonly args: Arguments;
+  readonly keys: KeySpace;
+  readonly out: RespWriter;
+  readonly request: ReadRequest;
+  /** How many streams the reply has. */
+  served: number;
+}
+
+function beginStream(reading: Reading, word: number): void {
+  reading.served++;
+  if (!reading.out.isResp3) reading.out.array(2);
+  reading.out.span(reading.args.span(word));
+}
+
+function* readPlainly(reading: Reading, { word, stream: { cells }, after }: Source): Job {
+  const rank = rankOf(cells, after + 1n);
+  const count = atMost(cells.count - rank, reading.request.count);
+  if (count === 0) return;
+  beginStream(reading, word);
+  yield* writeEntries(cells, { rank, count }, reading.keys, reading.out);
+}
+
+function* deliverNew(reading: Reading, word: number, group: Group, consumer: Consumer): Job {
+  const { keys, out, request } = reading;
+  const { cells } = group.stream;
+  const rank = rankOf(cells, group.lastId + 1n);
+  const count = atMost(cells.count - rank, request.count);
+  if (count === 0) return;
+  const progress = new Progress(group.stream);
+  const delivery = { consumer: consumer.number, timeMs: keys.clockMs, count: 1n };
+  beginStream(reading, word);
+  out.array(count);
+  yield* eachCell(cells, keys, { rank, count }, () => {
+    const id = idIn(cells.key);
+    writeEntry(cells, keys, out);
+    progress.advance(group, id);
+    if (request.needsAck) group.deliver(id, delivery);
+    keys.spend(DELIVERY_WORK);
+  });
+  if (request.needsAck) consumer.activeMs = keys.clockMs;
+  group.save();
+}
+
+/** Delivers the consumer's pending entries again. A deleted one has no fields. */
+function* deliverAgain(reading: Reading, source: Source, group: Group, consumer: number): Job {
+  const { keys, out, request } = reading;
+  const { cells } = group.stream;
+  const { from, to } = group.ownedRanks(consumer, source.after + 1n);
+  const count = atMost(to - from, request.count);
+  beginStream(reading, source.word);
+  out.array(count);
+  yield* eachCell(group.owned, keys, { rank: from, count }, () => {
+    const id = idIn(group.owned.key);
+    keys.spend(DELIVERY_WORK);
+    if (cells.find(entryKey(id))) {
+      writeEntry(cells, keys, out);
+      group.deliver(id, { consumer, timeMs: keys.clockMs, count: group.deliveryOf(id)!.count + 1n });
+    } else {
+      out.array(2);
+      out.string(formatId(id));
+      out.nullArray();
+    }
+  });
+}
+
+function* readAsConsumer(reading: Reading, source: Source): Job {
+  const { args, keys, request } = reading;
+  const group = Group.find(source.stream, args.span(request.group))!;
+  const consumer = group.meet(args.span(request.group + 1), keys.clockMs);
+  if (source.after === ID_MAX) yield* deliverNew(reading, source.word, group, consumer);
+  else yield* deliverAgain(reading, source, group, consumer.number);
+  group.saveConsumer(consumer);
+}
+
+const read = (isGroup: boolean): Run =>
+  function* (args, keys, out): Job {
+    const request = readRequest(args, isGroup, keys);
+    if (typeof request === 'string') return out.error(request);
+    const sources: Source[] = [];
+    while (sources.length < request.keys) {
+      const source = readSource(args, keys, request, request.streams + sources.length);
+      if (typeof source === 'string') return out.error(source);
+      sources.push(source);
+      if (keys.isDue) yield;
+    }
+    const reading = { args, keys, out, request, served: 0 };
+    const { mark } = out;
+    for (const source of sources) {
+      yield* (isGroup ? readAsConsumer : readPlainly)(reading, source);
+      if (keys.isDue) yield;
+    }
+    if (reading.served === 0) out.nullArray();
+    else out.insertHeader(mark, out.isResp3 ? 'map' : 'array', reading.served);
+  };
+
+const afterStreams = (from: number): KeyWords => [0, 0, 0, { word: 'STREAMS', from, isList: true, find: findStreams }];
+
+const portionOf = (isGroup: boolean) =>
+  portion((args, count) => {
+    const request = readRequest(args, isGroup);
+    return typeof request === 'string' ? 0 : atMost(count, request.count);
+  });
+
+const LIMITS = '[COUNT count] [BLOCK milliseconds]';
+const STREAMS = 'STREAMS key [key ...] id [id ...]';
+
+// biome-ignore format: a table
+export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
+  [`XREAD ${LIMITS} ${STREAMS}`, -4, READS, afterStreams(1), read(false),
+    'Returns the entries after an id, from several streams', portionOf(false)],
+  [`XREADGROUP GROUP group consumer ${LIMITS} [NOACK] ${STREAMS}`, -7, FREES, afterStreams(4), read(true),
+    'Delivers new entries to a consumer, or its pending ones again', portionOf(true)],
+]);

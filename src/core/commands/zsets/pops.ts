@@ -1,0 +1,79 @@
+/** Takes the members with the lowest or highest scores. */
+import { COMMANDS_LEVEL } from '../../settings.ts';
+import type { Collection, Job } from '../collection.ts';
+import { ZSET } from '../collection-types.ts';
+import { COUNTED_CELLS, countOption, NOT_POSITIVE, readAtLeast } from '../collection-words.ts';
+import type { KeySpace } from '../key-space.ts';
+import { readMultiPop } from '../lists.ts';
+import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
+import { commands, FREES, ONE_KEY, type Run } from '../row.ts';
+import type { RespWriter } from '../writer.ts';
+import { scoreIn, writeScore } from './scores.ts';
+import { memberOf, orderedOf, removeCurrent } from './sorted-set.ts';
+
+export const ENDS = ['MIN', 'MAX'] as const;
+export type End = (typeof ENDS)[number];
+
+/** Writes the member at that end and its score, and removes it. The set is not empty. */
+export function popOne(zset: Collection, end: End, keys: KeySpace, out: RespWriter): void {
+  const ordered = orderedOf(zset);
+  ordered.seek(end === 'MIN' ? 0 : ordered.count - 1);
+  out.span(memberOf(ordered));
+  writeScore(out, scoreIn(ordered.key), keys);
+  removeCurrent(zset);
+}
+
+interface Taking {
+  readonly end: End;
+  readonly most: number;
+  readonly isPaired: boolean;
+}
+
+function* popMany(zset: Collection, taking: Taking, keys: KeySpace, out: RespWriter): Job {
+  const count = Math.min(taking.most, zset.cells.count);
+  out.array(taking.isPaired ? count : 2 * count);
+  for (let n = 0; n < count; n++) {
+    if (n > 0 && keys.isDue) yield;
+    if (taking.isPaired) out.array(2);
+    popOne(zset, taking.end, keys, out);
+  }
+}
+
+const pop =
+  (end: End): Run =>
+  (args, keys, out) => {
+    if (args.count > 3) return out.error(SYNTAX_ERROR_TEXT);
+    const most = args.count === 3 ? readAtLeast(args, 2, 0) : 1;
+    if (most === null) return out.error(NOT_POSITIVE);
+    const zset = keys.collection(args, 1, ZSET);
+    if (zset === null) return out.error(WRONG_TYPE_TEXT);
+    return popMany(zset, { end, most, isPaired: out.isResp3 && args.count === 3 }, keys, out);
+  };
+
+/** ZMPOP, whose `numkeys` is this word. */
+export const popFirstOf = (numkeys: number): Run =>
+  function* (args, keys, out): Job {
+    const options = readMultiPop(args, numkeys, ENDS);
+    if (typeof options === 'string') return out.error(options);
+    for (let word = options.from; word < options.to; word++) {
+      if (keys.isDue) yield;
+      const zset = keys.collection(args, word, ZSET);
+      if (zset === null) return out.error(WRONG_TYPE_TEXT);
+      if (zset.cells.count === 0) continue;
+      out.array(2);
+      out.span(args.span(word));
+      const taking = { end: ENDS[options.side]!, most: options.count, isPaired: true };
+      return yield* popMany(zset, taking, keys, out);
+    }
+    out.nullArray();
+  };
+
+// biome-ignore format: a table
+export const POP_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
+  ['ZPOPMIN key [count]', -2, FREES, ONE_KEY, pop('MIN'),
+    'Removes and returns the members with the lowest scores', COUNTED_CELLS],
+  ['ZPOPMAX key [count]', -2, FREES, ONE_KEY, pop('MAX'),
+    'Removes and returns the members with the highest scores', COUNTED_CELLS],
+  ['ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]', -4, FREES, [0, 0, 0, 1], popFirstOf(1),
+    'Pops members from the first sorted set that has any', countOption(1)],
+]);

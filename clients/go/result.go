@@ -80,6 +80,8 @@ func resultOf(status Status, revision uint64, value []byte) Result {
 		return failed(notApplied("VALUE_TOO_LARGE", "the value would exceed 8 MiB; split it over several keys"))
 	case 27:
 		return failed(notApplied("NOT_A_FLOAT", "the value is not a number; set the key to one first"))
+	case 30:
+		return failed(notApplied("WRONG_TYPE", "the key holds a collection; use Call with the commands of its type"))
 	}
 	return failed(&Error{Code: "MALFORMED", Message: "a command has an unknown status", Outcome: ErrUnknownOutcome})
 }

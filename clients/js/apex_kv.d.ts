@@ -151,6 +151,7 @@ export interface CommandResult {
     | 'SKIPPED'
     | 'NOT_AN_INTEGER'
     | 'NOT_A_FLOAT'
+    | 'WRONG_TYPE'
     | 'OUT_OF_RANGE'
     | 'VALUE_TOO_LARGE';
   /** The transaction's if the command changed something, otherwise the key's. */
@@ -398,6 +399,7 @@ export type ErrorCode =
   | 'SESSION_EXPIRED'
   | 'NOT_AN_INTEGER'
   | 'NOT_A_FLOAT'
+  | 'WRONG_TYPE'
   | 'OUT_OF_RANGE'
   | 'KEY_TOO_LARGE'
   | 'VALUE_TOO_LARGE'

@@ -3,6 +3,7 @@ import { ACCESS_MUTANTS } from './access.ts';
 import { BUDGET_MUTANTS } from './budget.ts';
 import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
+import { COLLECTION_MUTANTS } from './collections.ts';
 import { ELECTION_MUTANTS } from './election.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
@@ -26,6 +27,7 @@ const BUGS: readonly Mutant[] = [
   ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
   ...SCRIPT_MUTANTS,
+  ...COLLECTION_MUTANTS,
   ...WAL_MUTANTS,
   ...SWIM_MUTANTS,
   ...REPAIR_MUTANTS,

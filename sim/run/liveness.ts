@@ -5,6 +5,7 @@ import { isJoint } from '../../src/core/members.ts';
 import { lastIndex } from '../../src/core/raft/log.ts';
 import { currentConfiguration } from '../../src/core/raft/state.ts';
 import { COMMANDS_LEVEL } from '../../src/core/settings.ts';
+import { hasGarbage } from '../../src/core/store/collections/garbage.ts';
 import { earliestDeadline } from '../../src/core/store/state.ts';
 import type { Configuration } from '../../src/core/types.ts';
 import { type Group, isLeading } from '../../src/node/group.ts';
@@ -20,11 +21,12 @@ import type { Cluster } from './cluster.ts';
 const DUE_SOON_MS = 5_000;
 
 /**
- * Whether a leader holds a key that has expired by its own clock, or soon will. After a clock step,
+ * Whether a leader holds garbage, or a key that has expired by its own clock or soon will. After a clock step,
  * log time may stall. Then only keys that have already expired count.
  */
 function isKeyDue(node: NodeState, group: Group): boolean {
   if (!isLeading(group)) return false;
+  if (hasGarbage(group.store) && node.space.level !== 'exhausted') return true;
   const stamp = stampOf(node, group);
   const soonMs = stamp > group.store.logTime ? DUE_SOON_MS : 0;
   return earliestDeadline(group.store) < stamp + soonMs;

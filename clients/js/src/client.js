@@ -24,6 +24,7 @@ const { decodeReplies, decodeReply, encodeWords } = require('./words.js');
 const ROW_ERRORS = {
   NOT_A_FLOAT: 'the value, or the amount to add, is not a decimal number',
   OUT_OF_RANGE: 'the sum would be infinite',
+  WRONG_TYPE: 'the key holds a collection; use call with the commands of its type',
 };
 
 /** @implements {Client} */

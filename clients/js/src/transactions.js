@@ -72,6 +72,7 @@ const ROW_STATUS = {
   17: 'OUT_OF_RANGE',
   24: 'VALUE_TOO_LARGE',
   27: 'NOT_A_FLOAT',
+  30: 'WRONG_TYPE',
 };
 
 /** @param {string} name @param {unknown} value @returns {bigint} */

@@ -26,6 +26,7 @@ _ROW_ERRORS = {
     17: ("OUT_OF_RANGE", "The result is out of range. Use a smaller number."),
     24: ("VALUE_TOO_LARGE", "The value would exceed 8 MiB. Split it over several keys."),
     27: ("NOT_A_FLOAT", "The value is not a number. Set the key to a number first."),
+    30: ("WRONG_TYPE", "The key holds a collection. Use call with the commands of its type."),
 }
 
 

@@ -73,6 +73,12 @@ impl Row {
                     "the value is not a number; set the key to one first",
                 );
             }
+            30 => {
+                return refused(
+                    "WRONG_TYPE",
+                    "the key holds a collection; use call with the commands of its type",
+                );
+            }
             _ => {
                 return Err(Error::UnknownOutcome(Failure::new(
                     "MALFORMED",

@@ -5,12 +5,15 @@
  * 1. An idle leader proposes as many as the expired keys need, a few at a time.
  * 2. Expired keys count towards the quota until they are removed. So near the quota, writes are
  *    preceded by enough entries to free what they may add.
+ * 3. Only an entry frees the pages of deleted collections. An idle leader proposes one at a time
+ *    until none is left.
  */
 import { type CommandView, newCommandView, readCommand } from '../../core/command.ts';
 import { ListReader } from '../../core/commands/list.ts';
 import { COMMAND, hasFlag } from '../../core/commands/row.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND } from '../../core/entry.ts';
 import { bytesBetween, lastIndex } from '../../core/raft/log.ts';
+import { hasGarbage } from '../../core/store/collections/garbage.ts';
 import { countExpired, expiringKeys } from '../../core/store/databases.ts';
 import { earliestDeadline, logicalBytes } from '../../core/store/state.ts';
 import { TX, TxReader } from '../../core/transaction.ts';
@@ -29,6 +32,7 @@ const ROOM_ENTRIES_MAX = 4096;
 const GROWTH_PER_BYTE_MAX = 5;
 
 export function tickExpiry(node: NodeState, group: Group): void {
+  if (isFreeingDue(node, group)) proposeEmpty(node, group, 1);
   if (!isExpiryDue(node, group)) return;
   const { config } = group.store;
   const most = IDLE_ENTRIES_MAX * config.expiredPerEntryMax;
@@ -103,6 +107,14 @@ function growthOfWords(entry: Uint8Array, { valueAt, valueBytes }: CommandView):
 const hasSpaceFor = (node: NodeState, bytes: number): boolean =>
   hasQueueSpace(node, bytes) && hasLogSpace(node, bytes) && hasDiskSpace(node, bytes);
 
+/** Rule 3. It waits for a snapshot that lags, which needs the freed pages' pre-images. */
+function isFreeingDue(node: NodeState, group: Group): boolean {
+  const { store } = group;
+  if (!mayExpire(group) || !hasGarbage(store)) return false;
+  const isLagging = 8 * (store.snapshot?.pendingBytes ?? 0) > store.config.preimageBytesMax;
+  return !isLagging && hasSpaceFor(node, ENTRY_HEADER_BYTES);
+}
+
 /** Whether a key is past its deadline and no entry in flight would remove it. */
 function isExpiryDue(node: NodeState, group: Group): boolean {
   if (!mayExpire(group)) return false;
@@ -133,6 +145,7 @@ function proposeEmpty(node: NodeState, group: Group, entries: number): void {
 /** Log time advances with the clock, so a span of log time converts directly to a delay. */
 export function expiryDeadline(node: NodeState, group: Group): number {
   if (!mayExpire(group)) return Number.POSITIVE_INFINITY;
+  if (isFreeingDue(node, group)) return node.now + 1;
   const due = earliestDeadline(group.store);
   if (!Number.isFinite(due)) return Number.POSITIVE_INFINITY;
   return Math.max(node.now + 1, node.now + due - stampOf(node, group) + 1);

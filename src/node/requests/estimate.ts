@@ -8,7 +8,7 @@ import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
-import { COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../../core/commands/row.ts';
+import { COMMAND, type Command, countedKeys, hasFlag, lastKey, someKey } from '../../core/commands/row.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
@@ -26,6 +26,13 @@ const SHORT_PATTERN_BYTES = 64;
 const WORD_WORK = 16 * WORK.STEP;
 /** For each byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
+
+const ON_COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'stream']);
+const ADDED_CELL_WORK = WORK.KEY;
+/** So many cells without large values cost about as much as their key. */
+const FEW_CELLS = 16;
+const CELLS_MAX = 2 ** 30;
+const WORK_MAX = 2 ** 28;
 
 export class Estimator {
   readonly #sizes = new ValueSizes();
@@ -104,8 +111,9 @@ export class Estimator {
     if (operation === TX.APPEND) sizes.noteAppend(node, key, valueBytes);
     else if (hasTarget(operation)) {
       const size = sizes.sizeOf(node, key);
+      const copied = operation === TX.COPY ? size + this.#copyWork(node, key) : 0;
       sizes.noteValue(node, this.#keyAt(step.valueAt, valueBytes), size);
-      return operation === TX.COPY ? size : 0;
+      return copied;
     } else sizes.noteValue(node, key, valueBytes);
     return 0;
   }
@@ -140,7 +148,37 @@ export class Estimator {
     return work + restWork(work, openWorkMax, list.commands);
   }
 
+  #copyWork(node: NodeState, key: KeyName): number {
+    if (!this.#sizes.hasTrees(node)) return 0;
+    const { count, bytes } = this.#sizes.cellsOf(node, key);
+    return Math.min(ADDED_CELL_WORK * count + bytes, WORK_MAX);
+  }
+
+  /** Each word may add or find a cell. The row says how much of the stored ones it visits. */
+  #cellsWork(node: NodeState, command: Command, args: Arguments): number {
+    const sizes = this.#sizes;
+    const { portion } = command;
+    let work = ADDED_CELL_WORK * (args.count - 1);
+    if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
+      sizes.noteAppend(node, this.#keyAt(args.at[1]!, args.bytes[1]!), args.spanBytes);
+    }
+    if (hasFlag(command, COMMAND.SHALLOW)) return work;
+    const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
+    if (!sizes.hasLarge(node) && (isFew || !sizes.hasTrees(node))) return work;
+    const perCell = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
+    someKey(command, args, ({ at, bytes }, word) => {
+      const size = sizes.cellsOf(node, this.#keyAt(at[word]!, bytes[word]!));
+      const count = Math.max(1, size.count);
+      work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
+      return work >= node.config.limits.openWorkMax;
+    });
+    return Math.min(work, WORK_MAX);
+  }
+
   #commandWork(node: NodeState, command: Command, args: Arguments): number {
+    if (ON_COLLECTIONS.has(command.group) || command.name.startsWith('sort')) {
+      return this.#cellsWork(node, command, args);
+    }
     const [first, , step] = command.keys;
     const counted = countedKeys(command, args) ?? 0;
     if (first === 0) return WORK.KEY * counted;
@@ -157,6 +195,7 @@ export class Estimator {
     if (hasFlag(command, COMMAND.RANGE) && args.count > 3) {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
+    if (command.name === 'copy') total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
     return WORK.KEY * (keys + counted - 1) + total + grown;
   }

@@ -7,6 +7,8 @@
  * 3. A large write that another node has just accepted is not known.
  */
 import { Wyhash } from '../../base/hash.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { peekCollection } from '../../core/store/collections/peek.ts';
 import { newRecordView, readRecord } from '../../core/store/record.ts';
 import { VALUE_BYTES_MAX } from '../../core/types.ts';
 import { findGroup, type NodeState } from '../state.ts';
@@ -44,13 +46,30 @@ export class ValueSizes {
     return false;
   }
 
+  /** False: no collection has left its key's record. */
+  hasTrees({ groups }: NodeState): boolean {
+    for (let at = 0; at < groups.length; at++) if (!groups[at]!.store.pages.isUnused) return true;
+    return false;
+  }
+
+  /** The cells of a collection and their bytes, with the large writes that it may still get. */
+  cellsOf(node: NodeState, key: KeyName): { readonly count: number; readonly bytes: number } {
+    const store = storeOf(node, key);
+    const stored = store && peekCollection(store, key.database, key);
+    const isCollection = stored != null && stored.type !== TYPE.STRING;
+    const bytes = (isCollection ? stored.bytes : 0) + this.#addedTo(node, key);
+    return { count: isCollection ? stored.count : 0, bytes };
+  }
+
   sizeOf(node: NodeState, key: KeyName): number {
     if (!this.hasLarge(node)) return 0;
-    const stored = this.#storedSize(node, key);
-    if (node.now >= this.#largeUntil) return stored;
+    return Math.min(this.#storedSize(node, key) + this.#addedTo(node, key), VALUE_BYTES_MAX);
+  }
+
+  #addedTo(node: NodeState, key: KeyName): number {
+    if (node.now >= this.#largeUntil) return 0;
     const hash = this.#hashOf(node, key);
-    const added = (this.#current.get(hash) ?? 0) + (this.#previous.get(hash) ?? 0);
-    return Math.min(stored + added, VALUE_BYTES_MAX);
+    return (this.#current.get(hash) ?? 0) + (this.#previous.get(hash) ?? 0);
   }
 
   /** A write may give the key a value of this size. */
@@ -84,8 +103,9 @@ export class ValueSizes {
     return this.#hash.low >>> 2;
   }
 
-  #storedSize(node: NodeState, { source, at, bytes, database }: KeyName): number {
-    const store = node.ring && findGroup(node, node.ring.ownerOf(source, at, at + bytes))?.store;
+  #storedSize(node: NodeState, key: KeyName): number {
+    const { source, at, bytes, database } = key;
+    const store = storeOf(node, key);
     if (!store || store.slab.largeRecords === 0) return 0;
     const { slab, tables } = store;
     const table = database === 0 ? tables[0] : tables.find((each) => each.database === database);
@@ -96,5 +116,8 @@ export class ValueSizes {
     return record.valueBytes;
   }
 }
+
+const storeOf = (node: NodeState, { source, at, bytes }: KeyName) =>
+  node.ring && findGroup(node, node.ring.ownerOf(source, at, at + bytes))?.store;
 
 const NO_BYTES = new Uint8Array(0);

@@ -5,10 +5,12 @@
  * 1. While clients are served, a snapshot advances in small slices, one in 4 ms.
  * 2. It also keeps pace with the log, so that it ends before the log throttles writers. That share
  *    grows with what the turn itself wrote.
- * 3. It runs at full speed if no client would notice, or if something waits for it: a member, a
+ * 3. A few bytes of log can change a whole page of a collection. So it also takes the pre-images that
+ *    wait.
+ * 4. It runs at full speed if no client would notice, or if something waits for it: a member, a
  *    short disk, or writers.
  */
-import { logicalBytes } from '../../core/store/state.ts';
+import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { loggedBytes, unthrottledBytes } from '../storage/log-limits.ts';
@@ -42,14 +44,15 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
   const leftBytes = unthrottledBytes(node);
   const isUrgent = pace.isUrgent || saving.isWanted || leftBytes === 0;
   const entryBytes = saving.newBytes - pace.entryBytes;
-  let bytes = config.snapshotSliceBytes + ENTRY_RATIO * grownBytes;
+  const waitingBytes = store.pages.isUnused ? 0 : (store.snapshot?.pendingBytes ?? 0);
+  let bytes = config.snapshotSliceBytes + ENTRY_RATIO * grownBytes + waitingBytes;
   /** The share of the log's growth that this slice makes up for. */
   let share = 1;
   if (!isUrgent && now - pace.busyAt < IDLE_MS) {
     // The whole content, not its rest: the ratio rises as the log fills, and the snapshot is
     // written after two thirds of the space. The last third is for verifying and confirming it.
-    const ratio = logicalBytes(store) / leftBytes;
-    const owedBytes = Math.max(Math.ceil(ratio * grownBytes), ENTRY_RATIO * entryBytes);
+    const ratio = storedBytes(store) / leftBytes;
+    const owedBytes = Math.max(Math.ceil(ratio * grownBytes), ENTRY_RATIO * entryBytes, waitingBytes);
     const smallBytes = Math.ceil(config.snapshotSliceBytes / SMALL_SLICES);
     pace.dueAt = pace.slicedAt + SLICE_EVERY_MS;
     if (now < pace.dueAt && owedBytes < smallBytes) return 0;

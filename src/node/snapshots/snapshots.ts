@@ -17,7 +17,7 @@ import { clearSnapshotsOut, type LoadEnd, type SnapshotsOut } from '../../core/s
 import { isSaving, type SnapshotsState, wantsBytes } from '../../core/snapshots/state.ts';
 import { snapshots } from '../../core/snapshots/step.ts';
 import type { StoreEvent, StoreState } from '../../core/store/state.ts';
-import { logicalBytes } from '../../core/store/state.ts';
+import { storedBytes } from '../../core/store/state.ts';
 import { store } from '../../core/store/step.ts';
 import type { Member, SnapshotMeta } from '../../core/types.ts';
 import { type Group, isLeading } from '../group.ts';
@@ -289,7 +289,7 @@ function isDue(node: NodeState, group: Group): boolean {
 
 /** A failed attempt fills the disk completely, and takes the log space that deletes need. */
 const hasSpaceAgain = ({ space, config }: NodeState, { store }: Group): boolean =>
-  space.freeBytes >= logicalBytes(store) + config.segmentBytes;
+  space.freeBytes >= storedBytes(store) + config.segmentBytes;
 
 const isWanted = ({ store, raft, saving }: Group): boolean =>
   saving.isWanted && store.appliedIndex > raft.snapshotIndex;

@@ -29,7 +29,7 @@ import { hasQuorum } from '../../core/raft/quorum.ts';
 import { currentConfiguration, type LeaderState } from '../../core/raft/state.ts';
 import { encodeShort, REPAIR_TYPE } from '../../core/repair/codec.ts';
 import { QUOTA_BYTES_MAX } from '../../core/settings.ts';
-import { logicalBytes } from '../../core/store/state.ts';
+import { logicalBytes, storedBytes } from '../../core/store/state.ts';
 import { isRead, type Member, OPERATION } from '../../core/types.ts';
 import { writableBytes } from '../../core/wal/segments.ts';
 import type { Group } from '../group.ts';
@@ -230,13 +230,15 @@ export function isRefusedForSpace(node: NodeState, group: Group, operation: numb
 }
 
 /**
- * Whether the state would outgrow its address space, under a quota that an earlier version allowed.
- * The leader checks this before proposing, because replicas of both versions must apply an entry
+ * Whether the state would outgrow its address space, under a quota that an earlier version allowed,
+ * or with collections whose pages are mostly empty. The leader checks this before proposing, because replicas of both versions must apply an entry
  * identically.
  */
 export function exceedsQuotaMax({ store }: Group, operation: number): boolean {
-  if ((store.settings?.quotaBytes ?? 0) <= QUOTA_BYTES_MAX || isRead(operation)) return false;
-  return logicalBytes(store) >= QUOTA_BYTES_MAX && !FREEING.has(operation);
+  const quotaBytes = store.settings?.quotaBytes ?? 0;
+  if (quotaBytes <= QUOTA_BYTES_MAX / 4 || isRead(operation)) return false;
+  const isOver = quotaBytes > QUOTA_BYTES_MAX && logicalBytes(store) >= QUOTA_BYTES_MAX;
+  return (isOver || storedBytes(store) >= 1.5 * QUOTA_BYTES_MAX) && !FREEING.has(operation);
 }
 
 function quorumHasSpace(

@@ -19,7 +19,7 @@
  */
 import { type Millis, millis } from '../../base/units.ts';
 import { isSaving } from '../../core/snapshots/state.ts';
-import { logicalBytes } from '../../core/store/state.ts';
+import { storedBytes } from '../../core/store/state.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { canShorten, fullBytes, isAboutToBeLong, isFreeing } from './log-limits.ts';
@@ -116,7 +116,7 @@ function progressOf({ groups }: NodeState): number {
     const { writtenBytes, queuedBytes, scan } = tempFile;
     // Queued bytes count, because a file is written in pieces that are large for a small store.
     const bytes = writtenBytes + queuedBytes;
-    const written = scan === null ? bytes / Math.max(bytes, logicalBytes(store)) : 1;
+    const written = scan === null ? bytes / Math.max(bytes, storedBytes(store)) : 1;
     const verified = scan === null ? 0 : scan.readBytes / bytes;
     least = Math.min(least, written * WRITE_SHARE + verified * (1 - WRITE_SHARE));
   }

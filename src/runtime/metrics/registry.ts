@@ -189,11 +189,21 @@ export class Metrics {
         'Entries proposed here that wait to be applied.',
         () => node.groups[0]?.proposals.waiting.length ?? 0,
       ],
+      [
+        'apex_raft_snapshot_index',
+        'The index of the newest finished snapshot.',
+        () => node.groups[0]?.raft.snapshotIndex ?? 0,
+      ],
       ['apex_store_keys', 'Keys in the store.', () => mapped(store(), clientKeys)],
       [
         'apex_store_bytes',
         'Bytes that count against the quota.',
         () => mapped(store(), logicalBytes),
+      ],
+      [
+        'apex_store_pages',
+        'Pages and long elements of large collections, including those that wait to be freed.',
+        () => mapped(store(), ({ pages }) => pages.count),
       ],
       ['apex_store_quota_bytes', 'The store quota.', quota],
       ['apex_client_connections', 'Open client connections.', () => node.connections.count],

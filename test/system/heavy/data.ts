@@ -1,6 +1,6 @@
 /** The keys and values that the heavy commands work on. */
 import type { Address } from '../../../src/client/address.ts';
-import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
+import { encodeCommands, type Word } from '../../../src/core/protocol/resp/client.ts';
 import { KEY_BYTES_MAX } from '../../../src/core/types.ts';
 import { repeated, succeed, type Words } from './exchange.ts';
 
@@ -24,6 +24,33 @@ export const flush = (address: Address): Promise<void> =>
 
 export async function store(address: Address, keys: Words, bytes: number): Promise<void> {
   for (const key of keys) await succeed(address, repeated(['SET', key, valueOfSize(bytes)], 1));
+}
+
+/** For each type, by the group of its commands: those that add these elements with this value. */
+const ADDING: Readonly<Record<string, (key: Word, names: string[], value: Word) => Words[]>> = {
+  hash: (key, names, value) => [['HSET', key, ...names.flatMap((name) => [name, value])]],
+  list: (key, names, value) => [['LPUSH', key, ...names.map(() => value)]],
+  set: (key, names) => [['SADD', key, ...names]],
+  'sorted-set': (key, names) => [['ZADD', key, ...names.flatMap((name) => ['1', name])]],
+  stream: (key, names, value) => names.map((name) => ['XADD', key, '*', name, value]),
+};
+const BYTES_PER_ELEMENT = 64;
+
+export const isOnCollections = (group: string): boolean => group in ADDING;
+
+export function storeElements(address: Address, group: string, key: Word, count: number) {
+  return forShortKeys(address, count, (names) => ADDING[group]!(key, names, 'v'));
+}
+
+/** Gives the keys values for this group of commands: many small elements, and one large value. */
+export async function storeFor(group: string, address: Address, keys: Words, bytes: number) {
+  if (!isOnCollections(group)) return await store(address, keys, bytes);
+  for (const key of keys) {
+    await succeed(address, repeated(['DEL', key], 1));
+    await storeElements(address, group, key, Math.floor(bytes / BYTES_PER_ELEMENT));
+    const large = valueOfSize(Math.ceil(bytes / 2));
+    await succeed(address, [encodeCommands(ADDING[group]!(key, ['1'], large))]);
+  }
 }
 
 export function storeLongKeys(address: Address): Promise<void> {

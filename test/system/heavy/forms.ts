@@ -23,6 +23,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   protover: ['3'],
   setting: ['hash-max-listpack-entries'],
   start: ['0'],
+  stop: ['-1'],
   type: ['i64', 'normal', 'string'],
   username: ['default'],
 };
@@ -79,7 +80,8 @@ function formsWithoutToken({ type, name, parts }: Argument): Form[] {
   }
 }
 
-export function formsOf({ name, syntax, arity, keys }: Command<unknown>): Form[] {
+export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>): Form[] {
+  const isKeyCount = (at: number): boolean => at === keys[3] && group !== 'scripting';
   const [first, last, step] = keys;
   const isKey = (at: number, length: number): boolean =>
     first > 0 &&
@@ -93,7 +95,9 @@ export function formsOf({ name, syntax, arity, keys }: Command<unknown>): Form[]
       form.map((slot, at) =>
         slot.kind === 'key' || isKey(at, form.length)
           ? { ...slot, kind: 'key', word: `key:${at}` }
-          : slot,
+          : isKeyCount(at)
+            ? fixed('1')
+            : slot,
       ),
     );
 }

@@ -4,9 +4,10 @@
  *   commands     every row of the table, with its largest inputs and in long pipelines
  *   neighbour    measures a second client's longest wait beside heavy input, and beside `kv bench`
  *   fan-out      publishes to 10,000 subscribers, the largest messages, and past many or slow patterns
+ *   huge         collections of ten million elements: linear commands, a snapshot under writes, DEL
  *   appends      measures the nodes' CPU time for N and for 10 N APPENDs to one key
  *
- *   --only A,B   commands such as `mset`, `config|get` or `native`; or cases of neighbour or fan-out
+ *   --only A,B   commands such as `mset`, `config|get` or `native`; or cases of another test
  *   --short      commands: a share of the rows, in shorter pipelines, and only at the leader
  *   --seed N     chooses that share. Default: the number of the day
  *   --rounds N   of a measurement. Default: 5
@@ -22,6 +23,7 @@ import { CheckFailed, demand } from '../harness/verdict.ts';
 import { runAppends } from './appends.ts';
 import { runCommands } from './commands.ts';
 import { runFanOut } from './fan-out.ts';
+import { runHuge } from './huge.ts';
 import { runNeighbour } from './neighbour.ts';
 import { readOptions } from './options.ts';
 
@@ -29,6 +31,7 @@ const TESTS = new Map([
   ['commands', runCommands],
   ['neighbour', runNeighbour],
   ['fan-out', runFanOut],
+  ['huge', runHuge],
   ['appends', runAppends],
 ]);
 

@@ -14,7 +14,8 @@ import {
   scaled,
   shortKey,
   slowPattern,
-  store,
+  isOnCollections,
+  storeFor,
   storeLongKeys,
   storeShortKeys,
   valueOfSize,
@@ -62,7 +63,7 @@ export class RowTrial {
     const valid: Form[] = [];
     let complaint = 'no form has its arity';
     for (const form of formsOf(this.#row)) {
-      await store(this.#target.address, keysOf(form), 1);
+      await storeFor(this.#row.group, this.#target.address, keysOf(form), 1);
       const { error, lost } = await exchange(this.#target.address, repeated(wordsOf(form), 1));
       if (lost !== null && this.#isLocal) this.#closing.add(form);
       if (error === null || !INVALID.test(error)) valid.push(form);
@@ -144,6 +145,10 @@ export class RowTrial {
       slot.kind === 'key' ? shortKey(time) : slot.word;
     await this.#prepare(form, this.#valueBytes);
     await this.#sendLongest(form, 'the same words', ({ word }) => word);
+    if (isOnCollections(this.#row.group)) {
+      const other = (slot: Slot, time: number) => (slot.kind === 'open' ? `${time}` : slot.word);
+      await this.#sendLongest(form, 'other words', other);
+    }
     if (!form.some(({ kind, repeats }) => kind === 'key' && repeats)) return;
     await this.#prepare(form, null);
     const times = await this.#sendLongest(form, 'missing keys', distinct);
@@ -183,7 +188,7 @@ export class RowTrial {
     const { address } = this.#target;
     await this.#target.watch(`${textOf(form)}: storing its keys`, async () => {
       await flush(address);
-      if (bytes !== null) await store(address, keysOf(form), bytes);
+      if (bytes !== null) await storeFor(this.#row.group, address, keysOf(form), bytes);
       if (!hasFlag(this.#row, COMMAND.SPANS_KEYS)) return;
       await storeLongKeys(address);
       await storeShortKeys(address, scaled(LISTED_KEYS, this.#sizes.scale));

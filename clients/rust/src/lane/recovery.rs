@@ -28,7 +28,8 @@ const CODES_OF_OTHER_NODES: [&str; 11] = [
 ];
 
 /// Every attempt gets these answers, so they also settle a write that is in doubt.
-const CODES_OF_EVERY_ATTEMPT: [&str; 11] = [
+const CODES_OF_EVERY_ATTEMPT: [&str; 12] = [
+    "WRONG_TYPE",
     "SCRIPT_WORK_LIMIT",
     "SCRIPT_MEMORY_LIMIT",
     "NOT_AN_INTEGER",

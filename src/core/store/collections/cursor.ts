@@ -36,7 +36,7 @@ export interface Workspace {
 
 /** The work of finding a place in one page. */
 const PAGE_WORK = WORK.KEY / 2;
-const SEARCH_VISITS = 4;
+const SEARCH_VISITS = 8;
 const NONE = EMPTY.source;
 
 export class Part implements Span {

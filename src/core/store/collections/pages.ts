@@ -76,8 +76,14 @@ export class Pages {
 
   /** No tree has ever left its record. */
   get isUnused(): boolean {
-    const last = this.#state.tables.at(-1)!;
-    return last.database !== PAGES || last.keys === 0;
+    return this.count === 0;
+  }
+
+  /** Pages and blobs. */
+  get count(): number {
+    const { tables } = this.#state;
+    const last = tables[tables.length - 1]!;
+    return last.database === PAGES ? last.keys : 0;
   }
 
   /** The records that this entry has added. */

@@ -1,0 +1,68 @@
+/** The commands of collections.ts and collection-sizes.ts. Add a line to measure another. */
+
+/** valkey-benchmark replaces it by a random number of twelve digits. */
+const RANDOM = '__rand_int__';
+
+export interface Load {
+  readonly words: readonly string[];
+  /** Runs as often before each round, and is not measured. */
+  readonly before?: readonly string[];
+}
+
+const HSET = ['HSET', 'hash', `element:${RANDOM}`, 'xxx'];
+const LPUSH = ['LPUSH', 'list', 'xxx'];
+
+/** As valkey-benchmark's own tests: each has one key. */
+export const LOADS: readonly Load[] = [
+  { words: HSET },
+  { words: ['HGET', 'hash', `element:${RANDOM}`], before: HSET },
+  { words: LPUSH },
+  { words: ['RPOP', 'list'], before: LPUSH },
+  { words: ['SADD', 'set', `element:${RANDOM}`] },
+];
+
+export interface Elements {
+  /** The commands that add the elements [from, to) to the key `k`. */
+  adding(from: number, to: number): string[][];
+  /** Commands at the place of element `n`, which leave the number of elements as it is. */
+  readonly points: readonly {
+    readonly name: string;
+    readonly isRead?: boolean;
+    commands(n: number): string[][];
+  }[];
+}
+
+/** Sixteen bytes. */
+export const nameOf = (n: number): string => `element:${`${n}`.padStart(8, '0')}`;
+const VALUE = 'v'.repeat(16);
+
+const adding =
+  (name: string, wordsOf: (n: number) => string[]): Elements['adding'] =>
+  (from, to) => [[name, 'k', ...Array.from({ length: to - from }, (_, n) => wordsOf(from + n)).flat()]];
+
+// biome-ignore format: a table
+export const ELEMENTS: Readonly<Record<string, Elements>> = {
+  hash: {
+    adding: adding('HSET', (n) => [nameOf(n), VALUE]),
+    points: [
+      { name: 'HGET', isRead: true, commands: (n) => [['HGET', 'k', nameOf(n)]] },
+      { name: 'HSET', commands: (n) => [['HSET', 'k', nameOf(n), VALUE]] },
+      { name: 'HDEL, HSET', commands: (n) => [['HDEL', 'k', nameOf(n)], ['HSET', 'k', nameOf(n), VALUE]] },
+    ],
+  },
+  list: {
+    adding: adding('RPUSH', (n) => [nameOf(n)]),
+    points: [
+      { name: 'LINDEX', isRead: true, commands: (n) => [['LINDEX', 'k', `${n}`]] },
+      { name: 'LSET', commands: (n) => [['LSET', 'k', `${n}`, VALUE]] },
+      { name: 'LPUSH, RPOP', commands: () => [['LPUSH', 'k', VALUE], ['RPOP', 'k']] },
+    ],
+  },
+  set: {
+    adding: adding('SADD', (n) => [nameOf(n)]),
+    points: [
+      { name: 'SISMEMBER', isRead: true, commands: (n) => [['SISMEMBER', 'k', nameOf(n)]] },
+      { name: 'SREM, SADD', commands: (n) => [['SREM', 'k', nameOf(n)], ['SADD', 'k', nameOf(n)]] },
+    ],
+  },
+};

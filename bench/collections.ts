@@ -1,0 +1,105 @@
+/**
+ * node bench/collections.ts [--rounds N] [--ops N] [--only HSET,HGET] [--server PROGRAM]: commands on
+ * collections, against a valkey-server that syncs every write.
+ *
+ * One node and the other server get the same load in turns: 50 connections with 16 requests each,
+ * from the valkey-benchmark beside that program. Figures are medians over the rounds. CPU time is
+ * that of the whole server process. It exits with 1 if a rate is below 0.7 of the other's.
+ */
+import { execFile } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs, promisify } from 'node:util';
+import { RespConnection } from '../src/client/resp-connection.ts';
+import { textOf } from '../src/core/protocol/resp/client.ts';
+import { ELEMENTS, LOADS, type Load } from './collection-loads.ts';
+import { type LocalContestant, NO_NATIVE_LOAD, nativeLoad } from './compare/contestant.ts';
+import { startNodes } from './compare/nodes.ts';
+import { TICKS_PER_SECOND } from './compare/processes.ts';
+import { redisMissing, startRedis } from './compare/redis.ts';
+import { HOST } from './ports.ts';
+import { median, tableOf } from './table.ts';
+
+const RATIO_MIN = 0.7;
+const RANDOM_MAX = '100000';
+const MEASURED_ELEMENTS = 1_000_000;
+
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '7' },
+    ops: { type: 'string', default: '300000' },
+    only: { type: 'string' },
+    server: { type: 'string', default: 'valkey-server' },
+  },
+});
+const addon = nativeLoad();
+const missing = addon === null ? NO_NATIVE_LOAD : redisMissing(values.server);
+if (missing !== null) {
+  console.error(missing);
+  process.exit(1);
+}
+
+/** Returns the requests per second. The program fails on an error reply. */
+async function send(server: LocalContestant, words: readonly string[]): Promise<number> {
+  const { port } = await server.target();
+  const shape = ['-c', '50', '-P', '16', '-n', values.ops, '-r', RANDOM_MAX, '--csv'];
+  const program = values.server.replace(/-server$/, '-benchmark');
+  const { stdout } = await promisify(execFile)(program, ['-h', HOST, '-p', `${port}`, ...shape, ...words]);
+  return Number(stdout.trim().split('\n').at(-1)!.split('","')[1]);
+}
+
+async function measure(server: LocalContestant, { words, before }: Load) {
+  if (before !== undefined) await send(server, before);
+  const ticks = server.cpuTicks();
+  const rate = await send(server, words);
+  return { rate, micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / Number(values.ops) };
+}
+
+async function compare(load: Load, [ours, theirs]: readonly LocalContestant[]): Promise<string[]> {
+  const rounds = [];
+  // Round 0 lets V8 compile.
+  for (let round = 0; round <= Number(values.rounds); round++) {
+    const first = round % 2 === 0 ? await measure(theirs!, load) : null;
+    const own = await measure(ours!, load);
+    const other = first ?? (await measure(theirs!, load));
+    if (round > 0) rounds.push([own.rate, other.rate, own.rate / other.rate, own.micros, other.micros]);
+  }
+  const figures = rounds[0]!.map((_, column) => median(rounds.map((round) => round[column]!)));
+  if (figures[2]! < RATIO_MIN) process.exitCode = 1;
+  return [load.words[0]!, ...figures.map((figure, column) => figure.toFixed(column < 2 ? 0 : 2))];
+}
+
+/** The other server's bytes for each element. collection-sizes.ts has ours. */
+async function memoryRows(server: LocalContestant): Promise<string[][]> {
+  const connection = new RespConnection({ host: HOST, port: (await server.target()).port }, { timeoutMs: 60_000 });
+  const rows = [['', 'bytes for each element in the other server']];
+  for (const [type, { adding }] of Object.entries(ELEMENTS)) {
+    await connection.call('DEL', 'k');
+    for (let from = 0; from < MEASURED_ELEMENTS; from += 10_000) {
+      await connection.pipeline(adding(from, from + 10_000));
+    }
+    const bytes = Number(textOf(await connection.call('MEMORY', 'USAGE', 'k', 'SAMPLES', '0')));
+    rows.push([type, (bytes / MEASURED_ELEMENTS).toFixed(1)]);
+  }
+  connection.close();
+  return rows;
+}
+
+const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));
+const servers: LocalContestant[] = [];
+try {
+  servers.push(await startNodes('single', 1, addon!, folder));
+  servers.push(await startRedis(addon!, folder, values.server));
+  const rows = [
+    ['', 'per second, one node', 'the other server', `ratio (limit ${RATIO_MIN})`, 'CPU µs', 'the other'],
+  ];
+  for (const load of LOADS) {
+    if (values.only?.split(',').includes(load.words[0]!) !== false) rows.push(await compare(load, servers));
+  }
+  console.log(tableOf(rows));
+  if (values.only === undefined) console.log(tableOf(await memoryRows(servers[1]!)));
+} finally {
+  for (const server of servers) await server.stop();
+  await rm(folder, { recursive: true });
+}

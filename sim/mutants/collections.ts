@@ -1,0 +1,46 @@
+/** Bugs of collections. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'TREE1',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'a request that is refused keeps its changes to the pages that it found',
+    edits: [
+      {
+        file: 'src/core/store/collections/pages.ts',
+        find: 'this.#undo.undo();',
+        replace: 'this.#undo.clear();',
+      },
+    ],
+  },
+  {
+    id: 'TREE2',
+    tier: 2,
+    violates: ['SMS'],
+    note: 'a page changes while a snapshot runs, and the snapshot gets no pre-image',
+    edits: [
+      {
+        file: 'src/core/store/collections/pages.ts',
+        find: 'saveLocated(this.#state, table);\n    table.beginRewrite();',
+        replace: 'table.beginRewrite();',
+      },
+    ],
+  },
+  {
+    id: 'TREE3',
+    tier: 1,
+    violates: ['SMS', 'LIN'],
+    note: 'a leaf that splits gives its parent the separator of its own first cell',
+    edits: [
+      {
+        file: 'src/core/store/collections/reshape.ts',
+        find: 'putSeparator(tree, cut, isLeaf);',
+        replace: 'putSeparator(tree, 0, isLeaf);',
+      },
+    ],
+  },
+];
+
+export const COLLECTION_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

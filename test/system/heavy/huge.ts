@@ -1,0 +1,97 @@
+/**
+ * Collections of ten million elements. Commands that run through one, a snapshot under random
+ * writes, and deleting it must not cost the leader its place.
+ */
+import { encodeCommands } from '../../../src/core/protocol/resp/client.ts';
+import { type Cluster, until } from '../harness/cluster.ts';
+import { demand } from '../harness/verdict.ts';
+import { flush, scaled, shortKey, storeElements } from './data.ts';
+import { exchange, repeated, SILENCE_MS_MAX, succeed, type Words } from './exchange.ts';
+import type { Options } from './options.ts';
+import { Target } from './target.ts';
+
+const ELEMENTS = 10_000_000;
+const WRITES_PER_BATCH = 2_000;
+/** Large values in a few keys make the log long, so that a snapshot is due. */
+const FILLER = new Uint8Array(64 * 1024);
+const FILLERS_PER_BATCH = 16;
+const KEY = 'huge';
+
+interface Case {
+  /** Each visits all elements, or ends at the limit of a request. */
+  readonly linear: readonly Words[];
+  write(n: number): Words;
+  readonly ending: Words;
+}
+
+const COPY = ['COPY', KEY, 'copy'];
+
+const CASES: Readonly<Record<string, Case>> = {
+  hash: {
+    linear: [['HGETALL', KEY], ['HRANDFIELD', KEY, '900000'], COPY],
+    write: (n) => ['HSET', KEY, shortKey(n), 'w'],
+    ending: ['DEL', KEY],
+  },
+  list: {
+    linear: [['LPOS', KEY, 'none'], ['LREM', KEY, '-1', 'none'], ['LREM', KEY, '900000', 'v'], COPY],
+    write: (n) => ['LSET', KEY, `${n >>> 1}`, 'w'],
+    ending: ['LTRIM', KEY, '5', '200'],
+  },
+  set: {
+    linear: [['SUNION', KEY], ['SUNIONSTORE', 'copy', KEY], ['SINTERCARD', '1', KEY]],
+    write: (n) => ['SADD', KEY, `+${n}`],
+    ending: ['PEXPIRE', KEY, '1'],
+  },
+};
+
+async function metric(cluster: Cluster, id: number, name: string): Promise<number> {
+  const line = new RegExp(`^${name}\\S* (\\S+)$`, 'm').exec((await cluster.get(id, '/metrics')) ?? '');
+  return Number(line?.[1]);
+}
+
+/** Returns the number of writes. */
+async function writeUntilSnapshot(cluster: Cluster, target: Target, { write }: Case, count: number) {
+  const leader = await cluster.untilLeader();
+  const begin = (await cluster.health(leader))!.groups[0]!.appliedIndex;
+  const since = performance.now();
+  let writes = 0;
+  while (!((await metric(cluster, leader, 'apex_raft_snapshot_index')) > begin)) {
+    demand(performance.now() - since < 5 * SILENCE_MS_MAX, 'no snapshot has finished');
+    const batch = Array.from({ length: WRITES_PER_BATCH }, () => write((++writes * 7_919_993) % count));
+    const fillers = repeated(['SET', 'filler', FILLER], FILLERS_PER_BATCH);
+    await succeed(target.address, [encodeCommands(batch), ...fillers]);
+  }
+  return writes;
+}
+
+async function runCase(cluster: Cluster, group: string, count: number): Promise<void> {
+  const target = await Target.find(cluster, 'leader');
+  const { address } = target;
+  const own = CASES[group]!;
+  await flush(address);
+  await target.watch(`${count} elements`, () => storeElements(address, group, KEY, count));
+  const writes = await target.watch('a snapshot', () => writeUntilSnapshot(cluster, target, own, count));
+  for (const words of own.linear) {
+    const { error, lost } = await target.watch(words.join(' '), () => exchange(address, repeated(words, 1)));
+    demand(lost === null && (error?.includes('TRANSACTION_TOO_LARGE') ?? true), `${lost ?? error}`);
+    await succeed(address, repeated(['DEL', 'copy'], 1));
+  }
+  await target.watch(own.ending.join(' '), () => succeed(address, repeated(own.ending, 1)));
+  await target.watch('freeing its pages, with no client', () =>
+    until('the pages are free', SILENCE_MS_MAX, async () => {
+      const pages = await Promise.all(cluster.ids.map((id) => metric(cluster, id, 'apex_store_pages')));
+      return pages.every((left) => left < 20);
+    }),
+  );
+  await target.settle();
+  console.log(`ok      ${group}, with ${writes} writes until the snapshot`);
+  for (const { what, ms } of target.timings) console.log(`${(ms / 1000).toFixed(2).padStart(12)} s  ${what}`);
+}
+
+export async function runHuge(cluster: Cluster, { scale, only }: Options): Promise<boolean> {
+  for (const group of only.length > 0 ? only : Object.keys(CASES)) {
+    demand(group in CASES, `--only: there is no case ${group}`);
+    await runCase(cluster, group, scaled(ELEMENTS, scale));
+  }
+  return true;
+}

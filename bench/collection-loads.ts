@@ -9,10 +9,10 @@ export interface Load {
   readonly before?: readonly string[];
 }
 
-const HSET = ['HSET', 'hash', `element:${RANDOM}`, 'xxx'];
+const HSET = ['HSET', 'hash', `element:${RANDOM}`, RANDOM];
 const LPUSH = ['LPUSH', 'list', 'xxx'];
 
-/** As valkey-benchmark's own tests: each has one key. */
+/** As valkey-benchmark's own tests, each has one key. Here HSET also changes the value. */
 export const LOADS: readonly Load[] = [
   { words: HSET },
   { words: ['HGET', 'hash', `element:${RANDOM}`], before: HSET },
@@ -35,10 +35,14 @@ export interface Elements {
 /** Sixteen bytes. */
 export const nameOf = (n: number): string => `element:${`${n}`.padStart(8, '0')}`;
 const VALUE = 'v'.repeat(16);
+/** Makes each new value differ from the old one. */
+let changes = 0;
 
 const adding =
   (name: string, wordsOf: (n: number) => string[]): Elements['adding'] =>
-  (from, to) => [[name, 'k', ...Array.from({ length: to - from }, (_, n) => wordsOf(from + n)).flat()]];
+  (from, to) => [
+    [name, 'k', ...Array.from({ length: to - from }, (_, n) => wordsOf(from + n)).flat()],
+  ];
 
 // biome-ignore format: a table
 export const ELEMENTS: Readonly<Record<string, Elements>> = {
@@ -46,7 +50,7 @@ export const ELEMENTS: Readonly<Record<string, Elements>> = {
     adding: adding('HSET', (n) => [nameOf(n), VALUE]),
     points: [
       { name: 'HGET', isRead: true, commands: (n) => [['HGET', 'k', nameOf(n)]] },
-      { name: 'HSET', commands: (n) => [['HSET', 'k', nameOf(n), VALUE]] },
+      { name: 'HSET', commands: (n) => [['HSET', 'k', nameOf(n), nameOf(++changes)]] },
       { name: 'HDEL, HSET', commands: (n) => [['HDEL', 'k', nameOf(n)], ['HSET', 'k', nameOf(n), VALUE]] },
     ],
   },
@@ -54,7 +58,7 @@ export const ELEMENTS: Readonly<Record<string, Elements>> = {
     adding: adding('RPUSH', (n) => [nameOf(n)]),
     points: [
       { name: 'LINDEX', isRead: true, commands: (n) => [['LINDEX', 'k', `${n}`]] },
-      { name: 'LSET', commands: (n) => [['LSET', 'k', `${n}`, VALUE]] },
+      { name: 'LSET', commands: (n) => [['LSET', 'k', `${n}`, nameOf(++changes)]] },
       { name: 'LPUSH, RPOP', commands: () => [['LPUSH', 'k', VALUE], ['RPOP', 'k']] },
     ],
   },

@@ -6,6 +6,7 @@
  * turns. It exits with 1 if a command costs over 5 times as much, or the heap grows by 20 MB.
  */
 import { parseArgs } from 'node:util';
+import { accelerateCrc32c } from '../src/base/crc32c.ts';
 import { newPrng, nextBelow } from '../src/base/prng.ts';
 import { encodeCommandList } from '../src/core/commands/list.ts';
 import { QUOTA_BYTES_MAX } from '../src/core/settings.ts';
@@ -13,9 +14,8 @@ import { commandsEntry, Replica, readBatch } from '../src/core/store/fixture.ts'
 import { storeFootprint } from '../src/core/store/footprint.ts';
 import { timesAt } from '../src/core/store/state.ts';
 import { OPERATION, STATUS } from '../src/core/types.ts';
+import { ELEMENTS, type Elements } from './collection-loads.ts';
 import { nativeLoad } from './compare/contestant.ts';
-import { accelerateCrc32c } from '../src/base/crc32c.ts';
-import { type Elements, ELEMENTS } from './collection-loads.ts';
 import { median, tableOf } from './table.ts';
 
 const FEW = 1_000;
@@ -44,7 +44,11 @@ function run(replica: Replica, commands: readonly string[][], isRead = false): n
   const all = commands.map((words) => ({ operation, value: encodeCommandList([{ words }]) }));
   const event = isRead
     ? ({ kind: 'read', batch: readBatch(all), times: timesAt(0) } as const)
-    : ({ kind: 'apply', entry: commandsEntry(replica.state.appliedIndex + 1, 0, all), reads: null } as const);
+    : ({
+        kind: 'apply',
+        entry: commandsEntry(replica.state.appliedIndex + 1, 0, all),
+        reads: null,
+      } as const);
   const before = process.threadCpuUsage();
   const { reads, writes } = replica.step(event);
   const { user, system } = process.threadCpuUsage(before);
@@ -55,13 +59,19 @@ function run(replica: Replica, commands: readonly string[][], isRead = false): n
 }
 
 function filled({ adding }: Elements, count: number): Replica {
-  const replica = Replica.formed({ quotaBytes: QUOTA_BYTES_MAX }, { regionBytes: 64 * 1024 * 1024 });
-  for (let from = 0; from < count; from += 50_000) run(replica, adding(from, Math.min(count, from + 50_000)));
+  const replica = Replica.formed(
+    { quotaBytes: QUOTA_BYTES_MAX },
+    { regionBytes: 64 * 1024 * 1024 },
+  );
+  for (let from = 0; from < count; from += 50_000)
+    run(replica, adding(from, Math.min(count, from + 50_000)));
   return replica;
 }
 
 const rows = [['', `CPU µs at ${FEW}`, `at ${values.elements}`, `ratio (limit ${RATIO_MAX})`]];
-const memory = [['', 'bytes for each element', `growth of the heap in MB (limit ${HEAP_BYTES_MAX / 1e6})`]];
+const memory = [
+  ['', 'bytes for each element', `growth of the heap in MB (limit ${HEAP_BYTES_MAX / 1e6})`],
+];
 for (const [type, elements] of Object.entries(ELEMENTS)) {
   if (values.only?.split(',').includes(type) === false) continue;
   const count = Number(values.elements);
@@ -82,9 +92,16 @@ for (const [type, elements] of Object.entries(ELEMENTS)) {
       }
       return micros / ENTRIES_PER_ROUND;
     };
-    const rounds = Array.from({ length: ROUNDS }, () => [round(small, FEW), round(large, count)] as const);
+    const rounds = Array.from(
+      { length: ROUNDS },
+      () => [round(small, FEW), round(large, count)] as const,
+    );
     const ratio = median(rounds.map(([few, many]) => many / few));
-    const figures = [median(rounds.map(([few]) => few)), median(rounds.map(([, many]) => many)), ratio];
+    const figures = [
+      median(rounds.map(([few]) => few)),
+      median(rounds.map(([, many]) => many)),
+      ratio,
+    ];
     rows.push([name, ...figures.map((figure) => figure.toFixed(2))]);
     if (ratio > RATIO_MAX) process.exitCode = 1;
   }

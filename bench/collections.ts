@@ -45,7 +45,14 @@ async function send(server: LocalContestant, words: readonly string[]): Promise<
   const { port } = await server.target();
   const shape = ['-c', '50', '-P', '16', '-n', values.ops, '-r', RANDOM_MAX, '--csv'];
   const program = values.server.replace(/-server$/, '-benchmark');
-  const { stdout } = await promisify(execFile)(program, ['-h', HOST, '-p', `${port}`, ...shape, ...words]);
+  const { stdout } = await promisify(execFile)(program, [
+    '-h',
+    HOST,
+    '-p',
+    `${port}`,
+    ...shape,
+    ...words,
+  ]);
   return Number(stdout.trim().split('\n').at(-1)!.split('","')[1]);
 }
 
@@ -53,17 +60,21 @@ async function measure(server: LocalContestant, { words, before }: Load) {
   if (before !== undefined) await send(server, before);
   const ticks = server.cpuTicks();
   const rate = await send(server, words);
-  return { rate, micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / Number(values.ops) };
+  return {
+    rate,
+    micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / Number(values.ops),
+  };
 }
 
 async function compare(load: Load, [ours, theirs]: readonly LocalContestant[]): Promise<string[]> {
-  const rounds = [];
+  const rounds: number[][] = [];
   // Round 0 lets V8 compile.
   for (let round = 0; round <= Number(values.rounds); round++) {
     const first = round % 2 === 0 ? await measure(theirs!, load) : null;
     const own = await measure(ours!, load);
     const other = first ?? (await measure(theirs!, load));
-    if (round > 0) rounds.push([own.rate, other.rate, own.rate / other.rate, own.micros, other.micros]);
+    if (round > 0)
+      rounds.push([own.rate, other.rate, own.rate / other.rate, own.micros, other.micros]);
   }
   const figures = rounds[0]!.map((_, column) => median(rounds.map((round) => round[column]!)));
   if (figures[2]! < RATIO_MIN) process.exitCode = 1;
@@ -72,7 +83,10 @@ async function compare(load: Load, [ours, theirs]: readonly LocalContestant[]): 
 
 /** The other server's bytes for each element. collection-sizes.ts has ours. */
 async function memoryRows(server: LocalContestant): Promise<string[][]> {
-  const connection = new RespConnection({ host: HOST, port: (await server.target()).port }, { timeoutMs: 60_000 });
+  const connection = new RespConnection(
+    { host: HOST, port: (await server.target()).port },
+    { timeoutMs: 60_000 },
+  );
   const rows = [['', 'bytes for each element in the other server']];
   for (const [type, { adding }] of Object.entries(ELEMENTS)) {
     await connection.call('DEL', 'k');
@@ -92,10 +106,18 @@ try {
   servers.push(await startNodes('single', 1, addon!, folder));
   servers.push(await startRedis(addon!, folder, values.server));
   const rows = [
-    ['', 'per second, one node', 'the other server', `ratio (limit ${RATIO_MIN})`, 'CPU µs', 'the other'],
+    [
+      '',
+      'per second, one node',
+      'the other server',
+      `ratio (limit ${RATIO_MIN})`,
+      'CPU µs',
+      'the other',
+    ],
   ];
   for (const load of LOADS) {
-    if (values.only?.split(',').includes(load.words[0]!) !== false) rows.push(await compare(load, servers));
+    if (values.only?.split(',').includes(load.words[0]!) !== false)
+      rows.push(await compare(load, servers));
   }
   console.log(tableOf(rows));
   if (values.only === undefined) console.log(tableOf(await memoryRows(servers[1]!)));

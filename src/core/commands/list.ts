@@ -153,6 +153,9 @@ export class ListReader {
   flags = 0;
   #at = 0;
   #end = 0;
+  /** The last command that was validated, and the one that `args` holds after `restart`. */
+  #validated: Command | null = null;
+  #only: Command | null = null;
   readonly #decoder = new RightsDecoder();
 
   /** The payload has at least LIST_HEAD_BYTES. */
@@ -163,6 +166,7 @@ export class ListReader {
     this.rightsBytes = Math.min(getU32BE(bytes, at + 8), end - at);
     this.#at = at + LIST_HEAD_BYTES + this.rightsBytes;
     this.#end = end;
+    this.#only = null;
   }
 
   /** Drops the references to the payload. */
@@ -217,8 +221,16 @@ export class ListReader {
     for (let left = this.conditions; left > 0; left--) this.nextCondition();
   }
 
+  /** Starts again after `validate`. A lone command is not parsed twice. */
+  restart(at: number, end: number): void {
+    const only = this.conditions === 0 && this.commands === 1 ? this.#validated : null;
+    this.begin(this.bytes, at, end);
+    this.#only = only;
+  }
+
   /** The row of the next command of a valid payload. */
   next(): Command {
+    if (this.#only !== null) return this.#only;
     this.nextCommand();
     return storeCommand(this.args)!;
   }
@@ -246,6 +258,7 @@ export class ListReader {
         if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
       }
       this.flags |= command.flags;
+      this.#validated = command;
     }
     return this.#at === end ? null : 'MALFORMED';
   }

@@ -55,4 +55,4 @@ export function storeCommand(args: Arguments): Command | null {
 const isLong = (args: Arguments, word: number): boolean => args.bytes[word]! > KEY_BYTES_MAX;
 
 export const hasLongKey = (command: Command<unknown>, args: Arguments): boolean =>
-  someKey(command, args, isLong);
+  args.spanBytes > KEY_BYTES_MAX && someKey(command, args, isLong);

@@ -8,7 +8,14 @@ import { WORK } from '../../core/budget.ts';
 import { DATABASE_AT, newCommandView, readCommand } from '../../core/command.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
 import { ListReader } from '../../core/commands/list.ts';
-import { COMMAND, type Command, countedKeys, hasFlag, lastKey, someKey } from '../../core/commands/row.ts';
+import {
+  COMMAND,
+  type Command,
+  countedKeys,
+  hasFlag,
+  lastKey,
+  someKey,
+} from '../../core/commands/row.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
@@ -27,7 +34,13 @@ const WORD_WORK = 16 * WORK.STEP;
 /** For each byte of a script. */
 const COMPILE_WORK = 16 * WORK.STEP;
 
-const ON_COLLECTIONS: ReadonlySet<string> = new Set(['hash', 'list', 'set', 'sorted-set', 'stream']);
+const ON_COLLECTIONS: ReadonlySet<string> = new Set([
+  'hash',
+  'list',
+  'set',
+  'sorted-set',
+  'stream',
+]);
 const ADDED_CELL_WORK = WORK.KEY;
 /** So many cells without large values cost about as much as their key. */
 const FEW_CELLS = 16;
@@ -195,7 +208,8 @@ export class Estimator {
     if (hasFlag(command, COMMAND.RANGE) && args.count > 3) {
       total = part(total, args.integer(2) ?? 0, args.integer(3) ?? 0);
     } else if (hasFlag(command, COMMAND.SHALLOW)) total = 0;
-    if (command.name === 'copy') total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
+    if (command.name === 'copy')
+      total += this.#copyWork(node, this.#keyAt(args.at[1]!, args.bytes[1]!));
     const grown = this.#growKeys(node, command, args, keys > 1 ? largest : 0);
     return WORK.KEY * (keys + counted - 1) + total + grown;
   }

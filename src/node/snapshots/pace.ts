@@ -52,7 +52,11 @@ export function nextSliceBytes(node: NodeState, { saving, store }: Group): numbe
     // The whole content, not its rest: the ratio rises as the log fills, and the snapshot is
     // written after two thirds of the space. The last third is for verifying and confirming it.
     const ratio = storedBytes(store) / leftBytes;
-    const owedBytes = Math.max(Math.ceil(ratio * grownBytes), ENTRY_RATIO * entryBytes, waitingBytes);
+    const owedBytes = Math.max(
+      Math.ceil(ratio * grownBytes),
+      ENTRY_RATIO * entryBytes,
+      waitingBytes,
+    );
     const smallBytes = Math.ceil(config.snapshotSliceBytes / SMALL_SLICES);
     pace.dueAt = pace.slicedAt + SLICE_EVERY_MS;
     if (now < pace.dueAt && owedBytes < smallBytes) return 0;

@@ -33,31 +33,49 @@ const CASES: Readonly<Record<string, Case>> = {
     ending: ['DEL', KEY],
   },
   list: {
-    linear: [['LPOS', KEY, 'none'], ['LREM', KEY, '-1', 'none'], ['LREM', KEY, '900000', 'v'], COPY],
+    linear: [
+      ['LPOS', KEY, 'none'],
+      ['LREM', KEY, '-1', 'none'],
+      ['LREM', KEY, '900000', 'v'],
+      COPY,
+    ],
     write: (n) => ['LSET', KEY, `${n >>> 1}`, 'w'],
     ending: ['LTRIM', KEY, '5', '200'],
   },
   set: {
-    linear: [['SUNION', KEY], ['SUNIONSTORE', 'copy', KEY], ['SINTERCARD', '1', KEY]],
+    linear: [
+      ['SUNION', KEY],
+      ['SUNIONSTORE', 'copy', KEY],
+      ['SINTERCARD', '1', KEY],
+    ],
     write: (n) => ['SADD', KEY, `+${n}`],
     ending: ['PEXPIRE', KEY, '1'],
   },
 };
 
 async function metric(cluster: Cluster, id: number, name: string): Promise<number> {
-  const line = new RegExp(`^${name}\\S* (\\S+)$`, 'm').exec((await cluster.get(id, '/metrics')) ?? '');
+  const line = new RegExp(`^${name}\\S* (\\S+)$`, 'm').exec(
+    (await cluster.get(id, '/metrics')) ?? '',
+  );
   return Number(line?.[1]);
 }
 
 /** Returns the number of writes. */
-async function writeUntilSnapshot(cluster: Cluster, target: Target, { write }: Case, count: number) {
+async function writeUntilSnapshot(
+  cluster: Cluster,
+  target: Target,
+  { write }: Case,
+  count: number,
+) {
   const leader = await cluster.untilLeader();
   const begin = (await cluster.health(leader))!.groups[0]!.appliedIndex;
   const since = performance.now();
   let writes = 0;
   while (!((await metric(cluster, leader, 'apex_raft_snapshot_index')) > begin)) {
     demand(performance.now() - since < 5 * SILENCE_MS_MAX, 'no snapshot has finished');
-    const batch = Array.from({ length: WRITES_PER_BATCH }, () => write((++writes * 7_919_993) % count));
+    const batch = Array.from({ length: WRITES_PER_BATCH }, () =>
+      write((++writes * 7_919_993) % count),
+    );
     const fillers = repeated(['SET', 'filler', FILLER], FILLERS_PER_BATCH);
     await succeed(target.address, [encodeCommands(batch), ...fillers]);
   }
@@ -70,22 +88,29 @@ async function runCase(cluster: Cluster, group: string, count: number): Promise<
   const own = CASES[group]!;
   await flush(address);
   await target.watch(`${count} elements`, () => storeElements(address, group, KEY, count));
-  const writes = await target.watch('a snapshot', () => writeUntilSnapshot(cluster, target, own, count));
+  const writes = await target.watch('a snapshot', () =>
+    writeUntilSnapshot(cluster, target, own, count),
+  );
   for (const words of own.linear) {
-    const { error, lost } = await target.watch(words.join(' '), () => exchange(address, repeated(words, 1)));
+    const { error, lost } = await target.watch(words.join(' '), () =>
+      exchange(address, repeated(words, 1)),
+    );
     demand(lost === null && (error?.includes('TRANSACTION_TOO_LARGE') ?? true), `${lost ?? error}`);
     await succeed(address, repeated(['DEL', 'copy'], 1));
   }
   await target.watch(own.ending.join(' '), () => succeed(address, repeated(own.ending, 1)));
   await target.watch('freeing its pages, with no client', () =>
     until('the pages are free', SILENCE_MS_MAX, async () => {
-      const pages = await Promise.all(cluster.ids.map((id) => metric(cluster, id, 'apex_store_pages')));
+      const pages = await Promise.all(
+        cluster.ids.map((id) => metric(cluster, id, 'apex_store_pages')),
+      );
       return pages.every((left) => left < 20);
     }),
   );
   await target.settle();
   console.log(`ok      ${group}, with ${writes} writes until the snapshot`);
-  for (const { what, ms } of target.timings) console.log(`${(ms / 1000).toFixed(2).padStart(12)} s  ${what}`);
+  for (const { what, ms } of target.timings)
+    console.log(`${(ms / 1000).toFixed(2).padStart(12)} s  ${what}`);
 }
 
 export async function runHuge(cluster: Cluster, { scale, only }: Options): Promise<boolean> {

@@ -10,11 +10,11 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { demand } from '../harness/verdict.ts';
 import {
   flush,
+  isOnCollections,
   MIB,
   scaled,
   shortKey,
   slowPattern,
-  isOnCollections,
   storeFor,
   storeLongKeys,
   storeShortKeys,

@@ -140,8 +140,7 @@ export class RandomCommands {
         ['OBJECT', 'ENCODING', 'e'],
         ['DEL', 'e'],
       ];
-    if (kind < 90)
-      return [this.pick([['ECHO', this.value()], ['CLUSTER', 'INFO'], this.#flush()])];
+    if (kind < 90) return [this.pick([['ECHO', this.value()], ['CLUSTER', 'INFO'], this.#flush()])];
     if (kind < 93) return [this.#damage(['WATCH', ...this.some(3, this.key)])];
     if (kind < 96) return [this.#damage([this.pick(['MULTI', 'EXEC', 'EXEC', 'DISCARD'])])];
     return this.transaction();
@@ -249,7 +248,11 @@ export class RandomCommands {
   #scan(): Words {
     const cursor = this.pick(['0', '0', '0', '0', '00', '', 'x', ' 0', '18446744073709551616']);
     const match = this.pick([[], ['MATCH', this.#pattern()]]);
-    const type = this.pick([[], [], ['TYPE', this.pick(['string', 'STRING', 'list', 'hash', 'Set', 'nosuch'])]]);
+    const type = this.pick([
+      [],
+      [],
+      ['TYPE', this.pick(['string', 'STRING', 'list', 'hash', 'Set', 'nosuch'])],
+    ]);
     return ['SCAN', cursor, 'COUNT', this.integer('1000', '1000', '0', '-1'), ...match, ...type];
   }
 
@@ -270,10 +273,7 @@ export class RandomCommands {
     () => [this.pick(['GETDEL', 'STRLEN', 'TYPE', 'PERSIST', 'INCR', 'DECR']), this.key()],
     () => [this.pick(['TTL', 'PTTL', 'EXPIRETIME', 'PEXPIRETIME']), this.key()],
     () => [this.pick(['MGET', 'DEL', 'UNLINK', 'EXISTS', 'TOUCH']), ...this.some(4, this.key)],
-    () => [
-      this.pick(['MSET', 'MSETNX']),
-      ...this.some(3, () => [this.key(), this.value()]).flat(),
-    ],
+    () => [this.pick(['MSET', 'MSETNX']), ...this.some(3, () => [this.key(), this.value()]).flat()],
     () => [this.pick(['INCRBY', 'DECRBY']), this.key(), this.integer(...INTEGERS)],
     () => ['INCRBYFLOAT', this.key(), this.pick([...FLOATS, ...INTEGERS, ...NOT_INTEGERS])],
     () => [this.pick(['GETRANGE', 'SUBSTR']), this.key(), this.#position(), this.#position()],

@@ -141,7 +141,7 @@ class Trial {
   }
 }
 
-const SEEDS = Number(process.env.TREE_SEEDS ?? 1);
+const SEEDS = 1;
 const CASES = (['position', 'hash', 'bytes'] as const).flatMap((shape) =>
   Array.from({ length: SEEDS }, (_, seed) => [shape, seed] as const),
 );

@@ -5,7 +5,7 @@
  * quarter of both. A type with more than two sequences has half the bytes.
  */
 import { getU16, putU16 } from '../../../base/bytes.ts';
-import { copyBytes } from '../../../base/copy.ts';
+import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import {
   CELL_OVERHEAD_BYTES,
   type Cells,
@@ -81,10 +81,11 @@ export class Sequence extends Cursor implements Cells {
     const old = this.value;
     const isBlob = (getU16(this.leaf, this.at + 2) & VALUE_IS_BLOB) !== 0;
     if (this.isSmall && this.#fits(0, value.bytes - old.bytes)) this.#setSmallValue(value);
-    else if (value.bytes === old.bytes && !isBlob) {
+    else if (value.bytes !== old.bytes || isBlob) this.#replaceCell(value);
+    else if (!equalRanges(old.source, old.at, value.source, value.at, value.bytes)) {
       this.space.pages.changePart(this.addresses[this.depth]!, old.at, old.bytes);
       copyBytes(old.source, old.at, value.source, value.at, value.bytes);
-    } else this.#replaceCell(value);
+    }
     this.#owner.touch();
   }
 

@@ -1,5 +1,7 @@
 /** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
 import { expect, test } from 'vitest';
+import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { buildRing } from '../../router/ring.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Millis } from '../../../base/units.ts';
 import { COMMAND_FLAG } from '../../command.ts';
@@ -27,7 +29,9 @@ type Words = string | string[];
 
 const call = (...commands: Words[]): Command => ({
   operation: OPERATION.COMMANDS,
-  value: encodeCommandList(commands.map((it) => ({ words: typeof it === 'string' ? it.split(' ') : it }))),
+  value: encodeCommandList(
+    commands.map((it) => ({ words: typeof it === 'string' ? it.split(' ') : it })),
+  ),
 });
 
 const reply = (replica: Replica, ...commands: Words[]): string =>
@@ -38,9 +42,11 @@ const names = (count: number, bytes = 8): string[] =>
 
 const pagesOf = ({ state }: Replica): number => state.pages.count;
 
+const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
+
 /** Four elements fill a page. */
 function withList(count: number, settings = {}): Replica {
-  const replica = Replica.formed(settings, { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24 });
+  const replica = Replica.formed(settings, { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, scripts });
   reply(replica, ['RPUSH', 'k', ...names(count, 230)]);
   return replica;
 }
@@ -57,19 +63,22 @@ const ENDINGS: Readonly<Record<string, readonly Command[]>> = {
   LTRIM: [call('LTRIM k 3000 3002')],
 };
 
-test.each(Object.keys(ENDINGS))('after %s the quota is free at once, and the pages later', (name) => {
-  const replica = withList(6_000);
-  const pages = pagesOf(replica);
-  replica.run(ENDINGS[name]!);
-  if (name === 'an expiry') replica.run([], 10);
-  expect(logicalBytes(replica.state)).toBeLessThan(1_000);
-  expect(pages - pagesOf(replica)).toBeLessThan(FREED_PER_ENTRY + 10);
-  checkWholeStore(replica.state);
-  const restored = replica.restored();
-  for (const each of [replica, restored]) while (hasGarbage(each.state)) each.run([]);
-  expect(pagesOf(replica)).toBe(1);
-  expect(contentDigest(restored.state)).toEqual(contentDigest(replica.state));
-});
+test.each(Object.keys(ENDINGS))(
+  'after %s the quota is free at once, and the pages later',
+  (name) => {
+    const replica = withList(6_000);
+    const pages = pagesOf(replica);
+    replica.run(ENDINGS[name]!);
+    if (name === 'an expiry') replica.run([], 10);
+    expect(logicalBytes(replica.state)).toBeLessThan(1_000);
+    expect(pages - pagesOf(replica)).toBeLessThan(FREED_PER_ENTRY + 10);
+    checkWholeStore(replica.state);
+    const restored = replica.restored();
+    for (const each of [replica, restored]) while (hasGarbage(each.state)) each.run([]);
+    expect(pagesOf(replica)).toBe(1);
+    expect(contentDigest(restored.state)).toEqual(contentDigest(replica.state));
+  },
+);
 
 test('more deleted trees than the stack holds are all freed, and other databases keep theirs', () => {
   const replica = Replica.formed();
@@ -83,7 +92,8 @@ test('more deleted trees than the stack holds are all freed, and other databases
 
 test('a write to an expired collection that is still stored frees its tree', () => {
   const replica = Replica.formed({}, { expiredPerEntryMax: 1 });
-  for (const key of 'abcde') reply(replica, ['SADD', key, ...names(200)], `PEXPIRE ${key} ${key === 'a' ? 1 : 2}`);
+  for (const key of 'abcde')
+    reply(replica, ['SADD', key, ...names(200)], `PEXPIRE ${key} ${key === 'a' ? 1 : 2}`);
   replica.run([call('SADD b x'), call('SET c x'), put('d', 'x'), keyed(OPERATION.DELETE, 'e')], 10);
   expect(reply(replica, 'SCARD b', 'TTL b')).toBe(':1\r\n:-1\r\n');
   expect(pagesOf(replica)).toBe(1);
@@ -96,7 +106,9 @@ test('native operations on strings refuse a collection', () => {
     keyed(OPERATION.INCREMENT, 'k', { value: bytesOf('1') }),
     keyed(OPERATION.COMPARE_AND_SWAP, 'k', { value: new Uint8Array(4) }),
   ]);
-  expect([...rows, replica.get('k')].map(({ status }) => status)).toEqual(Array(4).fill(STATUS.WRONG_TYPE));
+  expect([...rows, replica.get('k')].map(({ status }) => status)).toEqual(
+    Array(4).fill(STATUS.WRONG_TYPE),
+  );
   expect(reply(replica, 'LLEN k')).toBe(':1\r\n');
 });
 
@@ -160,7 +172,8 @@ test.each([
 test('a full quota and a full disk let a queue drain, also into another list and by a script', () => {
   const replica = withList(400, { quotaBytes: 65 + 400 * 254 });
   const script = "local job = redis.call('rpop', 'k') redis.call('hset', 'taken', job, job)";
-  const full = (words: Words) => replica.one({ ...call(words), flags: COMMAND_FLAG.NO_GROWTH }).status;
+  const full = (words: Words) =>
+    replica.one({ ...call(words), flags: COMMAND_FLAG.NO_GROWTH }).status;
   expect(replica.one(call('LPUSH k x')).status).toBe(STATUS.QUOTA_EXCEEDED);
   expect(full('LMOVE k working LEFT LEFT')).toBe(STATUS.VALUE);
   expect(full(['EVAL', script, '0'])).toBe(STATUS.VALUE);

@@ -46,7 +46,7 @@ export function runWords(
     list.end();
     return;
   }
-  list.begin(bytes, valueAt, valueAt + valueBytes);
+  list.restart(valueAt, valueAt + valueBytes);
   context.draft.begin(state, context.logTime);
   context.hasDatabases = true;
   call.begin(isRead ? ++call.reads : state.revision + state.logTime);

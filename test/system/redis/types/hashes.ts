@@ -26,7 +26,8 @@ export const HASHES: TypeTest = {
     const key = keyOf(draw, 'h');
     const field = (): string => member(draw);
     const pair = (): Words => [field(), draw.below(4) === 0 ? draw.value() : field()];
-    const number = (): string => draw.pick(['1', '-7', '0.1', '3.0e3', 'inf', 'nan', I64_MAX, I64_MIN, '']);
+    const number = (): string =>
+      draw.pick(['1', '-7', '0.1', '3.0e3', 'inf', 'nan', I64_MAX, I64_MIN, '']);
     const few = (): string => `f${draw.below(12)}`;
     const single: (() => Words)[] = [
       () => [draw.pick(['HSET', 'HSET', 'HMSET']), key(), ...several(draw, pair).flat()],
@@ -37,9 +38,18 @@ export const HASHES: TypeTest = {
       () => [draw.pick(['HGETALL', 'HKEYS', 'HVALS', 'HLEN']), key()],
       () => [draw.pick(['HINCRBY', 'HINCRBYFLOAT']), key(), field(), number()],
       () => ['HRANDFIELD', key()],
-      () => ['HRANDFIELD', key(), draw.integer(...SAMPLE_COUNTS), ...draw.pick([[], ['withvalues']])],
+      () => [
+        'HRANDFIELD',
+        key(),
+        draw.integer(...SAMPLE_COUNTS),
+        ...draw.pick([[], ['withvalues']]),
+      ],
       () => ['HSCAN', key(), ...scanWords(draw)],
-      () => draw.pick([['HSET', ORDERED, few(), 'v'.repeat(draw.below(9))], ['HDEL', ORDERED, few()]]),
+      () =>
+        draw.pick([
+          ['HSET', ORDERED, few(), 'v'.repeat(draw.below(9))],
+          ['HDEL', ORDERED, few()],
+        ]),
       () => [draw.pick(['HGETALL', 'HKEYS', 'HVALS']), ORDERED],
     ];
     const encoding = (): Words[] => [

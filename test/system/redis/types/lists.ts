@@ -17,18 +17,35 @@ export const LISTS: TypeTest = {
       const options = draw.pick([[], option('COUNT'), [...option('count'), ...option('COUNT')]]);
       return ['LMPOP', count, ...keys, side(), ...options];
     };
-    const finding = (): Words => draw.some(3, () => draw.pick([[], option('RANK', 'count', 'MAXLEN')])).flat();
+    const finding = (): Words =>
+      draw.some(3, () => draw.pick([[], option('RANK', 'count', 'MAXLEN')])).flat();
     const single: (() => Words)[] = [
       () => [draw.pick(['LPUSH', 'RPUSH']), key(), ...several(draw, element)],
       () => [draw.pick(['LPUSH', 'RPUSH']), key(), ...several(draw, element)],
       () => [draw.pick(['LPUSHX', 'RPUSHX']), key(), ...draw.some(3, element)],
       () => [draw.pick(['LPOP', 'RPOP']), key(), ...draw.pick([[], [near()], [index()]])],
       lmpop,
-      () => draw.pick([['LMOVE', key(), key(), side(), side()], ['RPOPLPUSH', key(), key()]]),
-      () => draw.pick([['LLEN', key()], ['LINDEX', key(), index()]]),
+      () =>
+        draw.pick([
+          ['LMOVE', key(), key(), side(), side()],
+          ['RPOPLPUSH', key(), key()],
+        ]),
+      () =>
+        draw.pick([
+          ['LLEN', key()],
+          ['LINDEX', key(), index()],
+        ]),
       () => ['LSET', key(), index(), element()],
       () => ['LRANGE', key(), index(), index()],
-      () => ['LTRIM', key(), ...draw.pick([[index(), index()], ['1', '-2'], ['0', '200']])],
+      () => [
+        'LTRIM',
+        key(),
+        ...draw.pick([
+          [index(), index()],
+          ['1', '-2'],
+          ['0', '200'],
+        ]),
+      ],
       () => ['LINSERT', key(), draw.pick(['BEFORE', 'after', 'AFTER', 'AT']), element(), element()],
       () => ['LREM', key(), index(), element()],
       () => ['LPOS', key(), element(), ...finding()],

@@ -30,14 +30,23 @@ export const SETS: TypeTest = {
       () => ['SADD', key(), ...several(draw, one)],
       () => ['SADD', key(), ...several(draw, one)],
       () => [draw.pick(['SREM', 'SMISMEMBER']), key(), ...several(draw, one)],
-      () => draw.pick([['SISMEMBER', key(), one()], ['SCARD', key()], ['SMEMBERS', key()]]),
+      () =>
+        draw.pick([
+          ['SISMEMBER', key(), one()],
+          ['SCARD', key()],
+          ['SMEMBERS', key()],
+        ]),
       () => ['SMOVE', key(), key(), one()],
       () => ['SRANDMEMBER', key(), ...draw.pick([[], [draw.integer(...SAMPLE_COUNTS)]])],
       () => ['SSCAN', key(), ...scanWords(draw)],
       () => [draw.pick(['SINTER', 'SUNION', 'SDIFF']), ...draw.some(3, key)],
       () => [draw.pick(['SINTERSTORE', 'SUNIONSTORE', 'SDIFFSTORE']), key(), ...draw.some(3, key)],
       sintercard,
-      () => draw.pick([[draw.pick(['SADD', 'SREM']), INTEGERS, ...several(draw, integer)], ['SMEMBERS', INTEGERS]]),
+      () =>
+        draw.pick([
+          [draw.pick(['SADD', 'SREM']), INTEGERS, ...several(draw, integer)],
+          ['SMEMBERS', INTEGERS],
+        ]),
     ];
     // The servers pop different members, so it uses a key of its own.
     const spop = (): Words[] => [

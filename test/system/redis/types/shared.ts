@@ -16,7 +16,11 @@ export const keyOf = (draw: RandomCommands, letter: string) => (): string =>
 export function member(draw: RandomCommands): string {
   const kind = draw.below(40);
   if (kind === 0) return draw.pick(['', 'a\0b', '\r\n', 'x'.repeat(70), 'y'.repeat(300)]);
-  return kind < 25 ? `m${draw.below(6)}` : kind < 32 ? `${draw.below(12) - 4}` : `m${draw.below(400)}`;
+  return kind < 25
+    ? `m${draw.below(6)}`
+    : kind < 32
+      ? `${draw.below(12) - 4}`
+      : `m${draw.below(400)}`;
 }
 
 /** A few items, and now and then enough to need a tree. */

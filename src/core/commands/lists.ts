@@ -216,8 +216,8 @@ function* linsert(args: Arguments, keys: KeySpace, out: RespWriter): Job {
 }
 
 function* lrem(args: Arguments, keys: KeySpace, out: RespWriter): Job {
-  const wanted = readSigned(args, 2);
-  if (typeof wanted === 'string') return out.error(wanted);
+  const wanted = args.integer(2);
+  if (wanted === null) return out.error(NOT_AN_INTEGER_TEXT);
   const cells = keys.collection(args, 1, LIST)?.cells;
   if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
   const element = args.span(3);

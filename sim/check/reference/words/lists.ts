@@ -135,7 +135,7 @@ const placesOf = (list: readonly string[], element: string): number[] =>
   list.flatMap((other, at) => (other === element ? [at] : []));
 
 const lrem: Run = (draft, key, word, element) => {
-  const count = signedIn(word);
+  const count = Number(integer(word));
   const list = listAt(draft, key);
   const places = placesOf(list, element);
   const gone = new Set(count > 0 ? places.slice(0, count) : places.slice(count));

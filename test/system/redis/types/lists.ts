@@ -35,7 +35,7 @@ export const LISTS: TypeTest = {
           ['LLEN', key()],
           ['LINDEX', key(), index()],
         ]),
-      () => ['LSET', key(), index(), element()],
+      () => ['LSET', key(), draw.integer(near(), `${draw.below(600) - 300}`), element()],
       () => ['LRANGE', key(), index(), index()],
       () => [
         'LTRIM',

@@ -42,11 +42,10 @@ export const SETS: TypeTest = {
       () => [draw.pick(['SINTER', 'SUNION', 'SDIFF']), ...draw.some(3, key)],
       () => [draw.pick(['SINTERSTORE', 'SUNIONSTORE', 'SDIFFSTORE']), key(), ...draw.some(3, key)],
       sintercard,
-      () =>
-        draw.pick([
-          [draw.pick(['SADD', 'SREM']), INTEGERS, ...several(draw, integer)],
-          ['SMEMBERS', INTEGERS],
-        ]),
+    ];
+    const integers = (): Words[] => [
+      [draw.pick(['SADD', 'SREM']), INTEGERS, ...several(draw, integer)],
+      ['SMEMBERS', INTEGERS],
     ];
     // The servers pop different members, so it uses a key of its own.
     const spop = (): Words[] => [
@@ -57,7 +56,7 @@ export const SETS: TypeTest = {
       ['DEL', 's:new'],
       ['SPOP', 's:new', ...draw.pick([[], ['2']])],
     ];
-    return [...single.map((kind) => () => [kind()]), () => (draw.below(3) === 0 ? spop() : [])];
+    return [...single.map((kind) => () => [kind()]), integers, () => (draw.below(3) === 0 ? spop() : [])];
   },
   probes: keysOf('s').map((key) => ['SMEMBERS', key]),
   views: {

@@ -19,6 +19,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['import', () => import('./cli/import.ts')],
   ['tls', () => import('./cli/tls.ts')],
   ['user', () => import('./cli/user.ts')],
+  ['member', () => import('./cli/member.ts')],
   ['status', () => import('./cli/status.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],

@@ -275,8 +275,23 @@ const SECURITY = {
 const MEMBERSHIP = {
   NOT_A_MEMBER: notApplied(
     EXIT.ERROR,
-    "The node's id is not in the cluster's configuration, whose ids are fixed when it is formed.",
-    'Correct `--id`, or stop the node. `--peers` does not add members.',
+    'The node is not a member of the cluster: it was never added, or it was removed.',
+    'Correct `--id`, or add the node with `kv member add`. A removed node needs an empty directory first.',
+  ),
+  BAD_MEMBER_CHANGE: notApplied(
+    EXIT.USAGE,
+    'A change of members names an unknown id or a bad address, or would leave no voter.',
+    'See `kv member list` for the members and their addresses.',
+  ),
+  CHANGE_PENDING: applied(
+    EXIT.CLUSTER_UNHEALTHY,
+    'A change of members is recorded, but the wait for it has ended before it was done.',
+    'See `kv member list`. The cluster goes on with what is recorded.',
+  ),
+  UNSAFE_CHANGE: notApplied(
+    EXIT.PRECONDITION_FAILED,
+    'A change of members would leave the cluster without a reachable majority.',
+    'Start the nodes that are down, or remove those first.',
   ),
   WRONG_CLUSTER: notApplied(
     EXIT.ERROR,

@@ -7,8 +7,13 @@ import { httpAddressOf } from './http-client.ts';
 
 /** Call it after adding the command's other arguments. It also adds the flags of TLS and login. */
 export function withNodes(command: Command): Command {
+  command.argument('[addresses]', 'client addresses, as for --nodes', addresses);
+  return withNodeFlags(command);
+}
+
+/** The same without the argument. */
+export function withNodeFlags(command: Command): Command {
   command
-    .argument('[addresses]', 'client addresses, as for --nodes', addresses)
     .addOption(nodesOption())
     .option('--http <addresses>', 'HTTP addresses in their place: client ports + 2000', addresses);
   return withAccess(command);
@@ -16,7 +21,14 @@ export function withNodes(command: Command): Command {
 
 /** The HTTP addresses that a command `withNodes` was given. */
 export function nodesOf(command: Command): readonly Address[] {
-  const clients: readonly Address[] | undefined = command.processedArgs.at(-1);
+  return nodesIn(command, command.processedArgs.at(-1));
+}
+
+/** `clients`: the argument, if there is one. */
+export function nodesIn(
+  command: Command,
+  clients: readonly Address[] | undefined,
+): readonly Address[] {
   const { http, nodes } = command.opts<{ http?: Address[]; nodes: Address[] }>();
   const hasNodes = command.getOptionValueSource('nodes') === 'cli';
   if (http !== undefined && (clients !== undefined || hasNodes)) {

@@ -2,6 +2,7 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import type { NodeId } from '../base/units.ts';
+import { writeAddress } from '../core/roster/record.ts';
 import { DEFAULT_SETTINGS } from '../core/settings.ts';
 import type { Settings } from '../core/types.ts';
 import { NODE_DEFAULTS, type NodeConfig } from '../node/config.ts';
@@ -23,6 +24,8 @@ export function nodeConfigOf(flags: ServeFlags, version: string): NodeConfig {
     id: flags.id,
     ids: [...ids].sort((left, right) => left - right),
     addresses: addressesOf(flags),
+    listed: listedOf(flags),
+    joinAs: flags.join.length === 0 ? null : flags.learner ? 'learner' : 'voter',
     advertised: flags.advertise === null ? null : addressText(flags.advertise, flags.port),
     server: `apex-kv/${version}`,
     settings: { ...DEFAULT_SETTINGS, ...askedOf(flags) },
@@ -58,6 +61,13 @@ function addressesOf(flags: ServeFlags): ReadonlyMap<NodeId, string> {
   for (const { id, host, port } of flags.peers) addresses.set(id, addressText(host, port));
   addresses.set(flags.id, addressText(flags.advertise ?? reachableHost(flags.listen), flags.port));
   return addresses;
+}
+
+/** Addresses as peers use them. A node that lists itself knows its own best. */
+function listedOf({ id, peers, advertise, listen, port, peerPort }: ServeFlags) {
+  const own = { id, host: advertise ?? reachableHost(listen), port, peerPort: peerPort ?? port };
+  const all = peers.some((peer) => peer.id === id) ? peers : [...peers, own];
+  return all.map((peer) => [peer.id, writeAddress(peer)] as const);
 }
 
 /** Clients cannot connect to a wildcard address, so the host name is the best guess. */

@@ -5,7 +5,9 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
+import type { Address } from '../client/address.ts';
 import { IDS_MAX } from '../core/formation/codec.ts';
+import { readAddress } from '../core/roster/record.ts';
 import {
   checkBounds,
   DEFAULT_SETTINGS,
@@ -37,6 +39,9 @@ export interface ServeFlags {
   readonly id: NodeId;
   readonly port: number;
   readonly peers: readonly ListedPeer[];
+  /** Empty: the node may form a cluster. */
+  readonly join: readonly Address[];
+  readonly learner: boolean;
   readonly walDir: string;
   readonly debug: boolean;
   readonly listen: string;
@@ -83,6 +88,13 @@ function serveOptions(): Option[] {
     new Option('--peers <list>', 'the other nodes, "HOST:PORT:ID,…"; none: a cluster of one')
       .argParser(peers)
       .default([], 'none'),
+    new Option('--join <list>', 'join the cluster of these members, "HOST:PORT,…"; never form one')
+      .argParser(seeds)
+      .default([], 'none'),
+    new Option('--learner [flag]', 'with --join and a certificate that admits it: ask for no vote')
+      .argParser(boolean)
+      .preset('true')
+      .default(false),
     new Option('--wal-dir <dir>', 'parent of the data directory apex-<id>').default('.'),
     new Option('--debug [flag]', 'log debug messages')
       .argParser(boolean)
@@ -148,7 +160,14 @@ export function readServeFlags(command: Command): ServeFlags {
     const message = `error: --peers names ${others.length} other nodes; a cluster has ${IDS_MAX} at most`;
     command.error(message, { exitCode: EXIT.USAGE });
   }
-  return { ...flags, raftTrace, disk, net, tls: readServeTls(command, others.length > 0) };
+  const tls = readServeTls(command, others.length + flags.join.length > 0);
+  if (flags.learner && (flags.join.length === 0 || (tls?.mode ?? 'allow') === 'allow')) {
+    const message =
+      'error: --learner needs --join and --tls require or require-peers. ' +
+      'Without them, use `kv member add --learner`';
+    command.error(message, { exitCode: EXIT.USAGE });
+  }
+  return { ...flags, raftTrace, disk, net, tls };
 }
 
 const environmentName = (name: string): string => `APEX_${name.replaceAll('-', '_').toUpperCase()}`;
@@ -183,6 +202,16 @@ function host(text: string): string {
   const name = asciiHost(text);
   if (name === null) throw new InvalidArgumentError('Expected a host name or an address.');
   return name;
+}
+
+function seeds(text: string): readonly Address[] {
+  const parts = text.split(',').map((part) => part.trim());
+  return parts.flatMap((part) => {
+    if (part === '') return [];
+    const seed = readAddress(part);
+    if (seed === null) throw new InvalidArgumentError(`"${part}" is not HOST:PORT.`);
+    return { host: seed.host, port: seed.peerPort };
+  });
 }
 
 function peers(text: string): readonly ListedPeer[] {

@@ -69,7 +69,7 @@ export async function openTls(
   if (tls === null) return null;
   const holder = {
     node: id,
-    hasPeers: peers.some((peer) => peer.id !== id),
+    hasPeers: peers.some((peer) => peer.id !== id) || flags.join.length > 0,
     advertised: advertise,
   };
   return await NodeTls.open(tls.mode, { files: tls.files, holder, log });

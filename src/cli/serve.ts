@@ -150,6 +150,7 @@ async function runNode(
     directory: directory.path,
     disk,
     peers: endpointsOf(flags),
+    seeds: flags.join,
     log,
     clock: SYSTEM_CLOCK,
     warnings,
@@ -192,10 +193,11 @@ function logStart(opened: Opened, warnings: readonly string[]): void {
 }
 
 /** A warning for a lone node: if the directory is the wrong one, no peer restores its data. */
-function logNewStore({ id, peers }: ServeFlags, { log, directory: { path } }: Opened): void {
+function logNewStore(flags: ServeFlags, { log, directory: { path } }: Opened): void {
+  const { id, peers } = flags;
   const line = { component: 'node', event: 'node.new-store', path } as const;
   const message = `no data in ${path}: starting with an empty store`;
-  if (peers.some((peer) => peer.id !== id)) log.info(line, message);
+  if (peers.some((peer) => peer.id !== id) || flags.join.length > 0) log.info(line, message);
   else
     log.warn(line, `${message}. If you expected data, stop the node and check --wal-dir and --id`);
 }

@@ -7,9 +7,11 @@ import {
   PEER_HEADER_BYTES,
 } from '../core/protocol/peer-frame.ts';
 import type { RaftTuning } from '../core/raft/state.ts';
+import type { Role } from '../core/roster/record.ts';
 import { SNAPSHOT_SIZES, type SnapshotSizes } from '../core/snapshots/state.ts';
 import type { Settings } from '../core/types.ts';
 import { WAL_SIZES, type WalSizes } from '../core/wal/state.ts';
+import type { SavedRoster } from './membership/roster.ts';
 
 export interface ConnectionLimits {
   readonly connectionsMax: number;
@@ -29,12 +31,20 @@ export interface ConnectionLimits {
 
 export interface NodeConfig extends RaftTuning {
   readonly id: NodeId;
-  /** The ids in the peer list, including ours. After formation the list only gives addresses. */
+  /** The ids in the peer list, including ours. membership/roster.ts has those in force. */
   readonly ids: readonly NodeId[];
   /** Client addresses (`host:port`) by id. REDIRECT uses them if the leader advertises none. */
   readonly addresses: ReadonlyMap<NodeId, string>;
   /** The `host:port` that other nodes redirect to while we lead. Null: they use their own list. */
   readonly advertised: string | null;
+  /** Addresses as the record of members has them, where they are not those in `addresses`. */
+  readonly listed: readonly (readonly [NodeId, string])[];
+  /** The role that the node asks for when it joins. Null: it may form a cluster instead. */
+  readonly joinAs: Role | null;
+  /** The net accepts only peers with a node's certificate, so whoever asks to join may. */
+  readonly arePeersCertified: boolean;
+  /** What the host has saved of the last run's roster. */
+  readonly savedRoster: SavedRoster | null;
   /** The server's name and version, for display. */
   readonly server: string;
   readonly settings: Omit<Settings, 'clusterId' | 'tableSeed'>;
@@ -99,6 +109,10 @@ const MIB = 1024 * 1024;
 
 export const NODE_DEFAULTS = {
   advertised: null,
+  listed: [],
+  joinAs: null,
+  arePeersCertified: false,
+  savedRoster: null,
   server: 'apex-kv',
   firstUsers: '',
   electionTimeoutMs: 500,

@@ -224,11 +224,15 @@ interface Install {
   lastIndex: LogIndex;
 }
 
-/** What a leader tracks to replace lost or damaged stores. */
+/** What a leader tracks to change members, and to replace lost or damaged stores. */
 interface Membership {
   discardRequests: PendingDiscard[];
   /** The last log index of a while ago. A learner that has it has caught up. */
   caughtUp: { readonly index: LogIndex; readonly at: Millis };
+  /** The entry of its own last change of the record of members. */
+  changeIndex: LogIndex;
+  /** A leader that is to lose its vote starts no transfer before then. */
+  handOverAt: Millis;
 }
 
 export interface GroupParts {
@@ -285,7 +289,12 @@ export function newGroup({ raft, store, files, hashes }: GroupParts): Group {
       releasable: ZERO_INDEX,
     },
     install: { targets: [], incoming: null, lastIndex: ZERO_INDEX },
-    membership: { discardRequests: [], caughtUp: { index: ZERO_INDEX, at: millis(0) } },
+    membership: {
+      discardRequests: [],
+      caughtUp: { index: ZERO_INDEX, at: millis(0) },
+      changeIndex: ZERO_INDEX,
+      handOverAt: millis(0),
+    },
   };
 }
 

@@ -11,7 +11,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import { clearList } from '../base/lists.ts';
-import type { ClusterId, GroupId, NodeId, StoreId } from '../base/units.ts';
+import { type ClusterId, type GroupId, NOBODY, type NodeId, type StoreId } from '../base/units.ts';
 import type { DiskCompletion } from '../core/disk.ts';
 import { entryTerm } from '../core/entry.ts';
 import { decodeStatus } from '../core/formation/codec.ts';
@@ -41,6 +41,7 @@ import { ensureGroup } from './lifecycle/create-group.ts';
 import { stepIdentity } from './lifecycle/identity.ts';
 import { joinCluster, stepFormation } from './membership/bootstrap.ts';
 import { stepGossip } from './membership/gossip.ts';
+import { noteLink, receiveMembers } from './membership/messages.ts';
 import { receivePubSub } from './pubsub/step.ts';
 import { receiveHash } from './repair/hash-checks.ts';
 import { receiveRepair } from './repair/messages.ts';
@@ -96,6 +97,7 @@ function takeInput(node: NodeState, event: NodeEvent): void {
       break;
     case 'peer-link':
       if (event.up) peerConnected(node, event.peer);
+      noteLink(node, event.peer, event.up);
       node.pubsub.links.noteConnection(event.peer, event.up);
       break;
     case 'gossip':
@@ -136,7 +138,8 @@ function peerConnected(node: NodeState, peer: NodeId): void {
 function receiveFrame(node: NodeState, bytes: Uint8Array): void {
   if (node.phase !== 'serving' && node.phase !== 'repairing') return;
   const view = node.frame;
-  if (readPeerFrame(view, bytes) !== null || view.to !== node.config.id) {
+  // A joining node does not know the ids of its seeds.
+  if (readPeerFrame(view, bytes) !== null || (view.to !== node.config.id && view.to !== NOBODY)) {
     node.counters.badFrames++;
     return;
   }
@@ -159,24 +162,30 @@ function receiveFrame(node: NodeState, bytes: Uint8Array): void {
 
 /** Records which peers belong to another cluster, for health reports. */
 function noteCluster(node: NodeState, from: NodeId, cluster: ClusterId): void {
-  if (node.cluster === null || cluster === NO_ID || !node.config.ids.includes(from)) return;
+  if (node.cluster === null || cluster === NO_ID || !node.roster.ids.includes(from)) return;
   if (cluster === node.cluster) node.foreign.delete(from);
   else node.foreign.set(from, cluster);
 }
 
-/** A node with a damaged log handles only repair messages. */
+/** A node with a damaged log handles only repair messages, and learns addresses. */
 function receiveRepairs(node: NodeState, view: PeerFrameView, from: Member): void {
-  while (nextMessage(view)) if (view.channel === CHANNEL.REPAIR) receiveRepair(node, view, from);
+  while (nextMessage(view)) {
+    if (view.channel === CHANNEL.REPAIR) receiveRepair(node, view, from);
+    else if (view.channel === CHANNEL.MEMBERS) receiveMembers(node, view, from, node.cluster);
+  }
 }
 
 /**
- * Handles a frame without a cluster id or target store. It may carry formation messages, or repair
- * messages from a damaged member, which does not know our store id.
+ * Handles a frame without a cluster id or target store. It may carry messages about formation and
+ * members, or repair messages from a damaged member, which does not know our store id.
  */
 function receiveFormation(node: NodeState, view: PeerFrameView, from: Member): void {
-  const isOurs = peerFrameCluster(view) === node.cluster;
+  const cluster = peerFrameCluster(view) as ClusterId;
+  const isOurs = cluster === node.cluster;
+  const named = cluster === NO_ID ? null : cluster;
   while (nextMessage(view)) {
     if (view.channel === CHANNEL.FORMATION) receiveStatus(node, view, from);
+    else if (view.channel === CHANNEL.MEMBERS) receiveMembers(node, view, from, named);
     else if (isOurs && view.channel === CHANNEL.REPAIR) receiveRepair(node, view, from);
     else node.counters.foreignFrames++;
   }

@@ -21,6 +21,9 @@ import type { NodeConfig } from './config.ts';
 import type { NodeDriver, NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import { ServedStreams } from './forwarding/leader.ts';
 import { startIdentity } from './lifecycle/identity.ts';
+import { listMembers, prepareMemberChange } from './membership/changes.ts';
+import { Roster } from './membership/roster.ts';
+import { newMemberWatch } from './membership/state.ts';
 import { serverStatus } from './metrics/server-status.ts';
 import { newTimings } from './metrics/stages.ts';
 import { pubSubServer } from './pubsub/server.ts';
@@ -50,6 +53,7 @@ export class Node implements NodeDriver {
     observer: StepObserver | null = null,
   ) {
     const estimator = new Estimator();
+    const roster = new Roster(config);
     const state: NodeState = {
       config,
       ports,
@@ -93,11 +97,14 @@ export class Node implements NodeDriver {
           metrics: () => wireMetrics(state),
           status: () => serverStatus(state),
           level: () => knownLevel(state),
+          members: () => listMembers(state),
           pubsub: pubSubServer(() => state),
           addressOf: (id) => redirectAddress(state, id),
         },
       }),
       userWatch: newUserWatch(),
+      roster,
+      memberWatch: newMemberWatch(),
       pubsub: newPubSub(config),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
@@ -125,15 +132,13 @@ export class Node implements NodeDriver {
       diskProgress: newDiskProgress(),
       space: newDiskSpace(),
       counters: newCounters(),
-      timings: newTimings(
-        config.ids.filter((peer) => peer !== config.id),
-        stopwatch,
-      ),
+      timings: newTimings([...roster.links.keys()], stopwatch),
     };
     this.state = state;
     const { logins } = state.connections;
     logins.load(config.firstUsers, 0);
     logins.users.isKnown = false;
+    logins.gate.checkMembers = (login, words) => prepareMemberChange(state, login, words);
     startIdentity(state);
   }
 

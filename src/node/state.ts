@@ -22,6 +22,8 @@ import type { NodeEvent, NodePorts, StepObserver } from './contract.ts';
 import type { ServedStreams } from './forwarding/leader.ts';
 import type { Group } from './group.ts';
 import type { Stopping } from './lifecycle/stopping.ts';
+import type { Roster } from './membership/roster.ts';
+import type { MemberWatch } from './membership/state.ts';
 import type { Timings } from './metrics/stages.ts';
 import type { PubSubState } from './pubsub/state.ts';
 import type { PeerLevels } from './replication/peer-levels.ts';
@@ -123,6 +125,8 @@ export interface NodeState {
   readonly levels: PeerLevels;
   readonly connections: Connections;
   readonly userWatch: UserWatch;
+  readonly roster: Roster;
+  readonly memberWatch: MemberWatch;
   readonly pubsub: PubSubState;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */

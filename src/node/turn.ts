@@ -13,6 +13,7 @@ import { takeInputs } from './inputs.ts';
 import { continueBoot } from './lifecycle/boot.ts';
 import { continueStopping } from './lifecycle/stopping.ts';
 import { continueBootstrap } from './membership/bootstrap.ts';
+import { followMembers } from './membership/follow.ts';
 import { updateMembership } from './membership/update.ts';
 import { servePubSub } from './pubsub/step.ts';
 import { persistRecords } from './replication/persist.ts';
@@ -59,10 +60,11 @@ export function turn(node: NodeState, time: TurnTime): void {
   applyCommitted(node); // run entries and reads on the stores up to the budget, answer them
   applySettings(node); // put changed settings into effect
   followUsers(node); // put changed users into effect
+  followMembers(node); // and changed members
   takeSnapshots(node); // save one slice of each running snapshot
   throttleWriters(node); // slow clients that write faster than snapshots are taken
   expireRequests(node); // time out requests, close slow readers
-  updateMembership(node); // promote or remove the replacements of lost stores
+  updateMembership(node); // work towards the wanted members, replace lost stores
   continueStopping(node); // advance a requested stop
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients

@@ -13,7 +13,10 @@ import type { NodeId } from '../base/units.ts';
 export type ConnectionId = number;
 
 export interface NetPort {
-  /** Best effort, bounded: when the link's queue is full the frame is dropped and counted. */
+  /**
+   * Best effort, bounded: when the link's queue is full the frame is dropped and counted. A frame
+   * for NOBODY goes to the seeds of a joining node.
+   */
   sendPeer(target: NodeId, frame: Uint8Array): void;
   /** A SWIM datagram to a node's gossip port. */
   sendGossip(target: NodeId, datagram: Uint8Array): void;

@@ -21,6 +21,7 @@ import type { Settings } from '../core/types.ts';
 import { luaEngine } from '../lua/index.ts';
 import type { NodeConfig } from '../node/config.ts';
 import type { NodeDriver, NodePorts } from '../node/contract.ts';
+import { Roster } from '../node/membership/roster.ts';
 import { Node } from '../node/node.ts';
 import { RaftTracer } from '../node/raft-trace/tracer.ts';
 import type { NetEvent } from '../ports/net.ts';
@@ -41,6 +42,8 @@ import type { DaemonLog } from './log/log.ts';
 import type { RaftTraceFile } from './log/raft-trace-file.ts';
 import { scriptLog } from './log/script-log.ts';
 import { Watch } from './log/state-changes.ts';
+import { endpointsIn, RosterHost } from './members/roster-host.ts';
+import { loadRoster } from './members/saved-roster.ts';
 import { MemoryCheck, memoryLimitBytes } from './memory/limit.ts';
 import { openMemory } from './memory/open.ts';
 import { releaseFreedMemory } from './memory/release.ts';
@@ -53,6 +56,7 @@ import type { PeerEndpoint } from './net/endpoints.ts';
 import type { Listeners } from './net/listeners.ts';
 import { LocalConnections } from './net/local-connections.ts';
 import { openNet } from './net/open.ts';
+import type { HostPort } from './peers/diagnosis.ts';
 import type { Helper } from './supervision/contract.ts';
 import { helpersOf } from './supervision/disk-and-sockets.ts';
 import { type HelperStatus, Supervisor } from './supervision/supervisor.ts';
@@ -76,6 +80,8 @@ export interface DaemonOptions {
   /** The disk implementation. */
   readonly disk: Choice;
   readonly peers: readonly PeerEndpoint[];
+  /** Where a joining node finds members. */
+  readonly seeds?: readonly HostPort[];
   readonly log: DaemonLog;
   /** The clock of the supervisor and of HTTP. The node has its own time. */
   readonly clock: Clock;
@@ -124,6 +130,7 @@ export class Daemon {
   readonly #diskErrors: DiskErrors;
   readonly #loop: TurnLoop;
   readonly #watch: Watch;
+  readonly #roster: RosterHost;
   readonly #history: History;
   readonly #memory: MemoryCheck;
   readonly #metrics: Metrics;
@@ -141,7 +148,12 @@ export class Daemon {
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
-    const { config, listeners, directory, peers, log } = options;
+    const { listeners, directory, log } = options;
+    const config = {
+      ...options.config,
+      savedRoster: loadRoster(directory, log),
+      arePeersCertified: this.tls?.isRequiredOfPeers ?? false,
+    };
     const warning = disableCopyOnWrite(directory);
     if (warning !== null) log.warn({ component: 'disk', event: 'node.warning' }, warning);
     this.#diskErrors = new DiskErrors(directory);
@@ -153,7 +165,7 @@ export class Daemon {
     this.net = openNet(listeners, {
       self: config.id,
       tls: this.tls,
-      peers,
+      peers: endpointsIn(new Roster(config), options),
       deliver: (event) => this.#accept(event),
       reportNoise: (peer) => this.#reportNoise(peer),
     });
@@ -165,8 +177,9 @@ export class Daemon {
       gate: () => this.node.state.connections.logins.gate,
       arePeersProtected: () => (options.exposure ?? null) === null || this.peersRequireTls(),
     });
-    const { node, driver } = this.#build();
+    const { node, driver } = this.#build(config);
     this.node = node;
+    this.#roster = new RosterHost(node.state, this.net, options);
     this.#supervisor = this.#supervise();
     this.#history = new History(config.id, options.clock, () => latencyOf(node.state));
     this.#watch = new Watch({
@@ -219,11 +232,11 @@ export class Daemon {
     this.#closeApi();
     this.#options.listeners.http.closeAllConnections();
     this.#options.listeners.http.close();
-    await this.#disk.close();
+    await Promise.all([this.#roster.close(), this.#disk.close()]);
   }
 
-  #build(): { readonly node: Node; readonly driver: NodeDriver } {
-    const { config, disk, journal, raftTrace } = this.#options;
+  #build(config: NodeConfig): { readonly node: Node; readonly driver: NodeDriver } {
+    const { disk, journal, raftTrace } = this.#options;
     accelerateCrc32c(disk.addon?.crc32c ?? null);
     const observer = raftTrace === null ? null : new RaftTracer((event) => raftTrace.take(event));
     const ports: NodePorts = {
@@ -288,6 +301,7 @@ export class Daemon {
       openLocal: (user) => this.#local.open(user),
       freeBytes: () => this.#disk.freeBytes(),
       ask: (request) => this.#loop.accept({ kind: 'admin', request }),
+      moving: () => this.net.moving,
       surroundings: () => this.#surroundings(),
       warnings: () => [
         ...this.#exposure(),
@@ -329,7 +343,8 @@ export class Daemon {
   /** A node that stops closes its links itself. */
   #reportLink(peer: NodeId, up: boolean): void {
     const line = { component: 'net', event: 'peer.link', peer, up } as const;
-    const level = up || this.#isOver ? 'info' : 'warn';
+    const isMember = this.node.state.roster.ids.includes(peer);
+    const level = up || this.#isOver || !isMember ? 'info' : 'warn';
     this.#options.log[level](line, `the link to node ${peer} is ${up ? 'up' : 'down'}`);
   }
 
@@ -339,6 +354,7 @@ export class Daemon {
 
   #afterTurn(now: number): void {
     this.#watch.look(now);
+    this.#roster.look(now);
     const { failure, state } = this.node;
     this.#memory.check(state.groups[0]?.store.settings ?? null);
     if (failure !== null) this.#fail(failure);

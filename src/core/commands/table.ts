@@ -10,6 +10,7 @@ import { LCS_COMMANDS } from './lcs.ts';
 import { LISTING_COMMANDS } from './listing.ts';
 import { LIST_COMMANDS } from './lists.ts';
 import { CommandIndex, hasArity } from './lookup.ts';
+import { MEMBER_COMMANDS } from './members.ts';
 import { PUBLISH_COMMANDS } from './publish.ts';
 import { type Command, someKey } from './row.ts';
 import { SCRIPT_COMMANDS } from './scripts.ts';
@@ -41,6 +42,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...SORT_COMMANDS,
   ...PUBLISH_COMMANDS,
   ...USER_COMMANDS,
+  ...MEMBER_COMMANDS,
   ...SCRIPT_COMMANDS,
 ];
 

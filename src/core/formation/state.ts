@@ -40,7 +40,9 @@ export interface Heard {
 export interface FormationState {
   readonly config: FormationConfig;
   /** Sorted. */
-  readonly ids: readonly NodeId[];
+  ids: readonly NodeId[];
+  /** False: the node joins a cluster that exists, and takes no part in forming one. */
+  mayForm: boolean;
   isEmpty: boolean;
   isSeeking: boolean;
   /** The latest status of each peer, by id. */
@@ -53,6 +55,8 @@ export type FormationEvent =
   | { readonly kind: 'status'; readonly from: Member; readonly status: Status }
   /** The store has data now. The node never reports "empty" again. */
   | { readonly kind: 'filled' }
+  /** A cluster exists, and has these ids. Our own is among them. */
+  | { readonly kind: 'cluster'; readonly ids: readonly NodeId[] }
   /** Whether the known configurations include our store. */
   | { readonly kind: 'membership'; readonly isMember: boolean };
 

@@ -4,6 +4,7 @@ import { type Millis, NEVER, type NodeId } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import type { Member } from '../types.ts';
 import { checkFormation } from './check.ts';
+import { IDS_MAX } from './codec.ts';
 import type {
   FormationConfig,
   FormationEvent,
@@ -17,6 +18,7 @@ export const formation: Core<FormationConfig, FormationState, FormationEvent, Fo
     return {
       config,
       ids: [...config.ids].sort((left, right) => left - right),
+      mayForm: true,
       isEmpty: config.isEmpty,
       isSeeking: config.isEmpty,
       heard: new Map(),
@@ -41,6 +43,11 @@ function step(state: FormationState, event: FormationEvent, now: Millis, out: Fo
     case 'filled':
       state.isEmpty = false;
       break;
+    case 'cluster':
+      state.mayForm = false;
+      state.ids = event.ids;
+      for (const id of state.heard.keys()) if (!event.ids.includes(id)) state.heard.delete(id);
+      break;
     case 'membership':
       state.isSeeking = !event.isMember;
       break;
@@ -60,8 +67,9 @@ const peerIds = (state: FormationState): NodeId[] =>
 
 function ownStatus(state: FormationState, to: NodeId): Status {
   const echo = state.heard.get(to)?.status.nonce ?? 0;
-  const { isEmpty, isSeeking, ids } = state;
-  return { nonce: state.config.nonce, echo, isEmpty, isSeeking, ids };
+  const { isSeeking, mayForm } = state;
+  const ids = state.ids.slice(0, IDS_MAX);
+  return { nonce: state.config.nonce, echo, isEmpty: state.isEmpty && mayForm, isSeeking, ids };
 }
 
 function receive(
@@ -90,7 +98,7 @@ function reply(state: FormationState, to: NodeId, asked: Status, out: FormationO
 const FRESH_ANNOUNCEMENTS = 4;
 
 function decide(state: FormationState, now: Millis, out: FormationOut): void {
-  if (!state.isEmpty || state.ids[0] !== state.config.self.id) return;
+  if (!state.isEmpty || !state.mayForm || state.ids[0] !== state.config.self.id) return;
   const members: Member[] = [];
   for (const id of state.ids) {
     if (id === state.config.self.id) {

@@ -87,11 +87,13 @@ function replacePayload({ frame, call: { list } }: ProtocolOut): void {
 
 const notAlone = (name: string): Reply => error(`ERR '${name}' must be sent alone`);
 
+const CHANGE_NOT_ALONE = error("ERR 'acl' and 'member' must be sent alone");
+
 function pushChange(login: Login, out: ProtocolOut): void {
   const { frame, requests, call } = out;
   const { listReader: reader, list } = call;
   if (reader.commands + reader.conditions > 1) {
-    requests.pushLocal(login.connection, frame, notAlone('acl'));
+    requests.pushLocal(login.connection, frame, CHANGE_NOT_ALONE);
     return;
   }
   reader.begin(frame.source, frame.valueAt, frame.valueAt + frame.valueBytes);

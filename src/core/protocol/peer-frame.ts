@@ -48,6 +48,7 @@ export const CHANNEL = {
   HASH: 5,
   REPAIR: 6,
   PUBSUB: 7,
+  MEMBERS: 8,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

@@ -1,7 +1,7 @@
 /** The catalog: named records about the cluster, in a table that clients cannot name (ADR 0028). */
 import { newCommandView, readCommand } from '../command.ts';
 import { ListReader } from '../commands/list.ts';
-import { COMMAND, hasFlag } from '../commands/row.ts';
+
 import { storeCommand } from '../commands/table.ts';
 import { ENTRY_HEADER_BYTES, ENTRY_KIND, entryKind } from '../entry.ts';
 import { CATALOG, OPERATION } from '../types.ts';
@@ -23,8 +23,8 @@ export function readCatalog({ tables, slab }: StoreState, name: Uint8Array): Cat
   return { value: bytes.subarray(valueAt, valueAt + valueBytes), revision };
 }
 
-/** Whether one of the entries may change the catalog. Such commands come first in their payload. */
-export function mayChangeCatalog(entries: readonly Uint8Array[]): boolean {
+/** Whether one of the entries may change the users. Such commands come first in their payload. */
+export function mayChangeUsers(entries: readonly Uint8Array[]): boolean {
   const view = newCommandView();
   const list = new ListReader();
   for (const entry of entries) {
@@ -35,7 +35,7 @@ export function mayChangeCatalog(entries: readonly Uint8Array[]): boolean {
       if (view.operation !== OPERATION.COMMANDS) continue;
       list.begin(entry, view.valueAt, view.valueAt + view.valueBytes);
       const command = list.conditions === 0 && list.nextCommand() ? storeCommand(list.args) : null;
-      if (command !== null && hasFlag(command, COMMAND.CATALOG)) return true;
+      if (command?.name.startsWith('acl|')) return true;
     }
   }
   return false;

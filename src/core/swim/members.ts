@@ -14,12 +14,14 @@
  *    dies. A member that left may rejoin from any address at once. An address list binds no id.
  * 4. Dead and left records stay as tombstones, so old gossip cannot revive them. Tombstones expire.
  *    A full table evicts the oldest one early.
+ * 5. Once the host has named the members, no claim adds another, and rule 3 ends: the host then
+ *    decides where an id is.
  */
 import { assert } from '../../base/assert.ts';
 import { nextBelow } from '../../base/prng.ts';
-import type { NodeId } from '../../base/units.ts';
+import { NOBODY, type NodeId } from '../../base/units.ts';
 import { spread } from './gossip.ts';
-import type { SwimOut, SwimState, Update } from './state.ts';
+import type { Peer, SwimOut, SwimState, Update } from './state.ts';
 import { changeOf, isLive, liveCount, type Member, type MemberState } from './state.ts';
 import { armSuspicion, confirmSuspicion } from './suspicion.ts';
 
@@ -41,6 +43,7 @@ export function learn(state: SwimState, claim: Update, now: number, out: SwimOut
   assert(claim.id !== state.config.id, 'internal', 'our own record is not learned');
   const held = state.members.get(claim.id);
   if (held === undefined) {
+    if (isStranger(state, claim.id)) return false;
     if (!introduces(claim) || !admit(state, claim, now, out)) return false;
   } else {
     if (!supersedes(claim, held)) {
@@ -75,8 +78,32 @@ export function mayHoldAddress(
   now: number,
 ): boolean {
   if (claim.address === held.address || held.incarnation === 0) return true;
-  if (held.state === 'left') return true;
+  if (held.state === 'left' || state.isClosed) return true;
   return held.state === 'dead' && now - held.sinceMs >= state.config.reclaimAfterMs;
+}
+
+export const isStranger = ({ isClosed, peers }: SwimState, id: NodeId): boolean =>
+  isClosed && !peers.has(id);
+
+/** Rule 5. A new member counts as alive until a probe fails. */
+export function setMembers(
+  state: SwimState,
+  peers: readonly Peer[],
+  now: number,
+  out: SwimOut,
+): void {
+  state.isClosed = true;
+  state.peers.clear();
+  for (const { id, address } of peers) if (id !== state.config.id) state.peers.set(id, address);
+  for (const member of membersWhere(state, ({ id }) => !state.peers.has(id))) {
+    if (isLive(member.state)) quitRound(state, member.id);
+    member.state = 'left';
+    forget(state, member, out);
+  }
+  for (const { id, address } of peers) {
+    if (id === state.config.id || state.members.has(id)) continue;
+    admit(state, { id, address, state: 'alive', incarnation: 0, accuser: NOBODY }, now, out);
+  }
 }
 
 /** Adds an unknown member, unless the table is full of live members. */

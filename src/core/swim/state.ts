@@ -186,6 +186,8 @@ export interface SwimState {
   readonly members: Map<NodeId, Member>;
   /** The address book. These peers are contacted while they are dead or not in the table. */
   readonly peers: Map<NodeId, string>;
+  /** Only `peers` can be members, and an id is bound to no address (members.ts, rule 5). */
+  isClosed: boolean;
   /** The round: every live member once, in random order; `cursor` is the next. */
   readonly round: NodeId[];
   cursor: number;
@@ -205,6 +207,8 @@ export type SwimEvent =
   | { readonly kind: 'send-failed'; readonly peer: NodeId }
   /** Announces a leave. After the announcements the machine needs no more ticks. */
   | { readonly kind: 'leave' }
+  /** From now on the members are exactly these. */
+  | { readonly kind: 'members'; readonly peers: readonly Peer[] }
   /** Adds addresses to contact. A member that left rejoins. */
   | { readonly kind: 'join'; readonly peers: readonly Peer[] };
 
@@ -287,6 +291,7 @@ export function initSwim(config: SwimConfig): SwimState {
     joined: false,
     members: new Map(),
     peers: new Map(peers.map((peer) => [peer.id, peer.address])),
+    isClosed: false,
     round,
     cursor: 0,
     // Random, so that a reply to an earlier process run is not mistaken for one to this run.

@@ -13,7 +13,7 @@ import { type Millis, millis, NEVER } from '../../base/units.ts';
 import type { Core } from '../core.ts';
 import { checkSwim } from './check.ts';
 import { announceLeave, answerSync, exchangeTables, join, leave, tellSender } from './exchange.ts';
-import { forgetExpired, learn, mayHoldAddress } from './members.ts';
+import { forgetExpired, isStranger, learn, mayHoldAddress, setMembers } from './members.ts';
 import { decodeMessage, type Message } from './message.ts';
 import {
   answerPing,
@@ -58,6 +58,9 @@ function step(state: SwimState, event: SwimEvent, now: Millis, out: SwimOut): vo
       break;
     case 'leave':
       leave(state, out);
+      break;
+    case 'members':
+      setMembers(state, event.peers, now, out);
       break;
     case 'join':
       join(state, event.peers, out);
@@ -139,7 +142,8 @@ function isForUs(state: SwimState, message: Message, now: Millis): boolean {
     counters.foreignCluster++;
     return false;
   }
-  if (message.target !== config.id || message.sender.id === config.id) {
+  const { id } = message.sender;
+  if (message.target !== config.id || id === config.id || isStranger(state, id)) {
     counters.misaddressed++;
     return false;
   }

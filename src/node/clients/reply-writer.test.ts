@@ -48,6 +48,7 @@ class Fixture {
       server: 'test',
       metrics: () => ({ opsGet: 0, opsPut: 0, p99GetMicros: 0, p99PutMicros: 0 }),
       addressOf: () => null,
+      members: () => [],
       status: () => expect.unreachable(),
       level: () => 0,
       pubsub: NO_SERVER.pubsub,

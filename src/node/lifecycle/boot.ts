@@ -10,7 +10,10 @@
  */
 import { formation } from '../../core/formation/step.ts';
 import type { Identity } from '../../core/identity/state.ts';
-import { mayChangeCatalog } from '../../core/store/catalog.ts';
+import { allMembers, includesMember } from '../../core/members.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import { mayChangeUsers } from '../../core/store/catalog.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
 import { defaultWalConfig, type WalRecovery } from '../../core/wal/state.ts';
 import { wal } from '../../core/wal/step.ts';
 import { hasNoHistory } from '../membership/bootstrap.ts';
@@ -21,7 +24,7 @@ import { beginRebuild } from '../repair/rebuild.ts';
 import { Peers } from '../replication/peers.ts';
 import { stepWal } from '../replication/persist.ts';
 import { applySettings } from '../replication/settings.ts';
-import { advance, type NodeState } from '../state.ts';
+import { advance, findGroup, type NodeState } from '../state.ts';
 import { addGroup, newStore, openFiles } from './create-group.ts';
 
 /** Advances the boot as far as the completed disk operations allow. */
@@ -93,7 +96,7 @@ function finishLoading(node: NodeState): void {
   if (node.loading.some(({ isDone }) => !isDone) || node.failure !== null) return;
   for (const loading of node.loading) {
     const group = addGroup(node, loading);
-    node.userWatch.hasPendingChange ||= mayChangeCatalog(loading.recovered.entries);
+    node.userWatch.hasPendingChange ||= mayChangeUsers(loading.recovered.entries);
     if (loading.fault !== null) beginRebuild(node, group, 'SNAPSHOT_DAMAGED', loading.fault.detail);
   }
   node.loading = [];
@@ -107,10 +110,19 @@ function serve(node: NodeState): void {
   advance(node, 'loaded');
   node.formation = formation.init({
     self: node.self!,
-    ids: node.config.ids,
+    ids: node.roster.ids,
     nonce: node.nonce,
     announceMs: node.config.announceMs,
     isEmpty: hasNoHistory(node),
   });
   checkOwnMembership(node);
+  node.userWatch.hasPendingChange ||= isStillJoining(node);
+}
+
+/** Such a node has not seen the whole catalog, and no peer need have told it that there are users. */
+function isStillJoining(node: NodeState): boolean {
+  const { mayForm, standing } = node.roster;
+  if (mayForm || standing === 'removed') return false;
+  const raft = findGroup(node, CATALOG_GROUP)?.raft;
+  return raft === undefined || !includesMember(allMembers(currentConfiguration(raft)), node.self!);
 }

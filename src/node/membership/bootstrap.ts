@@ -8,7 +8,7 @@
 import { putU32, toHex } from '../../base/bytes.ts';
 import type { ClusterId, GroupId } from '../../base/units.ts';
 import { ENTRY_HEADER_BYTES } from '../../core/entry.ts';
-import { encodeStatus, STATUS_TYPE } from '../../core/formation/codec.ts';
+import { encodeStatus, IDS_MAX, STATUS_TYPE } from '../../core/formation/codec.ts';
 import type { FormationEvent, Status } from '../../core/formation/state.ts';
 import { formation } from '../../core/formation/step.ts';
 import { allMembers } from '../../core/members.ts';
@@ -30,7 +30,9 @@ import { ANY_STORE } from '../replication/peers.ts';
 import { stepRaft } from '../replication/step-raft.ts';
 import type { NodeState } from '../state.ts';
 import { startGossip } from './gossip.ts';
+import { noteSeekers } from './messages.ts';
 import { addReplacements } from './replacement.ts';
+import { addJoiners } from './steer.ts';
 
 export function stepFormation(node: NodeState, event: FormationEvent): void {
   const out = node.formationOut;
@@ -46,18 +48,27 @@ export function stepFormation(node: NodeState, event: FormationEvent): void {
       encodeStatus(withMemberIds(node, status)),
     ]);
   }
-  addReplacements(node, out.seekers);
-  if (out.form.length > 0 && node.initialMembers.length === 0) bootstrap(node, out.form);
+  if (out.seekers.length > 0) answerSeekers(node, out.seekers);
+  const mayForm = node.roster.mayForm && node.initialMembers.length === 0;
+  if (out.form.length > 0 && mayForm) bootstrap(node, out.form);
+}
+
+function answerSeekers(node: NodeState, seekers: readonly Member[]): void {
+  noteSeekers(node, seekers);
+  const isWanted = (seeker: Member): boolean =>
+    !['leaving', 'removed'].includes(node.roster.wishFor(seeker) ?? '');
+  addReplacements(node, seekers.filter(isWanted));
+  addJoiners(node, seekers);
 }
 
 /**
- * A node with a configuration reports its member ids instead of its peer list. The ids are fixed at
- * formation, so an empty node learns whether it can ever join.
+ * A node with a configuration reports its member ids instead of its peer list. So an empty node
+ * learns whether it can replace a lost store, or must be added first.
  */
 function withMemberIds({ groups }: NodeState, status: Status): Status {
   if (status.isEmpty || groups.length === 0) return status;
   const members = allMembers(currentConfiguration(groups[0]!.raft));
-  const ids = [...new Set(members.map(({ id }) => id))];
+  const ids = [...new Set(members.map(({ id }) => id))].slice(0, IDS_MAX);
   return ids.length === 0 ? status : { ...status, ids };
 }
 

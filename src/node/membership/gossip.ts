@@ -5,13 +5,20 @@
  * It starts once there is a cluster id, which its datagrams carry. A graceful stop sends a leave.
  */
 import type { ClusterId, NodeId } from '../../base/units.ts';
-import { newSwimOut, type Probe, SWIM_DEFAULTS, type SwimEvent } from '../../core/swim/state.ts';
+import {
+  newSwimOut,
+  type Peer,
+  type Probe,
+  SWIM_DEFAULTS,
+  type SwimEvent,
+} from '../../core/swim/state.ts';
 import { swim } from '../../core/swim/step.ts';
 import type { NodeState } from '../state.ts';
 
 /** Call this only when the cluster id is durable. */
 export function startGossip(node: NodeState, clusterId: ClusterId): void {
-  const { id, ids, probePeriodMs } = node.config;
+  const { id, probePeriodMs } = node.config;
+  const peers = gossipPeers(node);
   const word = (): number => node.ports.entropy.word();
   node.swim = swim.init({
     ...SWIM_DEFAULTS,
@@ -20,16 +27,20 @@ export function startGossip(node: NodeState, clusterId: ClusterId): void {
     id,
     address: addressOf(node, id),
     clusterId,
-    peers: ids
-      .filter((peer) => peer !== id)
-      .map((peer) => ({ id: peer, address: addressOf(node, peer) })),
+    peers,
     seed: [word(), word(), word(), word()],
   });
+  if (node.roster.record !== null) stepGossip(node, { kind: 'members', peers });
+}
+
+export function gossipPeers(node: NodeState): Peer[] {
+  const ids = node.roster.ids.filter((id) => id !== node.config.id);
+  return ids.map((id) => ({ id, address: addressOf(node, id) }));
 }
 
 /** Gossip identifies a node by its client address. */
 function addressOf(node: NodeState, id: NodeId): string {
-  return node.config.addresses.get(id) ?? `node:${id}`;
+  return node.roster.addresses.get(id) ?? `node:${id}`;
 }
 
 export function stepGossip(node: NodeState, event: SwimEvent): void {

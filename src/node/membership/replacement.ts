@@ -97,7 +97,7 @@ function removeSilentReplacement(node: NodeState, group: Group): void {
   reconfigure(node, group, { voters, learners: learners.filter((learner) => learner !== gone) });
 }
 
-function reconfigure(
+export function reconfigure(
   node: NodeState,
   group: Group,
   next: Pick<Configuration, 'voters' | 'learners'>,

@@ -6,7 +6,10 @@ import { currentConfiguration } from '../../core/raft/state.ts';
 import { type Group, isLeading } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import { stepFormation } from './bootstrap.ts';
+import { updateLinks, updateStanding } from './follow.ts';
+import { tellMembers } from './messages.ts';
 import { advanceReplacements, SILENT_TIMEOUTS } from './replacement.ts';
+import { steerGroups } from './steer.ts';
 
 const UPDATE_MS = 100;
 
@@ -15,12 +18,19 @@ export function updateMembership(node: NodeState): void {
   if (node.phase !== 'serving' || node.now < node.nextMembershipUpdate) return;
   node.nextMembershipUpdate = millis(node.now + UPDATE_MS);
   advanceReplacements(node);
+  steerGroups(node);
   checkOwnMembership(node);
+  updateLinks(node);
+  tellMembers(node);
 }
 
 /** Tells the formation machine whether every group's configuration includes this store. */
 export function checkOwnMembership(node: NodeState): void {
-  const isMember = isMemberOfAllGroups(node);
+  updateStanding(node);
+  const { ids, mayForm, standing } = node.roster;
+  const isNews = node.formation!.mayForm || node.formation!.ids.join() !== ids.join();
+  if (!mayForm && isNews) stepFormation(node, { kind: 'cluster', ids });
+  const isMember = standing === 'removed' || isMemberOfAllGroups(node);
   if (isMember === node.formation!.isSeeking) stepFormation(node, { kind: 'membership', isMember });
 }
 

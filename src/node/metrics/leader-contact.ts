@@ -20,8 +20,8 @@ export function noteLeaderContact(node: NodeState): void {
   node.leaderContactAt = oldest;
 }
 
-/** The node has had no leader since its start, or for longer than an election takes. */
-export function isCutOff({ phase, now, leaderContactAt, config }: NodeState): boolean {
-  if (phase !== 'serving' || leaderContactAt === null) return true;
+/** The node is no member, or has had no leader since its start or for longer than an election takes. */
+export function isCutOff({ phase, now, leaderContactAt, config, roster }: NodeState): boolean {
+  if (phase !== 'serving' || leaderContactAt === null || roster.standing !== 'member') return true;
   return now - leaderContactAt > LEADERLESS_TIMEOUTS_MAX * config.electionTimeoutMs;
 }

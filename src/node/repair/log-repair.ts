@@ -25,10 +25,10 @@ const FAILED_ROUNDS_MAX = 12;
 const TIMEOUT_MS = 60_000;
 
 export function beginRepair(node: NodeState, damage: WalDamage): void {
-  const { id, ids, announceMs } = node.config;
+  const { id, announceMs } = node.config;
   advance(node, 'damaged');
   node.repair = repair.init({
-    peers: ids.filter((peer) => peer !== id).sort((left, right) => left - right),
+    peers: node.roster.ids.filter((peer) => peer !== id),
     nonce: node.nonce,
     askMs: announceMs,
     failedRoundsMax: FAILED_ROUNDS_MAX,

@@ -1,5 +1,5 @@
 /**
- * The address that a redirect names: the one the leader advertises, else the one in our peer list.
+ * The address that a redirect names: the one the leader advertises, else the one in our roster.
  *
  * 1. A leader with `--advertise` sends its address with every append (peers.ts), so a follower
  *    learns it from the same frame that tells it who leads.
@@ -28,11 +28,11 @@ export function receiveLeaderAddress(
 }
 
 /** Null: no address is known for `leader`. */
-export function redirectAddress({ groups, config }: NodeState, leader: NodeId): string | null {
+export function redirectAddress({ groups, roster }: NodeState, leader: NodeId): string | null {
   if (leader === NOBODY) return null;
   for (const { raft, routing } of groups) {
     const { advertised } = routing;
     if (raft.leader === leader && advertised?.term === raft.currentTerm) return advertised.address;
   }
-  return config.addresses.get(leader) ?? null;
+  return roster.addresses.get(leader) ?? null;
 }

@@ -86,7 +86,8 @@ function routeCommand(
     return;
   }
   const isServing = node.phase === 'serving' && node.connections.logins.users.isKnown;
-  if (group === null || !isServing || isClosing(node.stopping)) {
+  const isMember = node.roster.standing === 'member';
+  if (group === null || !isServing || !isMember || isClosing(node.stopping)) {
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
     return;
   }

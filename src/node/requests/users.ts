@@ -5,7 +5,7 @@
  * have missed a change admits nobody. That is so
  *
  * 1. until the boot has loaded the snapshot,
- * 2. until it has caught up, if its log held a change of users at the boot, and
+ * 2. until it has caught up, if it is joining or its log held a change of users at the boot, and
  * 3. while it knows a leader but is far behind it, or has not caught up since it found one.
  *
  * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.

@@ -63,7 +63,7 @@ function stepLoading(node: NodeState, loading: Loading, event: SnapshotsEvent): 
 
 function bootLoaded(node: NodeState, loading: Loading, done: LoadEnd): void {
   const failure = done.failure ?? historyFault(loading, done) ?? endLoad(node, loading.storeState);
-  const isAlone = node.config.ids.every((id) => id === node.config.id);
+  const isAlone = node.roster.ids.length === 1;
   if (failure !== null && (failure.code !== 'SNAPSHOT_DAMAGED' || isAlone)) {
     failNode(node, failure);
     return;

@@ -22,9 +22,10 @@ export interface Rule {
    * keys       the same, from an allowed origin; the node then checks the user's rights
    * logs       an admin who may see all keys and channels, from an allowed origin
    * settings   an admin
+   * members    an admin, from an allowed origin
    * peer       only another node
    */
-  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'peer';
+  readonly needs: 'nothing' | 'user' | 'keys' | 'logs' | 'settings' | 'members' | 'peer';
   /** Other nodes and their dashboards may use it too. */
   readonly isShared?: boolean;
 }
@@ -57,23 +58,25 @@ export class Gate {
     const caller = await this.#callers.identify(request);
     if ('code' in caller) return denial(caller, request);
     const { needs } = rule;
-    const isPrivate = needs === 'keys' || needs === 'logs';
+    const isPrivate = needs === 'keys' || needs === 'logs' || needs === 'members';
     const reason = isPrivate ? this.#whyForbidden(request, caller, rule) : null;
     if (reason !== null) return refusal(403, 'HTTP_FORBIDDEN', reason);
     const { name, rights } = caller.user;
-    if (needs !== 'logs' && needs !== 'settings') return caller;
-    if (rights.has(RIGHT.ADMIN) && (needs === 'settings' || rights.seesEverything)) return caller;
+    if (needs === 'user' || needs === 'keys') return caller;
+    if (rights.has(RIGHT.ADMIN) && (needs !== 'logs' || rights.seesEverything)) return caller;
     this.#callers.forbid(request, caller, needs);
     const wanted = rights.has(RIGHT.ADMIN) ? 'to see all keys and channels' : 'admin';
     return refusal(403, 'FORBIDDEN', `${needs} need the right ${wanted}, which ${name} lacks`);
   }
 
-  #whyForbidden(request: IncomingMessage, caller: Caller, { isShared }: Rule): string | null {
+  #whyForbidden(request: IncomingMessage, caller: Caller, rule: Rule): string | null {
+    const { isShared, needs } = rule;
     const { headers, method, socket } = request;
     const address = this.#anonymousFrom === 'anywhere' ? null : (socket.remoteAddress ?? '');
     const source: Source = { address, headers, isEncrypted: securityOf(request).isEncrypted };
     const members = this.#members.addresses(source.isEncrypted);
-    const reason = isProven(caller) ? null : whyNotLocal(source, members);
+    const subject = needs === 'members' ? 'changes of members' : undefined;
+    const reason = isProven(caller) ? null : whyNotLocal(source, members, subject);
     if (reason !== null) return reason;
     // Only our own page has a token.
     const isOurPage = isProven(caller) && caller.proof === 'token';

@@ -17,6 +17,7 @@ import { Links, type OpenLocal } from './links.ts';
 import { loginRoutes } from './login-routes.ts';
 import { Logins } from './logins.ts';
 import { clusterLogs, logPage } from './logs.ts';
+import { MemberRoutes, type MemberSources } from './member-routes.ts';
 import { Members } from './members.ts';
 import { type AnonymousFrom, isMemberOrigin } from './origins.ts';
 import { Page } from './page.ts';
@@ -37,7 +38,7 @@ export interface BrowserOptions {
   readonly anonymousFrom: AnonymousFrom;
 }
 
-export interface ApiSources extends StatusSources, UserSources {
+export interface ApiSources extends StatusSources, UserSources, MemberSources {
   readonly clock: Clock;
   readonly history: History;
   readonly log: DaemonLog;
@@ -91,7 +92,8 @@ export class Api {
     const { node, listeners, grammar, browsers, tls } = sources;
     const urlPattern = browsers?.urlPattern ?? null;
     const members = new Members({
-      config: node.config,
+      self: node.config.id,
+      addresses: () => node.roster.addresses,
       ownPort: listeners.ports.httpPort,
       urlPattern,
       tls,
@@ -110,16 +112,18 @@ export class Api {
       ...this.#pageRoutes(),
       ...this.#clusterRoutes(),
       ...loginRoutes({ log: sources.log, callers, logins, members }),
+      ...new MemberRoutes(sources, members, this.#links).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
       consoleRoute(this.#consoles),
     ];
   }
 
   /** Not a URL's `pathname`: that resolves dots and backslashes, which a key may contain. */
-  find(path: string): Route | null {
+  find(path: string, method: string): Route | null {
     const matches = ({ path: own }: Route): boolean =>
       own.endsWith('*') ? path.startsWith(own.slice(0, -1)) : path === own;
-    return this.#routes.find(matches) ?? null;
+    const routes = this.#routes.filter(matches);
+    return routes.find(({ methods }) => methods.includes(method)) ?? routes[0] ?? null;
   }
 
   async answer(route: Route, exchange: Exchange): Promise<Answer | null> {

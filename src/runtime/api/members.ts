@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto';
 import http from 'node:http';
 import https from 'node:https';
-import type { NodeConfig } from '../../node/config.ts';
+
 import { httpPortOf } from '../net/listeners.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { digestOf } from './logins.ts';
@@ -30,7 +30,9 @@ export interface Member {
 }
 
 export interface MemberOptions {
-  readonly config: NodeConfig;
+  readonly self: number;
+  /** Client addresses by id. It returns another map when they have changed. */
+  readonly addresses: () => ReadonlyMap<number, string>;
   readonly ownPort: number;
   /** `--http-url`, or null. */
   readonly urlPattern: string | null;
@@ -42,26 +44,40 @@ export const urlFrom = (pattern: string, { node, host, port }: Omit<Member, 'add
   pattern.replaceAll('{id}', `${node}`).replaceAll('{host}', host).replaceAll('{port}', `${port}`);
 
 export class Members {
-  /** Sorted by id, this node included. */
-  readonly all: readonly Member[];
-  readonly peers: readonly Member[];
+  readonly #options: MemberOptions;
+  #known: { readonly from: object; readonly all: readonly Member[] } | null = null;
   readonly #urlPattern: string | null;
   readonly #secret: string;
   /** The digest of each peer's secret, once it has confirmed it. */
   readonly #confirmed = new Map<number, string>();
   readonly #agents: PeerAgents;
 
-  constructor({ config: { id, addresses }, ownPort, urlPattern, tls }: MemberOptions) {
+  constructor(options: MemberOptions) {
+    const { self, urlPattern, tls } = options;
+    this.#options = options;
     this.#agents = new PeerAgents(tls);
     this.#urlPattern = urlPattern;
-    this.#secret = `${id}.${randomBytes(32).toString('base64url')}`;
-    this.all = [...addresses]
+    this.#secret = `${self}.${randomBytes(32).toString('base64url')}`;
+  }
+
+  /** Sorted by id, this node included. */
+  get all(): readonly Member[] {
+    const { self, addresses, ownPort } = this.#options;
+    const from = addresses();
+    if (this.#known?.from === from) return this.#known.all;
+    for (const node of this.#confirmed.keys()) if (!from.has(node)) this.#confirmed.delete(node);
+    const all = [...from]
       .map(([node, address]) => {
         const [, host = '', port] = /^(.*):(\d+)$/.exec(address)!;
-        return { node, address, host, port: node === id ? ownPort : httpPortOf(Number(port)) };
+        return { node, address, host, port: node === self ? ownPort : httpPortOf(Number(port)) };
       })
       .sort((left, right) => left.node - right.node);
-    this.peers = this.all.filter(({ node }) => node !== id);
+    this.#known = { from, all };
+    return all;
+  }
+
+  get peers(): readonly Member[] {
+    return this.all.filter(({ node }) => node !== this.#options.self);
   }
 
   /** As a browser reaches them, if it has reached this node with or without TLS. */

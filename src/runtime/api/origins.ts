@@ -29,8 +29,9 @@ export interface Source {
 export function whyNotLocal(
   { address, headers }: Source,
   members: readonly NodeAddress[],
+  routes = 'keys, the console and logs',
 ): string | null {
-  const subject = 'without a login, keys, the console and logs';
+  const subject = `without a login, ${routes}`;
   if (address !== null && !isLoopback(address)) {
     return `${subject} answer only on the node's loopback address`;
   }

@@ -60,6 +60,7 @@ function nodeOf({
     self: { id: 1, store: 'old-1' },
     config: { id: 1, ids: [1, 2, 3], announceMs: ANNOUNCE_MS, electionTimeoutMs: 500 },
     formation: { ids: [1, 2, 3], heard: new Map(words) },
+    roster: { standing: 'member', mayForm: true, ids: [1, 2, 3], wishFor: () => null },
     foreign: new Map(),
     repair: null,
     space: { level: 'ample', freeBytes: 1 },

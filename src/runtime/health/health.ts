@@ -16,6 +16,7 @@ import type { NodeState } from '../../node/state.ts';
 import { NO_PROBLEMS, type PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { HelperStatus } from '../supervision/supervisor.ts';
 import { checkClock } from './clock-check.ts';
+import { isLearnerForGood, standingText } from './membership.ts';
 import { phaseNames, REPAIR_NAMES } from './phase-names.ts';
 
 /** Committed entries that a ready store may still have to apply. */
@@ -25,8 +26,8 @@ const STALE_ANNOUNCEMENTS = 10;
 /** A node is not ready after this many election timeouts without its leader or a quorum. */
 const QUIET_TIMEOUTS_MAX = 4;
 
-const NO_NEW_IDS =
-  "A cluster's ids are fixed when it forms: correct --id, or stop this node. " +
+const HOW_TO_JOIN =
+  'Correct --id, or start this node with --join and run `kv member add`. ' +
   'For a new cluster, give all nodes the same --peers';
 
 export interface Check {
@@ -76,12 +77,13 @@ export const isReady = (checks: readonly Check[]): boolean => checks.every(({ is
 function serving(node: NodeState): Check {
   const { phase, failure } = node;
   const isStopping = node.stopping !== null;
-  const isGood = phase === 'serving' && !isStopping;
+  const outside = phase === 'serving' ? standingText(node) : null;
+  const isGood = phase === 'serving' && !isStopping && outside === null;
   if (isGood && !node.connections.logins.users.isKnown) {
     return { name: 'serving', isGood: false, detail: 'admits nobody until its users are current' };
   }
-  const detail =
-    failure === null ? (isStopping ? 'stopping' : phaseText(node)) : failureText(failure);
+  const state = isStopping ? 'stopping' : (outside ?? phaseText(node));
+  const detail = failure === null ? state : failureText(failure);
   return { name: 'serving', isGood, detail };
 }
 
@@ -118,7 +120,9 @@ function formed({ groups }: NodeState): Check {
  * A replacement store is not ready until it is a full voter. Otherwise an operator might replace
  * the next node too early and lose the quorum.
  */
-function vote({ groups, self }: NodeState): Check {
+function vote(node: NodeState): Check {
+  const { groups, self } = node;
+  if (isLearnerForGood(node)) return { name: 'vote', isGood: true, detail: 'a learner needs none' };
   const isOurs = ({ store }: Member): boolean => store === self?.store;
   const hasVote = ({ raft }: Group): boolean => halvesOf(raft).every((half) => half.some(isOurs));
   const isGood = groups.length > 0 && groups.every(hasVote);
@@ -153,16 +157,20 @@ export function explainNoLeader(
   if (node.phase !== 'serving' || formation === null)
     return `UNAVAILABLE: ${phaseNames(node.phase).phase}`;
   const cause = problems.length === 0 ? null : problems.join('. Also, ');
+  const outside = standingText(node);
+  if (outside !== null) return cause === null ? outside : `${outside}. Also, ${cause}`;
   if (node.cluster !== null) return explainElection(node, linksDown, cause);
+  if (!node.roster.mayForm)
+    return `NO_LEADER: ${cause ?? 'waiting for a leader to take this store'}`;
   if (unknownTo.length > 0) {
-    return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${NO_NEW_IDS}`;
+    return `NOT_A_MEMBER: node ${config.id} is not in --peers of ${listOf(unknownTo)}. ${HOW_TO_JOIN}`;
   }
   const heard = [...formation.heard.values()];
   const full = heard.filter(({ status }) => !status.isEmpty);
   if (full.length > 0) {
     const holders = listOf(full.map(({ member }) => member.id));
     if (!full.some(({ status }) => status.ids.includes(config.id))) {
-      return `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}, and will not add it. ${NO_NEW_IDS}`;
+      return `NOT_A_MEMBER: the cluster of ${holders} has no node ${config.id}. ${HOW_TO_JOIN}`;
     }
     return (
       `FORMATION_REFUSED: not empty: ${holders}. This node is empty: it forms no cluster and ` +
@@ -350,7 +358,7 @@ function peers(node: NodeState, around: Surroundings): Check {
   const { groups, config } = node;
   const { linksDown } = around;
   const isHeardBy = ({ id }: Member): boolean =>
-    id === config.id || (config.ids.includes(id) && !linksDown.includes(id));
+    id === config.id || (node.roster.ids.includes(id) && !linksDown.includes(id));
   const isGood = groups.every(({ raft }) => hasQuorum(currentConfiguration(raft), isHeardBy));
   const down = linksDown.length === 0 ? 'all connected' : `not connected: ${listOf(linksDown)}`;
   const fault = isGood

@@ -103,11 +103,11 @@ function refusal(status: number, code: ErrorCode, detail: string): Answer {
   return json(status, { code, detail });
 }
 
-function isAllowed({ config }: NodeState, { headers }: IncomingMessage, caller: Caller): boolean {
+function isAllowed({ roster }: NodeState, { headers }: IncomingMessage, caller: Caller): boolean {
   if (headers[CHANGE_HEADER] === undefined || headers.origin !== undefined) return false;
   if (isProven(caller)) return true;
   const host = URL.parse(`http://${headers.host}`)?.hostname.replace(/^\[|\]$/g, '') ?? '';
-  const names = [...config.addresses.values()].map((address) => address.replace(/:\d+$/, ''));
+  const names = [...roster.addresses.values()].map((address) => address.replace(/:\d+$/, ''));
   return host === 'localhost' || net.isIP(host) !== 0 || names.includes(host);
 }
 

@@ -49,7 +49,7 @@ export function serveHttp(server: Server, sources: HttpSources): () => void {
       transfer.send(withHeaders(answer, { connection: 'close' }));
       return;
     }
-    const route = api.find(path);
+    const route = api.find(path, request.method ?? '');
     const query = new URLSearchParams(search);
     const rest = route === null ? '' : path.slice(route.path.length - 1);
     const answering =
@@ -131,6 +131,7 @@ function health({ node, version, surroundings, warnings }: HttpSources): Answer 
     version,
     cluster: node.cluster,
     store: node.self?.store ?? null,
+    membership: node.roster.standing,
     ...phaseNames(node.phase),
     failure: node.failure,
     groups: node.groups.map(groupHealth),

@@ -198,7 +198,8 @@ export class Watch {
 
   /** The first warning waits longer than a normal election takes. */
   #explain(now: number): void {
-    const isLed = this.#leader !== NOBODY || this.#node.phase !== 'serving';
+    const { phase, roster } = this.#node;
+    const isLed = this.#leader !== NOBODY || phase !== 'serving' || roster.standing === 'removed';
     if (isLed || this.#explainAt === null) this.#explainAt = isLed ? null : now + EXPLAIN_EVERY_MS;
     if (this.#explainAt === null || now < this.#explainAt) return;
     this.#explainAt = now + EXPLAIN_EVERY_MS;

@@ -318,6 +318,7 @@ export class Metrics {
       labelNames,
       registers,
       collect() {
+        this.reset();
         for (const { endpoint, isUp } of net.links) this.set({ peer: endpoint.id }, Number(isUp));
       },
     });
@@ -327,6 +328,7 @@ export class Metrics {
       labelNames,
       registers,
       collect() {
+        this.reset();
         for (const { endpoint } of net.links) {
           this.set({ peer: endpoint.id }, lagOf(node, endpoint.id));
         }

@@ -17,7 +17,7 @@ export class NativeGossip implements GossipStatus {
   /** The port that was bound first. A reopened socket binds it again. */
   readonly #port: number;
   /** The current address of each target number. */
-  readonly #targets = new Map<number, string>();
+  readonly #targets = new Map<number, { readonly address: string; readonly port: number }>();
   #dropped = 0;
   /** Called when the socket stops working. */
   failed: (error: unknown) => void = () => {};
@@ -72,9 +72,11 @@ export class NativeGossip implements GossipStatus {
   }
 
   #aim({ endpoint }: PeerLink, address: string): boolean {
-    if (this.#targets.get(endpoint.id) === address) return true;
-    if (!this.#poller.setTarget(endpoint.id, address, endpoint.gossipPort)) return false;
-    this.#targets.set(endpoint.id, address);
+    const { id, gossipPort: port } = endpoint;
+    const known = this.#targets.get(id);
+    if (known?.address === address && known.port === port) return true;
+    if (!this.#poller.setTarget(id, address, port)) return false;
+    this.#targets.set(id, { address, port });
     return true;
   }
 }

@@ -18,6 +18,7 @@ import type { DaemonNet, DaemonNetOptions } from '../net/contract.ts';
 import { PeerLinks } from '../peers/connections.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { PeerLink } from '../peers/link.ts';
+import type { PeerSet } from '../peers/link-set.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { PeerStream } from '../peers/streams.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
@@ -90,6 +91,14 @@ export class NativeNet implements DaemonNet {
 
   get links(): readonly PeerLink[] {
     return this.#links.all;
+  }
+
+  get moving(): readonly NodeId[] {
+    return this.#links.moving;
+  }
+
+  setPeers(set: PeerSet): void {
+    this.#links.setPeers(set);
   }
 
   diagnosePeers(): PeerDiagnosis {

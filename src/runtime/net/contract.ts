@@ -7,6 +7,7 @@ import type { NetEvent, NetPort } from '../../ports/net.ts';
 import type { Implementation } from '../native/choice.ts';
 import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import type { PeerLink } from '../peers/link.ts';
+import type { PeerSet } from '../peers/link-set.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import type { PeerEndpoint } from './endpoints.ts';
@@ -24,9 +25,12 @@ export interface DaemonNet extends NetPort {
   readonly isThreaded: boolean;
   /** Sorted by id. */
   readonly links: readonly PeerLink[];
+  /** The members that have not answered at their new addresses. */
+  readonly moving: readonly NodeId[];
   readonly gossip: GossipStatus;
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
+  setPeers(set: PeerSet): void;
   /** What the links show to be wrong with ids and addresses. */
   diagnosePeers(): PeerDiagnosis;
   /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */

@@ -5,10 +5,8 @@
  * Their ids are negative, so they never meet the net's. No event is delivered during a turn.
  */
 import { Duplex } from 'node:stream';
+import { HTTP_ADDRESS } from '../../node/membership/changes.ts';
 import type { ConnectionId, NetEvent, NetPort } from '../../ports/net.ts';
-
-/** What CLIENT LIST and the log show as the address. */
-const ADDRESS = 'http:0';
 
 type Deliver = (event: NetEvent) => void;
 
@@ -93,7 +91,7 @@ export class LocalConnections {
       this.#streams.delete(connection);
       this.#deliver({ kind: 'closed', connection });
     });
-    this.#deliver({ kind: 'connected', connection, address: ADDRESS });
+    this.#deliver({ kind: 'connected', connection, address: HTTP_ADDRESS });
     if (user !== null) this.#deliver({ kind: 'identified', connection, user });
     return stream;
   }

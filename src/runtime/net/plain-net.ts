@@ -19,6 +19,7 @@ import type { PeerDiagnosis } from '../peers/diagnosis.ts';
 import { plainDial } from '../peers/dial.ts';
 import { readGreeting } from '../peers/greeting.ts';
 import type { PeerLink } from '../peers/link.ts';
+import type { PeerSet } from '../peers/link-set.ts';
 import { NameLookup } from '../peers/name-lookup.ts';
 import type { Helper, HelperName } from '../supervision/contract.ts';
 import { plainNetHelpers } from '../supervision/disk-and-sockets.ts';
@@ -91,6 +92,14 @@ export class PlainNet implements DaemonNet {
 
   get links(): readonly PeerLink[] {
     return this.#links.all;
+  }
+
+  get moving(): readonly NodeId[] {
+    return this.#links.moving;
+  }
+
+  setPeers(set: PeerSet): void {
+    this.#links.setPeers(set);
   }
 
   diagnosePeers(): PeerDiagnosis {

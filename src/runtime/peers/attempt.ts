@@ -5,6 +5,7 @@
  * certificate after the handshake. A plain one is ready at once: the first release never answers.
  */
 import type { ErrorCode, Failure } from '../../base/errors.ts';
+import { NOBODY } from '../../base/units.ts';
 import type { PeerEndpoint } from '../net/endpoints.ts';
 import type { Admitted, Handshake, NodeTls } from '../tls/node-tls.ts';
 import { hostPortText } from './diagnosis.ts';
@@ -74,7 +75,7 @@ export class Attempt {
     if (this.#isAbandoned) return;
     const { endpoint, greeting, tls } = this.#options;
     const remote = { address: hostPortText(endpoint), handshake, destroy: () => this.abandon() };
-    const admitted = tls?.admitPeer(remote, endpoint.id) ?? null;
+    const admitted = tls?.admitPeer(remote, endpoint.id === NOBODY ? null : endpoint.id) ?? null;
     if (admitted !== null && 'code' in admitted) {
       this.#refuse(admitted.code, admitted.detail);
       return;

@@ -1,6 +1,6 @@
 /** A node's connections with its peers, on either net: a link to each, and the streams from them. */
 import { randomBytes, randomInt } from 'node:crypto';
-import type { NodeId } from '../../base/units.ts';
+import { NOBODY, type NodeId } from '../../base/units.ts';
 import type { NetEvent } from '../../ports/net.ts';
 import type { DaemonNetOptions } from '../net/contract.ts';
 import type { HttpListener } from '../net/listeners.ts';
@@ -12,6 +12,7 @@ import { FirstContact } from './first-contact.ts';
 import { peerGreeting } from './greeting.ts';
 import { encodeAnswer, type Instance } from './greeting-answer.ts';
 import { type DialLink, PeerLink } from './link.ts';
+import { LinkSet, type PeerSet } from './link-set.ts';
 import { type IncomingSocket, type PeerStream, PeerStreams } from './streams.ts';
 
 const LOOK_MS = 1000;
@@ -20,9 +21,7 @@ const CALLED_WITHIN_MS = 4000;
 const REFUSED: PeerStream = { push: () => {}, closed: () => {} };
 
 export class PeerLinks {
-  /** Sorted by id. */
-  readonly all: readonly PeerLink[];
-  readonly #byId: ReadonlyMap<NodeId, PeerLink>;
+  readonly #links: LinkSet;
   readonly #streams: PeerStreams;
   readonly #firstContact: FirstContact;
   readonly #self: Instance;
@@ -32,6 +31,7 @@ export class PeerLinks {
   /** When this node started; null once a peer has connected. */
   #uncalledSince: number | null = performance.now();
   #sweep: NodeJS.Timeout | undefined;
+  #isClosed = false;
 
   /** None is dialled yet. */
   constructor(
@@ -51,17 +51,15 @@ export class PeerLinks {
     this.#listening = { host, port: ports.peerPort ?? ports.port };
     this.#listed = peers.find(({ id }) => id === self) ?? null;
     const greeting = peerGreeting(self);
-    this.all = [...peers]
-      .filter(({ id }) => id !== self)
-      .sort((left, right) => left.id - right.id)
-      .map((endpoint) => {
-        const changed = (up: boolean): void => {
-          if (up) this.#firstContact.update(performance.now());
-          deliver({ kind: 'peer-link', peer: endpoint.id, up });
-        };
-        return new PeerLink({ endpoint, greeting, dial, tls, changed });
-      });
-    this.#byId = new Map(this.all.map((link) => [link.endpoint.id, link]));
+    this.#links = new LinkSet((endpoint) => {
+      const changed = (up: boolean): void => {
+        if (up) this.#firstContact.update(performance.now());
+        if (this.#links.isReported(link)) deliver({ kind: 'peer-link', peer: endpoint.id, up });
+      };
+      const link = new PeerLink({ endpoint, greeting, dial, tls, changed });
+      return link;
+    });
+    this.#links.set({ members: peers.filter(({ id }) => id !== self), parting: [], seeds: [] });
     this.#streams = new PeerStreams({
       answerFor: (node, gossipKey) => this.#answerFor(node, gossipKey),
       reportForgery: ({ address }, node, sender) => tls?.forgedFrame(address, node, sender),
@@ -74,17 +72,36 @@ export class PeerLinks {
     this.#firstContact = new FirstContact(this.all, isCalledBy, performance.now());
   }
 
+  /** The members' links, sorted by id. */
+  get all(): readonly PeerLink[] {
+    return this.#links.members;
+  }
+
+  get moving(): readonly NodeId[] {
+    return this.#links.moving;
+  }
+
+  setPeers(set: PeerSet): void {
+    if (this.#isClosed) return;
+    const members = set.members.filter(({ id }) => id !== this.#self.node);
+    const before = this.#links.every.map(({ endpoint }) => endpoint.id);
+    for (const link of this.#links.set({ ...set, members })) link.dial();
+    for (const id of before) if (this.find(id) === undefined) this.#tls?.gossip.forget(id);
+  }
+
   start(): void {
     this.#sweep = setInterval(() => this.#look(), LOOK_MS).unref();
     for (const link of this.all) link.dial();
   }
 
   find(peer: NodeId): PeerLink | undefined {
-    return this.#byId.get(peer);
+    return this.#links.find(peer);
   }
 
   send(target: NodeId, frame: Uint8Array): void {
-    this.#byId.get(target)?.send(frame, performance.now());
+    const now = performance.now();
+    if (target !== NOBODY) this.#links.find(target)?.send(frame, now);
+    else for (const seed of this.#links.seeds) seed.send(frame, now);
   }
 
   /** `node` has greeted on `socket`. If it is refused, it is told why, and its bytes are dropped. */
@@ -115,17 +132,19 @@ export class PeerLinks {
       isNeverCalled: since !== null && now - since >= CALLED_WITHIN_MS,
       awaited: this.#firstContact.awaited(now),
       links: this.all,
+      seeds: this.#links.seeds,
     });
   }
 
   close(reset: boolean): void {
     clearInterval(this.#sweep);
-    for (const link of this.all) link.close(reset);
+    this.#isClosed = true;
+    for (const link of this.#links.every) link.close(reset);
   }
 
   #newGossipKey({ handshake }: IncomingSocket, node: NodeId): Uint8Array | null {
     const tls = this.#tls;
-    if (tls === null || !this.#byId.has(node)) return null;
+    if (tls === null || this.find(node) === undefined) return null;
     if (handshake === null) {
       tls.gossip.stopSigning(node);
       return null;
@@ -151,6 +170,7 @@ export class PeerLinks {
   #look(): void {
     this.#streams.repeatAnswers();
     const now = performance.now();
-    for (const link of this.all) link.look(now);
+    this.#links.endMoves();
+    for (const link of this.#links.every) link.look(now);
   }
 }

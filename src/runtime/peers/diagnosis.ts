@@ -19,6 +19,8 @@ export interface PeerView {
   readonly isNeverCalled: boolean;
   readonly awaited: readonly NodeId[];
   readonly links: readonly Link[];
+  /** The links to `--join`, while this node is not a member. */
+  readonly seeds?: readonly Link[];
 }
 
 type Link = Pick<PeerLink, 'endpoint' | 'answer' | 'isUnreachable' | 'remoteAddress' | 'refusal'>;
@@ -47,6 +49,7 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
     ...view.links.map((link) => outgoingProblem(view, link)),
     ...answers.map((answer) => incomingProblem(view, answer)),
     answers.length === 0 && view.isNeverCalled ? localProblem(view) : null,
+    ...(view.seeds ?? []).map((seed) => seedProblem(view, seed)),
   ];
   const isUnknown = answers.every(({ address }) => address === null);
   return {
@@ -54,6 +57,14 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
     unknownTo: isUnknown ? answers.map(({ from }) => from.node) : [],
     awaited: view.awaited,
   };
+}
+
+function seedProblem(view: PeerView, { endpoint, refusal, answer, remoteAddress }: Link) {
+  const seed = `--join ${hostPortText(endpoint)}`;
+  if (refusal !== null) return `${refusal.code}: ${seed}: ${refusal.detail}`;
+  if (answer !== null) return answer.address === null ? null : incomingProblem(view, answer);
+  const isAbsent = remoteAddress === null && view.isNeverCalled;
+  return isAbsent ? `no node answers at ${seed}; name the port where a member takes peers` : null;
 }
 
 /** What is wrong with the address that this node has for a peer. */

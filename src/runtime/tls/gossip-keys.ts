@@ -60,6 +60,12 @@ export class GossipKeys {
     this.#signing.delete(peer);
   }
 
+  /** The peer is no member any more. */
+  forget(peer: number): void {
+    this.#keys.delete(peer);
+    this.#signing.delete(peer);
+  }
+
   dropUntrusted(): void {
     for (const [peer, keys] of this.#keys) {
       const left = keys.filter((key) => key.isTrusted());

@@ -8,7 +8,7 @@ import type { DaemonLog } from '../log/log.ts';
 import { type CertificateSources, Certificates } from './certificates.ts';
 import { authorityOf, chainFrom, nameText } from './chain.ts';
 import { GossipKeys } from './gossip-keys.ts';
-import { identitiesOf, identitiesText, namesNode } from './identity.ts';
+import { type Identity, identitiesOf, identitiesText, namesNode } from './identity.ts';
 import { RefusalLog } from './refusal-log.ts';
 
 export const TLS_MODES = ['allow', 'require-peers', 'require'] as const;
@@ -88,10 +88,10 @@ export class NodeTls {
     return this.#admitUser(remote, 'http');
   }
 
-  /** The other side has greeted as `node`, or was dialled as `node`. */
-  admitPeer(remote: Remote, node: number): Admitted | Failure {
+  /** The other side has greeted as `node`, or was dialled as `node`. Null: as any node. */
+  admitPeer(remote: Remote, node: number | null): Admitted | Failure {
     const { address, handshake } = remote;
-    const who = `node ${node}`;
+    const who = node === null ? 'a node of --join' : `node ${node}`;
     if (handshake === null) {
       return this.isRequiredOfPeers ? this.refusePlain(who, address) : this.#keep(remote, 'peer');
     }
@@ -101,10 +101,10 @@ export class NodeTls {
     if (distrust !== null) return this.#refuse('certificate', who, address, distrust);
     const { cluster } = this.certificates.set;
     const identities = identitiesOf(leaf);
-    if (identities.some((one) => one.cluster === cluster && namesNode(one, node))) {
-      return this.#keep(remote, 'peer');
-    }
-    const wanted = cluster === null ? 'a peer' : `apex-kv://${cluster}/node/${node}`;
+    const fits = (one: Identity): boolean =>
+      one.cluster === cluster && (node === null ? one.kind === 'node' : namesNode(one, node));
+    if (identities.some(fits)) return this.#keep(remote, 'peer');
+    const wanted = cluster === null ? 'a peer' : `apex-kv://${cluster}/node/${node ?? '*'}`;
     const cause = `its certificate names ${identitiesText(identities)}, not ${wanted}`;
     return this.#refuse('identity', who, address, cause);
   }

@@ -6,7 +6,15 @@ export interface Server {
   /** The cluster's feature level. 0: this node does not know it yet. */
   level(): number;
   status(): ServerStatus;
+  members(): readonly ListedMember[];
   readonly pubsub: PubSub;
+}
+
+export interface ListedMember {
+  readonly id: number;
+  readonly address: string;
+  readonly role: 'voter' | 'learner';
+  readonly state: 'active' | 'joining' | 'leaving';
 }
 
 /** The node's client connections. */
@@ -88,6 +96,7 @@ export const NO_CLIENTS: Clients = {
 
 export const NO_SERVER: Server = {
   level: () => 0,
+  members: () => [],
   pubsub: NO_PUBSUB,
   status: () => ({
     server: '',

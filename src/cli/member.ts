@@ -1,0 +1,132 @@
+/** `kv member`: lists, adds, removes and moves members, and moves the leadership. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { EXIT } from '../base/errors.ts';
+import { readAddress, readId, writeAddress } from '../core/roster/record.ts';
+import type { MemberPlan, MemberRequest } from '../runtime/api/member-types.ts';
+import { type AccessFlags, accessOf } from './access-flags.ts';
+import { duration, type OutputForm, outputOption } from './arguments.ts';
+import { printableJson } from './client/quoting.ts';
+import { nodesIn, withNodeFlags } from './http-nodes.ts';
+import { isFailure, MEMBERS_PATH, MemberApi } from './member/cluster.ts';
+import { planText, viewText } from './member/texts.ts';
+import { awaitChange } from './member/waiting.ts';
+import { exitOnClosedStdout, printFailure } from './output.ts';
+
+interface Flags extends AccessFlags {
+  readonly output?: OutputForm;
+  readonly plan?: true;
+  readonly wait?: boolean;
+  readonly timeout?: number;
+  readonly learner?: true;
+}
+
+export function register(program: Command): void {
+  const member = program.command('member').description("show or change the cluster's members");
+  withFlags(member.command('list'))
+    .description('show the members, and a change in progress')
+    .action((_, command: Command) => list(command));
+  withChangeFlags(member.command('add'))
+    .description('add nodes, or change whether members vote')
+    .argument('<id>', 'its --id', id)
+    .argument('<address>', 'its HOST:PORT, or HOST:PORT/PEERPORT', address)
+    .argument('[more...]', 'further ids and addresses; all get their votes together')
+    .option('--learner', 'give no vote: a copy for reads')
+    .action((first: number, at: string, more: string[], flags: Flags, command: Command) => {
+      const role = flags.learner ? 'learner' : 'voter';
+      const all = [{ id: first, address: at }, ...pairsIn(more, command)];
+      return change(command, { add: all.map((one) => ({ ...one, role })) });
+    });
+  withChangeFlags(member.command('remove'))
+    .description('remove members; a leader hands over first')
+    .argument('<ids...>', 'their ids', (text, ids: number[] = []) => [...ids, id(text)])
+    .action((remove: number[], _, command: Command) => change(command, { remove }));
+  withChangeFlags(member.command('move'))
+    .description('give a member another address; then restart it there')
+    .argument('<id>', 'its id', id)
+    .argument('<address>', 'its new HOST:PORT, or HOST:PORT/PEERPORT', address)
+    .action((moved: number, to: string, _, command: Command) =>
+      change(command, { move: { id: moved, address: to } }),
+    );
+  withFlags(member.command('transfer-leader'))
+    .description('make another voter the leader')
+    .argument('[id]', 'the new leader (default: the voter with the least lag)', id)
+    .action((to: number | undefined, _, command: Command) => transfer(command, to));
+}
+
+const withFlags = (command: Command): Command =>
+  withNodeFlags(command).addOption(outputOption('table on a terminal, else raw'));
+
+const withChangeFlags = (command: Command): Command =>
+  withFlags(command)
+    .option('--plan', 'show the steps and what each survives, and change nothing')
+    .option('--no-wait', 'return once the change is recorded')
+    .addOption(
+      new Option('--timeout <duration>', 'how long to wait (default: until it is done)')
+        .argParser(duration)
+        .conflicts('plan'),
+    );
+
+function id(text: string): number {
+  const value = readId(text);
+  if (value === null) throw new InvalidArgumentError('Expected an id from 1 to 65535.');
+  return value;
+}
+
+function address(text: string): string {
+  const value = readAddress(text);
+  if (value !== null) return writeAddress(value);
+  throw new InvalidArgumentError('Expected the HOST:PORT at which the others reach the node.');
+}
+
+function pairsIn(words: readonly string[], command: Command): { id: number; address: string }[] {
+  try {
+    return Array.from({ length: Math.ceil(words.length / 2) }, (_, at) => ({
+      id: id(words[2 * at]!),
+      address: address(words[2 * at + 1] ?? ''),
+    }));
+  } catch (error) {
+    return command.error(`error: give pairs of ID HOST:PORT. ${(error as Error).message}`);
+  }
+}
+
+async function open(command: Command): Promise<{ api: MemberApi; form: OutputForm }> {
+  const flags = command.opts<Flags>();
+  const api = new MemberApi(nodesIn(command, undefined), await accessOf(flags));
+  exitOnClosedStdout();
+  return { api, form: flags.output ?? (process.stdout.isTTY ? 'table' : 'raw') };
+}
+
+async function list(command: Command): Promise<void> {
+  const { api, form } = await open(command);
+  const view = await api.view();
+  if (isFailure(view)) process.exitCode = printFailure(view);
+  else {
+    process.stdout.write(viewText(view, form));
+    if (view.survives < 0) process.exitCode = EXIT.CLUSTER_UNHEALTHY;
+  }
+}
+
+async function change(command: Command, request: MemberRequest): Promise<void> {
+  const { plan = false, wait, timeout = null } = command.opts<Flags>();
+  const { api, form } = await open(command);
+  // The given nodes may be the ones that leave.
+  if (!plan && wait) await api.view();
+  const answer = await api.post<MemberPlan>(MEMBERS_PATH, { ...request, plan });
+  if (isFailure(answer)) process.exitCode = printFailure(answer);
+  else if (plan || !wait) process.stdout.write(planText(answer, form));
+  else {
+    const view = await awaitChange(api, request, timeout);
+    if (isFailure(view)) process.exitCode = printFailure(view);
+    else process.stdout.write(viewText(view, form));
+  }
+}
+
+async function transfer(command: Command, to: number | undefined): Promise<void> {
+  const { api, form } = await open(command);
+  const answer = await api.post<{ leader: number }>(`${MEMBERS_PATH}/leader`, { to });
+  if (isFailure(answer)) process.exitCode = printFailure(answer);
+  else {
+    const text = form === 'table' ? `node ${answer.leader} leads` : `${answer.leader}`;
+    process.stdout.write(`${form.startsWith('json') ? printableJson(answer) : text}\n`);
+  }
+}

@@ -1,0 +1,126 @@
+/** Asks a cluster about its members over HTTP, at whichever node can answer. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Failure, failure, isErrorCode } from '../../base/errors.ts';
+import type { Access } from '../../client/access.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { endpointsOf } from '../../client/endpoints.ts';
+import { readAddress } from '../../core/roster/record.ts';
+import type { MembersView } from '../../runtime/api/member-types.ts';
+import { HTTP_HINT, httpAddressOf, httpAsk } from '../http-client.ts';
+
+export const MEMBERS_PATH = '/api/v1/members';
+const ANSWER_WITHIN_MS = 20_000;
+/** An election, or a node that is catching up, ends within this time. */
+const RETRY_FOR_MS = 10_000;
+const RETRY_AFTER_MS = 250;
+/** A node refuses changes with an unknown Host. The user chose this address, so send localhost. */
+const HEADERS = { 'x-apex-kv': 'member', 'content-type': 'application/json', host: 'localhost' };
+
+const OLDER =
+  'runs a version that cannot change members. First upgrade every node, ' +
+  'then run `kv config set feature-level 4`';
+
+export class MemberApi {
+  readonly #given: readonly Address[];
+  readonly #access: Access;
+  /** The members that nodes have named. They outlast a removal of all the given nodes. */
+  #learned: readonly Address[] = [];
+  #last: Address | null = null;
+
+  constructor(given: readonly Address[], access: Access) {
+    this.#given = given;
+    this.#access = access;
+  }
+
+  /** A view with a leader, if any node has one. */
+  async view(): Promise<MembersView | Failure> {
+    const view = await this.#ask<MembersView>(MEMBERS_PATH, null, (it) => it.leader !== null);
+    if (!('code' in view)) this.#learn(view.members.map(({ address }) => address));
+    return view;
+  }
+
+  /** It repeats the request, so the request must be harmless to repeat. */
+  async post<Body extends object>(path: string, request: object): Promise<Body | Failure> {
+    const giveUpAt = performance.now() + RETRY_FOR_MS;
+    for (;;) {
+      const answer = await this.#ask<Body>(path, JSON.stringify(request), () => true);
+      const isPassing = isFailure(answer) && answer.code === 'UNAVAILABLE' && this.#last !== null;
+      if (!isPassing || performance.now() >= giveUpAt) return answer;
+      await sleep(RETRY_AFTER_MS);
+    }
+  }
+
+  #learn(addresses: readonly string[]): void {
+    const clients = addresses.flatMap((text) => readAddress(text) ?? []);
+    if (clients.length > 0) this.#learned = clients.flatMap((it) => httpAddressOf(it) ?? []);
+  }
+
+  /** Nodes may name further members while it runs. */
+  *#candidates(): Generator<Address> {
+    const tried = new Set<string>();
+    for (;;) {
+      const all = [...(this.#last === null ? [] : [this.#last]), ...this.#given, ...this.#learned];
+      const next = all.find((address) => !tried.has(addressText(address)));
+      if (next === undefined) return;
+      tried.add(addressText(next));
+      yield next;
+    }
+  }
+
+  async #ask<Body extends object>(
+    path: string,
+    body: string | null,
+    isGood: (body: Body) => boolean,
+  ): Promise<Body | Failure> {
+    const reasons: string[] = [];
+    let fallback: Body | Failure | null = null;
+    for (const address of this.#candidates()) {
+      for await (const endpoint of endpointsOf([address])) {
+        const answer = await this.#askOne<Body>(endpoint, path, body);
+        if (typeof answer === 'string') {
+          reasons.push(`${addressText(endpoint)}: ${answer}`);
+          continue;
+        }
+        this.#last = address;
+        const isFinal = isFailure(answer) ? !isLocalTrouble(answer) : isGood(answer);
+        if (isFinal) return answer;
+        if (fallback === null || rankOf(answer) > rankOf(fallback)) fallback = answer;
+      }
+    }
+    if (fallback !== null) return fallback;
+    return failure('UNAVAILABLE', `no node answers: ${reasons.join('; ')}. ${HTTP_HINT}`);
+  }
+
+  /** A string says why there is no answer. */
+  async #askOne<Body extends object>(
+    address: Address,
+    path: string,
+    body: string | null,
+  ): Promise<Body | Failure | string> {
+    const request = { path, timeoutMs: ANSWER_WITHIN_MS, access: this.#access, headers: HEADERS };
+    const response = await httpAsk(address, body === null ? request : { ...request, body });
+    if ('reason' in response) return response.reason;
+    if (response.status === 404 || response.status === 405) {
+      return failure('WRONG_VERSION', `the node at ${addressText(address)} ${OLDER}`);
+    }
+    try {
+      const parsed = JSON.parse(response.body);
+      if (response.status === 200) return parsed;
+      if (Array.isArray(parsed.addresses)) this.#learn(parsed.addresses);
+      if (isErrorCode(parsed.code)) return failure(parsed.code, `${parsed.detail}`);
+    } catch {
+      // It is no answer of a node.
+    }
+    return `HTTP status ${response.status}`;
+  }
+}
+
+export const isFailure = (answer: object): answer is Failure => 'code' in answer;
+
+/** What one node's answer is worth when none is final, least first. */
+const LOCAL_TROUBLES = ['NOT_A_MEMBER', 'WRONG_VERSION', 'OVERLOADED', 'UNAVAILABLE'];
+
+const isLocalTrouble = ({ code }: Failure): boolean => LOCAL_TROUBLES.includes(code);
+
+const rankOf = (answer: object): number =>
+  isFailure(answer) ? LOCAL_TROUBLES.indexOf(answer.code) : LOCAL_TROUBLES.length;

@@ -1,0 +1,74 @@
+/** Waits until the leaders have made a recorded change, and shows how far they are. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Failure, failure } from '../../base/errors.ts';
+import type { MemberRequest, MembersView, MemberView } from '../../runtime/api/member-types.ts';
+import { escapeControls } from '../client/quoting.ts';
+import { isFailure, type MemberApi } from './cluster.ts';
+import { waitingText } from './texts.ts';
+
+const POLL_MS = 250;
+const LINE_EVERY_MS = 1000;
+const PASSING = ['UNAVAILABLE', 'OVERLOADED', 'NOT_A_MEMBER'];
+
+interface Goal {
+  readonly id: number;
+  /** Whether the record has the change. The member is undefined if it is not listed. */
+  readonly isWanted: (member: MemberView | undefined) => boolean;
+}
+
+function goalsOf(request: MemberRequest): Goal[] {
+  if ('remove' in request) {
+    const isWanted = (member?: MemberView): boolean => (member?.state ?? 'leaving') === 'leaving';
+    return request.remove.map((id) => ({ id, isWanted }));
+  }
+  if ('move' in request) {
+    const { id, address } = request.move;
+    return [{ id, isWanted: (it) => it?.address === address && it.state !== 'leaving' }];
+  }
+  return request.add.map(({ id, role }) => ({
+    id,
+    isWanted: (it) => it?.role === (role ?? 'voter') && it.state !== 'leaving',
+  }));
+}
+
+/** `timeoutMs` null: for as long as it takes. */
+export async function awaitChange(
+  api: MemberApi,
+  request: MemberRequest,
+  timeoutMs: number | null,
+): Promise<MembersView | Failure> {
+  const goals = goalsOf(request);
+  const ids = goals.map(({ id }) => id);
+  const giveUpAt = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+  const show = newProgressLine();
+  let newest = 0;
+  let wasWanted = false;
+  for (; ; await sleep(POLL_MS)) {
+    const view = await api.view();
+    if (isFailure(view) && !PASSING.includes(view.code)) return view;
+    if (!isFailure(view) && view.survives >= 0 && view.revision >= newest) {
+      newest = view.revision;
+      const members = ids.map((id) => view.members.find((member) => member.id === id));
+      const isWanted = goals.every((goal, at) => goal.isWanted(members[at]));
+      if (wasWanted && !isWanted) return failure('CHANGE_PENDING', 'another command has undone it');
+      wasWanted = isWanted;
+      const isDone = (it?: MemberView) =>
+        it === undefined || (it.state === 'active' && isThere(it));
+      const isThere = (it: MemberView): boolean => !('move' in request) || it.isReachable === true;
+      if (isWanted && members.every(isDone)) return view;
+    }
+    const state = isFailure(view) ? escapeControls(view.detail) : waitingText(view, ids);
+    if (performance.now() >= giveUpAt) return failure('CHANGE_PENDING', state);
+    show(state);
+  }
+}
+
+function newProgressLine(): (text: string) => void {
+  let last = '';
+  let lastAt = Number.NEGATIVE_INFINITY;
+  return (text) => {
+    if (text === last || text === '' || performance.now() - lastAt < LINE_EVERY_MS) return;
+    [last, lastAt] = [text, performance.now()];
+    process.stderr.write(`${text}\n`);
+  };
+}

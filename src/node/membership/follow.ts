@@ -1,0 +1,95 @@
+/** Puts a newer record of members into effect, and decides this node's own standing. */
+import { type Millis, millis, type NodeId } from '../../base/units.ts';
+import { latin1 } from '../../core/commands/arguments.ts';
+import { allMembers, isVoter } from '../../core/members.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import type { Revised } from '../../core/roster/codec.ts';
+import { lineOf, MEMBERS_RECORD, readRecord } from '../../core/roster/record.ts';
+import { readCatalog } from '../../core/store/catalog.ts';
+import { CATALOG_GROUP } from '../../core/types.ts';
+import { newDurations } from '../metrics/stages.ts';
+import { refuseParked } from '../requests/park.ts';
+import { findGroup, type NodeState } from '../state.ts';
+import { gossipPeers, stepGossip } from './gossip.ts';
+import type { Standing } from './roster.ts';
+
+/** A removed node and the members stay linked this long, so that it hears of its removal. */
+const PARTING_TIMEOUTS = 20;
+
+const partingEnd = ({ config }: NodeState, since: Millis): number =>
+  since + PARTING_TIMEOUTS * config.electionTimeoutMs;
+
+/** After apply. */
+export function followMembers(node: NodeState): void {
+  const store = findGroup(node, CATALOG_GROUP)?.store;
+  const { memberWatch: watch } = node;
+  if (store === undefined || (store === watch.store && store.catalogChanges === watch.changes)) {
+    return;
+  }
+  watch.store = store;
+  watch.changes = store.catalogChanges;
+  const found = readCatalog(store, MEMBERS_RECORD);
+  const record = found === null ? null : readRecord(latin1(found.value));
+  if (record !== null) adoptRecord(node, { record, revision: found!.revision });
+}
+
+export function adoptRecord(node: NodeState, revised: Revised): void {
+  const { roster, memberWatch: watch } = node;
+  if (!roster.adopt(revised, partingEnd(node, node.now))) return;
+  watch.nextTelling = node.now;
+  node.nextMembershipUpdate = millis(0);
+  const { roundTrips } = node.timings;
+  for (const map of [roundTrips, node.foreign]) {
+    for (const id of map.keys()) if (!roster.ids.includes(id)) map.delete(id);
+  }
+  const peers = gossipPeers(node);
+  for (const { id } of peers) if (!roundTrips.has(id)) roundTrips.set(id, newDurations());
+  stepGossip(node, { kind: 'members', peers });
+  if (node.repair !== null) {
+    const config = { ...node.repair.config, peers: peers.map(({ id }) => id) };
+    node.repair = { ...node.repair, config };
+  }
+  updateStanding(node);
+}
+
+const hasVote = ({ groups, self }: NodeState): boolean =>
+  groups.some(({ raft }) => isVoter(currentConfiguration(raft), self!));
+
+function standingOf(node: NodeState): Standing {
+  const { roster, config, groups } = node;
+  const { record } = roster;
+  if (record === null) return roster.mayForm || groups.length > 0 ? 'member' : 'joining';
+  if (roster.isBuried(node.self!)) return 'removed';
+  const line = lineOf(record, config.id);
+  if (line === null) return 'joining';
+  return line.role === 'leaving' && !hasVote(node) ? 'leaving' : 'member';
+}
+
+export function updateStanding(node: NodeState): void {
+  const { roster } = node;
+  roster.standing = standingOf(node);
+  if (roster.standing !== 'member') refuseParked(node);
+  if (roster.standing !== 'removed') return;
+  node.memberWatch.removedAt ??= node.now;
+  stepGossip(node, { kind: 'leave' });
+}
+
+export function keepLink(node: NodeState, id: NodeId): void {
+  node.roster.keepLink(id, partingEnd(node, node.now));
+}
+
+/** A removed store stays linked while a group still has it, because its vote may be needed. */
+export function updateLinks(node: NodeState): void {
+  const { roster, memberWatch: watch, now } = node;
+  if (roster.record === null) return;
+  for (const { raft } of node.groups) {
+    if (raft.leading === null && raft.candidate === null) continue;
+    for (const { id } of allMembers(currentConfiguration(raft))) keepLink(node, id);
+  }
+  roster.endPartings(now);
+  for (const known of [watch.told, watch.linksUp]) {
+    for (const id of known.keys()) if (!roster.links.has(id)) known.delete(id);
+  }
+  if (watch.removedAt === null || now < partingEnd(node, watch.removedAt)) return;
+  if (!hasVote(node) || lineOf(roster.record, node.config.id) !== null) roster.cutLoose();
+}

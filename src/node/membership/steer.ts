@@ -1,0 +1,177 @@
+/**
+ * Each leader takes its group towards the wanted members, one step at a time. It reads only the
+ * record and its configuration, so the next leader goes on from there.
+ *
+ *   added ──calls──► learner ──caught up──► voter
+ *   voter ──hands over──► learner ──drained──► tombstone ──► out of the configuration
+ *
+ * 1. Members that one command added get their votes in one joint change.
+ * 2. Votes are taken only if a majority of the remaining voters is reachable and has caught up.
+ * 3. A leaving voter stays a learner for a while. So it learns that it has no vote, and its clients'
+ *    open requests end.
+ * 4. A leader's record may be older than its configuration. So it leaves a member alone that the
+ *    record does not mention.
+ */
+import { type Millis, millis } from '../../base/units.ts';
+import { allMembers, includesMember, isVoter, sameMember } from '../../core/members.ts';
+import { isFormed } from '../../core/raft/configurations.ts';
+import { isChangePending } from '../../core/raft/membership.ts';
+import { findProgress } from '../../core/raft/progress.ts';
+import { configurationIndex, currentConfiguration } from '../../core/raft/state.ts';
+import { lineOf, type MemberLine } from '../../core/roster/record.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { CATALOG_GROUP, type Member } from '../../core/types.ts';
+import { type Group, isLeading, isTransferring } from '../group.ts';
+import { transferLeadership } from '../replication/transfer.ts';
+import { chooseTransferTarget } from '../replication/transfer-target.ts';
+import type { NodeState } from '../state.ts';
+import { proposeChange } from './changes.ts';
+import { type Situation, survivesOf } from './plan.ts';
+import { reconfigure } from './replacement.ts';
+
+const DRAIN_TIMEOUTS = 2;
+/** A transfer holds writes up, so one that has failed is not repeated at once. */
+const HAND_OVER_TIMEOUTS = 4;
+
+const isFree = (group: Group): boolean =>
+  isLeading(group) &&
+  isFormed(group.raft) &&
+  !isChangePending(group.raft) &&
+  !isTransferring(group);
+
+/** Adds the wanted members among `seekers` as learners. */
+export function addJoiners(node: NodeState, seekers: readonly Member[]): void {
+  const joiners = seekers.filter((seeker) => {
+    const wish = node.roster.wishFor(seeker);
+    const isAble = (node.levels.of(seeker) ?? 0) >= COMMANDS_LEVEL && !node.foreign.has(seeker.id);
+    return (wish === 'voter' || wish === 'learner') && isAble;
+  });
+  for (const joiner of joiners) {
+    for (const group of node.groups.filter(isFree)) {
+      const { voters, learners } = currentConfiguration(group.raft);
+      if ([...voters, ...learners].some(({ id }) => id === joiner.id)) continue;
+      reconfigure(node, group, { voters, learners: [...learners, joiner] });
+    }
+  }
+}
+
+export function steerGroups(node: NodeState): void {
+  if (node.roster.wanted === null) return;
+  for (const group of node.groups) {
+    if (group.id === CATALOG_GROUP) forgetDrained(node, group);
+    if (!isFree(group) || dropRemoved(node, group) || promoteJoiners(node, group)) continue;
+    demoteVoters(node, group);
+  }
+}
+
+/** Whether the member has answered lately. Call it on a leader. */
+export function isResponsive(node: NodeState, { raft }: Group, member: Member): boolean {
+  if (sameMember(member, node.self!)) return true;
+  const progress = findProgress(raft.leading!, member);
+  if (progress === null || progress.clockOffset === null) return false;
+  return node.now - progress.lastContact <= 2 * node.config.electionTimeoutMs;
+}
+
+/** It has the log of a moment ago, and the configuration that is in force. */
+export function hasCaughtUp(node: NodeState, group: Group, member: Member): boolean {
+  const { raft, membership } = group;
+  if (sameMember(member, node.self!)) return true;
+  const goal = Math.max(
+    membership.caughtUp.index,
+    configurationIndex(raft),
+    raft.leading!.noopIndex,
+  );
+  const matchIndex = findProgress(raft.leading!, member)?.matchIndex ?? 0;
+  return isResponsive(node, group, member) && matchIndex >= goal;
+}
+
+function dropRemoved(node: NodeState, group: Group): boolean {
+  const { voters, learners } = currentConfiguration(group.raft);
+  const kept = learners.filter((learner) => node.roster.wishFor(learner) !== 'removed');
+  if (kept.length < learners.length) reconfigure(node, group, { voters, learners: kept });
+  return kept.length < learners.length;
+}
+
+/** The members that should vote, and whose id has no vote yet. */
+export function awaitedVoters({ roster }: NodeState, { raft }: Group): MemberLine[] {
+  const { voters } = currentConfiguration(raft);
+  const lines = roster.wanted?.members ?? [];
+  return lines.filter(({ id, role }) => role === 'voter' && voters.every((it) => it.id !== id));
+}
+
+function promoteJoiners(node: NodeState, group: Group): boolean {
+  const { voters, learners } = currentConfiguration(group.raft);
+  const awaited = awaitedVoters(node, group);
+  const readyAs = ({ id }: MemberLine): Member | undefined =>
+    learners.find((learner) => learner.id === id && hasCaughtUp(node, group, learner));
+  const promoted = awaited
+    .filter((line) => awaited.every((other) => other.since !== line.since || readyAs(other)))
+    .map((line) => readyAs(line)!);
+  if (promoted.length === 0) return false;
+  const others = learners.filter((learner) => !promoted.includes(learner));
+  reconfigure(node, group, { voters: [...voters, ...promoted], learners: others });
+  return true;
+}
+
+function stayingVoters({ roster }: NodeState, { raft }: Group): Member[] {
+  const { voters } = currentConfiguration(raft);
+  return voters.filter((voter) => (roster.wishFor(voter) ?? 'voter') === 'voter');
+}
+
+/** The voters once those that should not vote have lost their votes. Null: there are none such. */
+export function afterDemotion(node: NodeState, group: Group): Situation | null {
+  const staying = stayingVoters(node, group);
+  if (staying.length === currentConfiguration(group.raft).voters.length) return null;
+  const able = staying.filter((voter) => hasCaughtUp(node, group, voter));
+  return { voters: staying.map(({ id }) => id), reachable: able.map(({ id }) => id) };
+}
+
+function demoteVoters(node: NodeState, group: Group): void {
+  const after = afterDemotion(node, group);
+  if (after === null || survivesOf(after) < 0) return;
+  const staying = stayingVoters(node, group);
+  if (!includesMember(staying, node.self!)) {
+    handOver(node, group, after.reachable);
+    return;
+  }
+  const { voters, learners } = currentConfiguration(group.raft);
+  // A lost store that has a replacement need not stay.
+  const demoted = voters.filter(
+    (voter) => !staying.includes(voter) && learners.every(({ id }) => id !== voter.id),
+  );
+  reconfigure(node, group, { voters: staying, learners: [...learners, ...demoted] });
+}
+
+function handOver(node: NodeState, group: Group, heirs: readonly number[]): void {
+  const { now, config } = node;
+  if (now < group.membership.handOverAt) return;
+  group.membership.handOverAt = millis(now + HAND_OVER_TIMEOUTS * config.electionTimeoutMs);
+  const target = chooseTransferTarget(node, group, ({ id }) => heirs.includes(id))!;
+  transferLeadership(node, group, target.member);
+}
+
+/** The catalog's leader writes the tombstone while the configurations still name the stores. */
+function forgetDrained(node: NodeState, group: Group): void {
+  const { roster, now, config } = node;
+  const { drainingSince } = node.memberWatch;
+  for (const id of drainingSince.keys()) {
+    if (!isLeading(group) || lineOf(roster.wanted!, id)?.role !== 'leaving') {
+      drainingSince.delete(id);
+    }
+  }
+  if (!isLeading(group) || node.groups.length < (group.store.settings?.groupCount ?? 0)) return;
+  const configurations = node.groups.flatMap(({ raft, store }) => [
+    currentConfiguration(raft),
+    store.configuration ?? currentConfiguration(raft),
+  ]);
+  for (const { id, role } of roster.wanted!.members) {
+    if (role !== 'leaving') continue;
+    const own = configurations.flatMap(allMembers).filter((member) => member.id === id);
+    const votes = own.some((member) => configurations.some((it) => isVoter(it, member)));
+    const since: Millis = votes ? now : (drainingSince.get(id) ?? now);
+    drainingSince.set(id, since);
+    if (now - since < DRAIN_TIMEOUTS * config.electionTimeoutMs) continue;
+    const stores = [...new Set(own.map(({ store }) => store))];
+    proposeChange(node, group, { kind: 'forget', id, stores });
+  }
+}

@@ -1,0 +1,32 @@
+/** Why a node is not a serving member of its cluster. */
+import { includesMember } from '../../core/members.ts';
+import { currentConfiguration } from '../../core/raft/state.ts';
+import type { Group } from '../../node/group.ts';
+import type { NodeState } from '../../node/state.ts';
+
+/** Null: it is a member. */
+export function standingText({ roster, config }: NodeState): string | null {
+  const { id } = config;
+  switch (roster.standing) {
+    case 'member':
+      return null;
+    case 'joining': {
+      const add = `kv member add ${id} ${roster.addressOf(id)}`;
+      return `NOT_A_MEMBER: node ${id} waits until it is added, with \`${add}\``;
+    }
+    case 'leaving':
+      return `NOT_A_MEMBER: node ${id} is being removed from the cluster, and takes no requests`;
+    case 'removed':
+      return (
+        `NOT_A_MEMBER: node ${id} was removed from the cluster, and serves nothing. ` +
+        'Stop it. Its id can return with an empty directory'
+      );
+  }
+}
+
+/** Whether it is a learner for good, and in every group. */
+export function isLearnerForGood({ roster, groups, self }: NodeState): boolean {
+  const isLearner = ({ raft }: Group): boolean =>
+    includesMember(currentConfiguration(raft).learners, self!);
+  return groups.length > 0 && roster.wishFor(self!) === 'learner' && groups.every(isLearner);
+}

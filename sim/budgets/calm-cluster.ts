@@ -266,6 +266,7 @@ function configOf(nodes: number, changes: Partial<NodeKnobs>): RunConfig {
   const drawn = drawRunConfig(new Streams('1'), { ...NO_OVERRIDES, nodes });
   return {
     ...drawn,
+    founders: null,
     world: calmWorldConfig(),
     node: { ...NODE_DEFAULTS, settings: DEFAULT_SETTINGS, regionBytes: 1024 * 1024, ...changes },
   };

@@ -5,6 +5,7 @@ import { CANARIES } from './canary.ts';
 import { CLIENT_MUTANTS } from './clients.ts';
 import { COLLECTION_MUTANTS } from './collections.ts';
 import { ELECTION_MUTANTS } from './election.ts';
+import { MEMBER_MUTANTS } from './members.ts';
 import { MEMBERSHIP_MUTANTS } from './membership.ts';
 import type { Mutant } from './mutant.ts';
 import { PUBSUB_MUTANTS } from './pubsub.ts';
@@ -20,6 +21,7 @@ const BUGS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...REPLICATION_MUTANTS,
   ...MEMBERSHIP_MUTANTS,
+  ...MEMBER_MUTANTS,
   ...SNAPSHOT_MUTANTS,
   ...CLIENT_MUTANTS,
   ...REDIS_MUTANTS,

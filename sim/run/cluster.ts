@@ -18,6 +18,7 @@ import { checkNoFalseDivergence } from '../check/invariants/divergence-detection
 import { SessionCheck } from '../check/invariants/exactly-once.ts';
 import { checkTruncatedTail } from '../check/invariants/log-matching.ts';
 import { LogTimeCheck } from '../check/invariants/log-time.ts';
+import { PromotionCheck } from '../check/invariants/member-changes.ts';
 import { checkQueueBounds, StormCheck } from '../check/invariants/queue-bounds.ts';
 import {
   checkAnswered,
@@ -43,9 +44,10 @@ import type { Failure } from '../world/faults.ts';
 import { eventKind } from '../world/trace.ts';
 import { World } from '../world/world.ts';
 import type { Chronicle } from './chronicle.ts';
-import { addressOf, nodeIds, type RunConfig } from './config.ts';
+import { nodeIds, type RunConfig } from './config.ts';
 import { Atlas } from './fault-atlas.ts';
 import { bothOf } from './observers.ts';
+import { Sites } from './sites.ts';
 
 /** Receives every Raft event of group 0, in order. */
 export type RaftTraceSink = (timeUs: number, event: TraceEvent) => void;
@@ -62,6 +64,9 @@ export class Cluster {
   readonly world: World;
   readonly config: RunConfig;
   readonly atlas = new Atlas(this);
+  readonly sites: Sites;
+  /** Whether an operator's command may still change the wanted members. */
+  isChangeAsked: () => boolean = () => false;
   /** Nodes whose state a scenario has corrupted. Their results are not checked. */
   readonly corrupted = new Set<NodeId>();
   /** Whether the atlas knows of all disk damage. Directed tests bypass it. */
@@ -71,6 +76,7 @@ export class Cluster {
   #allowsDataLoss = false;
   readonly probes: ClusterProbes;
   readonly #online: OnlineCheck;
+  readonly #promotions = new PromotionCheck();
   readonly #storms = new StormCheck();
   readonly #logTime = new LogTimeCheck();
   readonly #stateOf = (id: NodeId): NodeState | null => this.node(id)?.state ?? null;
@@ -101,15 +107,15 @@ export class Cluster {
     this.config = config;
     this.#online = new OnlineCheck(config.node.expiredPerEntryMax);
     const nodes = nodeIds(config.nodes);
-    const addresses = new Map(nodes.map((id) => [id, addressOf(id)]));
+    this.sites = new Sites(this, nodes);
     this.world = new World({
       seed,
       config: config.world,
       nodes,
       newDriver: (id, ports) => {
-        const node = new Node(
-          { ...config.node, id, ids: nodes, addresses, server: 'sim' },
-          ports,
+        const node: Node = new Node(
+          { ...config.node, ...this.sites.start(id), id, server: 'sim' },
+          { ...ports, net: this.sites.around(id, ports.net, () => node.state) },
           null,
           this.#newObserver(id),
         );
@@ -209,6 +215,7 @@ export class Cluster {
 
   /** Returns a function that restores the disk. Call that while the power is off. */
   wipe(id: NodeId): () => void {
+    this.sites.wiped(id);
     const putBack = this.world.process(id).wipe();
     this.stores.delete(id);
     return () => {
@@ -236,6 +243,7 @@ export class Cluster {
       return;
     }
     this.probes.afterTurn(node.state);
+    this.sites.afterTurn(node.state);
     if (node.failure !== null) this.#stopped(id, node);
     else if (node.state.stopping !== null) this.#stopping(id, node.state);
   }
@@ -276,6 +284,7 @@ export class Cluster {
     }
     if (state.phase !== 'serving') return;
     this.#service.afterTurn(state, this.hasDamagedFrames);
+    this.#promotions.afterTurn(state, this.#stateOf);
     const isNews = !this.#recovered.has(node) || this.#recoveries.afterTurn(state);
     if (isNews || this.#turns >= this.#nextDiskCheck) this.#checkDisk(node);
     this.#recovered.add(node);

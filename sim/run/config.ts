@@ -61,6 +61,7 @@ export interface NemesisConfig {
   readonly transferMs: number;
   readonly snapshotMs: number;
   readonly reconfigureMs: number;
+  readonly memberMs: number;
   readonly stopMs: number;
   readonly wipeMs: number;
   readonly allCrashMs: number;
@@ -80,6 +81,8 @@ export interface NemesisConfig {
 
 export interface RunConfig {
   readonly nodes: number;
+  /** So many nodes form the cluster, and an operator changes the members. Null: all, for good. */
+  readonly founders: number | null;
   /** Whether counters start where they would be after years. */
   readonly isOld: boolean;
   /** Faults end at this time. */
@@ -125,6 +128,7 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
   const { turnWorkMax, openWorkMax } = drawBudgets(stream.fork());
   const config: RunConfig = {
     nodes: size,
+    founders: null,
     isOld: isOldSeed(streams),
     safetyMs: schedule.safetyMs ?? safetyMs,
     safetyEventsMax: schedule.safetyMs === null ? safetyEventsMax : null,
@@ -143,7 +147,30 @@ export function drawRunConfig(streams: Streams, overrides: RunOverrides): RunCon
     },
     nemesis: isUniform ? lossAlone(nemesis, schedule.off) : nemesis,
   };
-  return overrides.faults === null ? config : restrict(config, overrides.faults);
+  const members = stream.fork();
+  const hasOperator = members.permille(OPERATOR_PERMILLE) && size >= 3 && !isUniform;
+  const whole = hasOperator ? withOperator(config, members, schedule.off) : config;
+  return overrides.faults === null ? whole : restrict(whole, overrides.faults);
+}
+
+const OPERATOR_PERMILLE = 280;
+
+/** Leaders would undo the simulator's own changes of voters, so such a run has none. */
+function withOperator(config: RunConfig, stream: Stream, off: readonly string[]): RunConfig {
+  const { node, nemesis } = config;
+  const memberMs = stream.pick([300, 1_000, 3_000]);
+  return {
+    ...config,
+    founders: Math.min(config.nodes, stream.pick([1, 3, 3, 5])),
+    // In the end every node gets a copy of the data, perhaps in the smallest chunks.
+    livenessMsMax: 3 * config.livenessMsMax,
+    node: {
+      ...node,
+      arePeersCertified: stream.permille(300),
+      settings: { ...node.settings, featureLevel: DEFAULT_SETTINGS.featureLevel },
+    },
+    nemesis: withoutKinds({ ...nemesis, reconfigureMs: 0, memberMs }, off),
+  };
 }
 
 /**
@@ -321,6 +348,7 @@ function drawNemesis(stream: Stream): NemesisConfig {
     transferMs: mean(700),
     snapshotMs: mean(700),
     reconfigureMs: mean(300),
+    memberMs: 0,
     wipeMs: mean(2_000),
     allCrashMs: mean(3_000),
     huntMs: mean(500),
@@ -367,6 +395,7 @@ const SPAN_OF: Readonly<Record<NemesisFaultKind, keyof NemesisConfig>> = {
   transfer: 'transferMs',
   snapshot: 'snapshotMs',
   reconfigure: 'reconfigureMs',
+  member: 'memberMs',
   stop: 'stopMs',
   abandon: 'abandonPermille',
 };
@@ -415,6 +444,7 @@ function restrict(config: RunConfig, faults: readonly string[]): RunConfig {
       transferMs: on('admin', nemesis.transferMs),
       snapshotMs: on('admin', nemesis.snapshotMs),
       reconfigureMs: on('admin', nemesis.reconfigureMs),
+      memberMs: on('admin', nemesis.memberMs),
       stopMs: on('admin', nemesis.stopMs),
       abandonPermille: has('net') ? on('process', nemesis.abandonPermille) : 0,
     },

@@ -18,7 +18,10 @@ import { sequenceOf } from '../../src/core/wal/state.ts';
 import type { NodeState } from '../../src/node/state.ts';
 import type { DamageSite } from '../world/disk-effects.ts';
 import type { Cluster } from './cluster.ts';
-import { mayWipe } from './membership.ts';
+import { isWanted, mayWipe } from './membership.ts';
+
+/** Where an operator changes the members, not every node votes. */
+const VOTERS_MIN = 3;
 
 const TEMPORARY_FILE = /^snapshot-.*\.tmp$/;
 
@@ -50,7 +53,7 @@ export class Atlas {
    * the victim restarts before the damage is done.
    */
   claim(node: NodeId): number {
-    if (this.isBusy || !this.#isSound()) return 0;
+    if (this.isBusy || !this.#isSound() || !isWanted(this.#cluster, node)) return 0;
     this.#victim = node;
     this.#incarnation = this.#incarnationOf(node);
     this.#confirmed = null;
@@ -97,6 +100,9 @@ export class Atlas {
   #isSound(): boolean {
     const isServing = ({ phase, groups }: NodeState): boolean =>
       phase === 'serving' && groups.every(({ rebuild }) => rebuild === null);
-    return this.#cluster.running().every(({ state }) => isServing(state)) && mayWipe(this.#cluster);
+    const cluster = this.#cluster;
+    const { founders, nodes } = cluster.config;
+    const votersMin = founders === null ? nodes : VOTERS_MIN;
+    return cluster.running().every(({ state }) => isServing(state)) && mayWipe(cluster, votersMin);
   }
 }

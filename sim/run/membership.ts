@@ -3,6 +3,8 @@
 import { allMembers, isJoint } from '../../src/core/members.ts';
 import { isFormed } from '../../src/core/raft/configurations.ts';
 import { currentConfiguration, type RaftState } from '../../src/core/raft/state.ts';
+import { lineOf, type MemberLine } from '../../src/core/roster/record.ts';
+import type { Configuration } from '../../src/core/types.ts';
 import type { Cluster } from './cluster.ts';
 
 /** The leader of the newest term in a group, or null. */
@@ -39,7 +41,7 @@ export function hasAllStores(cluster: Cluster, mayChange = false): boolean {
  * higher.
  */
 function isAgreed(cluster: Cluster, group: number): boolean {
-  const running = cluster.running();
+  const running = cluster.running().filter(({ state }) => isWanted(cluster, state.config.id));
   const rafts = running.flatMap(
     ({ state }) => state.groups.find(({ id }) => id === group)?.raft ?? [],
   );
@@ -50,8 +52,26 @@ function isAgreed(cluster: Cluster, group: number): boolean {
   return rafts.every((raft) => indexOf(raft) === newest || raft.commitIndex >= newest);
 }
 
+/** Whether the node is one of the wanted members. */
+export function isWanted({ sites, config }: Cluster, id: number): boolean {
+  const record = sites.newest()?.record;
+  return record === undefined ? id <= (config.founders ?? id) : lineOf(record, id) !== null;
+}
+
+/** Whether all members know the newest record, and the group is as that wants it. */
+function isAsWanted(cluster: Cluster, { voters, learners }: Configuration): boolean {
+  const newest = cluster.sites.newest();
+  if (newest === null) return true;
+  const { members } = newest.record;
+  const isPlaced = ({ id, role }: MemberLine): boolean =>
+    cluster.node(id)?.state.roster.revision === newest.revision &&
+    (role === 'voter' ? voters : role === 'learner' ? learners : []).some((it) => it.id === id);
+  return members.length === voters.length + learners.length && members.every(isPlaced);
+}
+
 /** Whether a node has an unprocessed request to reconfigure. */
 const isChangeAsked = (cluster: Cluster): boolean =>
+  cluster.isChangeAsked() ||
   cluster
     .running()
     .some(({ state }) =>
@@ -64,8 +84,9 @@ export function mayWipe(cluster: Cluster, votersMin: number = cluster.config.nod
   if (config.nodes < 3 || cluster.running().length < config.nodes) return false;
   if (!hasAllStores(cluster) || isChangeAsked(cluster)) return false;
   for (let group = 0; group < config.node.settings.groupCount; group++) {
-    const { voters } = currentConfiguration(newestLeader(cluster, group)!);
-    if (voters.length < votersMin || !isAgreed(cluster, group)) return false;
+    const configuration = currentConfiguration(newestLeader(cluster, group)!);
+    if (configuration.voters.length < votersMin || !isAgreed(cluster, group)) return false;
+    if (!isAsWanted(cluster, configuration)) return false;
   }
   return true;
 }

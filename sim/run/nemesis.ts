@@ -32,6 +32,7 @@ export interface NemesisOptions {
   readonly wipe: (node: NodeId) => boolean;
   /** Proposes other voters if that is safe now. `mayOverlap`: even during another change. */
   readonly reconfigure: (group: GroupId, stream: Stream, mayOverlap: boolean) => boolean;
+  readonly changeMembers: (stream: Stream) => void;
   /** Damages durable data, as far as the atlas allows. */
   readonly decay: (stream: Stream) => void;
   /** Starts a client that reads from the node for `spanMs`. */
@@ -91,6 +92,7 @@ export class Nemesis {
     this.#every('transfer', config.transferMs, (stream) => this.#transfer(stream));
     this.#every('snapshot', config.snapshotMs, (stream) => this.#snapshot(stream));
     this.#every('reconfigure', config.reconfigureMs, (stream) => this.#reconfigure(stream));
+    this.#every('member', config.memberMs, (stream) => this.#options.changeMembers(stream));
     this.#every('stop', config.stopMs, (stream) => this.#stop(stream));
     this.#crashEarly();
   }

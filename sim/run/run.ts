@@ -37,6 +37,7 @@ import { hasConverged } from './liveness.ts';
 import { MalformedClients } from './malformed-requests.ts';
 import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
+import { Operator } from './operator.ts';
 import { PubSubClients } from './pubsub-clients.ts';
 import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
@@ -124,6 +125,7 @@ class Run {
   readonly #nemesis: Nemesis;
   readonly #expiring: ExpiringKeys;
   readonly #removals: Removals;
+  readonly #operator: Operator;
   readonly #edgeCases: EdgeCaseCommands;
   readonly #bursts: Bursts;
   readonly #heavy: HeavyClients;
@@ -157,6 +159,7 @@ class Run {
     const { world } = this.#cluster;
     this.#expiring = new ExpiringKeys(this.#cluster, this.#scenario.history);
     this.#removals = new Removals(this.#cluster);
+    this.#operator = new Operator(this.#scenario);
     const mayOwn = (session: number) =>
       [...this.#scenario.workload, this.#calls].some((client) => client.mayOwn(session));
     this.#edgeCases = new EdgeCaseCommands(this.#cluster, { mayOwn });
@@ -187,6 +190,7 @@ class Run {
       admin: (node, request) => this.#cluster.admin(node, request),
       wipe: (node) => this.#wipe(node),
       reconfigure: (group, stream, mayOverlap) => this.#reconfigure(group, stream, mayOverlap),
+      changeMembers: (stream) => this.#operator.change(stream),
       schedule: options.overrides.schedule,
       decay: (stream) => decay.inject(stream),
       watch: (node, spanMs, stream) => this.#watch(node, spanMs, stream),
@@ -202,6 +206,7 @@ class Run {
   #wipe(node: NodeId): boolean {
     if (this.#cluster.atlas.isBusy || !mayWipe(this.#cluster, WIPE_VOTERS)) return false;
     this.#cluster.wipe(node);
+    this.#operator.forget(node);
     return true;
   }
 
@@ -255,6 +260,7 @@ class Run {
     for (const client of this.#scenario.workload) client.start();
     this.#expiring.start(this.#config.workload.expiringMs);
     this.#removals.start(this.#config.nemesis.reconfigureMs);
+    this.#operator.start();
     this.#edgeCases.start(this.#config.workload.roughMs);
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
@@ -272,6 +278,7 @@ class Run {
     this.#safetyMs = world.elapsedMs();
     this.#heal();
     this.#awaitLiveness();
+    this.#operator.end();
     this.#pubsub.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
@@ -303,6 +310,7 @@ class Run {
     this.#nemesis.isOver = true;
     this.#expiring.isOver = true;
     this.#removals.isOver = true;
+    this.#operator.restore();
     this.#edgeCases.isOver = true;
     this.#bursts.end();
     this.#heavy.end();
@@ -329,11 +337,13 @@ class Run {
     for (;;) {
       this.#scenario.pass(SLICE_US / 1_000);
       const isIdle = this.#scenario.workload.every((client) => client.isIdle);
-      if (!isProbing && isIdle && hasConverged(this.#cluster, this.#core)) {
+      const isReady = (): boolean =>
+        this.#operator.isRestored && hasConverged(this.#cluster, this.#core);
+      if (!isProbing && isIdle && isReady()) {
         isProbing = true;
         this.#probeAll(probe);
       }
-      if (isProbing && probe.isDone() && hasConverged(this.#cluster, this.#core)) break;
+      if (isProbing && probe.isDone() && isReady()) break;
       const spanMs = world.elapsedMs() - start;
       if (spanMs >= PROOF_AFTER_MS) this.#stall = this.#proof();
       if (this.#stall !== null) return;

@@ -54,6 +54,8 @@ export const NEMESIS_FAULT_KINDS = [
   'transfer',
   'snapshot',
   'reconfigure',
+  // An operator adds, removes or moves members.
+  'member',
   // A node is asked to stop, and is started again after a while.
   'stop',
   // After the fault phase, a node is lost permanently.

@@ -21,7 +21,19 @@ export function startScenario(
   workload: Partial<WorkloadConfig> = {},
   seed = '1',
 ): Scenario {
-  const config = configOf(nodes, knobs, workload);
+  return start(configOf(nodes, knobs, workload), seed);
+}
+
+/** The same, but only the first `founders` nodes form the cluster. The others ask to join. */
+export function startGrowing(
+  founders: number,
+  nodes: number,
+  knobs: Partial<NodeKnobs> = {},
+): Scenario {
+  return start({ ...configOf(nodes, knobs, {}), founders }, '1');
+}
+
+function start(config: RunConfig, seed: string): Scenario {
   const scenario = new Scenario(seed, config);
   scenario.world.startAll();
   for (let n = 0; n < config.workload.clients; n++) {
@@ -58,5 +70,6 @@ function configOf(
     dawdlePermille: 0,
     ...changes,
   };
-  return { ...drawn, nodes, node, workload, isOld: true, world: calmWorldConfig() };
+  const world = calmWorldConfig();
+  return { ...drawn, nodes, founders: null, node, workload, isOld: true, world };
 }

@@ -19,11 +19,11 @@ export class ScriptedRedisClient {
   readonly #scenario: Scenario;
   readonly #replies: RespReply[] = [];
 
-  constructor(scenario: Scenario, node: number) {
+  constructor(scenario: Scenario, node: number, address = 'redis') {
     const reader = new RespReader();
     let isConnected = false;
     this.#scenario = scenario;
-    this.connection = scenario.world.net.connect(node as NodeId, 'redis', {
+    this.connection = scenario.world.net.connect(node as NodeId, address, {
       connected: () => {
         isConnected = true;
       },

@@ -23,6 +23,7 @@ export const CHECKERS = [
   'program-order',
   'sessions',
   'access',
+  'membership',
   'delivery',
   'linearizable',
   'queue-bound',

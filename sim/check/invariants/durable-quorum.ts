@@ -9,7 +9,12 @@
 import type { LogIndex } from '../../../src/base/units.ts';
 import { entryTerm } from '../../../src/core/entry.ts';
 import { entryAt, termAt } from '../../../src/core/raft/log.ts';
-import type { LeaderState, RaftState } from '../../../src/core/raft/state.ts';
+import {
+  configurationIndex,
+  type LeaderState,
+  type RaftState,
+} from '../../../src/core/raft/state.ts';
+import type { Configuration } from '../../../src/core/types.ts';
 import { isQuorum } from '../online/quorum.ts';
 import {
   configurationInForce,
@@ -88,13 +93,19 @@ export function checkClaims(
   }
 }
 
-/** Call when a commit is first observed. */
-export function checkDurable({ store, stores, raft }: Replica): void {
+/**
+ * Call when a commit is first observed. `before` was in force when the turn began. It counts if
+ * the turn has committed first, and then started a change.
+ */
+export function checkDurable({ store, stores, raft }: Replica, before: Configuration | null): void {
   const { commitIndex: index } = raft;
   const term = entryTerm(entryAt(raft.log, index));
   const configuration = configurationInForce(store);
   if (configuration === null) violate('durable-quorum', `${index} is committed without voters`);
-  const isHeld = isQuorum(configuration, (voter) => holds(stores.get(nameOf(voter)), index, term));
+  const isHeldBy = (voters: Configuration): boolean =>
+    isQuorum(voters, (voter) => holds(stores.get(nameOf(voter)), index, term));
+  const isChanging = before !== null && configurationIndex(raft) > index;
+  const isHeld = isHeldBy(configuration) || (isChanging && isHeldBy(before));
   if (!isHeld) violate('durable-quorum', `no quorum holds entry ${index} of term ${term}`);
 }
 

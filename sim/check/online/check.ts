@@ -88,13 +88,14 @@ export class OnlineCheck {
     const floor = replica.group.committed.length - 1;
     const isNewCommit = checkCommitted(replica);
     checkLog(replica);
+    const configuration = replica.store.lastChecked.inForce;
     checkActiveConfiguration(replica);
     checkRole(replica);
     checkElections(replica);
     // Report causes before effects: match indices, then electability, then durability.
     checkMatches(replica);
     if (isNewCommit) checkElectable(replica);
-    if (isNewCommit) checkDurable(replica);
+    if (isNewCommit) checkDurable(replica, configuration);
     this.#reads.afterTurn(replica, floor);
     checkMonotonic(replica);
   }

@@ -44,6 +44,9 @@ const CLUSTER = {
   'leader-voted-out': 'A leader stepped down because it was no longer a voter.',
   'learner-promoted': 'A learner became a voter.',
   'store-replaced': 'A new store replaced a lost store as a voter.',
+  'member-moved': 'A member was restarted at the address that a command had given it.',
+  'member-change-refused': 'A change of members was refused, because no majority would be left.',
+  'removed-node-refused': 'A removed node refused a stale read.',
   // snapshots
   'snapshot-installed': 'A member installed a leader’s snapshot.',
   'snapshot-abandoned': 'A snapshot was abandoned because too much changed between two slices.',

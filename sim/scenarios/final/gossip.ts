@@ -5,7 +5,7 @@
  * sim/swim tests the SWIM machine with far more members. This tests how a node drives it.
  */
 import type { NodeId } from '../../../src/base/units.ts';
-import { addressOf } from '../../run/config.ts';
+
 import type { Stream } from '../../world/streams.ts';
 import type { Scenario } from '../scenario.ts';
 
@@ -22,6 +22,7 @@ export function gossip(scenario: Scenario, stream: Stream): void {
     const others = scenario.cluster.running().filter(({ state }) => state.config.id !== id);
     return others.map(({ state }) => state.swim?.members.get(id));
   };
+  const addressOf = (id: NodeId): string => scenario.cluster.sites.addressOf(id);
   const isAlive = (id: NodeId): boolean =>
     recordsOf(id).every((record) => record?.state === 'alive' && record.address === addressOf(id));
   scenario.until(() => nodes.every(isAlive), limit, 'gossip misses a running node');

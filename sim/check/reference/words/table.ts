@@ -12,6 +12,7 @@ import { EXPIRY_ROWS } from './expiry.ts';
 import { HASH_ROWS } from './hashes.ts';
 import { KEY_ROWS } from './keys.ts';
 import { LIST_ROWS } from './lists.ts';
+import { MEMBER_ROWS } from './members.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
@@ -50,6 +51,7 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...SET_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
+    ...MEMBER_ROWS,
   }).map(([name, [arity, access, run]]) => [
     name,
     { arity, access, run, nameWords: name.split(' ').length },

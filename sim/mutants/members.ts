@@ -1,0 +1,36 @@
+/** Bugs in adding and removing members. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'MEM1',
+    tier: 2,
+    violates: [],
+    also: ['membership'],
+    note: 'a new member gets its vote before it has caught up',
+    edits: [
+      {
+        file: 'src/node/membership/steer.ts',
+        find: 'learner.id === id && hasCaughtUp(node, group, learner)',
+        replace: 'learner.id === id && isResponsive(node, group, learner)',
+      },
+    ],
+  },
+  {
+    id: 'MEM2',
+    tier: 2,
+    violates: [],
+    also: ['membership'],
+    note: 'a removed node still serves stale reads',
+    edits: [
+      {
+        file: 'src/node/requests/route.ts',
+        find: "const isMember = node.roster.standing === 'member';",
+        replace:
+          "const isMember = node.roster.standing === 'member' || (node.roster.standing === 'removed' && isRead(operation));",
+      },
+    ],
+  },
+];
+
+export const MEMBER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

@@ -61,6 +61,8 @@ export interface ClusterNode {
   program: Program;
   /** The `--tls` of the next start; null: no TLS flags. */
   tls: TlsMode | null;
+  /** The next start has `--peers`, `--join` with this node, or neither. */
+  findsPeers: 'listed' | { readonly seed: number } | 'saved';
   process: NodeProcess | null;
 }
 
@@ -80,14 +82,14 @@ export interface ClusterPlan {
 export class Cluster {
   readonly name: string;
   readonly folder: string;
-  readonly members: readonly ClusterNode[];
+  readonly members: ClusterNode[];
   #authority: TestAuthority | null = null;
   readonly #plan: ClusterPlan;
   readonly #proxies: ReadonlyMap<string, LinkProxy>;
 
   private constructor(
     plan: ClusterPlan,
-    members: readonly ClusterNode[],
+    members: ClusterNode[],
     proxies: ReadonlyMap<string, LinkProxy>,
   ) {
     this.name = plan.name;
@@ -108,7 +110,8 @@ export class Cluster {
     for (let id = 1; id <= (plan.size ?? 3); id++) {
       const program = programs[id - 1] ?? CURRENT;
       const tls = plan.tls === 'off' ? null : (plan.tls ?? null);
-      members.push({ id, port: await freePort(taken), program, tls, process: null });
+      const port = await freePort(taken);
+      members.push({ id, port, program, tls, findsPeers: 'listed', process: null });
     }
     const proxies = new Map<string, LinkProxy>();
     for (const from of isProxied ? members : []) {
@@ -127,6 +130,17 @@ export class Cluster {
       throw error;
     }
     return cluster;
+  }
+
+  /** A further node, which will join through `seed`. It is not started. Returns its id. */
+  async addNode(seed: number): Promise<number> {
+    const taken = this.members.flatMap(({ port }) => [port, port + 1000, port + 2000]);
+    const port = await freePort(new Set(taken));
+    const id = this.members.length + 1;
+    const { tls } = this.member(seed);
+    this.members.push({ id, port, program: CURRENT, tls, findsPeers: { seed }, process: null });
+    await this.#authority?.node(id);
+    return id;
   }
 
   /** Only with `tls` in the plan. */
@@ -170,8 +184,12 @@ export class Cluster {
 
   argsOf(id: number): readonly string[] {
     const flags = ['--id', `${id}`, '--port', `${this.member(id).port}`];
-    if (this.members.length > 1) flags.push('--peers', this.#peersOf(id));
-    const { tls } = this.member(id);
+    const { tls, findsPeers } = this.member(id);
+    const peers = findsPeers === 'listed' ? this.#peersOf(id) : '';
+    if (peers !== '') flags.push('--peers', peers);
+    if (typeof findsPeers === 'object') {
+      flags.push('--join', `${HOST}:${this.member(findsPeers.seed).port}`);
+    }
     if (tls !== null) {
       const base = join(this.folder, 'tls', `node-${id}`);
       flags.push('--tls', tls, '--tls-ca', this.authority.ca);
@@ -311,7 +329,8 @@ export class Cluster {
   }
 
   #peersOf(id: number): string {
-    const peers = this.others(id).map((other) => {
+    const founders = this.others(id).filter((other) => other <= (this.#plan.size ?? 3));
+    const peers = founders.map((other) => {
       const proxy = this.#proxies.get(`${id}>${other}`);
       const { port } = this.member(other);
       return `${HOST}:${port}${proxy === undefined ? '' : `/${proxy.port}`}:${other}`;

@@ -25,6 +25,7 @@ import { type Scenario, type Stage, seconds } from './scenario.ts';
 import { alone } from './scenarios/alone.ts';
 import { crash } from './scenarios/crash.ts';
 import { damage } from './scenarios/damage.ts';
+import { grow } from './scenarios/grow.ts';
 import { kill } from './scenarios/kill.ts';
 import { lock, lockWithPlainDelete } from './scenarios/lock.ts';
 import { majority } from './scenarios/majority.ts';
@@ -54,6 +55,7 @@ const SCENARIOS: readonly Scenario[] = [
   partition,
   ...RELEASES.map(releasedData),
   ...RELEASES.map(upgrade),
+  grow(RELEASES.at(-1)!),
 ];
 const NAMES = [...new Set(SCENARIOS.map(({ name }) => name))];
 const CHECK_WITHIN_MS = 60_000;

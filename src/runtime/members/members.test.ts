@@ -1,0 +1,198 @@
+/** Daemons that join, move and leave, on both nets. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { nodeId } from '../../base/units.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { NODE_DEFAULTS } from '../../node/config.ts';
+import type { MembersView } from '../api/member-types.ts';
+import { SYSTEM_CLOCK } from '../clock.ts';
+import { Daemon } from '../daemon.ts';
+import { openDataDirectory } from '../disk/data-directory.ts';
+import { DaemonLog } from '../log/log.ts';
+import { bestImplementation, chooseNet, type Implementation } from '../native/choice.ts';
+import { loadAddonWithTls } from '../native/load.ts';
+import { openListenersFor } from '../net/open-listeners.ts';
+import { TestAuthority } from '../testing/certificates.ts';
+import {
+  good,
+  openTestTls,
+  removeDirectory,
+  temporaryDirectory,
+  until,
+} from '../testing/cluster.ts';
+import { freePort, HOST } from '../testing/ports.ts';
+import { loadRoster, ROSTER_FILE } from './saved-roster.ts';
+
+const NETS: Implementation[] = loadAddonWithTls().addon === null ? ['node'] : ['node', 'native'];
+const taken = new Set<number>();
+const running = new Map<number, Started>();
+let folder: string;
+
+interface Start {
+  readonly net: Implementation;
+  readonly port?: number;
+  readonly seed?: Started;
+  readonly authority?: TestAuthority;
+}
+
+interface Started {
+  readonly daemon: Daemon;
+  readonly port: number;
+  readonly address: string;
+  readonly stop: () => Promise<void>;
+}
+
+beforeEach(async () => {
+  folder = await temporaryDirectory();
+});
+afterEach(async () => {
+  for (const { stop } of [...running.values()]) await stop();
+  await removeDirectory(folder);
+});
+
+/** No node has `--peers`. */
+async function start(number: number, { net, seed, authority, ...rest }: Start): Promise<Started> {
+  const id = nodeId(number);
+  const port = rest.port ?? (await freePort(taken));
+  const address = `${HOST}:${port}`;
+  const ports = { port, peerPort: null, gossipPort: port + 1000, httpPort: port + 2000 };
+  const choice = good(chooseNet(net, 'off', 1, loadAddonWithTls));
+  const directory = good(openDataDirectory(folder, id));
+  const tls = authority ? await openTestTls('require-peers', id, await authority.node(id)) : null;
+  const daemon = new Daemon({
+    version: '0.0.0',
+    config: {
+      ...NODE_DEFAULTS,
+      id,
+      ids: [id],
+      addresses: new Map([[id, address]]),
+      joinAs: seed === undefined ? null : 'voter',
+      settings: DEFAULT_SETTINGS,
+      segmentBytes: 1024 * 1024,
+      regionBytes: 1024 * 1024,
+      probePeriodMs: 300,
+    },
+    listeners: good(await openListenersFor(choice, HOST, ports)),
+    directory: directory.path,
+    disk: bestImplementation(),
+    peers: [],
+    seeds: seed === undefined ? [] : [{ host: HOST, port: seed.port }],
+    log: DaemonLog.silent(),
+    clock: SYSTEM_CLOCK,
+    warnings: [],
+    asked: {},
+    journal: null,
+    raftTrace: null,
+    tls,
+  });
+  const stop = async (): Promise<void> => {
+    running.delete(id);
+    await daemon.close();
+    directory.release();
+  };
+  running.set(id, { daemon, port, address, stop });
+  return running.get(id)!;
+}
+
+const urlOf = ({ port }: Started, path: string): string => `http://${HOST}:${port + 2000}${path}`;
+
+/** Repeats the request while the node has no leader. */
+async function post(node: Started, body: object, headers: object = { 'x-apex-kv': '1' }) {
+  const request = { method: 'POST', headers: { ...headers }, body: JSON.stringify(body) };
+  let answer!: Response;
+  await until(async () => {
+    answer = await fetch(urlOf(node, '/api/v1/members'), request);
+    return answer.status !== 503;
+  });
+  return { status: answer.status, ...((await answer.json()) as object) };
+}
+
+/** Waits until the node lists the members like this. */
+const untilListed = (node: Started, wanted: string): Promise<void> =>
+  until(async () => {
+    const view = (await (await fetch(urlOf(node, '/api/v1/members'))).json()) as MembersView;
+    const lines = view.members?.map((it) => `${it.id} ${it.role} ${it.state} ${it.isReachable}`);
+    return lines?.join(', ') === wanted;
+  });
+
+const readiness = async (node: Started): Promise<string> =>
+  (await fetch(urlOf(node, '/readyz'))).text();
+
+/** The record is the peer's own word, so a datagram has arrived from that address. */
+const untilGossiped = ({ daemon }: Started, id: number, { address }: Started): Promise<void> =>
+  until(() => {
+    const record = daemon.node.state.swim?.members.get(nodeId(id));
+    return record?.state === 'alive' && record.incarnation > 0 && record.address === address;
+  });
+
+test.each(NETS)('on the %s net a learner is added, moved and removed', async (net) => {
+  const one = await start(1, { net });
+  const two = await start(2, { net, seed: one });
+  await until(async () => (await readiness(two)).includes(`kv member add 2 ${two.address}`));
+  const add = [{ id: 2, address: two.address, role: 'learner' }];
+  expect(await post(one, { add, plan: true })).toMatchObject({ status: 200, isRecorded: false });
+  await untilListed(one, '1 voter active true');
+  expect(await post(one, { add })).toMatchObject({ status: 200, isRecorded: true });
+  await until(async () => (await readiness(two)) === 'ready\n');
+
+  const port = await freePort(taken);
+  await post(two, { move: { id: 2, address: `${HOST}:${port}` } });
+  await untilListed(one, '1 voter active true, 2 learner moving true');
+  await two.stop();
+  const moved = await start(2, { net, port });
+  await untilListed(moved, '1 voter active true, 2 learner active true');
+  await untilGossiped(one, 2, moved);
+
+  await post(one, { remove: [2] });
+  await untilListed(one, '1 voter active true');
+  await until(async () => (await readiness(moved)).includes('node 2 was removed'));
+  expect(one.daemon.net.links).toEqual([]);
+  expect(one.daemon.node.state.swim!.members.size).toBe(0);
+});
+
+test.each(NETS)('on the %s net only a certificate of the cluster admits a node', async (net) => {
+  const authority = await TestAuthority.create(join(folder, 'tls'));
+  const one = await start(1, { net, authority });
+  const plain = await start(3, { net, seed: one });
+  const foreign = await start(4, { net, seed: one, authority: authority.forCluster('other') });
+  const two = await start(2, { net, seed: one, authority });
+  await until(async () => (await readiness(plain)).includes('TLS_REQUIRED'));
+  await until(async () => (await readiness(foreign)).includes('TLS_FAILED'));
+  await untilListed(two, '1 voter active true, 2 voter active true');
+  await Promise.all([untilGossiped(one, 2, two), untilGossiped(two, 1, one)]);
+});
+
+test('a change that is malformed, unsafe or from a web page is refused', async () => {
+  const one = await start(1, { net: 'node' });
+  const address = `${HOST}:${await freePort(taken)}`;
+  const bad = [
+    {},
+    { add: [{ id: '2', address }] },
+    { add: [{ id: 2, address, role: 'leader' }] },
+    { add: [null] },
+    { remove: [1] },
+    { remove: [2], move: {} },
+    { move: { id: 2, address } },
+  ];
+  for (const body of bad) {
+    expect(await post(one, body)).toMatchObject({ status: 400, code: 'BAD_MEMBER_CHANGE' });
+  }
+  const add = [{ id: 2, address }];
+  const remote = { add: [{ id: 2, address: 'kv2.invalid:7001' }], plan: true };
+  expect(await post(one, remote)).toMatchObject({ detail: expect.stringContaining('--listen') });
+  expect(await post(one, { add }, {})).toMatchObject({ status: 403 });
+  expect(await post(one, { add }, { 'x-apex-kv': '1', via: 'proxy' })).toMatchObject({ status: 403 });
+  await start(2, { net: 'node', port: Number(address.split(':')[1]), seed: one });
+  await post(one, { add: [{ ...add[0], role: 'learner' }] });
+  await untilListed(one, '1 voter active true, 2 learner active true');
+  await running.get(2)!.stop();
+  await untilListed(one, '1 voter active true, 2 learner active false');
+  await post(one, { add });
+  expect(await post(one, { remove: [1] })).toMatchObject({ status: 409, code: 'UNSAFE_CHANGE' });
+});
+
+test.each(['', '{}', '{"record":"5\\nnonsense","overruled":[]}'])('the file %j is ignored', (text) => {
+  writeFileSync(join(folder, ROSTER_FILE), text);
+  expect(loadRoster(folder, DaemonLog.silent())).toBeNull();
+});

@@ -1,0 +1,85 @@
+/** A cluster that a release has formed is upgraded, and then grows with `kv member`. */
+import { addressText } from '../../../../src/client/address.ts';
+import { type Cluster, until } from '../../harness/cluster.ts';
+import { CURRENT, LAUNCHER } from '../../harness/node-process.ts';
+import { type Ran, run } from '../../harness/run.ts';
+import { demand } from '../../harness/verdict.ts';
+import { raiseLevel } from '../feature-levels.ts';
+import { type Release, unpackRelease } from '../released.ts';
+import type { Scenario } from '../scenario.ts';
+
+const WITHIN_MS = 120_000;
+
+export const grow = (release: Release): Scenario => ({
+  name: 'grow',
+  about: `a cluster of ${release.commit} is upgraded, grows to five and restarts without --peers`,
+  cluster: `mixed-grow-${release.commit}`,
+  async prepare(folder) {
+    const released = await unpackRelease(release, folder);
+    return [released, released, released];
+  },
+  async run({ cluster, load }) {
+    const added = [await cluster.addNode(1), await cluster.addNode(2)];
+    const add = ['add', ...added.flatMap((id) => [`${id}`, addressText(cluster.address(id))])];
+    const advice = [await demandAdvice(cluster, add, /First upgrade every node/)];
+    for (const id of [1, 2]) await upgradeNode(cluster, id);
+    advice.push(await demandAdvice(cluster, add, /First upgrade node 3, which runs an older/));
+    await upgradeNode(cluster, 3);
+    advice.push(await demandAdvice(cluster, add, /First run `kv config set feature-level 4`/));
+    for (const id of added) cluster.start(id);
+    await raiseLevel(cluster, release.featureLevel);
+    await demandDone(cluster, add);
+    await cluster.untilReady();
+    await demandVoters(cluster);
+    await demandDone(cluster, ['transfer-leader', `${added[1]}`]);
+    await load.restAndVerify();
+
+    await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
+    for (const node of cluster.members) node.findsPeers = 'saved';
+    await cluster.bringBack(...cluster.ids);
+    await demandVoters(cluster);
+    load.work();
+    return advice;
+  },
+});
+
+/** It names only the first three nodes, and must find the others itself. */
+function member(cluster: Cluster, args: readonly string[]): Promise<Ran> {
+  const nodes = [1, 2, 3].map((id) => addressText(cluster.address(id))).join(',');
+  return run(LAUNCHER, ['member', ...args, '--nodes', nodes]);
+}
+
+/** A node that has just started or been elected may not know the others' versions yet. */
+async function demandAdvice(cluster: Cluster, args: string[], advice: RegExp): Promise<string> {
+  let said = '';
+  await until(`kv member says ${advice}`, WITHIN_MS, async () => {
+    const { status, complaints } = await member(cluster, [...args, '--no-wait']);
+    demand(status !== 0, 'members changed below feature level 4');
+    said = complaints.split('\n')[0]!;
+    return advice.test(said);
+  });
+  return said;
+}
+
+/** An election may fail it, or a leader may not have applied the new level yet. */
+function demandDone(cluster: Cluster, args: string[]): Promise<void> {
+  return until(`kv member ${args.join(' ')}`, WITHIN_MS, async () => {
+    const { status, complaints } = await member(cluster, args);
+    demand(!complaints.includes('BAD_MEMBER_CHANGE') || args[0] !== 'add', complaints);
+    return status === 0;
+  });
+}
+
+async function upgradeNode(cluster: Cluster, id: number): Promise<void> {
+  await cluster.end(id, 'SIGTERM');
+  cluster.member(id).program = CURRENT;
+  cluster.start(id);
+  await cluster.untilReady([1, 2, 3]);
+}
+
+function demandVoters(cluster: Cluster): Promise<void> {
+  return until('every node knows five voters', WITHIN_MS, async () => {
+    const healths = await cluster.healthOf(cluster.ids);
+    return healths.every((health) => health?.groups[0]?.configuration.voters.length === 5);
+  });
+}

@@ -126,6 +126,16 @@ function stateOf(
   return all.every(({ place }) => place === 'voter') ? 'active' : 'promoting';
 }
 
+/** Without the leaders' reports, this node's own configurations must do. */
+function ownStateOf({ groups }: NodeState, { id, role }: MemberLine): MemberState {
+  if (role === 'leaving') return 'leaving';
+  const configurations = groups.map(({ raft }) => currentConfiguration(raft));
+  const isIn = (half: readonly { readonly id: number }[]) => half.some((it) => it.id === id);
+  if (!configurations.every((it) => isIn(allMembers(it)))) return 'waiting';
+  if (configurations.every(({ voters }) => isIn(voters) === (role === 'voter'))) return 'active';
+  return role === 'voter' ? 'promoting' : 'demoting';
+}
+
 function whyWaiting({ roster }: NodeState, { id, address, state, isReachable }: MemberView) {
   if (state === 'moving') return `restart node ${id} at ${address}`;
   if (state === 'catching-up' && isReachable === false) return `node ${id} does not answer`;
@@ -147,7 +157,7 @@ export function membersView(
     const { id, address } = line;
     const places = groups.map((group) => group.members.find((it) => it.id === id));
     const found = places.filter((place) => place !== undefined);
-    const state = stateOf(line, places, reports);
+    const state = isLed ? stateOf(line, places, reports) : ownStateOf(node, line);
     const votes = line.role === 'leaving' ? found.some((it) => it.place !== 'learner') : null;
     return {
       id,

@@ -21,7 +21,7 @@ const changing =
   (change: Change): Run =>
   (draft: Draft, ...words) => {
     const first = words.at(-2) === 'FROM' ? words.splice(-2)[1] : undefined;
-    const before = draft.find(RECORD, CATALOG)?.value;
+    const before = draft.text(RECORD, CATALOG);
     const all = (before ?? first ?? fail('the members are not known')).split('\n');
     const split = all.map((line) => line.split(' '));
     const members = new Map(split.filter((it) => it[1] !== 'removed').map((it) => [it[0]!, it]));

@@ -87,7 +87,12 @@ test('a removed leader hands over, serves nothing, and returns only with a new s
     expect(at(gone).ask('SUBSCRIBE news').join()).not.toContain('subscribe');
     const lister = at(gone);
     lister.send(['MEMBER LIST']);
-    expect(lister.read(1)[0]!.items.map(({ items }) => textOf(items[0]!)).join('')).toBe(rest);
+    expect(
+      lister
+        .read(1)[0]!
+        .items.map(({ items }) => textOf(items[0]!))
+        .join(''),
+    ).toBe(rest);
   }
   expect(ask(`MEMBER ADD ${gone} node:${gone}`)).toBe(OK);
   scenario.pass(2000);
@@ -168,7 +173,10 @@ test('a joining node admits no client until it knows the users', () => {
   for (const line of [...lines, 'ACL SETUSER default off']) expect(admin.ask(line)).toEqual([OK]);
   for (const client of scenario.workload) client.isStopped = true;
   const early = at(2);
-  expect(early.ask('MEMBER LIST', 'MONITOR')).toEqual(['*0\r\n', expect.stringContaining('UNAVAIL')]);
+  expect(early.ask('MEMBER LIST', 'MONITOR')).toEqual([
+    '*0\r\n',
+    expect.stringContaining('UNAVAIL'),
+  ]);
   expect(admin.ask('MEMBER ADD 2 node:2')).toEqual([OK]);
   const { users } = scenario.state(2).connections.logins;
   scenario.until(() => users.isKnown, { stepUs: 100 });
@@ -185,7 +193,10 @@ test('only an admin changes members, and an anonymous one only on loopback', () 
   const remote = at(1, '10.0.0.9:1');
   expect(remote.ask(add)[0]).toMatch(/^-NOPERM .* loopback/);
   const [, refused, list] = remote.ask('AUTH app pw', add, 'MEMBER LIST');
-  expect([refused, list]).toEqual([expect.stringMatching(/^-NOPERM/), expect.stringMatching(/^\*1/)]);
+  expect([refused, list]).toEqual([
+    expect.stringMatching(/^-NOPERM/),
+    expect.stringMatching(/^\*1/),
+  ]);
   expect(remote.ask('AUTH admin pw', add)).toEqual([OK, OK]);
   expect(ask('MEMBER FORGET 2')).toMatch(/^-ERR only a leader/);
   expect(ask('MEMBER REMOVE 1 FROM x')).toMatch(/^-ERR an id/);

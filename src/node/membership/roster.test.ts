@@ -9,7 +9,13 @@ const [ONE, TWO] = [nodeId(1), nodeId(2)];
 /** Node 1, with this address of node 2 in its flags. */
 function start(flag: string | null, savedRoster: SavedRoster | null = null): Roster {
   const addresses = new Map([[ONE, 'guess:1'], ...(flag === null ? [] : [[TWO, flag] as const])]);
-  return new Roster({ ...NODE_DEFAULTS, id: ONE, ids: [...addresses.keys()], addresses, savedRoster });
+  return new Roster({
+    ...NODE_DEFAULTS,
+    id: ONE,
+    ids: [...addresses.keys()],
+    addresses,
+    savedRoster,
+  });
 }
 
 function adopt(roster: Roster, revision: number, second: string): Roster {

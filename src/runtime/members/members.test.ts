@@ -182,7 +182,9 @@ test('a change that is malformed, unsafe or from a web page is refused', async (
   const remote = { add: [{ id: 2, address: 'kv2.invalid:7001' }], plan: true };
   expect(await post(one, remote)).toMatchObject({ detail: expect.stringContaining('--listen') });
   expect(await post(one, { add }, {})).toMatchObject({ status: 403 });
-  expect(await post(one, { add }, { 'x-apex-kv': '1', via: 'proxy' })).toMatchObject({ status: 403 });
+  expect(await post(one, { add }, { 'x-apex-kv': '1', via: 'proxy' })).toMatchObject({
+    status: 403,
+  });
   await start(2, { net: 'node', port: Number(address.split(':')[1]), seed: one });
   await post(one, { add: [{ ...add[0], role: 'learner' }] });
   await untilListed(one, '1 voter active true, 2 learner active true');
@@ -192,7 +194,10 @@ test('a change that is malformed, unsafe or from a web page is refused', async (
   expect(await post(one, { remove: [1] })).toMatchObject({ status: 409, code: 'UNSAFE_CHANGE' });
 });
 
-test.each(['', '{}', '{"record":"5\\nnonsense","overruled":[]}'])('the file %j is ignored', (text) => {
-  writeFileSync(join(folder, ROSTER_FILE), text);
-  expect(loadRoster(folder, DaemonLog.silent())).toBeNull();
-});
+test.each(['', '{}', '{"record":"5\\nnonsense","overruled":[]}'])(
+  'the file %j is ignored',
+  (text) => {
+    writeFileSync(join(folder, ROSTER_FILE), text);
+    expect(loadRoster(folder, DaemonLog.silent())).toBeNull();
+  },
+);

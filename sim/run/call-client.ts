@@ -15,6 +15,7 @@ import { violate } from '../check/online/violate.ts';
 import type { Answer } from '../check/reference/answer.ts';
 import { textIn } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
+import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { CheckedKeys, checkRefusalOf } from './checked-keys.ts';
 import { ClientSession } from './client-session.ts';
 import { type Attempt, type ClientOptions, Pipeline, type Refusal } from './pipeline.ts';
@@ -53,11 +54,13 @@ export class CallClient {
   /** The calls that it may still retry, oldest first. */
   readonly #open = new Set<Call>();
   readonly #revisions = new Map<string, number>();
+  readonly #favourite: TypeCalls | null;
 
   constructor(options: ClientOptions) {
     const { name, cluster } = options;
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
+    this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
   }
@@ -120,6 +123,7 @@ export class CallClient {
       revisions: this.#revisions,
       mayFlush,
       isOneGroup,
+      favourite: this.#favourite,
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);

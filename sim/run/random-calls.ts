@@ -3,7 +3,7 @@ import { CONDITION_KIND, encodeCommandList } from '../../src/core/commands/list.
 import { mayWrite } from '../check/reference/command-list.ts';
 import { bytesOf } from '../check/reference/commands.ts';
 import type { Stream } from '../world/streams.ts';
-import { TYPE_CALLS } from './calls/index.ts';
+import { TYPE_CALLS, type TypeCalls } from './calls/index.ts';
 import { drawDatabase } from './checked-keys.ts';
 import { drawScriptCommand, type ScriptMix } from './random-scripts.ts';
 import type { TransactionSetting } from './random-transactions.ts';
@@ -124,7 +124,8 @@ const LARGE_PERMILLE = 150;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
-const TIMED = /^P?TTL /;
+const TIMED = /^(P?TTL |XINFO CONSUMERS|XPENDING .* idle)/;
+const FAVOURITE_PERMILLE = 700;
 const FLUSH_PERMILLE = 250;
 
 export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'> {
@@ -137,6 +138,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly scripts: ScriptMix;
   /** The command is on the large collections. */
   readonly isLarge?: boolean;
+  /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
+  readonly favourite?: TypeCalls | null;
 }
 
 interface Condition {
@@ -178,7 +181,9 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
     const database = stream.permille(750) ? usual : drawDatabase(stream);
     const command = (own: CallSetting): string[] => {
       let template: string;
-      do template = stream.pick(own.isLarge ? LARGE_TEMPLATES : TEMPLATES);
+      const isFavoured = own.favourite && stream.permille(FAVOURITE_PERMILLE);
+      const all = own.isLarge ? LARGE_TEMPLATES : TEMPLATES;
+      do template = stream.pick(isFavoured ? own.favourite.templates : all);
       while (!(isWrite || READS.has(template)) || !isAllowed(stream, own, template, database));
       return expand(stream, own, template);
     };

@@ -4,7 +4,7 @@
  *
  * Redis prints with Grisu2 (Loitsch, "Printing floating-point numbers quickly and accurately with
  * integers", 2010). Its digits always keep the value, but are not always the fewest: 1e23 becomes
- * 9.999999999999999e+22. So the engine's own conversion would differ for some numbers.
+ * 99999999999999990000000. So the engine's own conversion would differ for some numbers.
  */
 import { type Format, readFloat, TEXT_BYTES_MAX } from './long-double.ts';
 import { decodeUtf8 } from './text.ts';

@@ -35,6 +35,7 @@ export class Draft {
   /** The database of the running command. */
   database = 0;
   hasPublished = false;
+  isInScript = false;
   /** The revision of every changed key. */
   readonly revision: number;
   /** For scripts: the caller's rights, and whether the request may exceed the quota a little. */

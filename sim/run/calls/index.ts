@@ -11,6 +11,8 @@
 import { HASH_CALLS } from './hashes.ts';
 import { LIST_CALLS } from './lists.ts';
 import { SET_CALLS } from './sets.ts';
+import { STREAM_CALLS } from './streams.ts';
+import { ZSET_CALLS } from './zsets.ts';
 
 export interface TypeCalls {
   /** The letter of its keys. */
@@ -20,4 +22,4 @@ export interface TypeCalls {
   readonly choices: Readonly<Record<string, readonly string[]>>;
 }
 
-export const TYPE_CALLS: readonly TypeCalls[] = [HASH_CALLS, LIST_CALLS, SET_CALLS];
+export const TYPE_CALLS: readonly TypeCalls[] = [HASH_CALLS, LIST_CALLS, SET_CALLS, ZSET_CALLS, STREAM_CALLS];

@@ -87,7 +87,12 @@ function caller(draft: Draft, find: Find, isReadOnly: boolean) {
     }
     if (found.isWrite && !hasWritten) draft.request.hasMargin ||= found.frees;
     hasWritten ||= found.isWrite;
-    return throughLua(found.run(draft));
+    draft.isInScript = true;
+    try {
+      return throughLua(found.run(draft));
+    } finally {
+      draft.isInScript = false;
+    }
   };
 }
 

@@ -16,8 +16,11 @@ import { MEMBER_ROWS } from './members.ts';
 import { PUBLISH_ROWS } from './publish.ts';
 import { type Access, ErrorReply, type Reply, type Run, upper } from './row.ts';
 import { SET_ROWS } from './sets.ts';
+import { SORT_ROWS } from './sort.ts';
+import { STREAM_ROWS } from './streams.ts';
 import { STRING_ROWS } from './strings.ts';
 import { USER_ROWS } from './users.ts';
+import { ZSET_ROWS } from './zsets.ts';
 
 interface Row {
   readonly arity: number;
@@ -49,6 +52,9 @@ export const ROWS: ReadonlyMap<string, Row> = new Map(
     ...HASH_ROWS,
     ...LIST_ROWS,
     ...SET_ROWS,
+    ...ZSET_ROWS,
+    ...STREAM_ROWS,
+    ...SORT_ROWS,
     ...PUBLISH_ROWS,
     ...USER_ROWS,
     ...MEMBER_ROWS,

@@ -4,6 +4,8 @@ import type { RandomCommands, Words } from '../random-commands.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
 import { SETS } from './sets.ts';
+import { STREAMS } from './streams.ts';
+import { ZSETS } from './zsets.ts';
 
 export interface TypeTest {
   /** Each draws one command, or several that belong together. */
@@ -17,4 +19,4 @@ export interface TypeTest {
   readonly views: Readonly<Record<string, (reply: RespReply, words: Words) => string | null>>;
 }
 
-export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS];
+export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS, ZSETS, STREAMS];

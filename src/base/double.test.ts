@@ -1,0 +1,53 @@
+import { expect, test } from 'vitest';
+import { formatDouble, type OutOfRange, parseDouble } from './double.ts';
+import { newPrng, nextBelow } from './prng.ts';
+import { asciiBytes } from './text.ts';
+
+const parse = (text: string, outOfRange: OutOfRange = 'refuse'): number =>
+  parseDouble(asciiBytes(`  ${text} `), 2, 2 + text.length, outOfRange);
+
+test('numbers come back as Redis 7.2 prints them', () => {
+  const printed = {
+    '3.0': '3',
+    '-0': '-0',
+    '+.5': '0.5',
+    '0x1.8p1': '3',
+    '-Infinity': '-inf',
+    '0.000001': '0.000001',
+    '0.0000001': '1e-7',
+    '0.00012345': '1.2345e-4',
+    '1700000000.123456': '1700000000.123456',
+    '1700000000.1234567': '1.7000000001234567e+9',
+    '4611686018427387905': '4611686018427387904',
+    '12345678901234567890': '12345678901234567000',
+    '1e19': '1e+19',
+    '1e23': '99999999999999990000000',
+    '5e-324': '5e-324',
+    '1.7976931348623157e308': '1.7976931348623157e+308',
+  };
+  for (const [text, wanted] of Object.entries(printed)) expect(formatDouble(parse(text))).toBe(wanted);
+});
+
+test('what is no number, or out of range, is refused', () => {
+  const long = '1'.padEnd(6000, '0');
+  for (const text of ['', '-', '.', ' 1', '1 ', '1e', '0x', 'nan', '1.2.3', '1e309', '2e-324', long]) {
+    expect(parse(text), text).toBeNaN();
+  }
+  const rounded = ['1e309', '-1e99999', '2e-324'].map((text) => parse(text, 'round'));
+  expect(rounded).toEqual([Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0]);
+});
+
+test('a tie goes to the even neighbour, and a late digit breaks it', () => {
+  expect(parse('9007199254740993')).toBe(9_007_199_254_740_992);
+  expect(parse(`9007199254740993.${'0'.repeat(900)}1`)).toBe(9_007_199_254_740_994);
+});
+
+test('printing keeps every double', () => {
+  const prng = newPrng([1]);
+  const bits = new DataView(new ArrayBuffer(8));
+  for (let n = 0; n < 2_000; n++) {
+    for (let at = 0; at < 8; at++) bits.setUint8(at, at > 1 && n % 4 === 0 ? 0 : nextBelow(prng, 256));
+    const value = bits.getFloat64(0);
+    if (Number.isFinite(value)) expect(parse(formatDouble(value))).toBe(value);
+  }
+});

@@ -1,0 +1,51 @@
+/** Compares long runs of commands on one type with the reference store. */
+import { expect, test } from 'vitest';
+import { REPLIES_AT } from '../../../../sim/check/reference/command-list.ts';
+import { RIGHTS } from '../../../../sim/check/reference/scripts/family.ts';
+import { ReferenceStore } from '../../../../sim/check/reference/store.ts';
+import { STREAM_CALLS } from '../../../../sim/run/calls/streams.ts';
+import { ZSET_CALLS } from '../../../../sim/run/calls/zsets.ts';
+import { drawCall, encodeCall } from '../../../../sim/run/random-calls.ts';
+import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { Streams } from '../../../../sim/world/streams.ts';
+import { buildRing } from '../../router/ring.ts';
+import { OPERATION } from '../../types.ts';
+import { checkWholeStore } from '../check.ts';
+import { GROUP, Replica, SETTINGS, textOf } from '../fixture.ts';
+import { logicalBytes } from '../state.ts';
+
+const PLAIN = { flags: 0, key: '', database: 0, session: 0, sequence: 0, lowestUnacknowledged: 0 };
+const EXPIRED_PER_ENTRY = 1;
+
+test.each([
+  { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
+  { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
+])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
+  const stream = new Streams(favourite.letter).stream('commands');
+  const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };
+  const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
+  const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY, scripts });
+  const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
+  const setting = {
+    prefix: '{k}',
+    revisions: new Map(),
+    mayFlush: false,
+    isOneGroup: true,
+    scripts: { permille: 100, hasRunaways: false },
+    favourite,
+  };
+  let replies = '';
+  for (let n = 0; n < 1_200; n++) {
+    const wall = reference.time + stream.pick([0, 0, 1, 10, 100]);
+    const drawn = drawCall(stream, { ...setting, wall }, true);
+    const value = encodeCall({ ...drawn, conditions: [] }, stream.pick(['', '', ...RIGHTS.keys()]));
+    const operation = OPERATION.COMMANDS;
+    reference.beginEntry({ term: 1, stamp: wall });
+    const expected = reference.apply({ ...PLAIN, operation, value: textOf(value) });
+    expect(replica.one({ operation, value }, wall), JSON.stringify(drawn)).toEqual(expected);
+    expect(logicalBytes(replica.state)).toBe(reference.keys.logicalBytes);
+    replies += expected.value!.slice(REPLIES_AT);
+  }
+  checkWholeStore(replica.state);
+  for (const pattern of wanted) expect(pattern.test(replies), `${pattern}`).toBe(true);
+});

@@ -17,6 +17,7 @@ import {
   type Id,
   INVALID_ID,
   idText,
+  OPTION_WORDS_MAX,
   PART_MAX,
   parseId,
   putIdInView,
@@ -193,6 +194,7 @@ const tooSmall = (what: string, than: string): string =>
 const xsetid: Run = (args, keys, out) => {
   const id = readId(args, 2);
   if (id === null) return out.error(INVALID_ID);
+  if (args.count - 3 > OPTION_WORDS_MAX) return out.error(SYNTAX_ERROR_TEXT);
   let added: bigint | null = null;
   let deleted: Id | null = 0n;
   for (let word = 3; word < args.count; word += 2) {

@@ -81,6 +81,8 @@ export function idText(args: Arguments, word: number, skipped = 0): string {
   return end < 0 ? text : text.slice(0, end);
 }
 
+/** Options that hold ids are read in one slice, so they may not repeat without end. */
+export const OPTION_WORDS_MAX = 1024;
 /** The work of `readId`. */
 export const ID_WORK = 1024;
 

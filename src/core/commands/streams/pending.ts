@@ -13,7 +13,7 @@ import type { RespWriter } from '../writer.ts';
 import { endOfIds } from './entries.ts';
 import { noGroup, quotedName } from './group-commands.ts';
 import { type Consumer, type Delivery, Group } from './groups.ts';
-import { formatId, formatIdIn, type Id, INVALID_ID, idIn, readEnd, readId } from './ids.ts';
+import { formatId, formatIdIn, type Id, INVALID_ID, idIn, OPTION_WORDS_MAX, readEnd, readId } from './ids.ts';
 import { entryKey, writeEntry } from './stream.ts';
 
 /** Decoding a pending entry, and building its keys. */
@@ -171,6 +171,7 @@ function claimOne({ claim, group, consumer, keys, out }: Claiming, id: Id) {
 function readClaim(args: Arguments, first: number, claim: Claim, nowMs: number): Id | string {
   let lastId: Id | null = 0n;
   for (let word = first; word < args.count; word++) {
+    if (word - first >= OPTION_WORDS_MAX) return SYNTAX_ERROR_TEXT;
     const hasOperand = word + 1 < args.count;
     const option = hasOperand ? args.oneOf(word, ['IDLE', 'TIME', 'RETRYCOUNT']) : null;
     if (option !== null) {

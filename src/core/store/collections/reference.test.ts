@@ -21,7 +21,7 @@ test.each([
   { favourite: ZSET_CALLS, wanted: [/^\*\d{3}/m, /^,-inf/m] },
   { favourite: STREAM_CALLS, wanted: [/^-BUSYGROUP/m, /pel-count\r\n:[1-9]/] },
 ])('commands on keys with the letter $favourite.letter', ({ favourite, wanted }) => {
-  const stream = new Streams(favourite.letter).stream('commands');
+  const stream = new Streams('1').stream(favourite.letter);
   const settings = { ...SETTINGS, groupCount: 1, scriptBudget: 100_000 };
   const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
   const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY, scripts });

@@ -13,7 +13,10 @@ const ownedBy = ({ pending }: Group, name: string) => pending.filter(({ consumer
 
 function positionOf(stream: Stream, { last, read }: Group) {
   const known = read === null || stream.hasGapFrom(last) ? stream.addedUpTo(last) : read;
-  const lag = stream.added === 0n ? 0n : known === null ? null : BigInt.asIntN(64, stream.added - known);
+  const { added, entries, first, deleted } = stream;
+  const isAllAhead = entries.length === 0 || (last < first && deleted < first);
+  const counted = known === null ? null : BigInt.asIntN(64, added - known);
+  const lag = added === 0n ? 0n : isAllAhead ? entries.length : counted;
   return { 'last-delivered-id': idText(last), 'entries-read': read, lag };
 }
 

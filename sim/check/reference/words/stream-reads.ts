@@ -58,7 +58,8 @@ interface Reader {
 function readNew(stream: Stream, group: Group, { consumer, time, count, needsAck }: Reader): Reply[] | null {
   const entries = firstOf(stream.entries.filter(({ id }) => id > group.last), count);
   for (const { id } of entries) {
-    if (group.read !== null && !stream.hasGapFrom(id)) group.read = BigInt.asIntN(64, group.read + 1n);
+    const hasMissed = group.last < stream.first || stream.hasGapFrom(group.last);
+    if (group.read !== null && !hasMissed) group.read = BigInt.asIntN(64, group.read + 1n);
     else if (stream.added !== 0n) group.read = stream.addedUpTo(id);
     group.last = id;
   }

@@ -2,7 +2,7 @@
  * How many entries a group has read, and how many it has not: its lag.
  *
  * The tree could count them exactly. But programs compare these two fields with the stream's other
- * counters and expect null in the same cases as in Redis, so they follow its rules.
+ * counters and expect null in the same cases as in Redis, so they follow 7.2.11.
  */
 import type { Collection } from '../collection.ts';
 import { type Group, UNKNOWN } from './groups.ts';
@@ -29,29 +29,30 @@ export class Progress {
 
   /** Moves the group on to the next entry. */
   advance(group: Group, id: Id): void {
-    if (this.#isCounting(group, id)) group.entriesRead = BigInt.asIntN(64, group.entriesRead + 1n);
+    if (this.#isCounting(group)) group.entriesRead = BigInt.asIntN(64, group.entriesRead + 1n);
     else if (this.#added !== 0n) group.entriesRead = this.#positionOf(id);
     group.lastId = id;
   }
 
   /** Null: it is unknown. */
   lagOf(group: Group): bigint | null {
-    if (this.#added === 0n) return 0n;
+    if (this.#added === 0n || this.#length === 0n) return 0n;
     const { lastId, entriesRead } = group;
-    const read = this.#isCounting(group, lastId) ? entriesRead : this.#positionOf(lastId);
+    if (lastId < this.#first && this.#gap === 0n) return this.#length;
+    const read = this.#isCounting(group) ? entriesRead : this.#positionOf(lastId);
     return read === UNKNOWN ? null : BigInt.asIntN(64, this.#added - read);
   }
 
-  /** Whether the group's counter stays right from this id on. */
-  #isCounting({ entriesRead }: Group, id: Id): boolean {
-    return entriesRead !== UNKNOWN && (this.#gap === 0n || this.#gap < id);
+  /** Whether the group has a counter, and no entry was removed that it has yet to pass. */
+  #isCounting({ entriesRead, lastId }: Group): boolean {
+    return entriesRead !== UNKNOWN && lastId >= this.#first && lastId > this.#gap;
   }
 
   /** How many entries were ever added up to this id. */
   #positionOf(id: Id): bigint {
     if (id > this.#last) return UNKNOWN;
-    if (id === this.#last || this.#length === 0n) return this.#added;
-    if (this.#gap !== 0n || id > this.#first) return UNKNOWN;
-    return BigInt.asIntN(64, this.#added - this.#length + (id === this.#first ? 1n : 0n));
+    if (id === this.#last) return this.#added;
+    if (this.#gap !== 0n || id !== this.#first) return UNKNOWN;
+    return BigInt.asIntN(64, this.#added - this.#length + 1n);
   }
 }

@@ -186,7 +186,7 @@ export class Daemon {
       node: node.state,
       log,
       asked: options.asked,
-      diagnosePeers: () => this.net.diagnosePeers(),
+      diagnosePeers: () => this.net.diagnosePeers(node.state.roster.record !== null),
       linksDown: () => this.#linksDown(),
       elected: (election) => this.#history.elected(election),
     });
@@ -329,7 +329,7 @@ export class Daemon {
       lastSyncedAt: this.#disk.lastSyncedAt,
       lastAppliedAt: this.#watch.lastAppliedAt,
       linksDown: this.#linksDown(),
-      diagnosis: this.net.diagnosePeers(),
+      diagnosis: this.net.diagnosePeers(this.node.state.roster.record !== null),
       helpers: this.helpers(),
       peersRequireTls: this.peersRequireTls(),
     };

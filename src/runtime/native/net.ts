@@ -101,8 +101,8 @@ export class NativeNet implements DaemonNet {
     this.#links.setPeers(set);
   }
 
-  diagnosePeers(): PeerDiagnosis {
-    return this.#links.diagnose();
+  diagnosePeers(isRecorded = false): PeerDiagnosis {
+    return this.#links.diagnose(isRecorded);
   }
 
   sendPeer(target: NodeId, frame: Uint8Array): void {

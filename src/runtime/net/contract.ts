@@ -31,8 +31,8 @@ export interface DaemonNet extends NetPort {
   /** Connections closed as soon as they came: too many sockets, or no descriptor left. */
   readonly socketsRefused: number;
   setPeers(set: PeerSet): void;
-  /** What the links show to be wrong with ids and addresses. */
-  diagnosePeers(): PeerDiagnosis;
+  /** What the links show to be wrong with ids and addresses. `isRecorded`: the flags do not decide. */
+  diagnosePeers(isRecorded?: boolean): PeerDiagnosis;
   /** The listeners and the gossip socket, to supervise. Later failures go to `failed`. */
   helpers(failed: (name: HelperName, error: unknown) => void): Helper[];
   /** Stops accepting connections. */

@@ -122,7 +122,7 @@ export class PeerLinks {
     return { push: stream.push, closed };
   }
 
-  diagnose(): PeerDiagnosis {
+  diagnose(isRecorded: boolean): PeerDiagnosis {
     const since = this.#uncalledSince;
     const now = performance.now();
     return diagnosePeers({
@@ -132,6 +132,7 @@ export class PeerLinks {
       isNeverCalled: since !== null && now - since >= CALLED_WITHIN_MS,
       awaited: this.#firstContact.awaited(now),
       links: this.all,
+      isRecorded,
       seeds: this.#links.seeds,
     });
   }

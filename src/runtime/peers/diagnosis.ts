@@ -19,6 +19,8 @@ export interface PeerView {
   readonly isNeverCalled: boolean;
   readonly awaited: readonly NodeId[];
   readonly links: readonly Link[];
+  /** The members come from their record. A peer that does not list this node is about to get it. */
+  readonly isRecorded?: boolean;
   /** The links to `--join`, while this node is not a member. */
   readonly seeds?: readonly Link[];
 }
@@ -45,9 +47,10 @@ export function diagnosePeers(view: PeerView): PeerDiagnosis {
   const answers = view.links.flatMap(({ answer, endpoint }) =>
     answer?.from.node === endpoint.id ? [answer] : [],
   );
+  const complaints = answers.filter(({ address }) => address !== null || !view.isRecorded);
   const found = [
     ...view.links.map((link) => outgoingProblem(view, link)),
-    ...answers.map((answer) => incomingProblem(view, answer)),
+    ...complaints.map((answer) => incomingProblem(view, answer)),
     answers.length === 0 && view.isNeverCalled ? localProblem(view) : null,
     ...(view.seeds ?? []).map((seed) => seedProblem(view, seed)),
   ];

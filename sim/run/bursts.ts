@@ -29,7 +29,7 @@ import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
 import type { World } from '../world/world.ts';
 import { BurstChecker, type Read, type Write } from './burst-checker.ts';
-import { addressOf } from './config.ts';
+
 import { recur } from './recur.ts';
 import { checkRefusal } from './reply-checks.ts';
 
@@ -231,8 +231,9 @@ export class Burst implements ClientSink {
   /** A redirect must name another node. */
   #redirected(address: string): void {
     if (!this.#hasFeature(FEATURE.REDIRECT)) wrong('redirected without the REDIRECT feature');
-    if (!/^node:[1-7]$/.test(address)) wrong(`redirected to ${address}`);
-    if (address === addressOf(this.#node)) wrong('redirected to the same node');
+    // A node keeps its port when it moves.
+    if (!/^(node|host\d+):[1-7]$/.test(address)) wrong(`redirected to ${address}`);
+    if (address.endsWith(`:${this.#node}`)) wrong('redirected to the same node');
   }
 
   #hasFeature(feature: number): boolean {

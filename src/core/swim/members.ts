@@ -78,7 +78,8 @@ export function mayHoldAddress(
   now: number,
 ): boolean {
   if (claim.address === held.address || held.incarnation === 0) return true;
-  if (held.state === 'left' || state.isClosed) return true;
+  if (state.isClosed) return true;
+  if (held.state === 'left') return true;
   return held.state === 'dead' && now - held.sinceMs >= state.config.reclaimAfterMs;
 }
 

@@ -168,7 +168,7 @@ describe('without a leader', () => {
     });
     Object.assign(node.config, { id: 4, ids: [1, 2, 3, 4] });
     const message = explainNoLeader(node, down());
-    expect(message).toMatch(/^NOT_A_MEMBER: the cluster of node 2 has no node 4, /);
+    expect(message).toMatch(/^NOT_A_MEMBER: the cluster of node 2 has no node 4\. .*--join/);
   });
 
   test('an empty node names the peers that have not answered', () => {
@@ -237,7 +237,7 @@ test('a node that reaches no majority is not ready, in either half of a change',
 
 test('a voter without a known address counts as unreachable', () => {
   const node = nodeOf({ cluster: 'c', heard: [] });
-  Object.assign(node.config, { ids: [1] });
+  Object.assign(node.roster, { ids: [1] });
   const { raft } = node.groups[0]!;
   const log = { log: { baseIndex: 2, entries: [] }, commitIndex: 2, appliedIndex: 2 };
   Object.assign(raft, { leading: null, lastLeaderContact: NOW, leader: 2, ...log });

@@ -80,6 +80,10 @@ function formsWithoutToken({ type, name, parts }: Argument): Form[] {
   }
 }
 
+/** Node 1 is a member, and must stay one. */
+const withoutMember = (command: string, slot: Slot): Slot =>
+  command.startsWith('member|') && slot.name === 'id' ? { ...slot, word: '99' } : slot;
+
 export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>): Form[] {
   const isKeyCount = (at: number): boolean => at === keys[3] && group !== 'scripting';
   const [first, last, step] = keys;
@@ -97,7 +101,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
             ? fixed('1')
-            : slot,
+            : withoutMember(name, slot),
       ),
     );
 }

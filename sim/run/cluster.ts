@@ -29,6 +29,7 @@ import {
 import { checkSnapshots } from '../check/invariants/snapshot-durability.ts';
 import { checkWhole } from '../check/invariants/state-hash.ts';
 import type { TransactionResults } from '../check/invariants/transaction-results.ts';
+import { checkWaiters } from '../check/invariants/waiters.ts';
 import { OnlineCheck } from '../check/online/check.ts';
 import {
   checkGroups,
@@ -279,6 +280,7 @@ export class Cluster {
       checkAnswered(state, (spanMs) => process.pausedUs(spanMs * 1_000) / 1_000);
       checkRequestTimeouts(state);
       checkRequestsTracked(state);
+      checkWaiters(state);
       checkQueueBounds(state);
       checkForwards(state, this.#stateOf);
     }

@@ -24,6 +24,9 @@ export const COMMAND_FLAG = {
   NO_GROWTH: 2,
 } as const;
 
+/** The key of COMMANDS is empty, or a label by which its sender finds it in the log. */
+export const LABEL_BYTES = 16;
+
 /** The offset of the flags in a command. */
 export const FLAGS_AT = 5;
 

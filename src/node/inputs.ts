@@ -220,6 +220,9 @@ function receiveMessages(node: NodeState, view: PeerFrameView, from: Member): vo
       case CHANNEL.HASH:
         receiveHash(node, ensureGroup(node, view.group as GroupId), view, from);
         break;
+      case CHANNEL.WAITERS:
+        node.waiters.commits.receive(node, ensureGroup(node, view.group as GroupId), from);
+        break;
       case CHANNEL.PUBSUB:
         receivePubSub(node, view, from);
         break;

@@ -41,6 +41,7 @@ import { newDiskSpace } from './storage/disk-space.ts';
 import { newDiskProgress } from './storage/stalled-disk.ts';
 import { nodeDeadline } from './tick.ts';
 import { turn } from './turn.ts';
+import { Waiters } from './waiters/state.ts';
 
 export class Node implements NodeDriver {
   readonly state: NodeState;
@@ -106,6 +107,7 @@ export class Node implements NodeDriver {
       roster,
       memberWatch: newMemberWatch(),
       pubsub: newPubSub(config),
+      waiters: new Waiters(),
       served: new ServedStreams(config.forwardReplyBytesMax, config.forwardKeptBytesMax),
       forwarded: new ResultLane(),
       foreign: new Map(),

@@ -35,6 +35,7 @@ import type { UserWatch } from './requests/users.ts';
 import type { DiskRouter } from './storage/disk-router.ts';
 import type { DiskSpace } from './storage/disk-space.ts';
 import type { DiskProgress } from './storage/stalled-disk.ts';
+import type { Waiters } from './waiters/state.ts';
 
 /** The top-level states of charts/lifecycle.ts. */
 export type Phase =
@@ -128,6 +129,7 @@ export interface NodeState {
   readonly roster: Roster;
   readonly memberWatch: MemberWatch;
   readonly pubsub: PubSubState;
+  readonly waiters: Waiters;
   readonly served: ServedStreams;
   /** The leader's results for requests that this node forwarded. */
   readonly forwarded: ResultLane;

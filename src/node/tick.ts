@@ -26,6 +26,7 @@ import { sweepDeadline } from './requests/timeouts.ts';
 import { snapshotsDeadline, tickSnapshots } from './snapshots/snapshots.ts';
 import type { NodeState, Phase } from './state.ts';
 import { reclaimDeadline } from './storage/reclaim.ts';
+import { waitersDeadline } from './waiters/step.ts';
 
 interface Timer {
   /** The phase in which the timer runs. */
@@ -52,6 +53,7 @@ const TIMERS: readonly Timer[] = [
   { phase: 'serving', tick: null, deadline: sweepDeadline },
   { phase: 'serving', tick: null, deadline: reclaimDeadline },
   { phase: 'serving', tick: null, deadline: throttleDeadline },
+  { phase: 'serving', tick: null, deadline: waitersDeadline },
   { phase: 'any', tick: null, deadline: pubSubDeadline },
   { phase: 'any', tick: null, deadline: stoppingDeadline },
   { phase: 'any', tick: null, deadline: ({ connections }) => connections.silenceDeadline },

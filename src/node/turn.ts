@@ -32,6 +32,7 @@ import { watchDiskSpace } from './storage/disk-space.ts';
 import { reclaimMemory } from './storage/reclaim.ts';
 import { transferIfDiskStalled } from './storage/stalled-disk.ts';
 import { tickMachines } from './tick.ts';
+import { followChanges, serveWaiters } from './waiters/step.ts';
 
 export interface TurnTime {
   readonly now: Millis;
@@ -54,6 +55,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   watchDiskSpace(node); // poll free disk space
   doubtUsers(node); // admit nobody if the users may have changed unseen
   routeRequests(node); // batch, forward, park or refuse each request
+  serveWaiters(node); // try blocking commands again, or end them
   proposeBatches(node); // one entry or one read round per group
   sendForwards(node); // one batch per group that another node leads
   persistRecords(node); // one WAL append for all groups
@@ -66,6 +68,7 @@ export function turn(node: NodeState, time: TurnTime): void {
   expireRequests(node); // time out requests, close slow readers
   updateMembership(node); // work towards the wanted members, replace lost stores
   continueStopping(node); // advance a requested stop
+  followChanges(node); // note the changed keys that clients wait for
   node.served.flush(node); // reply to peers that forwarded requests
   sendReplies(node); // reply to clients
   servePubSub(node); // send messages to subscribers, and their counts to peers

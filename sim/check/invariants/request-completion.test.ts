@@ -27,6 +27,7 @@ describe('open requests', () => {
         all: () => [{ slots: { head: 0, tail: 3, isOpen }, protocol: { mode: 'frames' } }],
       },
       served: { unanswered: 1 },
+      waiters: { requests: { open: 0 } },
       pausedJob: null,
       groups: [group],
     } as unknown as NodeState;

@@ -9,13 +9,19 @@
  * 4. A leader remembers a forwarding stream while its sender uses it. Otherwise it waits forever
  *    for batches that it has already answered.
  * 5. A Redis client is blocked only while it waits for a reply.
+ * 6. A blocking command may wait for ever (waiters.ts). The requests that are made for it may not.
  */
 
 import type { NodeId } from '../../../src/base/units.ts';
+import type { ProtocolState } from '../../../src/core/protocol/state.ts';
 import { type Group, isLeading } from '../../../src/node/group.ts';
 import type { Rows } from '../../../src/node/requests/batch.ts';
 import { findGroup, type NodeState } from '../../../src/node/state.ts';
+import { Waiter } from '../../../src/node/waiters/waiter.ts';
 import { violate } from '../online/violate.ts';
+
+const isWaiting = ({ resp }: ProtocolState, slot: number): boolean =>
+  resp?.waiting instanceof Waiter && resp.waiting.slot === slot;
 
 /** Runs after a turn of a serving node. */
 export function checkRequestsTracked({
@@ -26,12 +32,15 @@ export function checkRequestsTracked({
   phase,
   pausedJob,
   pubsub,
+  waiters,
 }: NodeState): void {
   // A paused job holds its requests where they cannot be counted.
   if (phase !== 'serving' || pausedJob !== null) return;
-  let open = served.unanswered;
+  let open = served.unanswered + waiters.requests.open;
   for (const { slots, protocol, isClosing, unsent, isThrottled } of connections.all()) {
-    for (let slot = slots.head; slot < slots.tail; slot++) if (slots.isOpen(slot)) open++;
+    for (let slot = slots.head; slot < slots.tail; slot++) {
+      if (slots.isOpen(slot) && !isWaiting(protocol, slot)) open++;
+    }
     if (slots.pending > 0 || isClosing || protocol.mode !== 'resp') continue;
     if (protocol.resp!.flow === 'answered' && (unsent > 0 || isThrottled)) continue;
     if (protocol.resp!.flow === 'open' || connections.intake.hasQueue) continue;
@@ -86,9 +95,9 @@ export function checkAnswered(
 ): void {
   if (phase !== 'serving') return;
   const limitMs = WAITS * config.requestTimeoutMs + SLACK_MS;
-  for (const { slots } of connections.all()) {
+  for (const { slots, protocol } of connections.all()) {
     for (let slot = slots.head; slot < slots.tail; slot++) {
-      if (!slots.isOpen(slot)) continue;
+      if (!slots.isOpen(slot) || isWaiting(protocol, slot)) continue;
       const waitedMs = now - Math.floor(slots.since[slots.at(slot)]! / 1_000);
       if (waitedMs > limitMs && waitedMs - pausedMs(waitedMs) > limitMs) {
         violate('liveness', `node ${config.id} left a request open for ${waitedMs} ms`);

@@ -26,6 +26,7 @@ test('both stores accept the same flags and operands', () => {
         [1, 0],
         [0, 1],
         [1, 1],
+        [16, 1],
         [65_537, 1],
       ] as const) {
         const view = { ...newCommandView(), operation, flags, keyBytes, valueBytes };

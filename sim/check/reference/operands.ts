@@ -47,7 +47,8 @@ export function isValidCommand(command: TextCommand, settings: Settings): boolea
   const { operation, flags, key, value } = command;
   const rule = RULES.get(operation);
   if (rule === undefined || settings.featureLevel < rule.level) return false;
-  if (key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
+  const isLabel = operation === OPERATION.COMMANDS && key.length === 16;
+  if (!isLabel && key.length > (rule.hasKey ? KEY_BYTES_MAX : 0)) return false;
   if ((!rule.hasValue && value !== '') || databaseOf(command, settings) >= DATABASES) return false;
   const rest = operation === OPERATION.COMMANDS ? flags & ~COMMAND_FLAG.NO_GROWTH : flags;
   return rest === 0 || (rest === COMMAND_FLAG.SESSION && rule.mayHaveSession);

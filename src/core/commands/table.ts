@@ -3,6 +3,7 @@ import { KEY_BYTES_MAX } from '../types.ts';
 import type { Arguments } from './arguments.ts';
 import { BITFIELD_COMMANDS } from './bitfield.ts';
 import { BITMAP_COMMANDS } from './bitmaps.ts';
+import { BLOCKING_COMMANDS } from './blocking.ts';
 import { EXPIRY_COMMANDS } from './expiry.ts';
 import { HASH_COMMANDS } from './hashes.ts';
 import { DATABASE_COMMANDS, KEY_COMMANDS } from './keys.ts';
@@ -35,6 +36,7 @@ export const STORE_COMMANDS: readonly Command[] = [
   ...BITFIELD_COMMANDS,
   ...HASH_COMMANDS,
   ...LIST_COMMANDS,
+  ...BLOCKING_COMMANDS,
   ...SET_TYPE_COMMANDS,
   ...SET_ALGEBRA_COMMANDS,
   ...ZSET_COMMANDS,

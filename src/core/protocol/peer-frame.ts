@@ -49,6 +49,7 @@ export const CHANNEL = {
   REPAIR: 6,
   PUBSUB: 7,
   MEMBERS: 8,
+  WAITERS: 9,
 } as const;
 
 /** The sender's catalog has users. It is never set below feature level 4. */

@@ -3,7 +3,7 @@
  *
  * An unsupported flag or operand makes the command MALFORMED. Ignoring it would mislead the client.
  */
-import { COMMAND_FLAG, type CommandView } from '../command.ts';
+import { COMMAND_FLAG, type CommandView, LABEL_BYTES } from '../command.ts';
 import { KEY_BYTES_MAX, OPERATION } from '../types.ts';
 
 const { SESSION, NO_GROWTH } = COMMAND_FLAG;
@@ -41,9 +41,10 @@ export function isWellFormed({ operation, flags, keyBytes, valueBytes }: Command
     case OPERATION.OPEN_SESSION:
     case OPERATION.CLOSE_SESSION:
       return keyBytes === 0 && valueBytes === 0;
+    case OPERATION.COMMANDS:
+      return keyBytes === 0 || keyBytes === LABEL_BYTES;
     case OPERATION.CLOCK:
     case OPERATION.TRANSACTION:
-    case OPERATION.COMMANDS:
     case OPERATION.SETTINGS:
       return keyBytes === 0;
     default:

@@ -173,6 +173,7 @@ export class Connections {
     this.intake.forget(connection);
     this.#activity.monitors.connections.delete(id);
     if (connection.protocol.resp !== null) this.#local.pubsub.leave(connection.protocol.resp);
+    connection.protocol.resp?.waiting?.review();
     this.#rows.delete(id);
   }
 
@@ -201,6 +202,7 @@ export class Connections {
   /** After a change of its rights. False: it has asked for a stream that it may no longer get. */
   mayStayOpen({ id, protocol: { login, resp } }: Connection): boolean {
     if (resp !== null) this.#local.pubsub.checkRights(resp);
+    resp?.waiting?.review();
     return mayMonitor(login.rights) || !this.#activity.monitors.connections.delete(id);
   }
 
@@ -227,6 +229,7 @@ export class Connections {
     const connection = this.find(id);
     if (connection === null) return;
     connection.isHalfClosed = true;
+    connection.protocol.resp?.waiting?.review();
     this.#markDirty(connection);
   }
 
@@ -332,6 +335,7 @@ export class Connections {
   close(id: ConnectionId): void {
     const connection = this.find(id);
     if (connection === null) return;
+    if (!connection.isClosing) connection.protocol.resp?.waiting?.review();
     connection.isClosing = true;
     this.#markDirty(connection);
   }

@@ -76,6 +76,12 @@ export class Intake {
     }
   }
 
+  /** Its only request waits for a key, which is no work. */
+  release(connection: Connection): void {
+    connection.charges.length = 0;
+    this.#addWork(connection, -connection.openWork);
+  }
+
   forget(connection: Connection): void {
     this.#queue.delete(connection);
     this.#addWork(connection, -connection.openWork);

@@ -55,9 +55,12 @@ export function continueStopping(node: NodeState): void {
   // A booting node has refused its clients all along, so it closes them at once.
   if (node.phase === 'serving' && node.now < refuseUntil) node.connections.closeIdle(node.now);
   else node.connections.closeAll();
-  if (node.connections.count === 0) advance(node, 'closed');
+  if (isDrained(node)) advance(node, 'closed');
   else if (node.now >= stopping.closeUntil) advance(node, 'overdue');
 }
+
+const isDrained = ({ connections, waiters }: NodeState): boolean =>
+  connections.count === 0 && !waiters.mayHoldElements;
 
 function finishTransfers(node: NodeState, { transferUntil }: Stopping): boolean {
   const isOverdue = node.now >= transferUntil;
@@ -87,6 +90,6 @@ export function stoppingDeadline(node: NodeState): number {
   if (stopping === null || isOver) return Number.POSITIVE_INFINITY;
   if (stopping.closeUntil === null) return Math.min(stopping.transferUntil, node.now + POLL_MS);
   // The last connection may have closed at the end of this turn.
-  if (node.connections.count === 0) return node.now;
+  if (isDrained(node)) return node.now;
   return Math.min(stopping.closeUntil, node.now + POLL_MS);
 }

@@ -42,6 +42,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     connectionsRefused: connections.refused,
     connectionsEvicted: connections.evicted,
     slowReadersClosed: connections.slowReadersClosed,
+    blockedClients: node.waiters.blocked,
     usersRevision: connections.logins.users.revision,
     topics: node.pubsub.subscribers.topics.byKind.map(({ size }) => size),
     expiredKeys: sum(({ store }) => store.expiredKeys),

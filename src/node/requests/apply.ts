@@ -99,8 +99,11 @@ function applyEntry(node: NodeState, group: Group, index: LogIndex, entry: Uint8
       : stream !== null
         ? answeringForwarded(node, stream, entry)
         : NO_ANSWERS;
+  const firstRow = node.storeOut.writes.count;
   runJob(node, group, { kind: 'apply', entry, reads }, () => {
     answer();
+    const { requests } = node.waiters;
+    if (requests.hasWrites) requests.noteApplied(node, group, entry, firstRow);
     // A stream that began during the entry has nothing in it.
     if (group.routing.stream !== null) group.routing.stream.seenIndex = index;
     for (const other of waiting) if (other !== ours) refuseWaiting(node, other);

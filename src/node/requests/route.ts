@@ -18,6 +18,7 @@ import { isClosing } from '../lifecycle/stopping.ts';
 import { isTied } from '../repair/hash-checks.ts';
 import { levelRefusal } from '../replication/feature-level.ts';
 import { findGroup, type NodeState } from '../state.ts';
+import { addWaiter, takeWait } from '../waiters/arrival.ts';
 import { batchAlike, startsAlike } from './alike.ts';
 import type { RoutedRequest } from './batch.ts';
 import { ageOf } from './freshness.ts';
@@ -80,7 +81,9 @@ function routeCommand(
   request: RoutedRequest,
 ): void {
   const { slot, operation } = request;
-  const group = groupOf(node, row, request);
+  const wait = takeWait(connection, node.connections.out.requests.flags[row]!);
+  // A pop may wait for keys of several groups.
+  const group = wait?.kind === 'pop' ? (node.groups[0] ?? null) : groupOf(node, row, request);
   if (group === 'CROSSSLOT') {
     refuseOne(node, request.requester, slot, group);
     return;
@@ -92,6 +95,10 @@ function routeCommand(
     return;
   }
   count(node, operation);
+  if (wait !== null) {
+    addWaiter(node, connection, wait, request);
+    return;
+  }
   const flags = node.connections.out.requests.flags[row]!;
   const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
   const whole = mayNeedOthers ? withSources(node, group, request) : request;

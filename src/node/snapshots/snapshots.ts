@@ -31,6 +31,7 @@ import { endUnknown, refuse } from '../requests/requester.ts';
 import { finishJob } from '../requests/store-jobs.ts';
 import { failNode, findGroup, type Loading, type NodeState } from '../state.ts';
 import { isLogLong, keptMax, loggedBytes, maySnapshot } from '../storage/log-limits.ts';
+import { noteSnapshot } from '../waiters/step.ts';
 import {
   awaitsConfirmation,
   beginConfirmation,
@@ -183,6 +184,7 @@ function finishInstall(node: NodeState, group: Group, done: LoadEnd): void {
   }
   endWaiting(node, group, meta);
   closeSubscribers(node, 'gap');
+  noteSnapshot(node, group);
   stopSaving(node, group);
   const stamp = group.store.logTime;
   const { wall } = node;

@@ -24,6 +24,7 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   setting: ['hash-max-listpack-entries'],
   start: ['0'],
   stop: ['-1'],
+  timeout: ['0.001'],
   type: ['i64', 'normal', 'string'],
   username: ['default'],
 };
@@ -54,7 +55,8 @@ function formsOfSequence(parts: readonly Argument[]): Form[] {
 
 function formsOfArgument(argument: Argument): Form[] {
   const { token, isOptional, isMultiple } = argument;
-  const forms = formsWithoutToken(argument).map((form) => [
+  const own = token === 'BLOCK' ? [[fixed('1')]] : formsWithoutToken(argument);
+  const forms = own.map((form) => [
     ...(token === null ? [] : [fixed(token)]),
     ...form.map((slot) => ({ ...slot, repeats: slot.repeats || isMultiple })),
   ]);

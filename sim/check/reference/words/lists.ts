@@ -93,6 +93,38 @@ const lmove: Run = (draft, source, target, from, to) => {
   return element;
 };
 
+/** The store never waits. It only checks the timeout, which is in seconds. */
+export function checkTimeout(word: string): void {
+  const seconds = Number(word.replace(/^([+-]?)inf$/i, '$1Infinity'));
+  if (Number.isNaN(seconds) || /^$|\s/.test(word)) fail('timeout is not a float or out of range');
+  if (seconds <= -0.001) fail('timeout is negative');
+  if (seconds > 9.223e15) fail('timeout is out of range');
+}
+
+const blockingPop =
+  (isLeft: boolean): Run =>
+  (draft, ...keys) => {
+    checkTimeout(keys.pop()!);
+    const key = keys.find((name) => listAt(draft, name).length > 0);
+    return key === undefined ? NULL_ARRAY : [key, ...take(draft, key, isLeft, 1)];
+  };
+
+const blmpop: Run = (draft, timeout, ...words) => {
+  multiPopIn(words, isLeftIn);
+  checkTimeout(timeout);
+  return lmpop(draft, ...words);
+};
+
+const blmove: Run = (draft, source, target, from, to, timeout) => {
+  isLeftIn(from);
+  isLeftIn(to);
+  checkTimeout(timeout);
+  return lmove(draft, source, target, from, to);
+};
+
+const brpoplpush: Run = (draft, source, target, timeout) =>
+  blmove(draft, source, target, 'RIGHT', 'LEFT', timeout);
+
 /** Both ends are inclusive. Negative ones count from the end. */
 export function sliceOf<Item>(items: readonly Item[], first: bigint, last: bigint): Item[] {
   const place = (n: bigint): number => Number(n) + (n < 0n ? items.length : 0);
@@ -187,6 +219,11 @@ export const LIST_ROWS: Rows = {
   LMPOP: [-4, 'free', lmpop],
   LMOVE: [5, 'free', lmove],
   RPOPLPUSH: [3, 'free', (draft, source, target) => lmove(draft, source, target, 'RIGHT', 'LEFT')],
+  BLPOP: [-3, 'free', blockingPop(true)],
+  BRPOP: [-3, 'free', blockingPop(false)],
+  BLMPOP: [-5, 'free', blmpop],
+  BLMOVE: [6, 'free', blmove],
+  BRPOPLPUSH: [4, 'free', brpoplpush],
   LLEN: [2, 'read', (draft, key) => listAt(draft, key).length],
   LINDEX: [3, 'read', lindex],
   LSET: [4, 'write', lset],

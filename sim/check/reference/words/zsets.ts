@@ -1,7 +1,7 @@
 /** The commands of sorted sets. */
 import type { Draft } from '../draft.ts';
 import { countIn, sampleOf, scanOf, signedIn } from './hashed.ts';
-import { multiPopIn } from './lists.ts';
+import { checkTimeout, multiPopIn } from './lists.ts';
 import { fail, NULL_ARRAY, type Reply, type Rows, type Run, SYNTAX, upper } from './row.ts';
 import { double, membersReply, pairOf, type Scored, scoreIn, scoreText } from './scores.ts';
 import { removeMembers, zsetAt } from './sorted-set.ts';
@@ -27,7 +27,9 @@ const zadd =
   (...implied: string[]): Run =>
   (draft, key, ...words) => {
     const options = addingOptionsIn(words, implied);
-    const pairs = words.flatMap((word, at): Scored[] => (at % 2 === 0 ? [[words[at + 1]!, scoreIn(word)]] : []));
+    const pairs = words.flatMap((word, at): Scored[] =>
+      at % 2 === 0 ? [[words[at + 1]!, scoreIn(word)]] : [],
+    );
     const before = zsetAt(draft, key);
     const changed = new Map<string, number>();
     let counted = 0;
@@ -68,7 +70,11 @@ const rank =
 export function takeMembers(draft: Draft, key: string, isMax: boolean, count: number): Scored[] {
   const { members } = zsetAt(draft, key);
   const taken = (isMax ? members.reverse() : members).slice(0, count);
-  removeMembers(draft, key, taken.map(([member]) => member));
+  removeMembers(
+    draft,
+    key,
+    taken.map(([member]) => member),
+  );
   return taken;
 }
 
@@ -80,12 +86,28 @@ const pop =
     return membersReply(takeMembers(draft, key, isMax, countIn(rest[0]!)), true);
   };
 
-export const isMaxIn = (word?: string): boolean => ({ MIN: false, MAX: true })[upper(word)] ?? fail(SYNTAX);
+export const isMaxIn = (word?: string): boolean =>
+  ({ MIN: false, MAX: true })[upper(word)] ?? fail(SYNTAX);
 
 export const zmpop: Run = (draft, ...words) => {
   const { keys, side, count } = multiPopIn(words, isMaxIn);
   const key = keys.find((name) => zsetAt(draft, name).size > 0);
   return key === undefined ? NULL_ARRAY : [key, takeMembers(draft, key, side, count).map(pairOf)];
+};
+
+const blockingPop =
+  (isMax: boolean): Run =>
+  (draft, ...keys) => {
+    checkTimeout(keys.pop()!);
+    const key = keys.find((name) => zsetAt(draft, name).size > 0);
+    if (key === undefined) return NULL_ARRAY;
+    return [key, ...takeMembers(draft, key, isMax, 1).flatMap(pairOf)];
+  };
+
+const bzmpop: Run = (draft, timeout, ...words) => {
+  multiPopIn(words, isMaxIn);
+  checkTimeout(timeout);
+  return zmpop(draft, ...words);
 };
 
 const zrandmember: Run = (draft, key, ...rest) => {
@@ -102,7 +124,9 @@ const zscan: Run = (draft, key, ...words) => {
   const find = () => zsetAt(draft, key).hashed;
   const [cursor, found] = scanOf(draft, find, words, ([member]) => [member]) as [string, string[]];
   const { hashed, members, scores } = zsetAt(draft, key);
-  const page = hashed.isSmall ? members.map(([it]) => it).filter((it) => found.includes(it)) : found;
+  const page = hashed.isSmall
+    ? members.map(([it]) => it).filter((it) => found.includes(it))
+    : found;
   return [cursor, page.flatMap((member) => [member, scoreText(scores.get(member)!)])];
 };
 
@@ -113,6 +137,9 @@ export const ZSET_ROWS: Rows = {
   ZPOPMIN: [-2, 'free', pop(false)],
   ZPOPMAX: [-2, 'free', pop(true)],
   ZMPOP: [-4, 'free', zmpop],
+  BZPOPMIN: [-3, 'free', blockingPop(false)],
+  BZPOPMAX: [-3, 'free', blockingPop(true)],
+  BZMPOP: [-5, 'free', bzmpop],
   ZCARD: [2, 'read', (draft, key) => zsetAt(draft, key).size],
   ZSCORE: [3, 'read', (draft, key, member) => zmscore(draft, key, member)[0]!],
   ZMSCORE: [-3, 'read', zmscore],

@@ -8,7 +8,7 @@ import { STREAM } from '../collection-types.ts';
 import { eachCell } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
-import { commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
+import { COMMAND, commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
 import type { RespWriter } from '../writer.ts';
 import { noGroup } from './group-commands.ts';
 import { type Consumer, Group } from './groups.ts';
@@ -106,7 +106,12 @@ interface Source {
   readonly after: Id;
 }
 
-function readSource(args: Arguments, keys: KeySpace, request: ReadRequest, word: number): Source | string {
+function readSource(
+  args: Arguments,
+  keys: KeySpace,
+  request: ReadRequest,
+  word: number,
+): Source | string {
   const stream = keys.collection(args, word, STREAM);
   if (stream === null) return WRONG_TYPE_TEXT;
   const isGroup = request.group > 0;
@@ -178,7 +183,11 @@ function* deliverAgain(reading: Reading, source: Source, group: Group, consumer:
     keys.spend(DELIVERY_WORK);
     if (cells.find(entryKey(id))) {
       writeEntry(cells, keys, out);
-      group.deliver(id, { consumer, timeMs: keys.clockMs, count: group.deliveryOf(id)!.count + 1n });
+      group.deliver(id, {
+        consumer,
+        timeMs: keys.clockMs,
+        count: group.deliveryOf(id)!.count + 1n,
+      });
     } else {
       out.array(2);
       out.string(formatId(id));
@@ -217,7 +226,12 @@ const read = (isGroup: boolean): Run =>
     else out.insertHeader(mark, out.isResp3 ? 'map' : 'array', reading.served);
   };
 
-const afterStreams = (from: number): KeyWords => [0, 0, 0, { word: 'STREAMS', from, isList: true, find: findStreams }];
+const afterStreams = (from: number): KeyWords => [
+  0,
+  0,
+  0,
+  { word: 'STREAMS', from, isList: true, find: findStreams },
+];
 
 const portionOf = (isGroup: boolean) =>
   portion((args, count) => {
@@ -230,8 +244,8 @@ const STREAMS = 'STREAMS key [key ...] id [id ...]';
 
 // biome-ignore format: a table
 export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
-  [`XREAD ${LIMITS} ${STREAMS}`, -4, READS, afterStreams(1), read(false),
+  [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
     'Returns the entries after an id, from several streams', portionOf(false)],
-  [`XREADGROUP GROUP group consumer ${LIMITS} [NOACK] ${STREAMS}`, -7, FREES, afterStreams(4), read(true),
+  [`XREADGROUP GROUP group consumer ${LIMITS} [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
     'Delivers new entries to a consumer, or its pending ones again', portionOf(true)],
 ]);

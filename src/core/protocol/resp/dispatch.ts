@@ -29,6 +29,7 @@ import { type AnyCommand, refuse, WAIT } from './local.ts';
 import { withReceivers } from './receivers.ts';
 import { type Call, RESP_FLAG, type RespState } from './state.ts';
 import { findCommand, nameOf } from './table.ts';
+import { waitOf } from './waits.ts';
 
 /** A local command with longer words blocks, because its reply may keep a copy of them. */
 const LOCAL_BYTES_MAX = 1024;
@@ -153,6 +154,8 @@ function onKeys(call: Call, state: RespState, command: AnyCommand): Reply {
   if (hasLongKey(command, args)) return refusal('KEY_TOO_LARGE');
   const reply = watch === null ? REPLIES : guardWords(call, watch, command);
   call.list.add(args, command.flags, state.database, state.isResp3);
+  if (hasFlag(command, COMMAND.BLOCKS)) call.wait = waitOf(command, args);
+  call.blocks ||= call.wait !== null;
   return reply;
 }
 
@@ -205,6 +208,7 @@ export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   frame.flags =
     (call.blocks ? RESP_FLAG.BLOCKS : 0) | (payload.spansKeys ? RESP_FLAG.SPANS_KEYS : 0);
   if (call.blocks) state.flow = 'blocked';
+  state.wait = call.wait;
   frame.database = call.database;
   frame.source = payload.bytes;
   frame.keyBytes = 0;

@@ -76,6 +76,7 @@ export interface ServerStatus {
   /** Closed because all clients together left too much unread. */
   readonly connectionsEvicted: number;
   readonly slowReadersClosed: number;
+  readonly blockedClients: number;
   /** The channels, patterns and shard channels that this node's clients have subscribed to. */
   readonly topics: readonly number[];
   /** The rest describes this node's replica, which may lag behind. */
@@ -113,6 +114,7 @@ export const NO_SERVER: Server = {
     connectionsRefused: 0,
     connectionsEvicted: 0,
     slowReadersClosed: 0,
+    blockedClients: 0,
     topics: [0, 0, 0],
     usersRevision: 0,
     expiredKeys: 0,

@@ -18,6 +18,7 @@ import type { Trace } from './activity/slow-log.ts';
 import { Parser } from './parser.ts';
 import type { Subscriptions } from './pubsub.ts';
 import type { Server } from './server.ts';
+import type { Wait, Waiting } from './waits.ts';
 
 /** Bits that a RESP request adds to the FLAG bits of its row. */
 export const RESP_FLAG = {
@@ -102,6 +103,9 @@ export interface RespState {
   listing: Listing | null;
   /** The node keeps it current (pubsub.ts). */
   subscriptions: Subscriptions | null;
+  /** What the request with BLOCKS waits for, until the node has routed it. Then the node's side of it. */
+  wait: Wait | null;
+  waiting: Waiting | null;
 }
 
 export function newRespState(login: Login, now: number): RespState {
@@ -127,6 +131,8 @@ export function newRespState(login: Login, now: number): RespState {
     watch: null,
     listing: null,
     subscriptions: null,
+    wait: null,
+    waiting: null,
   };
 }
 
@@ -156,6 +162,7 @@ export class Call implements Translation {
   conditions = 0;
   needsRows = false;
   blocks = false;
+  wait: Wait | null = null;
   closes = false;
   /** The node refuses the command with this code, as if it had been routed. */
   failure: ErrorCode | null = null;
@@ -182,6 +189,7 @@ export class Call implements Translation {
     this.conditions = 0;
     this.needsRows = false;
     this.blocks = false;
+    this.wait = null;
     this.closes = false;
     this.failure = null;
     this.#random = random;

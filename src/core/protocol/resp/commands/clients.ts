@@ -2,10 +2,17 @@
 
 import { mayMonitor } from '../../../access/check.ts';
 import type { Arguments } from '../../../commands/arguments.ts';
-import { error, OK, type Reply, refusal, SYNTAX_ERROR } from '../../../commands/replies.ts';
+import {
+  error,
+  NOT_AN_INTEGER,
+  OK,
+  type Reply,
+  refusal,
+  SYNTAX_ERROR,
+} from '../../../commands/replies.ts';
 import { CONNECTION, LOCAL, NO_KEY, SLOW } from '../../../commands/row.ts';
 import type { Activity } from '../activity/activity.ts';
-import { ADMIN, type Answer, inOrder, localCommands, REVEALS } from '../local.ts';
+import { ADMIN, type Answer, inOrder, localCommands, REVEALS, wrongSubcommand } from '../local.ts';
 import { TOPIC } from '../pubsub.ts';
 import type { ClientStatus } from '../server.ts';
 import type { Call } from '../state.ts';
@@ -19,6 +26,7 @@ function flagsOf({ id, resp, isClosing }: ClientStatus, { monitors }: Activity):
     monitors.connections.has(id) ? 'O' : '',
     resp?.subscriptions ? 'P' : '',
     resp?.queue ? 'x' : '',
+    resp?.waiting?.isBlocked ? 'b' : '',
     resp?.watch?.isBroken ? 'd' : '',
     isClosing ? 'c' : '',
     resp?.isNoEvict ? 'e' : '',
@@ -148,6 +156,19 @@ const kill: Answer = (call, { connection }) => {
   return inOrder(call, (out) => out.integer(killAll(activity, matchesAll, connection)));
 };
 
+const unblock: Answer = (call) => {
+  const { args, activity } = call;
+  if (args.count > 4) return wrongSubcommand(args, 'CLIENT');
+  const reason = args.count === 4 ? args.oneOf(3, ['TIMEOUT', 'ERROR']) : 'TIMEOUT';
+  if (reason === null) return error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
+  const id = args.integer(2);
+  if (id === null) return NOT_AN_INTEGER;
+  return inOrder(call, (out) => {
+    const waiting = activity.clients.status(id)?.resp?.waiting;
+    out.integer(Number(waiting?.unblock(reason === 'ERROR') ?? false));
+  });
+};
+
 const reply: Answer = ({ args }, state) => {
   const mode = args.oneOf(2, ['ON', 'OFF', 'SKIP']);
   if (mode === null) return SYNTAX_ERROR;
@@ -176,6 +197,8 @@ export const CLIENT_COMMANDS = [
     ['CLIENT|INFO', 2, LOCAL, NO_KEY, info, 'Describes the connection'],
     ['CLIENT|KILL [address] [ID id] [ADDR address] [TYPE type] [USER username] [SKIPME <YES | NO>]',
       -3, LOCAL | ADMIN, NO_KEY, kill, 'Closes connections of this node'],
+    ['CLIENT|UNBLOCK id [TIMEOUT | ERROR]', -3, LOCAL | ADMIN, NO_KEY, unblock,
+      "Ends the blocking command of one of this node's clients"],
     ['CLIENT|REPLY <ON | OFF | SKIP>', 3, CONNECTION, NO_KEY, reply,
       'Turns replies on or off, or skips the next one'],
   ]),

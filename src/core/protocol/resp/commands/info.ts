@@ -39,7 +39,7 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
     Clients: {
       connected_clients: status.connections,
       maxclients: status.connectionsMax,
-      blocked_clients: 0,
+      blocked_clients: status.blockedClients,
     },
     Memory: {
       used_memory: storeBytes,

@@ -1,0 +1,32 @@
+/**
+ * liveness: a node that has nothing left to do leaves no waiter beside an element of its replica,
+ * and none beyond its timeout.
+ */
+import { spanOf, TYPE } from '../../../src/core/commands/collection.ts';
+import { peekCollection } from '../../../src/core/store/collections/peek.ts';
+import type { NodeState } from '../../../src/node/state.ts';
+import type { Queue } from '../../../src/node/waiters/queues.ts';
+import type { Waiter } from '../../../src/node/waiters/waiter.ts';
+import { violate } from '../online/violate.ts';
+
+function isIgnored({ group, database, key, waiters, unapplied }: Queue, type: number): boolean {
+  if (type === TYPE.STREAM || group.rebuild !== null || unapplied.size > 0) return false;
+  if ([...waiters].some(({ wanted }) => wanted !== null)) return false;
+  return peekCollection(group.store, database, spanOf(key))?.type === type;
+}
+
+export function checkWaiters({ waiters, config, now, phase, pausedJob }: NodeState): void {
+  if (phase !== 'serving' || pausedJob !== null) return;
+  const isPlanned = (waiter: Waiter): boolean =>
+    [waiters.arrived, waiters.due, waiters.laterWaiters].some((set) => set.has(waiter));
+  for (const waiter of waiters.all) {
+    if (isPlanned(waiter) || waiter.isAttempting || waiter.reads > 0) continue;
+    const who = `node ${config.id} leaves a ${waiter.wait.command.name}`;
+    if (!waiter.isBlocked || waiter.wanted !== null) violate('liveness', `${who} untried`);
+    if (now > waiter.timeoutAt) violate('liveness', `${who} beyond its timeout`);
+    const settled = waiter.queues.filter((queue) => !waiters.queues.changed.has(queue));
+    if (settled.some((queue) => isIgnored(queue, waiter.wait.type))) {
+      violate('liveness', `${who} beside an element`);
+    }
+  }
+}

@@ -1,0 +1,77 @@
+/** Reads what a blocking command waits for. The node does the waiting (node/waiters). */
+import type { Arguments } from '../../commands/arguments.ts';
+import { TYPE } from '../../commands/collection.ts';
+import { readMultiPop, SIDES } from '../../commands/lists.ts';
+import { readRequest } from '../../commands/streams/reading.ts';
+import { readTimeout } from '../../commands/timeouts.ts';
+import { ENDS } from '../../commands/zsets/pops.ts';
+import type { AnyCommand } from './local.ts';
+
+export interface Wait {
+  readonly command: AnyCommand;
+  /** A copy of the words. */
+  readonly args: Arguments;
+  /** The last two are XREAD and XREADGROUP. */
+  readonly kind: 'pop' | 'move' | 'read' | 'group';
+  /** The TYPE of the keys, which are the words [from, to). */
+  readonly type: number;
+  readonly from: number;
+  readonly to: number;
+  /** The most that it takes. */
+  readonly count: number;
+  /** The consumer group, or empty. */
+  readonly group: string;
+  /** 0: for ever. */
+  readonly timeoutMs: number;
+}
+
+/** The node's side of a connection's blocking command. */
+export interface Waiting {
+  /** It has found nothing so far, and is sure to notice what comes. */
+  readonly isBlocked: boolean;
+  /** The connection is closing, or its rights have changed. */
+  review(): void;
+  /** False: it was unblocked before. */
+  unblock(withError: boolean): boolean;
+}
+
+type Target = Omit<Wait, 'command' | 'args' | 'timeoutMs'> & { readonly timeout: number | string };
+
+const ONE = { from: 1, count: 1, group: '' };
+
+/** Null: the command does not wait, or the store will refuse its words. */
+export function waitOf(command: AnyCommand, args: Arguments): Wait | null {
+  const target = command.group === 'stream' ? readTarget(args) : popTarget(command, args);
+  if (target === null || typeof target.timeout === 'string') return null;
+  return { ...target, command, args: args.copy(), timeoutMs: target.timeout };
+}
+
+function popTarget({ name, group, arity }: AnyCommand, args: Arguments): Target | null {
+  const type = group === 'list' ? TYPE.LIST : TYPE.ZSET;
+  if (name.endsWith('mpop')) {
+    const options = readMultiPop(args, 2, type === TYPE.LIST ? SIDES : ENDS);
+    if (typeof options === 'string') return null;
+    return { ...ONE, ...options, kind: 'pop', type, timeout: readTimeout(args, 1) };
+  }
+  const last = args.count - 1;
+  const timeout = readTimeout(args, last);
+  if (arity < 0) return { ...ONE, kind: 'pop', type, to: last, timeout };
+  for (let word = 3; word < last; word++) if (args.oneOf(word, SIDES) === null) return null;
+  return { ...ONE, kind: 'move', type, to: 2, timeout };
+}
+
+/** The first attempt finds the faults in its ids. */
+function readTarget(args: Arguments): Target | null {
+  const isGroup = args.is(0, 'XREADGROUP');
+  const request = readRequest(args, isGroup);
+  if (typeof request === 'string' || request.blockMs < 0) return null;
+  return {
+    kind: isGroup ? 'group' : 'read',
+    type: TYPE.STREAM,
+    from: request.streams,
+    to: request.streams + request.keys,
+    count: request.count || Number.MAX_SAFE_INTEGER,
+    group: isGroup ? args.text(request.group) : '',
+    timeout: request.blockMs,
+  };
+}

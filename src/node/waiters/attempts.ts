@@ -1,0 +1,158 @@
+/** What a waiter asks of the leader: whether its keys are empty, and then its command. */
+import type { ErrorCode } from '../../base/errors.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { isRetriedByClients } from '../../core/commands/failures.ts';
+import { NEXT_REPLY } from '../../core/commands/replies.ts';
+import { textOf } from '../../core/protocol/resp/client.ts';
+import type { NodeState } from '../state.ts';
+import { later } from './later.ts';
+import type { Queue } from './queues.ts';
+import { deliver, fail, hasClient } from './replies.ts';
+import type { Result } from './requests.ts';
+import type { Waiter } from './waiter.ts';
+import {
+  countWords,
+  fieldOf,
+  idOf,
+  isNothing,
+  payloadOf,
+  popOnly,
+  repliesOf,
+  rewritten,
+  wordsOf,
+} from './words.ts';
+
+export function block({ waiters }: NodeState, waiter: Waiter): void {
+  if (!waiter.isBlocked) waiters.blocked++;
+  waiter.isBlocked = true;
+  waiter.isProbed = true;
+}
+
+/** A blocked waiter outlasts any outage. A new one has the patience of an ordinary request. */
+export function retry(node: NodeState, waiter: Waiter, code: ErrorCode): void {
+  const isPatient = waiter.isBlocked || node.now - waiter.startedAt < node.config.requestTimeoutMs;
+  if (hasClient(node, waiter) && !(isPatient && isRetriedByClients(code))) fail(node, waiter, code);
+  else later(node, waiter);
+}
+
+function markKeys({ waiters }: NodeState, { queues }: Waiter): void {
+  for (const queue of queues) waiters.queues.mark(queue);
+}
+
+/** Counts the elements of a pop's keys, with one read for each group. */
+export function probe(node: NodeState, waiter: Waiter): void {
+  const groups = new Set(waiter.queues.map(({ group }) => group));
+  /** NaN: the key has another type. */
+  const counts = new Map<Queue, number>();
+  let refusal: ErrorCode | null = null;
+  waiter.reads = groups.size;
+  for (const group of groups) {
+    const own = waiter.queues.filter((queue) => queue.group === group);
+    const commands = own.map((queue) => countWords(waiter.wait, queue));
+    node.waiters.requests.read(node, group, payloadOf(waiter.database, commands), (outcome) => {
+      const replies = typeof outcome === 'string' ? [] : repliesOf(outcome);
+      if (replies.length === 0) refusal = typeof outcome === 'string' ? outcome : 'OVERLOADED';
+      for (const [at, reply] of replies.entries()) counts.set(own[at]!, Number(textOf(reply)));
+      if (--waiter.reads > 0 || waiter.isOver) return;
+      // An attempt has overtaken the read.
+      if (waiter.isAttempting || waiter.isProbed) waiter.review();
+      else if (refusal !== null) retry(node, waiter, refusal);
+      else takeCounts(node, waiter, counts);
+    });
+  }
+}
+
+function takeCounts(node: NodeState, waiter: Waiter, counts: ReadonlyMap<Queue, number>): void {
+  const first = waiter.queues.find((queue) => counts.get(queue) !== 0);
+  waiter.isProbed = true;
+  waiter.review();
+  if (first === undefined) block(node, waiter);
+  else if (Number.isNaN(counts.get(first))) waiter.wanted = first;
+  else {
+    first.reported = counts.get(first)!;
+    first.reportedType = waiter.wait.type;
+  }
+  if (first !== undefined || waiter.spansGroups) markKeys(node, waiter);
+}
+
+/** Runs a pop, a move or XREADGROUP as an ordinary write. */
+export function attempt(node: NodeState, waiter: Waiter, queue: Queue): void {
+  const { requests, queues, returns } = node.waiters;
+  const { kind, type, group: consumers, count } = waiter.wait;
+  const isStream = type === TYPE.STREAM;
+  // A count beyond 2^53 in total could not be subtracted again.
+  const taken = isStream ? 1 : Math.min(count, 2 ** 32);
+  let emptied: readonly Queue[] = [];
+  waiter.isAttempting = true;
+  waiter.sentAt = node.connections.micros;
+  requests.write(node, queue.group, waiter.spansGroups ? popOnly(waiter, queue) : waiter.payload, {
+    answered: (outcome) => {
+      waiter.isAttempting = false;
+      if (typeof outcome === 'string') retry(node, waiter, outcome);
+      else if (!hasClient(node, waiter)) {
+        if (kind === 'pop') returns.add(waiter, queue.group, outcome);
+        waiter.review();
+      } else {
+        emptied = isStream ? waiter.queues : [queue];
+        for (const each of emptied) queues.addUnapplied(each, consumers, taken);
+        takeResult(node, waiter, outcome);
+        for (const other of isStream ? [] : waiter.queues) if (other !== queue) queues.mark(other);
+      }
+    },
+    applied: () => {
+      for (const each of emptied) queues.addUnapplied(each, consumers, -taken);
+      if (emptied.length > 0) markKeys(node, waiter);
+    },
+  });
+}
+
+function takeResult(node: NodeState, waiter: Waiter, result: Result): void {
+  if (!isNothing(result)) {
+    deliver(node, waiter, result);
+    return;
+  }
+  waiter.wanted = null;
+  // Its keys in other groups may hold elements that only the leaders know of.
+  if (waiter.spansGroups && !waiter.isBlocked) waiter.isProbed = false;
+  else block(node, waiter);
+  waiter.review();
+}
+
+/** Runs XREAD. The first time, the same read finds the ids that `$` stands for. */
+export function read(node: NodeState, waiter: Waiter, { group }: Queue): void {
+  const { args, to } = waiter.wait;
+  const latest = waiter.isBlocked ? [] : waiter.queues.filter((_, at) => args.is(to + at, '$'));
+  const infos = latest.map(({ key }) => ['XINFO', 'STREAM', key]);
+  const payload =
+    infos.length === 0 ? waiter.payload : rewritten(waiter, wordsOf(waiter.wait), infos);
+  waiter.reads = 1;
+  waiter.sentAt = node.connections.micros;
+  node.waiters.requests.read(node, group, payload, (outcome) => {
+    waiter.reads = 0;
+    if (typeof outcome === 'string') retry(node, waiter, outcome);
+    else if (!hasClient(node, waiter)) waiter.review();
+    else if (!isNothing(outcome)) {
+      const { slots } = waiter.connection;
+      if (infos.length > 0) slots.reply[slots.at(waiter.slot)] = NEXT_REPLY;
+      deliver(node, waiter, outcome);
+    } else {
+      // A replica that lags may go on showing an entry that has been deleted.
+      if (waiter.isBlocked) for (const queue of waiter.queues) later(node, queue);
+      else fixIds(node, waiter, outcome);
+      takeResult(node, waiter, outcome);
+    }
+  });
+}
+
+function fixIds(node: NodeState, waiter: Waiter, result: Result): void {
+  const { args, to } = waiter.wait;
+  const infos = repliesOf(result).slice(1).reverse();
+  const ids = waiter.queues.map((_, at) =>
+    args.is(to + at, '$')
+      ? (fieldOf(infos.pop()!, 'last-generated-id') ?? '0')
+      : args.text(to + at),
+  );
+  waiter.after = ids.map(idOf);
+  waiter.payload = rewritten(waiter, [...wordsOf(waiter.wait).slice(0, to), ...ids]);
+  markKeys(node, waiter);
+}

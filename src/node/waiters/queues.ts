@@ -1,0 +1,117 @@
+/** The waiters of each key in arrival order, and which keys have changed. */
+import { latin1 } from '../../core/commands/arguments.ts';
+import { TYPE } from '../../core/commands/collection.ts';
+import { CHANGE, type ChangeLane } from '../../core/store/change-lane.ts';
+import type { Group } from '../group.ts';
+import type { Waiter } from './waiter.ts';
+
+const BUCKETS = 4096;
+const HASHED_BYTES_MAX = 32;
+
+export interface Queue {
+  readonly group: Group;
+  readonly database: number;
+  readonly key: Uint8Array;
+  readonly waiters: Set<Waiter>;
+  /** Those of them that wait for a stream. */
+  readers: number;
+  /** By consumer group, or under '' for pops: what answered attempts took that this replica still shows. */
+  readonly unapplied: Map<string, number>;
+  /** The elements that the leader has just reported. This replica may not show them yet. */
+  reported: number;
+  reportedType: number;
+  /** 'again': the stream has changed since the unanswered look began (wake.ts). */
+  look: 'none' | 'open' | 'again';
+}
+
+const nameOf = (database: number, key: Uint8Array): string =>
+  String.fromCharCode(database) + latin1(key);
+
+function bucketOf(key: Uint8Array): number {
+  let hash = key.length;
+  for (let at = Math.max(0, hash - HASHED_BYTES_MAX); at < key.length; at++) {
+    hash = (hash * 31 + key[at]!) & (BUCKETS - 1);
+  }
+  return hash;
+}
+
+export class Queues {
+  /** Their keys may have something for a waiter. */
+  readonly changed = new Set<Queue>();
+  readonly #byName = new Map<string, Queue>();
+  /** Counts the queues by a cheap hash, so that a change of another key rarely costs a lookup. */
+  readonly #buckets = new Uint32Array(BUCKETS);
+
+  get size(): number {
+    return this.#byName.size;
+  }
+
+  join(waiter: Waiter, group: Group, key: Uint8Array): Queue {
+    const name = nameOf(waiter.database, key);
+    const queue = this.#byName.get(name) ?? this.#add(name, group, key.slice());
+    if (queue.waiters.has(waiter)) return queue;
+    queue.waiters.add(waiter);
+    if (waiter.wait.type === TYPE.STREAM) queue.readers++;
+    return queue;
+  }
+
+  leave(waiter: Waiter): void {
+    for (const queue of waiter.queues) {
+      if (!queue.waiters.delete(waiter)) continue;
+      if (waiter.wait.type === TYPE.STREAM) queue.readers--;
+      this.#dropIfUnused(queue);
+    }
+  }
+
+  mark(queue: Queue): void {
+    if (queue.waiters.size > 0) this.changed.add(queue);
+  }
+
+  markAll(): void {
+    for (const queue of this.#byName.values()) this.mark(queue);
+  }
+
+  /** A positive count is only for a queue that has waiters. */
+  addUnapplied(queue: Queue, consumers: string, count: number): void {
+    const sum = (queue.unapplied.get(consumers) ?? 0) + count;
+    if (sum > 0) queue.unapplied.set(consumers, sum);
+    else queue.unapplied.delete(consumers);
+    this.#dropIfUnused(queue);
+  }
+
+  takeChanges(lane: ChangeLane): void {
+    let isFlushed = false;
+    for (let row = 0; row < lane.count; row++) {
+      isFlushed ||= lane.kind[row] === CHANGE.FLUSH;
+      const key = lane.key(row);
+      if (this.#buckets[bucketOf(key)] === 0) continue;
+      const queue = this.#byName.get(nameOf(lane.database[row]!, key));
+      if (queue !== undefined) this.mark(queue);
+    }
+    if (isFlushed) this.markAll();
+  }
+
+  #add(name: string, group: Group, key: Uint8Array): Queue {
+    const queue: Queue = {
+      group,
+      database: name.charCodeAt(0),
+      key,
+      waiters: new Set(),
+      readers: 0,
+      unapplied: new Map(),
+      reported: 0,
+      reportedType: TYPE.LIST,
+      look: 'none',
+    };
+    this.#byName.set(name, queue);
+    this.#buckets[bucketOf(key)]!++;
+    return queue;
+  }
+
+  #dropIfUnused(queue: Queue): void {
+    if (queue.waiters.size + queue.unapplied.size > 0) return;
+    this.#byName.delete(nameOf(queue.database, queue.key));
+    this.#buckets[bucketOf(queue.key)]!--;
+    this.changed.delete(queue);
+  }
+}

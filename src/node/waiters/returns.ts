@@ -1,0 +1,58 @@
+/**
+ * Puts back what was popped for a client that has gone. It tries until that succeeds, also while the
+ * quota is full. If a snapshot hides the outcome, it risks a second copy rather than a loss.
+ */
+import { type Budget, WORK } from '../../core/budget.ts';
+import { STATUS } from '../../core/types.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { maySend, type Result } from './requests.ts';
+import type { Waiter } from './waiter.ts';
+import { payloadOf, repliesOf, undoing } from './words.ts';
+
+const PIECE_BYTES = 256;
+
+interface Return {
+  readonly group: Group;
+  /** Each is sent once the one before has run. */
+  readonly pieces: Uint8Array[];
+  sendAt: number;
+}
+
+export class Returns {
+  /** The memory of all pieces. */
+  bytes = 0;
+  readonly #unsent = new Set<Return>();
+
+  add({ wait, database }: Waiter, group: Group, result: Result): void {
+    const [reply] = repliesOf(result);
+    const commands = reply === undefined ? [] : undoing(wait, reply);
+    const pieces = commands.map((words) => payloadOf(database, [words]));
+    for (const { length } of pieces) this.bytes += PIECE_BYTES + length;
+    if (pieces.length > 0) this.#unsent.add({ group, pieces, sendAt: 0 });
+  }
+
+  step(node: NodeState, budget: Budget): void {
+    if (this.#unsent.size === 0) return;
+    for (const one of [...this.#unsent]) {
+      if (budget.isSpent) return;
+      if (node.now < one.sendAt || !maySend(node, one.group)) continue;
+      this.#unsent.delete(one);
+      budget.spent += WORK.KEY + one.pieces[0]!.length;
+      this.#send(node, one);
+    }
+  }
+
+  #send(node: NodeState, one: Return): void {
+    node.waiters.requests.write(node, one.group, one.pieces[0]!, {
+      answered: (outcome) => {
+        const isRefused = typeof outcome === 'string';
+        if (isRefused) one.sendAt = node.now + node.config.heartbeatMs;
+        else if (outcome.lane.status[outcome.row] === STATUS.QUOTA_EXCEEDED) {
+          one.sendAt = node.now + node.config.requestTimeoutMs;
+        } else this.bytes -= PIECE_BYTES + one.pieces.shift()!.length;
+        if (one.pieces.length > 0) this.#unsent.add(one);
+      },
+    });
+  }
+}

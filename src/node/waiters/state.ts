@@ -1,0 +1,81 @@
+/** A node's state for blocking commands. step.ts is the place to begin reading. */
+import { Heap } from '../../base/heap.ts';
+import { ChangeLane } from '../../core/store/change-lane.ts';
+import { Commits } from './commits.ts';
+import { type Queue, Queues } from './queues.ts';
+import { Requests } from './requests.ts';
+import { Returns } from './returns.ts';
+import type { Waiter } from './waiter.ts';
+
+export class Waiters {
+  readonly all = new Set<Waiter>();
+  /** Their memory, and how many of them are blocked. */
+  bytes = 0;
+  blocked = 0;
+  /** They start once the earlier requests of their connections are answered. */
+  readonly arrived = new Set<Waiter>();
+  /** The next turn looks at these. */
+  readonly due = new Set<Waiter>();
+  /** These become due, or count as changed, at `laterAt`. */
+  readonly laterWaiters = new Set<Waiter>();
+  readonly laterQueues = new Set<Queue>();
+  laterAt = Number.POSITIVE_INFINITY;
+  readonly queues = new Queues();
+  /** The stores fill it while there are queues. */
+  readonly lane = new ChangeLane();
+  readonly requests = new Requests();
+  readonly returns = new Returns();
+  readonly commits = new Commits();
+  readonly #timeouts = new Heap<Waiter>(
+    (left, right) => left.timeoutAt - right.timeoutAt || left.connection.id - right.connection.id,
+  );
+  #endedBytes = 0;
+
+  /** Whether a pop or its return may still be under way. */
+  get mayHoldElements(): boolean {
+    return this.requests.hasUnansweredWrites || this.returns.bytes > 0;
+  }
+
+  get nextTimeoutAt(): number {
+    return this.#timeouts.peek()?.timeoutAt ?? Number.POSITIVE_INFINITY;
+  }
+
+  setTimeout(waiter: Waiter, at: number): void {
+    waiter.timeoutAt = at;
+    this.#timeouts.push(waiter);
+  }
+
+  /** Makes the waiters due whose time has come. */
+  tick(now: number): void {
+    while (this.nextTimeoutAt <= now) this.#timeouts.pop()!.review();
+    if (now < this.laterAt) return;
+    this.laterAt = Number.POSITIVE_INFINITY;
+    for (const waiter of this.laterWaiters) waiter.review();
+    for (const queue of this.laterQueues) this.queues.mark(queue);
+    this.laterWaiters.clear();
+    this.laterQueues.clear();
+  }
+
+  remove(waiter: Waiter): void {
+    waiter.isOver = true;
+    const resp = waiter.connection.protocol.resp!;
+    if (resp.waiting === waiter) resp.waiting = null;
+    for (const set of [this.all, this.arrived, this.due, this.laterWaiters]) set.delete(waiter);
+    this.bytes -= waiter.bytes;
+    if (waiter.isBlocked) this.blocked--;
+    this.queues.leave(waiter);
+    // The next in line get what was meant for it.
+    if (waiter.wanted !== null) for (const queue of waiter.queues) this.queues.mark(queue);
+    this.#endedBytes += waiter.bytes;
+    if (this.#endedBytes > this.bytes) this.#sweep();
+  }
+
+  /** Frees the ended waiters in the heap, once they may take more memory than the others. */
+  #sweep(): void {
+    this.#endedBytes = 0;
+    this.#timeouts.clear();
+    for (const waiter of this.all) {
+      if (waiter.timeoutAt < Number.POSITIVE_INFINITY) this.#timeouts.push(waiter);
+    }
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The part of a turn that serves blocking commands (ADR 0033).
+ *
+ *   arrival.ts → queues.ts ← the stores' changes
+ *                   ↓ wake.ts
+ *              attempts.ts → requests.ts → replies.ts, or returns.ts if the client has gone
+ *
+ * Waiters are not replicated. Nothing ends a wait while its attempt may still take an element,
+ * except the end of the connection.
+ */
+import { Budget, WORK } from '../../core/budget.ts';
+import { failureText } from '../../core/commands/failures.ts';
+import { error, type Reply } from '../../core/commands/replies.ts';
+import type { Group } from '../group.ts';
+import { isClosing } from '../lifecycle/stopping.ts';
+import type { NodeState } from '../state.ts';
+import { mayStart, start } from './arrival.ts';
+import { attempt, block, probe, read, retry } from './attempts.ts';
+import { later, pauseEnd } from './later.ts';
+import { answer, hangUp, hasClient } from './replies.ts';
+import { maySend } from './requests.ts';
+import type { Waiters } from './state.ts';
+import type { Waiter } from './waiter.ts';
+import { wake } from './wake.ts';
+
+const TIMED_OUT: Reply = (out) => out.nullArray();
+const UNBLOCKED = error('UNBLOCKED client unblocked via CLIENT UNBLOCK');
+
+/** One step of a waiter costs this for itself and for each of its keys, and its words' bytes. */
+const STEP_WORK = 8 * WORK.KEY;
+
+const workOf = ({ wait, payload }: Waiter): number =>
+  STEP_WORK * (1 + wait.to - wait.from) + payload.length;
+
+const isIdle = ({ all, requests, returns }: Waiters): boolean =>
+  all.size === 0 && !requests.hasWrites && returns.bytes === 0;
+
+const isLeaving = ({ stopping, roster }: NodeState): boolean =>
+  isClosing(stopping) || roster.standing !== 'member';
+
+/** Runs after the turn's requests are routed, and adds to the same batches. */
+export function serveWaiters(node: NodeState): void {
+  const { waiters, config } = node;
+  if (isIdle(waiters) || node.phase !== 'serving') return;
+  waiters.tick(node.now);
+  if (isLeaving(node)) for (const waiter of waiters.all) waiter.review();
+  waiters.requests.step(node);
+  waiters.returns.step(node, new Budget(config.turnWorkMax));
+  startArrived(node, new Budget(config.turnWorkMax));
+  wakeChanged(node, new Budget(config.turnWorkMax));
+  const budget = new Budget(config.turnWorkMax);
+  for (const waiter of waiters.due) {
+    if (budget.isSpent) break;
+    waiters.due.delete(waiter);
+    budget.spent += workOf(waiter);
+    advance(node, waiter);
+  }
+  if (waiters.queues.size > 0) node.storeOut.changes = waiters.lane;
+  waiters.commits.ask(node);
+}
+
+function startArrived(node: NodeState, budget: Budget): void {
+  for (const waiter of node.waiters.arrived) {
+    if (budget.isSpent) return;
+    if (!mayStart(waiter)) continue;
+    budget.spent += workOf(waiter);
+    if (hasClient(node, waiter)) start(node, waiter);
+    else hangUp(node, waiter);
+  }
+}
+
+function wakeChanged(node: NodeState, budget: Budget): void {
+  const { changed } = node.waiters.queues;
+  // A paused store may show half a request, and has not reported all its changes.
+  if (node.pausedJob !== null) return;
+  for (const queue of changed) {
+    if (budget.isSpent) return;
+    changed.delete(queue);
+    wake(node, queue, budget);
+  }
+}
+
+function advance(node: NodeState, waiter: Waiter): void {
+  if (!hasClient(node, waiter)) hangUp(node, waiter);
+  else if (waiter.isAttempting) return;
+  else if (waiter.connection.isClosing || isLeaving(node)) hangUp(node, waiter);
+  else {
+    const reply = endOf(node, waiter);
+    if (reply !== null) answer(node, waiter, reply);
+    else if (waiter.queues.length > 0) proceed(node, waiter);
+  }
+}
+
+/** The reply that ends the wait without an element, or null. */
+function endOf(node: NodeState, waiter: Waiter): Reply | null {
+  const { login } = waiter.connection.protocol;
+  const { gate } = node.connections.logins;
+  if (login.rights !== waiter.rights && gate.users.isKnown) {
+    waiter.rights = login.rights;
+    const refusal = gate.check(login, waiter.wait.command, waiter.wait.args, waiter.database);
+    if (refusal !== null) return error(refusal.text ?? failureText(refusal.code));
+  }
+  if (waiter.unblocked !== null) return waiter.unblocked === 'error' ? UNBLOCKED : TIMED_OUT;
+  return waiter.isBlocked && node.now >= waiter.timeoutAt ? TIMED_OUT : null;
+}
+
+function proceed(node: NodeState, waiter: Waiter): void {
+  const { wanted, queues, wait } = waiter;
+  const { changed } = node.waiters.queues;
+  if (waiter.rights !== waiter.connection.protocol.login.rights) later(node, waiter);
+  else if (wanted !== null) {
+    if (!maySend(node, wanted.group)) retry(node, waiter, 'NO_LEADER');
+    else if (wait.kind !== 'read') attempt(node, waiter, wanted);
+    else if (waiter.reads === 0) read(node, waiter, wanted);
+  } else if (waiter.isBlocked || waiter.reads > 0) return;
+  else if (!waiter.isProbed) {
+    if (queues.every(({ group }) => maySend(node, group))) probe(node, waiter);
+    else retry(node, waiter, 'NO_LEADER');
+  } else if (queues.some((queue) => changed.has(queue))) later(node, waiter);
+  else {
+    // There are elements, but older waiters take them all.
+    block(node, waiter);
+    waiter.review();
+  }
+}
+
+/** Runs after the stores. */
+export function followChanges(node: NodeState): void {
+  const { waiters, storeOut } = node;
+  if (waiters.commits.hasListeners && node.phase === 'serving') waiters.commits.tell(node);
+  if (storeOut.changes === null || node.pausedJob !== null) return;
+  waiters.queues.takeChanges(waiters.lane);
+  waiters.lane.clear();
+  if (waiters.queues.size === 0) storeOut.changes = null;
+}
+
+/** A snapshot has replaced the group's state, without a report of its changes. */
+export function noteSnapshot({ waiters }: NodeState, group: Group): void {
+  waiters.requests.noteSnapshot(group);
+  waiters.queues.markAll();
+}
+
+export function waitersDeadline(node: NodeState): number {
+  const { waiters, now } = node;
+  if (isIdle(waiters)) return Number.POSITIVE_INFINITY;
+  if (waiters.due.size + waiters.queues.changed.size > 0) return now;
+  for (const waiter of waiters.arrived) if (mayStart(waiter)) return now;
+  const pollAt = waiters.mayHoldElements ? pauseEnd(node) : now + node.config.electionTimeoutMs;
+  return Math.min(pollAt, waiters.laterAt, waiters.nextTimeoutAt);
+}

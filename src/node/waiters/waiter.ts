@@ -1,0 +1,75 @@
+/** One blocking command of a connection, from its arrival to its reply. */
+import type { Rights } from '../../core/access/rights.ts';
+import type { Wait, Waiting } from '../../core/protocol/resp/waits.ts';
+import type { Connection } from '../clients/connection.ts';
+import type { Queue } from './queues.ts';
+
+/** Roughly the memory of a waiter without its words, and of its place in one queue. */
+const WAITER_BYTES = 1024;
+const KEY_BYTES = 256;
+
+export const bytesOf = ({ from, to }: Wait, payloadBytes: number): number =>
+  WAITER_BYTES + KEY_BYTES * (to - from) + 3 * payloadBytes;
+
+export interface Arrival {
+  readonly connection: Connection;
+  readonly slot: number;
+  readonly wait: Wait;
+  /** The command as the store takes it. */
+  readonly payload: Uint8Array;
+}
+
+export class Waiter implements Waiting {
+  readonly connection: Connection;
+  readonly slot: number;
+  readonly wait: Wait;
+  readonly database: number;
+  readonly bytes: number;
+  payload: Uint8Array;
+  /** Those that its command was last checked against. */
+  rights: Rights;
+  /** One for each key, in the command's order. Empty until it starts. */
+  queues: readonly Queue[] = [];
+  spansGroups = false;
+  startedAt = 0;
+  timeoutAt = Number.POSITIVE_INFINITY;
+  /** For XREAD: the id after which it waits, for each key. */
+  after: readonly bigint[] = [];
+  /** The leader has said what its keys hold. */
+  isProbed = false;
+  isBlocked = false;
+  /** The queue that has something for it. It keeps that until its attempt ends. */
+  wanted: Queue | null = null;
+  /** Its unanswered reads. */
+  reads = 0;
+  /** A write of it may still take an element. */
+  isAttempting = false;
+  /** When its last request was sent, in microseconds. */
+  sentAt = 0;
+  unblocked: 'timeout' | 'error' | null = null;
+  isOver = false;
+  readonly #due: Set<Waiter>;
+
+  /** `due`: the waiters that the next turn looks at. */
+  constructor({ connection, slot, wait, payload }: Arrival, due: Set<Waiter>) {
+    this.connection = connection;
+    this.slot = slot;
+    this.wait = wait;
+    this.payload = payload;
+    this.database = connection.protocol.resp!.database;
+    this.bytes = bytesOf(wait, payload.length);
+    this.rights = connection.protocol.login.rights;
+    this.#due = due;
+  }
+
+  review(): void {
+    if (!this.isOver) this.#due.add(this);
+  }
+
+  unblock(withError: boolean): boolean {
+    if (this.unblocked !== null) return false;
+    this.unblocked = withError ? 'error' : 'timeout';
+    this.review();
+    return true;
+  }
+}

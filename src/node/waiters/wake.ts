@@ -1,0 +1,101 @@
+/**
+ * Decides from this node's replica which waiters of a changed key try their command again.
+ *
+ * The oldest go first, and only as many as there are elements for. One whose attempt is under way
+ * keeps its share. The replica only gives the reason to try: the attempt alone decides the reply.
+ */
+import { type Budget, WORK } from '../../core/budget.ts';
+import { spanOf, TYPE } from '../../core/commands/collection.ts';
+import { type RespReply, textOf } from '../../core/protocol/resp/client.ts';
+import { COMMANDS_LEVEL } from '../../core/settings.ts';
+import { peekCollection } from '../../core/store/collections/peek.ts';
+import type { Group } from '../group.ts';
+import type { NodeState } from '../state.ts';
+import { later } from './later.ts';
+import type { Queue } from './queues.ts';
+import type { Waiter } from './waiter.ts';
+import { fieldOf, idOf, payloadOf, repliesOf } from './words.ts';
+
+const LOOK_WORK = 16 * WORK.KEY;
+
+export function wake(node: NodeState, queue: Queue, budget: Budget): void {
+  if (queue.waiters.size > queue.readers) wakePoppers(queue, budget);
+  if (queue.readers === 0) return;
+  budget.spent += LOOK_WORK + WORK.CELL * queue.waiters.size;
+  if (queue.look !== 'none') queue.look = 'again';
+  else if (mayLook(queue.group)) look(node, queue);
+}
+
+/** If not, an entry or a snapshot will still bring the stream, and report the key. */
+const mayLook = ({ rebuild, store }: Group): boolean =>
+  rebuild === null && (store.settings?.featureLevel ?? 0) >= COMMANDS_LEVEL;
+
+/** Of several keys, the first in the command wins. */
+function offer(waiter: Waiter, queue: Queue): void {
+  const { wanted, queues } = waiter;
+  if (waiter.isAttempting) return;
+  if (wanted === null) waiter.review();
+  if (wanted === null || queues.indexOf(queue) < queues.indexOf(wanted)) waiter.wanted = queue;
+}
+
+function wakePoppers(queue: Queue, budget: Budget): void {
+  const { group, database, key } = queue;
+  const found = group.rebuild === null ? peekCollection(group.store, database, spanOf(key)) : null;
+  const isPoppable = found?.type === TYPE.LIST || found?.type === TYPE.ZSET;
+  let shown = isPoppable ? found.count - (queue.unapplied.get('') ?? 0) : 0;
+  let { reported } = queue;
+  queue.reported = 0;
+  budget.spent += WORK.KEY;
+  for (const waiter of queue.waiters) {
+    if (shown <= 0 && reported <= 0) return;
+    budget.spent += WORK.CELL;
+    const { type, count } = waiter.wait;
+    // Only the leaders can say which of its keys comes first.
+    if (type === TYPE.STREAM || (waiter.spansGroups && !waiter.isProbed)) continue;
+    const isShown = shown > 0 && type === found?.type;
+    const isReported = reported > 0 && type === queue.reportedType;
+    if (isShown) shown -= count;
+    if (isReported && waiter.wanted === null) reported -= count;
+    if (isShown || isReported) offer(waiter, queue);
+  }
+}
+
+/** A stream changes with every XACK too, so its last id is read first, and its groups' places. */
+function look(node: NodeState, queue: Queue): void {
+  const { group, database, key } = queue;
+  const { requests, queues } = node.waiters;
+  const commands = [
+    ['XREVRANGE', key, '+', '-', 'COUNT', '1'],
+    ['XINFO', 'GROUPS', key],
+  ];
+  queue.look = 'open';
+  requests.look(group, payloadOf(database, commands), (outcome) => {
+    const [last, groups] = typeof outcome === 'string' ? [] : repliesOf(outcome);
+    if (queue.look === 'again') queues.mark(queue);
+    queue.look = 'none';
+    if (last === undefined || groups === undefined) later(node, queue);
+    else wakeReaders(queue, last.items[0]?.items[0], groups);
+  });
+}
+
+function wakeReaders(queue: Queue, last: RespReply | undefined, groups: RespReply): void {
+  const lastId = last === undefined ? 0n : idOf(textOf(last)!);
+  const undelivered = new Map<string, number>();
+  for (const info of groups.items) {
+    const isBehind = idOf(fieldOf(info, 'last-delivered-id')!) < lastId;
+    const lag = Math.max(1, Number(fieldOf(info, 'lag')));
+    undelivered.set(fieldOf(info, 'name')!, isBehind ? lag : 0);
+  }
+  for (const waiter of queue.waiters) {
+    const { kind, group, count } = waiter.wait;
+    if (kind === 'read' && waiter.isBlocked) {
+      const isNew = (each: Queue, at: number) => each === queue && waiter.after[at]! < lastId;
+      if (waiter.queues.some(isNew)) offer(waiter, queue);
+    } else if (kind === 'group' && !queue.unapplied.has(group)) {
+      // If the group or its stream is gone, the attempt gets the error.
+      const left = undelivered.get(group) ?? Number.POSITIVE_INFINITY;
+      if (left > 0) offer(waiter, queue);
+      undelivered.set(group, left - count);
+    }
+  }
+}

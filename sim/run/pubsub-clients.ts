@@ -3,19 +3,13 @@
  * check/deliveries.ts judges what arrives. Their requests are not in the history.
  */
 import type { NodeId } from '../../src/base/units.ts';
-import {
-  encodeCommands,
-  RespReader,
-  type RespReply,
-  textOf,
-} from '../../src/core/protocol/resp/client.ts';
+import { type RespReply, textOf } from '../../src/core/protocol/resp/client.ts';
 import { DeliveryCheck, type Message, type Subscription } from '../check/deliveries.ts';
 import { violate } from '../check/online/violate.ts';
 import type { Scenario } from '../scenarios/scenario.ts';
-import type { ClientConnection } from '../world/net-clients.ts';
-import type { ClientSink } from '../world/net-connection.ts';
 import type { Stream } from '../world/streams.ts';
 import { eventKind } from '../world/trace.ts';
+import { Caller } from './caller.ts';
 import { recur } from './recur.ts';
 
 const PUBSUB_EVENT = eventKind('pubsub');
@@ -24,8 +18,6 @@ const INTERVALS_MS = [0, 40, 120, 300];
 const MESSAGES_MAX = 600;
 const PUBLISHERS = 2;
 const SUBSCRIBERS = 4;
-/** A client gives a connection up if a reply takes this long. */
-const PATIENCE_MS = 8_000;
 
 const SHARD_CHANNEL = '{s}';
 const CHANNELS = ['{m0}', '{m1}', SHARD_CHANNEL];
@@ -37,58 +29,6 @@ const TOPICS: readonly (readonly [string, string, readonly string[]])[] = [
   ['P', '*1*', ['{m1}']],
   ['S', SHARD_CHANNEL, [SHARD_CHANNEL]],
 ];
-
-/** A connection whose replies go to the handlers of their requests, in order. */
-class Caller implements ClientSink {
-  isOver = false;
-  readonly connection: ClientConnection;
-  onPush: (reply: RespReply) => boolean = () => false;
-  #isConnected = false;
-  readonly #waiting: { readonly sentUs: number; handle(reply: RespReply): void }[] = [];
-  readonly #reader = new RespReader();
-  readonly #scenario: Scenario;
-
-  constructor(scenario: Scenario, node: NodeId) {
-    this.#scenario = scenario;
-    this.connection = scenario.world.net.connect(node, 'pubsub', this);
-  }
-
-  get isIdle(): boolean {
-    return this.#isConnected && !this.isOver && this.#waiting.length === 0;
-  }
-
-  get isOverdue(): boolean {
-    const now = this.#scenario.nowUs();
-    return now - (this.#waiting[0]?.sentUs ?? now) > PATIENCE_MS * 1_000;
-  }
-
-  send(words: readonly string[], handle: (reply: RespReply) => void = () => {}): void {
-    this.#waiting.push({ sentUs: this.#scenario.nowUs(), handle });
-    this.connection.send(encodeCommands([words]));
-  }
-
-  connected(): void {
-    this.#isConnected = true;
-  }
-
-  received(bytes: Uint8Array): void {
-    for (const reply of this.#reader.receive(bytes)) {
-      if (this.isOver || this.onPush(reply)) continue;
-      const request = this.#waiting.shift();
-      if (request === undefined) violate('delivery', 'a reply comes without a request');
-      request.handle(reply);
-    }
-  }
-
-  closed(): void {
-    this.isOver = true;
-  }
-
-  disconnect(): void {
-    if (!this.isOver) this.connection.close(false);
-    this.isOver = true;
-  }
-}
 
 interface Subscriber {
   readonly caller: Caller;

@@ -1,0 +1,52 @@
+/**
+ * Checks where the elements of queues end up.
+ *
+ * 1. An element is taken or left only if its push may have committed, and only once.
+ * 2. An acknowledged element is taken or left.
+ * 3. A pop whose reply was lost with its connection or its node excuses as many as it could take.
+ */
+import { violate } from './online/violate.ts';
+
+type Push = 'sent' | 'acknowledged' | 'refused';
+
+export class ElementCheck {
+  /** How many may be missing, and how many may occur twice. */
+  mayLose = 0;
+  mayRepeat = 0;
+  readonly #pushes: Push[] = [];
+  readonly #places: number[] = [];
+
+  get pushed(): number {
+    return this.#pushes.length;
+  }
+
+  push(): number {
+    this.#places.push(0);
+    return this.#pushes.push('sent') - 1;
+  }
+
+  settle(id: number, outcome: Push): void {
+    this.#pushes[id] = outcome;
+  }
+
+  /** A client has got the element, or it is in a key at the end. */
+  find(id: number): void {
+    if (this.#pushes[id] === undefined) violate('delivery', `nobody has pushed element ${id}`);
+    this.#places[id]!++;
+  }
+
+  finish(): void {
+    const ids = [...this.#pushes.keys()];
+    const all = (push: Push | null, test: (places: number) => boolean): number[] =>
+      ids.filter(
+        (id) => (push ?? this.#pushes[id]) === this.#pushes[id] && test(this.#places[id]!),
+      );
+    const refused = all('refused', (places) => places > 0);
+    const lost = all('acknowledged', (places) => places === 0);
+    const repeated = all(null, (places) => places > 1);
+    if (refused.length > 0) violate('delivery', `the refused elements ${refused} exist`);
+    if (lost.length > this.mayLose) violate('delivery', `the elements ${lost} are lost`);
+    if (repeated.length > this.mayRepeat)
+      violate('delivery', `the elements ${repeated} are doubled`);
+  }
+}

@@ -29,14 +29,15 @@ export const grow = (release: Release): Scenario => ({
     for (const id of added) cluster.start(id);
     await raiseLevel(cluster, release.featureLevel);
     await demandDone(cluster, add);
-    await cluster.untilReady();
+    await cluster.untilReady(cluster.ids, WITHIN_MS);
     await demandVoters(cluster);
     await demandDone(cluster, ['transfer-leader', `${added[1]}`]);
     await load.restAndVerify();
 
     await Promise.all(cluster.ids.map((id) => cluster.end(id, 'SIGTERM')));
     for (const node of cluster.members) node.findsPeers = 'saved';
-    await cluster.bringBack(...cluster.ids);
+    for (const id of cluster.ids) cluster.start(id);
+    await cluster.untilReady(cluster.ids, WITHIN_MS);
     await demandVoters(cluster);
     load.work();
     return advice;

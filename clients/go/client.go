@@ -47,8 +47,9 @@ func NewWithOptions(addresses []string, options Options) (*Client, error) {
 		}
 	}
 	client := &Client{timeout: settings.Timeout, database: byte(settings.DB)}
+	known := newMembers(trimmed)
 	for range settings.PoolSize {
-		client.links = append(client.links, newLink(newLane(trimmed, settings)))
+		client.links = append(client.links, newLink(newLane(known, settings)))
 	}
 	return client, nil
 }

@@ -35,6 +35,7 @@ type lane struct {
 type connection struct {
 	address     string
 	heardAt     time.Time // The latest sign of life. Until WELCOME, the time of the dial.
+	askAt       time.Time // When to ask for the members.
 	output      []byte
 	flights     []flight
 	flightBytes int
@@ -54,8 +55,8 @@ type flight struct {
 	call *call // Nil for the lane's own requests.
 }
 
-func newLane(addresses []string, options *Options) *lane {
-	return &lane{options: options, route: routeOf(addresses, options), rejections: newRejections(addresses)}
+func newLane(known *members, options *Options) *lane {
+	return &lane{options: options, route: routeOf(known, options), rejections: newRejections(known.given)}
 }
 
 func (l *lane) closed() bool { return l.closing && l.unfinished == 0 && l.conn == nil }
@@ -117,10 +118,21 @@ func (l *lane) step(now time.Time) {
 		l.conn = &connection{address: l.route.target, shaking: l.options.TLS != nil}
 		l.conn.send(flight{header: header{command: cmdHello}}, prefix{}, helloPayload(featureTyped, "apex-kv-go"), now)
 	case l.conn.welcomed:
+		l.askIfDue(now)
 		for len(l.waiting) > 0 && (l.waiting[0].ended || l.trySend(l.waiting[0], now)) {
 			shift(&l.waiting)
 		}
 	}
+}
+
+// askIfDue asks for the members, ahead of a call.
+func (l *lane) askIfDue(now time.Time) {
+	conn := l.conn
+	if l.options.DisableRedirects || len(l.waiting) == 0 || now.Before(conn.askAt) || !conn.proven && len(conn.flights) > 0 {
+		return
+	}
+	conn.askAt = now.Add(askEvery)
+	conn.send(flight{header: header{command: cmdReadCall}}, prefix{}, wordsCall(0, memberList).payload, now)
 }
 
 // trySend reports false if the call must go on waiting.

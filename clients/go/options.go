@@ -23,7 +23,8 @@ type Options struct {
 	BackoffMin, BackoffMax time.Duration
 	// DisableSessions sends writes without a session. One whose reply is lost is not retried.
 	DisableSessions bool
-	// DisableRedirects lets nodes forward requests, instead of connecting to the leader.
+	// DisableRedirects keeps to the given addresses: nodes forward requests, and the client learns
+	// no members.
 	DisableRedirects bool
 	// Ordered fails a call instead of retrying it behind a later write.
 	Ordered bool

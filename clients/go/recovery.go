@@ -42,6 +42,13 @@ func (l *lane) receive(r *reply, now time.Time) {
 	switch {
 	case l.leaving:
 		l.disconnect("the client was closed")
+	case f.call == nil && f.command == cmdReadCall:
+		// A refusal steers nothing: the call behind it gets its own.
+		if r.kind == replyResult {
+			l.route.members.learn(conn.address, leavesOf(r.value))
+		} else if r.failure != nil && r.failure.Code == "UNKNOWN_COMMAND" {
+			conn.askAt = now.Add(Forever)
+		}
 	case r.kind == replyRedirect:
 		leader := string(r.value)
 		d := l.hold(f.call, notApplied("NOT_LEADER", conn.address+" names "+leader))

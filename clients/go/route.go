@@ -12,9 +12,10 @@ const forwardMin, forwardMax = time.Second, 10 * time.Minute
 
 // route decides which node a lane dials, whether it asks for redirects, and how long it pauses.
 type route struct {
-	addresses    []string
+	members      *members
 	options      *Options
-	index        int
+	index        int // In the round. The one after the main addresses is a spare's.
+	sparesTaken  int
 	target       string
 	redirected   bool          // The target comes from a redirect and has not answered yet.
 	redirects    int           // Since a node last ended a call.
@@ -24,9 +25,10 @@ type route struct {
 	unreachable  map[string]string
 }
 
-func routeOf(addresses []string, options *Options) route {
+func routeOf(known *members, options *Options) route {
+	main, _ := known.addresses()
 	return route{
-		addresses: addresses, options: options, target: addresses[0],
+		members: known, options: options, target: main[0],
 		forwardFor: forwardMin, unreachable: map[string]string{},
 	}
 }
@@ -37,7 +39,7 @@ func (r *route) wantsRedirect(now time.Time) bool {
 
 // served records that a node ended a call.
 func (r *route) served() {
-	r.backoff, r.redirects = 0, 0
+	r.backoff, r.redirects, r.sparesTaken = 0, 0, 0
 	clear(r.unreachable)
 }
 
@@ -68,12 +70,17 @@ func (r *route) follow(address string, now time.Time) {
 }
 
 func (r *route) moveOn() {
-	for range r.addresses {
-		if r.index = (r.index + 1) % len(r.addresses); r.addresses[r.index] != r.target {
-			break
+	main, spares := r.members.addresses()
+	round, failed := len(main)+min(1, len(spares)), r.target
+	for left := round; left > 0 && r.target == failed; left-- {
+		if r.index = (r.index + 1) % round; r.index < len(main) {
+			r.target = main[r.index]
+		} else {
+			r.target = spares[r.sparesTaken%len(spares)]
+			r.sparesTaken++
 		}
 	}
-	r.target, r.redirected = r.addresses[r.index], false
+	r.redirected = false
 }
 
 // pause counts a failure or a redirect. The first of a streak has no pause.

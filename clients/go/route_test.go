@@ -7,7 +7,9 @@ import (
 	"time"
 )
 
-func newRoute() *route { return &newLane([]string{"a:1"}, must(Options{}.withDefaults())).route }
+func newRoute() *route {
+	return &newLane(newMembers([]string{"a:1"}), must(Options{}.withDefaults())).route
+}
 
 func TestPausesDoubleUpToTheBoundAndStartOverAfterAResult(t *testing.T) {
 	r := newRoute()

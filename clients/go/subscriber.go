@@ -33,12 +33,20 @@ type subscriber struct {
 	close   context.CancelFunc
 	silence time.Duration // How long a read waits.
 	live    bool
+	learn   func(leaves []string) // Nil if the client keeps to its addresses.
+	askAt   time.Time             // When to ask for the members again. Zero until the node has listed them.
 }
 
 // attempt returns when the node has confirmed every channel and pattern.
 func (s *Subscription) attempt(ctx context.Context, address string) (*subscriber, error) {
 	life, cancel := context.WithCancel(context.Background())
 	it := &subscriber{close: cancel, silence: s.options.ConnectTimeout}
+	if !s.options.DisableRedirects {
+		it.learn = func(leaves []string) {
+			s.route.members.learn(address, leaves)
+			it.askAt = time.Now().Add(askEvery)
+		}
+	}
 	it.reader = bufio.NewReaderSize(it, 64<<10)
 	detach := context.AfterFunc(ctx, it.close)
 	late := time.AfterFunc(s.options.ConnectTimeout, cancel)
@@ -73,6 +81,14 @@ func (s *subscriber) start(login []string, topics Topics, stall time.Duration) e
 		return err
 	}
 	s.silence = stall
+	if s.learn != nil {
+		s.send(memberList...)
+		if kind, leaves, err := s.next(); kind == '*' {
+			s.learn(leaves)
+		} else if err != nil && kind != '-' {
+			return err
+		}
+	}
 	for name, names := range map[string][]string{"subscribe": topics.Channels, "psubscribe": topics.Patterns} {
 		if len(names) > 0 {
 			s.send(append([]string{strings.ToUpper(name)}, names...)...)
@@ -92,10 +108,16 @@ func (s *subscriber) start(login []string, topics Topics, stall time.Duration) e
 // listen returns why the connection ended.
 func (s *subscriber) listen(deliver func(item)) error {
 	for {
+		if !s.askAt.IsZero() && !time.Now().Before(s.askAt) {
+			s.askAt = time.Time{}
+			s.send(memberList...)
+		}
 		switch kind, leaves, err := s.next(); {
 		case kind == '-' && causeOf(err).Code == "FORBIDDEN": // A user who may not PING still gets an answer.
 		case err != nil:
 			return err
+		case kind == '*' && s.learn != nil:
+			s.learn(leaves)
 		case kind != '>':
 		case len(leaves) == 3 && leaves[0] == "message":
 			deliver(item{message: Message{Channel: leaves[1], Data: leaves[2]}})

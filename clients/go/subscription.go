@@ -59,12 +59,12 @@ func (c *Client) Subscribe(ctx context.Context, topics Topics) (*Subscription, e
 	} else if len(topics.Channels)+len(topics.Patterns) == 0 {
 		return nil, badArgument("give at least one channel or pattern")
 	}
-	options, addresses := first.lane.options, first.lane.route.addresses
+	options, known := first.lane.options, first.lane.route.members
 	life, cancel := context.WithCancel(context.Background())
 	s := &Subscription{
 		options: options, topics: Topics{slices.Clone(topics.Channels), slices.Clone(topics.Patterns)},
 		dialer: dialer{timeout: options.ConnectTimeout, lookup: net.DefaultResolver.LookupHost},
-		route:  routeOf(addresses, options), rejections: newRejections(addresses),
+		route:  routeOf(known, options), rejections: newRejections(known.given),
 		items: make(chan item), cancel: cancel, closed: life.Done(),
 	}
 	ctx, stop := c.bounded(ctx)

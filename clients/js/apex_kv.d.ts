@@ -49,7 +49,7 @@ export interface ClientOptions extends AccessOptions {
   backoffMaxMs?: number | undefined;
   /** Retry writes exactly once. If false, a write whose reply is lost fails. Default: true. */
   sessions?: boolean | undefined;
-  /** Connect to the leader. If false, the connected node forwards. Default: true. */
+  /** Connect to the leader, and learn new members. False keeps to the given addresses. Default: true. */
   redirects?: boolean | undefined;
   /** Fail a call instead of retrying it behind a later write. Default: false. */
   ordered?: boolean | undefined;

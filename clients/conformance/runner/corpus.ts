@@ -8,6 +8,7 @@ import { FAULTS } from '../scripts/faults.ts';
 import { LIMITS } from '../scripts/limits.ts';
 import { LOGINS } from '../scripts/logins.ts';
 import { LUA } from '../scripts/lua.ts';
+import { MEMBERS } from '../scripts/members.ts';
 import { RETRIES } from '../scripts/retries.ts';
 import { SUBSCRIPTIONS } from '../scripts/subscriptions.ts';
 import { WORDS } from '../scripts/words.ts';
@@ -27,6 +28,7 @@ export const SCRIPTS: readonly Script[] = [
   ...LOGINS,
   ...LUA,
   ...SUBSCRIPTIONS,
+  ...MEMBERS,
 ];
 
 export const PATIENT = {

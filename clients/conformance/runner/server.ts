@@ -6,13 +6,14 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FRAME_MAGIC } from '../../../src/core/protocol/wire.ts';
-import { SESSION_WINDOW } from '../../../src/core/types.ts';
+import { SESSION_WINDOW, STATUS } from '../../../src/core/types.ts';
 import { type Backend, NODES } from './backend.ts';
-import { frameCutter, type Request, readRequest } from './frames.ts';
+import { frameCutter, type Request, readRequest, refusal, result } from './frames.ts';
 import { FakeSubscriber, type SubscriberRule } from './subscribers.ts';
 
 const HOST = '127.0.0.1';
 const TYPED_REPLIES = 4;
+const ASK = 'MEMBER\0\0\0\x04LIST';
 
 export interface Seen extends Request {
   readonly node: number;
@@ -43,6 +44,10 @@ export class ScriptedServer {
   /** Connections that speak RESP3. They never reach the backend. */
   readonly subscribers: FakeSubscriber[] = [];
   subscriberRule: SubscriberRule = () => undefined;
+  /** A node's reply to MEMBER LIST, in RESP3. Null: it is of a version without that command. */
+  members: (node: number) => string | null = () => '*0\r\n';
+  /** The nodes that were asked for it. No rule sees these requests, and `seen` omits them. */
+  readonly asked: number[] = [];
   connections = 0;
   readonly sockets = new Set<net.Socket>();
   readonly #backend: Backend;
@@ -95,8 +100,14 @@ export class ScriptedServer {
     let behind = 0;
     const receive = (frame: Buffer) => {
       if (!socket.writable) return;
-      const request = { ...readRequest(frame), node, connection, behind: behind++ };
+      const request = { ...readRequest(frame), node, connection, behind };
       this.#check(request, last);
+      if (request.command === 'READ_CALL' && request.payload.toString('latin1').endsWith(ASK)) {
+        const bytes = this.#listing(request);
+        replies = replies.then(() => answer(socket, { isServed: false }, bytes));
+        return;
+      }
+      behind++;
       last = request;
       this.seen.push(request);
       const fate = this.rule(request) ?? { isServed: true };
@@ -128,8 +139,23 @@ export class ScriptedServer {
     });
   }
 
+  #list(node: number): string | null {
+    this.asked.push(node);
+    return this.members(node);
+  }
+
+  #listing({ node, seq }: Seen): Buffer {
+    const value = this.#list(node);
+    if (value === null) return refusal(seq, { code: 'UNKNOWN_COMMAND', outcome: 'not-applied' });
+    return result(seq, { status: STATUS.VALUE, revision: 0, value });
+  }
+
   #subscriber(node: number, socket: net.Socket): (chunk: Buffer) => void {
-    const subscriber = new FakeSubscriber(node, socket, (...what) => this.subscriberRule(...what));
+    const subscriber = new FakeSubscriber(node, socket, (words) =>
+      words[0] === 'MEMBER'
+        ? (this.#list(node) ?? "-ERR unknown command 'MEMBER'\r\n")
+        : this.subscriberRule(words, node),
+    );
     this.subscribers.push(subscriber);
     return (chunk) => subscriber.receive(chunk);
   }

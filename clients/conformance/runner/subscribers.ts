@@ -7,6 +7,13 @@ const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 export const push = (...items: (string | number)[]): string =>
   `>${items.length}\r\n${items.map((it) => (typeof it === 'number' ? `:${it}\r\n` : bulk(it))).join('')}`;
 
+/** The reply to MEMBER LIST. Each row has one more element than today's nodes send. */
+export function listing(addresses: readonly string[], state = 'active'): string {
+  const rowOf = (address: string, at: number) =>
+    `*5\r\n:${at + 1}\r\n${[address, 'voter', state, 'later'].map(bulk).join('')}`;
+  return `*${addresses.length}\r\n${addresses.map(rowOf).join('')}`;
+}
+
 const HELLO = `%3\r\n${bulk('proto')}:3\r\n${bulk('mode')}${bulk('standalone')}${bulk('modules')}*0\r\n`;
 
 /** The reply to a command. Undefined: the usual one. */
@@ -35,7 +42,7 @@ export class FakeSubscriber {
     const lengthOfFirst = () => 1 + 2 * Number(lines[0]!.slice(1));
     while (lines.length > lengthOfFirst()) {
       const words = lines.splice(0, lengthOfFirst()).filter((_, at) => at > 0 && at % 2 === 0);
-      this.commands.push(words.join(' '));
+      if (words[0] !== 'MEMBER') this.commands.push(words.join(' '));
       this.send(this.#rule(words, this.node) ?? usualReply(words));
     }
     this.#input = lines.join('\r\n');

@@ -9,24 +9,28 @@ const { Calls } = require('./calls.js');
 const { Connection } = require('./connection.js');
 const { Dialer } = require('./dialer.js');
 const { errorOf, failure } = require('./errors.js');
+const { ASK_EVERY_MS, MEMBER_LIST } = require('./members.js');
 const { parseAddress } = require('./options.js');
+const { leavesOf } = require('./pushes.js');
 const { Queue } = require('./queue.js');
 const { actionOf, explained } = require('./refusals.js');
 const { Rejections } = require('./rejections.js');
 const { bare, COMMAND, FLAG } = require('./requests.js');
 const { Route } = require('./route.js');
 const { Session } = require('./session.js');
+const { encodeWords } = require('./words.js');
 
 /** @import { ClientEvent } from '../apex_kv.js' */
 /** @import { Call } from './calls.js' */
 /** @import { Listener } from './connection.js' */
 /** @import { Failure } from './errors.js' */
+/** @import { Members } from './members.js' */
 /** @import { Options } from './options.js' */
 /** @import { Reply } from './replies.js' */
 /** @import { Frame, Request } from './requests.js' */
 
 /**
- * @typedef {Frame & { call: Call | null }} Attempt `call` is null for a session's own requests
+ * @typedef {Frame & { call: Call | null }} Attempt `call` is null for the lane's own requests
  *
  * @typedef {object} Drain what the refusals since the last pause ask for
  * @property {Failure} cause the first refusal
@@ -43,10 +47,17 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** A session may be refused once it holds a window of results that are larger than this. */
 const SMALL_RESULT_BYTES_MAX = 1024;
 const DROP_RETRIES_MAX = 2;
+const ASK = {
+  ...encodeWords([MEMBER_LIST], { conditions: [], db: 0, isStale: true }),
+  command: COMMAND.READ_CALL,
+};
 
 class Lane {
   #options;
   #emit;
+  #members;
+  /** When the connection is next asked for the members. */
+  #askAt = 0;
   #route;
   #calls;
   #rejections;
@@ -80,15 +91,16 @@ class Lane {
   #onIdle = null;
 
   /**
-   * @param {readonly string[]} addresses
+   * @param {Members} members
    * @param {Options} options
    * @param {((event: ClientEvent) => void) | null} emit
    */
-  constructor(addresses, options, emit) {
+  constructor(members, options, emit) {
+    this.#members = members;
     this.#options = options;
     this.#emit = emit;
-    this.#route = new Route(addresses, options);
-    this.#rejections = new Rejections(addresses);
+    this.#route = new Route(members, options);
+    this.#rejections = new Rejections(members.given);
     this.#calls = new Calls({
       emit,
       rejection: () => this.#rejections.latest,
@@ -157,6 +169,7 @@ class Lane {
     if (this.#drain !== null || this.#pause !== null || this.#head() === undefined) return;
     if (this.#connection === null) this.#connect();
     else if (this.#connection.isOpen) {
+      this.#askIfDue(this.#connection);
       while (this.#sendHead(this.#connection)) this.#waiting.shift();
       this.#connection.flush();
     }
@@ -183,6 +196,7 @@ class Lane {
     const address = this.#route.target;
     let wasOpen = false;
     this.#isProven = false;
+    this.#askAt = this.#options.redirects ? 0 : Number.POSITIVE_INFINITY;
     /** @type {Listener<Attempt>} */
     const listener = {
       opened: () => {
@@ -218,6 +232,22 @@ class Lane {
     this.#connection.close();
     this.#connection = null;
     this.#emit?.({ kind: 'disconnect', address, reason });
+  }
+
+  /** @param {Connection<Attempt>} connection */
+  #askIfDue(connection) {
+    const now = performance.now();
+    if (now < this.#askAt || (!this.#isProven && connection.inFlight.length > 0)) return;
+    this.#askAt = now + ASK_EVERY_MS;
+    this.#send(connection, ASK, null, 0);
+  }
+
+  /** A refusal steers nothing: the call behind it gets its own. @param {Reply} reply */
+  #listed(reply) {
+    if (reply.kind === 'result') this.#members.learn(this.#route.target, leavesOf(reply.value));
+    else if (reply.kind === 'failure' && reply.code === 'UNKNOWN_COMMAND') {
+      this.#askAt = Number.POSITIVE_INFINITY;
+    }
   }
 
   /** False if the first waiting call must go on waiting. @param {Connection<Attempt>} connection */
@@ -259,7 +289,8 @@ class Lane {
   /** @param {Attempt} attempt @param {Reply} reply */
   #replied({ call, command, flags }, reply) {
     if (call !== null) call.isInFlight = false;
-    if (reply.kind === 'failure') {
+    if (call === null && command === ASK.command) this.#listed(reply);
+    else if (reply.kind === 'failure') {
       const refusal = explained(reply, command, flags);
       this.#refusal = asNotApplied(refusal);
       this.#refused(call, refusal);

@@ -2,6 +2,7 @@
 const { Call, CANCELLED } = require('./calls.js');
 const { badArgument, errorOf, failure } = require('./errors.js');
 const { Lane } = require('./lane.js');
+const { Members } = require('./members.js');
 const {
   checkAddresses,
   checkDatabase,
@@ -21,19 +22,19 @@ const CLOSED = failure('CLOSED', 'the client is closed');
 
 class Pool {
   #lanes;
-  #addresses;
+  #members;
   #options;
   /** @type {Promise<void> | null} */
   #closed = null;
 
   /** @param {unknown} addresses @param {Api.ClientOptions | undefined} given */
   constructor(addresses, given) {
-    const targets = checkAddresses(addresses);
+    const members = new Members(checkAddresses(addresses));
     const options = checkOptions(given);
     const emit = given?.onEvent === undefined ? null : guarded(given.onEvent);
-    this.#addresses = targets;
+    this.#members = members;
     this.#options = options;
-    this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(targets, options, emit));
+    this.#lanes = Array.from({ length: options.poolSize }, () => new Lane(members, options, emit));
   }
 
   /** @param {Api.CallOptions | undefined} options */
@@ -76,7 +77,7 @@ class Pool {
   subscribe(topics, options) {
     if (this.#closed !== null) throw errorOf(CLOSED);
     if (options !== undefined) checkCall(bare(COMMAND.PING), options);
-    return Subscription.open(this.#addresses, this.#options, topics, options);
+    return Subscription.open(this.#members, this.#options, topics, options);
   }
 
   close() {

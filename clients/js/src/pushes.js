@@ -76,4 +76,13 @@ function read(bytes) {
   return value;
 }
 
-module.exports = { PushParser, encodeCommand, refusalOf };
+/** The leaves of one whole value; none if it is not RESP. @param {Buffer} bytes */
+function leavesOf(bytes) {
+  try {
+    return read(bytes).strings;
+  } catch {
+    return [];
+  }
+}
+
+module.exports = { PushParser, encodeCommand, leavesOf, refusalOf };

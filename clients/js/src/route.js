@@ -1,5 +1,6 @@
 /** Decides where a lane connects, how long it pauses, and whether it asks for redirects. */
 
+/** @import { Members } from './members.js' */
 /** @import { Options } from './options.js' */
 
 const REDIRECTS_MAX = 3;
@@ -7,10 +8,11 @@ const FORWARD_MS_MIN = 1000;
 const FORWARD_MS_MAX = 600_000;
 
 class Route {
-  #addresses;
+  #members;
   #options;
-  /** The position in `#addresses` that was last taken. */
+  /** The position in the round that was last taken. The one after the main addresses is a spare's. */
   #position = 0;
+  #sparesTaken = 0;
   #isRedirected = false;
   /** Failures and redirects since a node last ended a call. */
   #streak = 0;
@@ -18,12 +20,12 @@ class Route {
   #forwardUntil = 0;
   #forwardMs = FORWARD_MS_MIN;
 
-  /** @param {readonly string[]} addresses @param {Options} options */
-  constructor(addresses, options) {
-    this.#addresses = addresses;
+  /** @param {Members} members @param {Options} options */
+  constructor(members, options) {
+    this.#members = members;
     this.#options = options;
     /** The address to dial. */
-    this.target = /** @type {string} */ (addresses[0]);
+    this.target = /** @type {string} */ (members.main[0]);
   }
 
   get asksForRedirects() {
@@ -35,6 +37,7 @@ class Route {
   served(isLeader) {
     this.#streak = 0;
     this.#redirects = 0;
+    this.#sparesTaken = 0;
     if (isLeader) this.#forwardMs = FORWARD_MS_MIN;
   }
 
@@ -53,12 +56,15 @@ class Route {
     // Only a redirect's address that never answered is still marked.
     if (this.#isRedirected) this.#forward();
     this.#isRedirected = false;
-    const { length } = this.#addresses;
-    this.#position = (this.#position + 1) % length;
-    if (this.#addresses[this.#position] === this.target) {
-      this.#position = (this.#position + 1) % length;
-    }
-    this.target = /** @type {string} */ (this.#addresses[this.#position]);
+    const next = this.#take();
+    this.target = next === this.target ? this.#take() : next;
+  }
+
+  #take() {
+    const { main, spares } = this.#members;
+    this.#position = (this.#position + 1) % (main.length + Math.min(1, spares.length));
+    const address = main[this.#position] ?? spares[this.#sparesTaken++ % spares.length];
+    return /** @type {string} */ (address);
   }
 
   /** Counts one more failure or redirect, and returns the pause after it. */

@@ -1,6 +1,7 @@
 /** One connection of a subscription. It logs in, subscribes and notices silence. It never reopens. */
 const { failureOf, silenceOf } = require('./dialer.js');
 const { failure } = require('./errors.js');
+const { ASK_EVERY_MS, MEMBER_LIST } = require('./members.js');
 const { DURATION_MS_MAX, LOGIN_STALLS, parseAddress } = require('./options.js');
 const { encodeCommand, PushParser, refusalOf } = require('./pushes.js');
 const { Queue } = require('./queue.js');
@@ -8,16 +9,18 @@ const { Queue } = require('./queue.js');
 /** @import { Bytes, Message } from '../apex_kv.js' */
 /** @import { Dialer } from './dialer.js' */
 /** @import { Failure } from './errors.js' */
+/** @import { Members } from './members.js' */
 /** @import { Address, Options } from './options.js' */
 /** @import { Value } from './pushes.js' */
 /** @typedef {{ channels: readonly Bytes[], patterns: readonly Bytes[] }} Topics */
 
 const PING = encodeCommand(['PING']);
+const ASK = encodeCommand(MEMBER_LIST);
 
 class Subscriber {
   /**
    * The first PING finds a node that requires TLS, before it gets a password in plain text.
-   * @type {'ping' | 'hello' | 'subscribe' | 'live'}
+   * @type {'ping' | 'hello' | 'members' | 'subscribe' | 'live'}
    */
   #phase = 'ping';
   /** Why the connection ended. @type {Failure | null} */
@@ -33,10 +36,17 @@ class Subscriber {
   #unconfirmed;
   #heardAt = performance.now();
   #isPinged = false;
+  #members;
+  /** When to ask for the members again. Never, until the node has listed them. */
+  #askAt = Number.POSITIVE_INFINITY;
   #wake = () => {};
 
-  /** @param {string} address @param {Options} options @param {Dialer} dialer @param {Topics} topics */
-  constructor(address, options, dialer, topics) {
+  /**
+   * @param {string} address @param {Options} options
+   * @param {{ dialer: Dialer, members: Members }} shared @param {Topics} topics
+   */
+  constructor(address, options, { dialer, members }, topics) {
+    this.#members = members;
     this.address = address;
     this.#options = options;
     this.#topics = topics;
@@ -104,13 +114,20 @@ class Subscriber {
     } catch (error) {
       this.close(/** @type {Error} */ (error).message);
     }
+    if (this.isLive && this.loss === null && this.#heardAt >= this.#askAt) {
+      this.#askAt = Number.POSITIVE_INFINITY;
+      this.#socket.write(ASK);
+    }
     if (this.messages.length > 0) this.#socket.pause();
     this.#wake();
   }
 
   /** @param {Value} value */
   #handle({ type, strings }) {
-    if (type === '-') {
+    if (type === '*' && this.#options.redirects) {
+      this.#members.learn(this.address, strings);
+      this.#askAt = this.#heardAt + ASK_EVERY_MS;
+    } else if (type === '-' && this.#phase !== 'members') {
       const refusal = refusalOf(this.address, String(strings[0]));
       // A user who may not PING still gets an answer.
       const isAnswer = this.isLive
@@ -121,7 +138,10 @@ class Subscriber {
     if (this.#phase === 'ping') {
       this.#socket.write(encodeCommand(this.#hello.splice(0)));
       this.#phase = 'hello';
-    } else if (this.#phase === 'hello') {
+    } else if (this.#phase === 'hello' && this.#options.redirects) {
+      this.#socket.write(ASK);
+      this.#phase = 'members';
+    } else if (this.#phase === 'hello' || this.#phase === 'members') {
       const { channels, patterns } = this.#topics;
       if (channels.length > 0) this.#socket.write(encodeCommand(['SUBSCRIBE', ...channels]));
       if (patterns.length > 0) this.#socket.write(encodeCommand(['PSUBSCRIBE', ...patterns]));

@@ -13,6 +13,7 @@ const { Route } = require('./route.js');
 const { Subscriber } = require('./subscriber.js');
 
 /** @import * as Api from '../apex_kv.js' */
+/** @import { Members } from './members.js' */
 /** @import { Options } from './options.js' */
 /** @import { Topics } from './subscriber.js' */
 
@@ -20,6 +21,7 @@ const { Subscriber } = require('./subscriber.js');
 class Subscription {
   #options;
   #topics;
+  #members;
   #route;
   #rejections;
   #dialer = new Dialer();
@@ -31,20 +33,21 @@ class Subscription {
   /** Calls of `next` take turns. @type {Promise<unknown>} */
   #turn = Promise.resolve();
 
-  /** @param {readonly string[]} addresses @param {Options} options @param {Topics} topics */
-  constructor(addresses, options, topics) {
+  /** @param {Members} members @param {Options} options @param {Topics} topics */
+  constructor(members, options, topics) {
+    this.#members = members;
     this.#options = options;
     this.#topics = topics;
-    this.#route = new Route(addresses, options);
-    this.#rejections = new Rejections(addresses);
+    this.#route = new Route(members, options);
+    this.#rejections = new Rejections(members.given);
   }
 
   /**
-   * @param {readonly string[]} addresses @param {Options} options @param {Api.Topics} topics
+   * @param {Members} members @param {Options} options @param {Api.Topics} topics
    * @param {Api.CallOptions} [call]
    */
-  static async open(addresses, options, topics, { timeoutMs = options.timeoutMs, signal } = {}) {
-    const subscription = new Subscription(addresses, options, checkTopics(topics));
+  static async open(members, options, topics, { timeoutMs = options.timeoutMs, signal } = {}) {
+    const subscription = new Subscription(members, options, checkTopics(topics));
     const close = () => subscription.close();
     signal?.addEventListener('abort', close);
     try {
@@ -112,7 +115,8 @@ class Subscription {
     const reasons = new Map();
     while (!signal.aborted && leftMs() > 0) {
       const address = this.#route.target;
-      const subscriber = new Subscriber(address, this.#options, this.#dialer, this.#topics);
+      const shared = { dialer: this.#dialer, members: this.#members };
+      const subscriber = new Subscriber(address, this.#options, shared, this.#topics);
       this.#subscriber = subscriber;
       while (!subscriber.isLive && subscriber.loss === null && leftMs() > 0) {
         await subscriber.poll(leftMs());

@@ -15,6 +15,7 @@ from ._asyncio_subscription import AsyncSubscription
 from ._call import Call, by_lane, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError, NotAppliedError
+from ._members import Members
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
@@ -41,9 +42,9 @@ class AsyncApexClient:
 
         The first call connects.
         """
-        self._addresses = parse_addresses(addresses, port)
+        self._members = Members(parse_addresses(addresses, port))
         self._options = with_environment(options)
-        self._pool = AsyncPool(self._addresses, self._options, closed=False)
+        self._pool = AsyncPool(self._members, self._options, closed=False)
 
     async def __aenter__(self) -> AsyncApexClient:
         return self
@@ -206,7 +207,7 @@ class AsyncApexClient:
         """Opens a connection of its own. It gets every message that is published from now on."""
         if self._pool.closed:
             raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
-        subscriber = Subscriber(self._addresses, self._options, channels, patterns)
+        subscriber = Subscriber(self._members, self._options, channels, patterns)
         subscriber.deadline = asyncio.get_running_loop().time() + self._seconds(timeout)
         return await AsyncSubscription(subscriber, self._options.connect_timeout)._open()
 
@@ -321,5 +322,5 @@ class AsyncApexClient:
     def _own_pool(self) -> AsyncPool:
         """In its parent's session, a child's writes would count as retries and be skipped."""
         if self._pool.pid != os.getpid():
-            self._pool = AsyncPool(self._addresses, self._options, self._pool.closed)
+            self._pool = AsyncPool(self._members, self._options, self._pool.closed)
         return self._pool

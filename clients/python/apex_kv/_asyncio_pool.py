@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from ._asyncio_link import AsyncLink
 from ._lane import Lane
+from ._members import Members
 from ._options import Event, Options
 
 # Beyond this many, a loop that is neither running nor closed loses its connections.
@@ -16,10 +17,10 @@ _CLOSE_POLL_SECONDS = 0.01
 
 
 class AsyncPool:
-    def __init__(self, addresses: list[str], options: Options, closed: bool) -> None:
+    def __init__(self, members: Members, options: Options, closed: bool) -> None:
         self.pid = os.getpid()
         self.closed = closed
-        self._addresses = addresses
+        self._members = members
         self._options = options
         self._lock = threading.RLock()
         self._links: dict[asyncio.AbstractEventLoop, list[AsyncLink]] = {}
@@ -69,4 +70,4 @@ class AsyncPool:
                     return [link.detach() for link in links]
             elif len(self._links) >= _LOOPS_MAX and idle and not loop.is_running():
                 del self._links[loop]
-        return [Lane(self._addresses, self._options) for _ in range(self._options.pool_size)]
+        return [Lane(self._members, self._options) for _ in range(self._options.pool_size)]

@@ -15,6 +15,7 @@ from ._blocking_subscription import Subscription
 from ._call import Call, outcomes_of
 from ._commands import Command, Condition, Data, Result, to_text
 from ._errors import ApexError, NotAppliedError
+from ._members import Members
 from ._options import Options, check_seconds, parse_addresses
 from ._requests import Conditions, Entry, Request, T, TransactionResult
 from ._scripts import Evaluation, Script, lacks_script
@@ -41,9 +42,9 @@ class ApexClient:
 
         The first call connects.
         """
-        self._addresses = parse_addresses(addresses, port)
+        self._members = Members(parse_addresses(addresses, port))
         self._options = with_environment(options)
-        self._pool = BlockingPool(self._addresses, self._options, closed=False)
+        self._pool = BlockingPool(self._members, self._options, closed=False)
         _clients.add(self)
 
     def __enter__(self) -> ApexClient:
@@ -197,7 +198,7 @@ class ApexClient:
         """Opens a connection of its own. It gets every message that is published from now on."""
         if self._pool.closed:
             raise NotAppliedError("CLOSED", "The client is closed. Create a new one.")
-        subscriber = Subscriber(self._addresses, self._options, channels, patterns)
+        subscriber = Subscriber(self._members, self._options, channels, patterns)
         subscriber.deadline = time.monotonic() + self._seconds(timeout)
         return Subscription(subscriber, self._options.connect_timeout)
 
@@ -288,7 +289,7 @@ class ApexClient:
 
     def _restart(self) -> None:
         """In its parent's session, a child's writes would count as retries and be skipped."""
-        self._pool = BlockingPool(self._addresses, self._options, self._pool.closed)
+        self._pool = BlockingPool(self._members, self._options, self._pool.closed)
 
 
 _clients: weakref.WeakSet[ApexClient] = weakref.WeakSet()

@@ -7,21 +7,22 @@ from dataclasses import replace
 from ._blocking_link import BlockingLink
 from ._call import Call, by_lane
 from ._lane import Lane
+from ._members import Members
 from ._options import Options
 
 
 class BlockingPool:
-    def __init__(self, addresses: list[str], options: Options, closed: bool) -> None:
+    def __init__(self, members: Members, options: Options, closed: bool) -> None:
         self.pid = os.getpid()
         self.closed = closed
-        self._addresses = addresses
+        self._members = members
         self._options = options
         self._inside: set[int] = set()
         """Threads in a call. A signal handler, a finalizer or the hook may call again in one."""
         self._must_close: set[int] = set()
         """Those of them in which that call was `close`."""
         lock = threading.Lock()
-        lanes = [Lane(addresses, options) for _ in range(options.pool_size)]
+        lanes = [Lane(members, options) for _ in range(options.pool_size)]
         self._links = [BlockingLink(lane, lock, options.connect_timeout) for lane in lanes]
         for lane in lanes if closed else ():
             lane.close()
@@ -71,7 +72,7 @@ class BlockingPool:
     def _run_apart(self, calls: list[Call], deadline: float) -> None:
         """The suspended call may hold the lock or the socket, and may be inside the hook."""
         options = replace(self._options, pool_size=1, on_event=None)
-        pool = BlockingPool(self._addresses, options, self.closed)
+        pool = BlockingPool(self._members, options, self.closed)
         try:
             pool.run(calls, deadline)
         finally:

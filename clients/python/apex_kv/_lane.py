@@ -17,10 +17,11 @@ from collections import deque
 from copy import copy
 from dataclasses import dataclass, field
 
-from . import _wire
+from . import _wire, _words
 from ._call import Call
 from ._channel import LOGIN_STALLS, Channel
 from ._errors import ApexError, NotAppliedError, UnknownOutcomeError, uncertain
+from ._members import ASK_EVERY_SECONDS, MEMBER_LIST, Members
 from ._options import Event, Options, is_address
 from ._rejections import Rejections
 from ._route import Route
@@ -31,6 +32,7 @@ _FLIGHT_BYTES_MAX = 16 << 20
 # A session may be refused once it holds a window of results that are larger than this.
 _SMALL_RESULT_BYTES_MAX = 1024
 _DROP_RETRIES_MAX = 2
+_ASK = _words.call(MEMBER_LIST, 0, stale=True, as_text=False).payload
 # A CALL has its database in the payload.
 _WITHOUT_DATABASE = {_wire.PING, _wire.METRICS, _wire.CALL, _wire.READ_CALL}
 _MOVE_ON = {
@@ -70,6 +72,8 @@ class Connection(Channel):
         self.flights: deque[_Flight] = deque()
         self.flight_bytes = 0
         self.seq = 0
+        self.ask_at = now
+        """When to ask for the members."""
         self.welcomed = False
         """WELCOME has arrived, and the login has succeeded."""
         self.proven = False
@@ -114,10 +118,10 @@ def _explained(flight: _Flight, it: Failure) -> Failure:
 
 
 class Lane:
-    def __init__(self, addresses: list[str], options: Options) -> None:
+    def __init__(self, members: Members, options: Options) -> None:
         self._options = options
-        self._route = Route(addresses, options)
-        self._rejections = Rejections(addresses)
+        self._route = Route(members, options)
+        self._rejections = Rejections(members.given)
         self._waiting: deque[Call] = deque()
         self._sequenced: deque[Call] = deque()
         self._calls: dict[Call, None] = {}
@@ -271,6 +275,10 @@ class Lane:
         if flights and connection.defers_acknowledgement:
             return
         connection.defers_acknowledgement = False
+        is_due = now >= connection.ask_at and self._options.redirects
+        if is_due and waiting and (connection.proven or not flights):
+            connection.ask_at = now + ASK_EVERY_SECONDS
+            self._send(connection, _Flight(0, _wire.READ_CALL, 0, 0, None), _ASK, now)
         database = self._options.db << _wire.DATABASE_SHIFT
         redirect = _wire.FLAG_REDIRECT if self._route.wants_redirect(now) else 0
         while sequenced and sequenced[0].outcome is not None:
@@ -355,6 +363,8 @@ class Lane:
         connection.flight_bytes -= flight.size
         if self._leaving:
             self._disconnect("the client was closed")
+        elif flight.call is None and flight.command == _wire.READ_CALL:
+            self._on_members(connection, reply)
         elif isinstance(reply, Answer):
             self._on_answer(connection, flight, reply, now)
         elif isinstance(reply, Redirect):
@@ -367,6 +377,13 @@ class Lane:
             self._on_failure(connection, flight.call, _explained(flight, reply), now)
         if not flights:
             self._recover(now)
+
+    def _on_members(self, connection: Connection, reply: Reply) -> None:
+        """A refusal steers nothing: the call behind it gets its own."""
+        if isinstance(reply, Answer):
+            self._route.members.learn(connection.address, _words.leaves_of(reply.value))
+        elif isinstance(reply, Failure) and reply.error.code == "UNKNOWN_COMMAND":
+            connection.ask_at = math.inf
 
     def _on_answer(self, connection: Connection, flight: _Flight, it: Answer, now: float) -> None:
         call, drain = flight.call, self._drain

@@ -68,7 +68,7 @@ class Options:
     sessions: bool = True
     """Writes carry a session, so a retry is applied exactly once."""
     redirects: bool = True
-    """Connect to the leader. False: let the node forward."""
+    """Connect to the leader, and learn new members. False: keep to the given addresses."""
     ordered: bool = False
     """Fail a call instead of retrying it behind a later write."""
     pool_size: int = 1

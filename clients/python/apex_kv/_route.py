@@ -2,30 +2,33 @@
 
 import random
 
+from ._members import Members
 from ._options import Options
 
 _FORWARD_SECONDS_MIN, _FORWARD_SECONDS_MAX = 1.0, 600.0
 
 
 class Route:
-    def __init__(self, addresses: list[str], options: Options) -> None:
-        self._addresses = addresses
+    def __init__(self, members: Members, options: Options) -> None:
+        self.members = members
         self._options = options
         self._index = 0
+        """In the round. The one after the main addresses is a spare's."""
+        self._spares_taken = 0
         self._streak = 0
         self._redirects = 0
         self._redirected = False
         self._forward_until = 0.0
         self._forward_seconds = _FORWARD_SECONDS_MIN
         self._connect_failures: dict[str, str] = {}
-        self.target = addresses[0]
+        self.target = members.addresses[0][0]
 
     def wants_redirect(self, now: float) -> bool:
         return self._options.redirects and now >= self._forward_until
 
     def served(self) -> None:
         """A node ended a call."""
-        self._streak = self._redirects = 0
+        self._streak = self._redirects = self._spares_taken = 0
         self._connect_failures.clear()
 
     def reached_leader(self) -> None:
@@ -51,11 +54,17 @@ class Route:
             self._forward(now)
 
     def move_on(self) -> None:
-        for _ in self._addresses:
-            self._index = (self._index + 1) % len(self._addresses)
-            if self._addresses[self._index] != self.target:
+        main, spares = self.members.addresses
+        length, failed = len(main) + bool(spares), self.target
+        for _ in range(length):
+            self._index = (self._index + 1) % length
+            if self._index < len(main):
+                self.target = main[self._index]
+            else:
+                self.target = spares[self._spares_taken % len(spares)]
+                self._spares_taken += 1
+            if self.target != failed:
                 break
-        self.target = self._addresses[self._index]
         self._redirected = False
 
     def pause(self) -> float:

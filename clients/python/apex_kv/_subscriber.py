@@ -4,6 +4,7 @@ clients/conformance/README.md specifies the behaviour. The owner drives it as it
 only while the program waits and `items` is empty.
 """
 
+import math
 import re
 from collections import deque
 from collections.abc import Iterable, Sequence
@@ -13,6 +14,7 @@ from dataclasses import dataclass
 from ._channel import LOGIN_STALLS, Channel
 from ._commands import Data, to_key
 from ._errors import ApexError, NotAppliedError, bad_argument
+from ._members import ASK_EVERY_SECONDS, MEMBER_LIST, Members
 from ._options import Options
 from ._rejections import Rejections
 from ._route import Route
@@ -48,7 +50,7 @@ class Gap:
 class Subscriber:
     def __init__(
         self,
-        addresses: list[str],
+        members: Members,
         options: Options,
         channels: Iterable[Data],
         patterns: Iterable[Data],
@@ -61,8 +63,10 @@ class Subscriber:
             raise bad_argument("Give at least one channel or pattern.")
         self._request = b"".join(_command([name, *its]) for name, its in names.items() if its)
         self._options = options
-        self._route = Route(addresses, options)
-        self._rejections = Rejections(addresses)
+        self._route = Route(members, options)
+        self._rejections = Rejections(members.given)
+        self._ask_at = math.inf
+        """When to ask for the members again. Never, until the node has listed them."""
         self._input = bytearray()
         self._phase = "ping"
         self._unconfirmed = 0
@@ -119,6 +123,10 @@ class Subscriber:
             self._input += channel.unseal(data)
             while self.channel is channel and (value := _take_value(self._input)):
                 self._handle(channel, *value, now)
+            if self.live and now >= self._ask_at:
+                channel.plain += _command(MEMBER_LIST)
+                self._ask_at = math.inf
+                channel.seal()  # No step follows while messages wait.
         except ApexError as error:
             self._end(error, now)
         except ValueError:
@@ -134,7 +142,7 @@ class Subscriber:
 
     def _dial(self, now: float) -> None:
         self._input.clear()
-        self._phase, self._unconfirmed = "ping", self._topics
+        self._phase, self._unconfirmed, self._ask_at = "ping", self._topics, math.inf
         self.channel = Channel(self._route.target, now)
         self.channel.read_files(self._options)
         # This finds a node that requires TLS, before it gets a password in plain text.
@@ -156,7 +164,10 @@ class Subscriber:
         self._pause_until = now + self._route.pause()
 
     def _handle(self, channel: Channel, kind: bytes, strings: list[bytes], now: float) -> None:
-        if kind == b"-":
+        if kind == b"*" and self._options.redirects:
+            self._route.members.learn(channel.address, strings)
+            self._ask_at = now + ASK_EVERY_SECONDS
+        elif kind == b"-" and self._phase != "members":
             text = _text(strings[0])
             code = next((it for key, it in _CODES.items() if re.search(key, text)), "UNAVAILABLE")
             # A user who may not PING still gets an answer.
@@ -167,7 +178,10 @@ class Subscriber:
             login, channel.login = channel.login, None
             channel.plain += _command([b"HELLO", b"3", *((b"AUTH", *login) if login else ())])
             self._phase, channel.heard_at = "hello", now
-        elif self._phase == "hello":
+        elif self._phase == "hello" and self._options.redirects:
+            channel.plain += _command(MEMBER_LIST)
+            self._phase = "members"
+        elif self._phase in ("hello", "members"):
             channel.plain += self._request
             self._phase = "subscribe"
         elif kind == b">":

@@ -44,6 +44,15 @@ def publish(channel: Data, message: Data) -> Request[int]:
     return replace(call(["PUBLISH", channel, message], 0, False, True), operation="publish")
 
 
+def leaves_of(value: bytes) -> list[bytes]:
+    """The strings of a reply that is a list of lists. Any other reply has none."""
+    try:
+        rows = _RespReader(value, as_text=False).reply()
+        return [cell for row in rows for cell in row if isinstance(cell, bytes)]
+    except (WireError, ValueError, TypeError):
+        return []
+
+
 def _bytes_of(word: Word) -> bytes:
     if isinstance(word, bool):
         raise bad_argument("A word is text, bytes or a number, not a bool.")

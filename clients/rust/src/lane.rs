@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
 use crate::channel::{Channel, LOGIN_STALLS};
+use crate::members::{ASK_EVERY, MEMBER_LIST, Members};
 use crate::pool::Slot;
 use crate::rejections::Rejections;
 use crate::request::Request;
@@ -68,6 +69,8 @@ pub struct Connection {
     seq: u32,
     /// The latest sign of life. Until WELCOME, the time of the dial.
     heard_at: Instant,
+    /// When to ask for the members. `None`: the node does not list them.
+    ask_at: Option<Instant>,
     /// WELCOME has arrived, and the login has succeeded.
     welcomed: bool,
     /// It has ended a call.
@@ -88,6 +91,7 @@ impl Connection {
             decoder: Decoder::default(),
             seq: 0,
             heard_at: now,
+            ask_at: Some(now),
             welcomed: false,
             proven: false,
             defers_acknowledgement: false,
@@ -99,6 +103,17 @@ impl Connection {
         let hello = Header { command: wire::HELLO, ..Header::default() };
         self.send(hello, &wire::hello(wire::FEATURE_TYPED, "apex-kv-rust"), None, now);
         Ok(())
+    }
+
+    fn ask_if_due(&mut self, now: Instant) {
+        if self.ask_at.is_some_and(|at| now >= at)
+            && self.has_room(0)
+            && let Ok(request) = Request::words(0, &MEMBER_LIST)
+        {
+            self.ask_at = Some(now + ASK_EVERY);
+            let header = Header { command: wire::READ_CALL, ..Header::default() };
+            self.send(header, &request.payload, None, now);
+        }
     }
 
     fn is_logging_in(&self) -> bool {
@@ -137,7 +152,6 @@ impl Connection {
 pub struct Lane {
     pub options: Options,
     pub connection: Option<Connection>,
-    addresses: Vec<String>,
     access: Access,
     route: Route,
     rejections: Rejections,
@@ -159,16 +173,16 @@ pub struct Lane {
 }
 
 impl Lane {
-    pub fn new(addresses: Vec<String>, options: Options, access: Access) -> Self {
+    pub fn new(members: Members, options: Options, access: Access) -> Self {
         let (route, rejections) =
-            (Route::new(addresses.clone()), Rejections::new(addresses.clone()));
-        Self { options, addresses, access, route, rejections, ..Self::default() }
+            (Route::new(members.clone()), Rejections::new(members.addresses().given));
+        Self { options, access, route, rejections, ..Self::default() }
     }
 
-    pub fn settings(&self) -> Result<(Vec<String>, Options, Access)> {
+    pub fn settings(&self) -> Result<(Members, Options, Access)> {
         match self.closing {
             true => Err(Error::not_applied(CLOSED.0, CLOSED.1)),
-            false => Ok((self.addresses.clone(), self.options.clone(), self.access.clone())),
+            false => Ok((self.route.members.clone(), self.options.clone(), self.access.clone())),
         }
     }
 
@@ -252,6 +266,12 @@ impl Lane {
                 if let Err(error) = self.connection.insert(connection).greet(&self.access, now) {
                     return self.refused(error, now);
                 }
+            }
+            if let Some(connection) = &mut self.connection
+                && self.options.redirects
+                && !self.waiting.is_empty()
+            {
+                connection.ask_if_due(now);
             }
             while self.send_head(now).is_some() {
                 self.waiting.pop_front();

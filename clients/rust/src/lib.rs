@@ -16,6 +16,7 @@ mod command;
 mod dial;
 mod error;
 mod lane;
+mod members;
 mod options;
 mod pool;
 mod rejections;

@@ -26,7 +26,8 @@ pub struct Options {
     pub backoff_max: Duration,
     /// Writes carry a session, so a retry is applied exactly once. Default: true.
     pub sessions: bool,
-    /// Connect to the leader, instead of letting a node forward. Default: true.
+    /// Connect to the leader, and learn new members. False keeps to the given addresses, and lets
+    /// the nodes forward. Default: true.
     pub redirects: bool,
     /// Fail a call instead of retrying it behind a later write. Default: false.
     pub ordered: bool,

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use std::{fmt, mem, process};
 
 use crate::lane::{Cause, Lane};
+use crate::members::Members;
 use crate::options::{DURATION_MAX, parse_addresses};
 use crate::request::Request;
 use crate::wire::{self, Answer};
@@ -45,9 +46,9 @@ impl<L: Link> Pool<L> {
         access: Access,
         start: impl Fn(Lane) -> Result<L>,
     ) -> Result<Self> {
-        let (addresses, options) = (parse_addresses(addresses)?, options.checked()?);
+        let (members, options) = (Members::new(parse_addresses(addresses)?), options.checked()?);
         let access = access.with_environment()?;
-        let lane = || Lane::new(addresses.clone(), options.clone(), access.clone());
+        let lane = || Lane::new(members.clone(), options.clone(), access.clone());
         let links = (0..options.pool_size).map(|_| start(lane()));
         let links = links.collect::<Result<_>>()?;
         Ok(Self { links, pid: process::id(), timeout: options.timeout, stale: false, database: 0 })
@@ -69,7 +70,7 @@ impl<L: Link> Pool<L> {
     }
 
     /// What a subscription takes over.
-    pub fn settings(&self) -> Result<(Vec<String>, Options, Access)> {
+    pub fn settings(&self) -> Result<(Members, Options, Access)> {
         let mut settings = Err(Error::bad_argument(INHERITED));
         if let Some(link) = self.links.first().filter(|_| !self.is_inherited()) {
             link.update(|lane, _| settings = lane.settings());

@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::time::{Duration, Instant};
 
 use crate::Options;
+use crate::members::{Addresses, Members};
 
 const FORWARD_MIN: Duration = Duration::from_secs(1);
 const FORWARD_MAX: Duration = Duration::from_secs(600);
@@ -12,8 +13,10 @@ const FORWARD_MAX: Duration = Duration::from_secs(600);
 #[derive(Default)]
 pub struct Route {
     pub target: String,
-    /// The list, rotated so that the address that was last taken from it is first.
-    addresses: Vec<String>,
+    pub members: Members,
+    /// In the round. The one after the main addresses is a spare's.
+    index: usize,
+    spares_taken: usize,
     /// The target comes from a redirect and has not answered yet.
     redirected: bool,
     /// Since a node last ended a call.
@@ -26,12 +29,9 @@ pub struct Route {
 }
 
 impl Route {
-    pub fn new(addresses: Vec<String>) -> Self {
-        Self {
-            target: addresses.first().cloned().unwrap_or_default(),
-            addresses,
-            ..Self::default()
-        }
+    pub fn new(members: Members) -> Self {
+        let target = members.addresses().main.first().cloned().unwrap_or_default();
+        Self { target, members, ..Self::default() }
     }
 
     pub fn is_forwarding(&self, now: Instant) -> bool {
@@ -40,7 +40,7 @@ impl Route {
 
     /// A node ended a call.
     pub fn served(&mut self) {
-        (self.backoff, self.redirects) = (Duration::ZERO, 0);
+        (self.backoff, self.redirects, self.spares_taken) = (Duration::ZERO, 0, 0);
         self.unreachable.clear();
     }
 
@@ -76,9 +76,19 @@ impl Route {
     }
 
     pub fn move_on(&mut self) {
-        let other = self.addresses.iter().skip(1).position(|address| *address != self.target);
-        self.addresses.rotate_left(other.map_or(0, |skipped| skipped + 1));
-        self.target = self.addresses.first().cloned().unwrap_or_default();
+        let Addresses { main, spares, .. } = self.members.addresses();
+        let round = main.len() + spares.len().min(1);
+        for _ in 0..round {
+            self.index = (self.index + 1) % round;
+            let next = main.get(self.index).or_else(|| {
+                self.spares_taken += 1;
+                spares.get((self.spares_taken - 1) % spares.len())
+            });
+            if let Some(next) = next.filter(|next| **next != self.target) {
+                self.target.clone_from(next);
+                break;
+            }
+        }
         self.redirected = false;
     }
 

@@ -6,13 +6,14 @@
 #[cfg(feature = "tokio")]
 pub mod asynchronous;
 pub mod blocking;
-mod resp;
+pub mod resp;
 
 use std::collections::VecDeque;
 use std::process;
 use std::time::{Duration, Instant};
 
 use crate::channel::{Channel, LOGIN_STALLS};
+use crate::members::{ASK_EVERY, MEMBER_LIST, Members};
 use crate::rejections::Rejections;
 use crate::route::Route;
 use crate::{Access, Error, Options, Result};
@@ -45,6 +46,7 @@ enum Phase {
     /// This finds a node that requires TLS, before it gets a password in plain text.
     Ping,
     Hello,
+    Members,
     /// With the number of confirmations to come.
     Subscribe(usize),
     Live,
@@ -56,6 +58,8 @@ struct Connection {
     input: Vec<u8>,
     heard_at: Instant,
     is_pinged: bool,
+    /// When to ask for the members again. `None` until the node has listed them.
+    ask_at: Option<Instant>,
 }
 
 pub struct Subscriber {
@@ -79,7 +83,7 @@ pub struct Subscriber {
 
 impl Subscriber {
     pub fn new<T: AsRef<[u8]>>(
-        (addresses, options, access): (Vec<String>, Options, Access),
+        (members, options, access): (Members, Options, Access),
         timeout: Duration,
         channels: &[T],
         patterns: &[T],
@@ -97,8 +101,8 @@ impl Subscriber {
         Ok(Self {
             options,
             access,
-            route: Route::new(addresses.clone()),
-            rejections: Rejections::new(addresses),
+            route: Route::new(members.clone()),
+            rejections: Rejections::new(members.addresses().given),
             request,
             topics: channels.len() + patterns.len(),
             connection: None,
@@ -183,6 +187,7 @@ impl Subscriber {
                 input: Vec::new(),
                 heard_at: now,
                 is_pinged: false,
+                ask_at: None,
             });
             it.channel.read_files(&self.access, &self.route.target)?;
             resp::write(it.channel.plain(), &[b"PING"]);
@@ -207,10 +212,14 @@ impl Subscriber {
         it.input.extend_from_slice(&it.channel.unseal(bytes)?);
         let mut rest = it.input.as_slice();
         while let Some((kind, leaves)) = resp::read(&mut rest)? {
-            if let (b'-', [text]) = (kind, leaves.as_slice()) {
+            if kind == b'*' && self.options.redirects {
+                self.route.members.learn(&self.route.target, &leaves);
+                it.ask_at = Some(now + ASK_EVERY);
+            } else if let (b'-', [text]) = (kind, leaves.as_slice()) {
                 let refusal = resp::refusal(text);
                 match it.phase {
                     Phase::Ping if !refusal.code().starts_with("TLS_") => {}
+                    Phase::Members => {}
                     // A user who may not PING still gets an answer.
                     Phase::Live if refusal.code() == "FORBIDDEN" => {}
                     _ => return Err(refusal),
@@ -226,7 +235,11 @@ impl Subscriber {
                     resp::write(it.channel.plain(), &words);
                     (it.phase, it.heard_at) = (Phase::Hello, now);
                 }
-                (Phase::Hello, ..) => {
+                (Phase::Hello, ..) if self.options.redirects => {
+                    resp::write(it.channel.plain(), &MEMBER_LIST);
+                    it.phase = Phase::Members;
+                }
+                (Phase::Hello | Phase::Members, ..) => {
                     it.channel.plain().extend_from_slice(&self.request);
                     it.phase = Phase::Subscribe(self.topics);
                 }
@@ -257,6 +270,10 @@ impl Subscriber {
         }
         let used = it.input.len() - rest.len();
         it.input.drain(..used);
+        if it.phase == Phase::Live && it.ask_at.take_if(|at| now >= *at).is_some() {
+            resp::write(it.channel.plain(), &MEMBER_LIST);
+            it.channel.seal()?; // No step follows while messages wait.
+        }
         Ok(())
     }
 

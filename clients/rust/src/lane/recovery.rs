@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::{Cause, Flight, Lane};
 use crate::options::is_address;
+use crate::subscription::resp;
 use crate::wire::{self, Answer, Header, Reply};
 use crate::{Error, Event, Failure, Result};
 
@@ -190,6 +191,9 @@ impl Lane {
                 return self.on_greeting(flight.header, reply, now);
             }
             _ if self.leaving => drop(self.disconnect("the client was closed")),
+            _ if flight.call.is_none() && flight.header.command == wire::READ_CALL => {
+                self.on_members(reply);
+            }
             Reply::Answer(answer) => self.on_answer(flight, answer, now),
             Reply::Redirect(leader) => {
                 let message = format!("{} names {leader}", self.route.target);
@@ -208,6 +212,21 @@ impl Lane {
         }
         if self.connection.as_ref().is_some_and(|connection| connection.flights.is_empty()) {
             self.recover(now);
+        }
+    }
+
+    /// A refusal steers nothing: the call behind it gets its own.
+    fn on_members(&mut self, reply: Reply) {
+        match (reply, &mut self.connection) {
+            (Reply::Answer(answer), _) => {
+                if let Ok(Some((_, leaves))) = resp::read(&mut answer.value.as_slice()) {
+                    self.route.members.learn(&self.route.target, &leaves);
+                }
+            }
+            (Reply::Failure { error, .. }, Some(it)) if error.code() == "UNKNOWN_COMMAND" => {
+                it.ask_at = None;
+            }
+            _ => {}
         }
     }
 

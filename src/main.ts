@@ -21,6 +21,7 @@ const COMMANDS: ReadonlyMap<string, () => Promise<CommandFile>> = new Map([
   ['user', () => import('./cli/user.ts')],
   ['member', () => import('./cli/member.ts')],
   ['status', () => import('./cli/status.ts')],
+  ['doctor', () => import('./cli/doctor.ts')],
   ['healthcheck', () => import('./cli/healthcheck.ts')],
   ['sim', () => import('./cli/sim.ts')],
   ['test', () => import('./cli/test.ts')],

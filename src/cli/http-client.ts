@@ -74,7 +74,7 @@ export function httpAsk(
   });
 }
 
-async function readWhole(response: http.IncomingMessage): Promise<HttpResponse> {
+export async function readWhole(response: http.IncomingMessage): Promise<HttpResponse> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of response as AsyncIterable<Buffer>) {

@@ -35,6 +35,7 @@ import type { DaemonDisk } from './disk/contract.ts';
 import { disableCopyOnWrite } from './disk/copy-on-write.ts';
 import { DiskErrors } from './disk/errors.ts';
 import { openDisk } from './disk/open.ts';
+import { RecentSyncs } from './doctor/machine.ts';
 import { SystemEntropy } from './entropy.ts';
 import { type Surroundings, shortageWarnings } from './health/health.ts';
 import { serveHttp } from './http/server.ts';
@@ -285,7 +286,11 @@ export class Daemon {
         net: this.net.implementation,
       },
     });
-    this.#disk.onSynced = (seconds) => metrics.synced(seconds);
+    const syncs = new RecentSyncs();
+    this.#disk.onSynced = (seconds) => {
+      metrics.synced(seconds);
+      syncs.note(seconds);
+    };
     this.#closeApi = serveHttp(listeners.http, {
       version,
       node,
@@ -295,6 +300,9 @@ export class Daemon {
       clock,
       grammar: this.#options.grammar,
       history: this.#history,
+      directory: this.#options.directory,
+      syncs,
+      links: () => this.net.links,
       browsers: this.#options.browsers,
       log,
       access: this.access,

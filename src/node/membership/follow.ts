@@ -39,7 +39,7 @@ export function adoptRecord(node: NodeState, revised: Revised): void {
   watch.nextTelling = node.now;
   node.nextMembershipUpdate = millis(0);
   const { roundTrips } = node.timings;
-  for (const map of [roundTrips, node.foreign]) {
+  for (const map of [roundTrips, node.timings.missedPings, node.foreign]) {
     for (const id of map.keys()) if (!roster.ids.includes(id)) map.delete(id);
   }
   const peers = gossipPeers(node);

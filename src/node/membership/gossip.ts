@@ -48,16 +48,21 @@ export function stepGossip(node: NodeState, event: SwimEvent): void {
   const out = newSwimOut();
   const { probe } = node.swim;
   swim.step(node.swim, event, node.now, out);
-  if (node.swim.probe === null) noteRoundTrip(node, probe, event);
-  else if (node.swim.probe !== probe) node.timings.pingedAt = node.connections.micros;
+  if (node.swim.probe !== probe) {
+    if (probe !== null) noteEnd(node, probe, event);
+    node.timings.pingedAt = node.connections.micros;
+  }
   for (const { target, bytes } of out.datagrams) node.ports.net.sendGossip(target, bytes);
 }
 
 /** Only the ack of a direct ping measures the round trip. An indirect probe does not. */
-function noteRoundTrip(node: NodeState, probe: Probe | null, event: SwimEvent): void {
-  if (probe === null || probe.helpersAtMs === null || event.kind !== 'datagram') return;
-  const { roundTrips, pingedAt } = node.timings;
-  roundTrips.get(probe.target)?.note(Math.max(0, node.connections.micros - pingedAt));
+function noteEnd(node: NodeState, { target, helpersAtMs }: Probe, event: SwimEvent): void {
+  const { roundTrips, missedPings, pingedAt } = node.timings;
+  if (helpersAtMs === null) missedPings.set(target, (missedPings.get(target) ?? 0) + 1);
+  else if (event.kind === 'datagram') {
+    missedPings.delete(target);
+    roundTrips.get(target)?.note(Math.max(0, node.connections.micros - pingedAt));
+  }
 }
 
 export function tickGossip(node: NodeState): void {

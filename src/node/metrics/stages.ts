@@ -28,6 +28,8 @@ export interface Timings {
   readonly stages: Readonly<Record<Stage, Distribution>>;
   /** Round trips of direct pings, by peer. */
   readonly roundTrips: Map<NodeId, Distribution>;
+  /** By peer: the direct pings in a row that it has not answered in time. */
+  readonly missedPings: Map<NodeId, number>;
   /** WAL appends that are not durable yet, oldest first. */
   readonly appends: { readonly ticket: Ticket; readonly since: number }[];
   /** When the current ping was sent. */
@@ -48,6 +50,7 @@ export function newTimings(peers: readonly NodeId[], stopwatch: (() => number) |
       reply: newDurations(),
     },
     roundTrips: new Map(peers.map((peer) => [peer, newDurations()])),
+    missedPings: new Map(),
     appends: [],
     pingedAt: 0,
     stopwatch,

@@ -1,6 +1,7 @@
 /** The routes of the dashboard and its API. docs/api.md describes them. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../clock.ts';
+import { DoctorRoutes, type DoctorSources } from '../doctor/routes.ts';
 import type { DaemonLog } from '../log/log.ts';
 import type { HttpListener } from '../net/listeners.ts';
 import { securityOf } from '../tls/http.ts';
@@ -38,7 +39,7 @@ export interface BrowserOptions {
   readonly anonymousFrom: AnonymousFrom;
 }
 
-export interface ApiSources extends StatusSources, UserSources, MemberSources {
+export interface ApiSources extends StatusSources, UserSources, MemberSources, DoctorSources {
   readonly clock: Clock;
   readonly history: History;
   readonly log: DaemonLog;
@@ -113,6 +114,7 @@ export class Api {
       ...this.#clusterRoutes(),
       ...loginRoutes({ log: sources.log, callers, logins, members }),
       ...new MemberRoutes(sources, members, this.#links).routes(),
+      ...new DoctorRoutes(sources, members).routes(),
       ...keyRoutes(new Keys(featureLevel), this.#links),
       consoleRoute(this.#consoles),
     ];

@@ -95,7 +95,7 @@ export class Members {
     if (peer === undefined) return false;
     const digest = digestOf(secret);
     if (this.#confirmed.get(peer.node) === digest) return true;
-    const answer = await this.#ask(peer, CHECK_PATH, { [CHECK_HEADER]: digest }, null);
+    const answer = await this.#ask(peer, CHECK_PATH, { [CHECK_HEADER]: digest }, {});
     if (answer === null || !('isMine' in answer) || answer.isMine !== true) return false;
     this.#confirmed.set(peer.node, digest);
     return true;
@@ -107,23 +107,23 @@ export class Members {
   }
 
   /** The JSON object that a node answers, whatever the status. Null: there was none in time. */
-  get(member: Member, path: string): Promise<object | null> {
-    return this.#ask(member, path, { [NODE_HEADER]: this.#secret }, null);
+  get(member: Member, path: string, withinMs = ANSWER_WITHIN_MS): Promise<object | null> {
+    return this.#ask(member, path, { [NODE_HEADER]: this.#secret }, { withinMs });
   }
 
   /** The same from each peer. With a body it is a PUT. */
   askPeers(path: string, body: object | null = null): Promise<(object | null)[]> {
     const headers = { [NODE_HEADER]: this.#secret };
-    return Promise.all(this.peers.map((peer) => this.#ask(peer, path, headers, body)));
+    return Promise.all(this.peers.map((peer) => this.#ask(peer, path, headers, { body })));
   }
 
   async #ask(
     { node, host, port }: Member,
     path: string,
     headers: http.OutgoingHttpHeaders,
-    body: object | null,
+    { body = null, withinMs = ANSWER_WITHIN_MS }: { body?: object | null; withinMs?: number },
   ): Promise<object | null> {
-    const signal = AbortSignal.timeout(ANSWER_WITHIN_MS);
+    const signal = AbortSignal.timeout(withinMs);
     const options = { method: body === null ? 'GET' : 'PUT', headers, signal };
     for (const agent of this.#agents.of(node)) {
       const url = `${agent instanceof https.Agent ? 'https' : 'http'}://${host}:${port}${path}`;

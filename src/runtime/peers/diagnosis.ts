@@ -127,5 +127,5 @@ function localProblem({ listening, listed, links }: PeerView): string | null {
   return isLoopback(listening.host) && links.some(isRemote) ? `${alone}; ${LISTEN_REMEDY}` : null;
 }
 
-const isLoopback = (host: string): boolean =>
+export const isLoopback = (host: string): boolean =>
   isIP(host) === 4 ? host.startsWith('127.') : host === '::1' || host === 'localhost';

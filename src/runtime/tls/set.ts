@@ -146,12 +146,16 @@ function unknownIssuer(node: Credential, ca: TlsFile | null): BadFile {
   return new BadFile(node, `${cause}. Add it there, or append the intermediate certificates here`);
 }
 
-/** Only a warning: a client may be told to expect another name. */
-function hostWarning({ chain, path }: Credential, host: string | null): string | null {
-  if (host === null) return null;
+export function isValidFor({ chain }: Credential, host: string): boolean {
   const leaf = chain[0]!;
   const match = isIP(host) > 0 ? leaf.checkIP(host) : leaf.checkHost(host, { subject: 'never' });
-  if (match !== undefined) return null;
-  const names = leaf.subjectAltName ?? 'no alternative names';
+  return match !== undefined;
+}
+
+/** Only a warning: a client may be told to expect another name. */
+function hostWarning(credential: Credential, host: string | null): string | null {
+  if (host === null || isValidFor(credential, host)) return null;
+  const { chain, path } = credential;
+  const names = chain[0]!.subjectAltName ?? 'no alternative names';
   return `${path} is not valid for ${host} (--advertise), so clients may refuse it; it has ${names}`;
 }

@@ -1,0 +1,78 @@
+/** `kv doctor`: checks a cluster that runs, or a machine before it joins. Errors exit with 9. */
+import { type Command, Option } from 'commander';
+import { EXIT } from '../base/errors.ts';
+import type { Address } from '../client/address.ts';
+import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
+import { addresses, timeoutOption } from './arguments.ts';
+import { examineCluster, judgeCluster } from './doctor/cluster.ts';
+import type { Diagnosis } from './doctor/findings.ts';
+import { judgeThisMachine } from './doctor/machine.ts';
+import { DOCTOR_FORMS, type DoctorForm, doctorText } from './doctor/text.ts';
+import { httpAddressOrExit, nodesOf, withNodes } from './http-nodes.ts';
+import { exitOnClosedStdout, printFailure } from './output.ts';
+import { addServeFlags, readServeFlags } from './serve-flags.ts';
+
+/** A node waits 8 s for its peers, and may first check a password. */
+const TIMEOUT_MS = 20_000;
+
+interface Flags extends AccessFlags {
+  readonly output: DoctorForm;
+  readonly strict?: true;
+  readonly timeout: number;
+  readonly nodes?: readonly Address[];
+}
+
+export function register(program: Command): void {
+  const doctor = program
+    .command('doctor')
+    .description('check a running cluster, or a machine before it joins');
+  withFlags(withNodes(doctor.command('cluster', { isDefault: true })))
+    .description('check every member, and the ports between them (the default)')
+    .action((_, flags: Flags, command: Command) => checkCluster(flags, command));
+  const machine = addServeFlags(doctor.command('machine'))
+    .description('check this machine; it takes the flags and variables of kv serve')
+    .option(
+      '--nodes <addresses>',
+      "members' client addresses (default: --join, --peers)",
+      addresses,
+    );
+  withFlags(withAccess(machine, ['tls', 'tlsCa', 'tlsCert', 'tlsKey', 'tlsServerName'])).action(
+    checkMachine,
+  );
+}
+
+const withFlags = (command: Command): Command =>
+  command
+    .option('--strict', 'exit with 9 for warnings too')
+    .addOption(timeoutOption(TIMEOUT_MS))
+    .addOption(
+      new Option('-o, --output <form>', 'output format').choices(DOCTOR_FORMS).default('text'),
+    );
+
+async function checkCluster(flags: Flags, command: Command): Promise<void> {
+  const found = await examineCluster(nodesOf(command), await accessOf(flags), flags.timeout);
+  if ('code' in found) process.exitCode = printFailure(found);
+  else report(judgeCluster(found), found.members, flags);
+}
+
+async function checkMachine(flags: Flags, command: Command): Promise<void> {
+  const serve = readServeFlags(command);
+  // The TLS variables are the node's own.
+  const { APEX_USER, APEX_PASSWORD, APEX_PASSWORD_FILE } = process.env;
+  const { login } = await accessOf(
+    { user: flags.user, passwordFile: flags.passwordFile },
+    { APEX_USER, APEX_PASSWORD, APEX_PASSWORD_FILE },
+  );
+  const named = (flags.nodes ?? serve.join).map((one) => ({ ...one, peerPort: one.port }));
+  const members = named.length > 0 ? named : serve.peers.filter(({ id }) => id !== serve.id);
+  for (const member of members) httpAddressOrExit(member, command);
+  const visit = { members, isJoining: serve.join.length > 0, login, timeoutMs: flags.timeout };
+  report(await judgeThisMachine(serve, visit), null, flags);
+}
+
+function report(diagnosis: Diagnosis, facts: object | null, { output, strict }: Flags): void {
+  const isBad = diagnosis.findings.some(({ severity }) => strict || severity === 'error');
+  process.exitCode = isBad ? EXIT.CLUSTER_UNHEALTHY : EXIT.OK;
+  exitOnClosedStdout(process.exitCode);
+  process.stdout.write(doctorText(diagnosis, facts, output));
+}

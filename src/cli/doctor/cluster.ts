@@ -1,0 +1,139 @@
+/** `kv doctor`: asks one node for the examinations of all members, and compares them. */
+import { type Failure, failure } from '../../base/errors.ts';
+import type { Access } from '../../client/access.ts';
+import { type Address, addressText } from '../../client/address.ts';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { DOCTOR_PATH } from '../../runtime/doctor/routes.ts';
+import type {
+  ClusterExamination,
+  Examination,
+  ExaminedMember,
+} from '../../runtime/doctor/types.ts';
+import { denialIn, httpGet } from '../http-client.ts';
+import { Diagnosis } from './findings.ts';
+import { judgeClock, judgeMachine, judgeTls } from './rules.ts';
+
+/** Prefers the answer of a member. A node that joins or was removed may not know all of them. */
+export async function examineCluster(
+  nodes: readonly Address[],
+  access: Access,
+  timeoutMs: number,
+): Promise<ClusterExamination | Failure> {
+  let outsider: ClusterExamination | null = null;
+  let refusal: Failure | null = null;
+  const reasons: string[] = [];
+  for (const node of nodes) {
+    const name = addressText(node);
+    const page = await httpGet(node, DOCTOR_PATH, timeoutMs, access);
+    const found = typeof page === 'string' ? null : examinationIn(page.body);
+    if (found?.isMember) return found;
+    outsider ??= found;
+    const denial = denialIn(page);
+    if (denial !== null) refusal ??= failure(denial.code, `${name}: ${denial.detail}`);
+    else if (typeof page === 'string') reasons.push(`${name}: ${page}`);
+    else if (page.status !== 404) reasons.push(`${name}: HTTP status ${page.status}`);
+    else reasons.push(`${name} runs a version without kv doctor; upgrade one node first`);
+  }
+  return outsider ?? refusal ?? failure('UNAVAILABLE', reasons.join('; '));
+}
+
+function examinationIn(body: string): ClusterExamination | null {
+  try {
+    const value = JSON.parse(body);
+    return Array.isArray(value.members) ? value : null;
+  } catch {
+    return null;
+  }
+}
+
+export function judgeCluster({ self, members }: ClusterExamination): Diagnosis {
+  const to = new Diagnosis();
+  const examined = members.flatMap(({ examination }) => examination ?? []);
+  const { quotaBytes } = examined.find(({ settings }) => settings)?.settings ?? DEFAULT_SETTINGS;
+  for (const one of examined) {
+    judgeMachine(to, { ...one, quotaBytes });
+    judgeTls(to, one.node, one.tls);
+    for (const { code, detail, remedy } of one.problems) {
+      to.find('NOT_READY', one.node, code === 'NOT_READY' ? detail : `${code}: ${detail}`, {
+        remedy,
+      });
+    }
+    if (one.problems.length === 0) to.note('health', one.node, 'ready');
+  }
+  const silent = members.filter((one) => one.examination === null && one.olderVersion === null);
+  for (const { node, address } of silent) {
+    to.find('NO_ANSWER', node, `node ${self} gets no report from it at ${address} + 2000`);
+  }
+  judgeClocks(to, members);
+  judgeReach(to, examined, silent);
+  judgeModes(to, examined);
+  judgeVersions(to, members, examined);
+  return to;
+}
+
+function judgeClocks(to: Diagnosis, members: readonly ExaminedMember[]): void {
+  const clocks = members.flatMap(({ node, clock }) => (clock === null ? [] : { node, ...clock }));
+  if (clocks.length < 2) return;
+  const median = clocks.toSorted((a, b) => a.aheadMs - b.aheadMs)[clocks.length >> 1]!;
+  for (const { node, aheadMs, errorMs } of clocks) {
+    const bothErrorsMs = node === median.node ? 0 : errorMs + median.errorMs;
+    const offset = { aheadMs: aheadMs - median.aheadMs, errorMs: bothErrorsMs };
+    judgeClock(to, node, offset, "the members' median");
+  }
+}
+
+function judgeReach(
+  to: Diagnosis,
+  examined: readonly Examination[],
+  silent: readonly ExaminedMember[],
+): void {
+  const all = examined.flatMap(({ node: from, reach }) => reach.map((one) => ({ from, ...one })));
+  // NO_ANSWER says it all about a node that nobody can connect to.
+  const isDown = (id: number): boolean =>
+    silent.some(({ node }) => node === id) &&
+    all.every(({ node, closed }) => node !== id || closed.length > 1);
+  let open = 0;
+  for (const { from, node, closed, refusal, silentGossip } of all) {
+    if (isDown(node)) continue;
+    if (closed.length > 0) {
+      const ports = closed.map(({ address, reason }) => `${address} (${reason})`).join(', ');
+      to.find('PORT_CLOSED', from, `it cannot connect to node ${node} at ${ports}`);
+    } else if (refusal !== null) {
+      to.find('TLS_REFUSED', from, `its link to node ${node} fails with ${refusal}`);
+    } else if (silentGossip !== null) {
+      to.find('GOSSIP_BLOCKED', from, `its pings to node ${node} at ${silentGossip} get no answer`);
+    } else open++;
+  }
+  if (open > 0) to.note('ports', null, `${open} of ${all.length} paths between members are open`);
+}
+
+const listed = (groups: Map<string, { node: number }[]>): string =>
+  [...groups]
+    .map(([what, all]) => `${what} on ${all.map(({ node }) => node).join(', ')}`)
+    .join('; ');
+
+function judgeModes(to: Diagnosis, examined: readonly Examination[]): void {
+  const modes = Map.groupBy(examined, ({ tls }): string => tls?.mode ?? 'off');
+  if (modes.size > 1) to.find('TLS_MODES_DIFFER', null, `--tls is ${listed(modes)}`);
+}
+
+function judgeVersions(
+  to: Diagnosis,
+  members: readonly ExaminedMember[],
+  examined: readonly Examination[],
+): void {
+  const answering = members.filter((one) => one.examination ?? one.olderVersion);
+  const versions = Map.groupBy(answering, ({ examination: it, olderVersion }) =>
+    it === null
+      ? `an older build of ${olderVersion}`
+      : `${it.version} (up to level ${it.levelMax})`,
+  );
+  if (versions.size > 1) to.find('VERSIONS_DIFFER', null, `the nodes run ${listed(versions)}`);
+  const level = Math.max(0, ...examined.map(({ settings }) => settings?.featureLevel ?? 0));
+  const known = Math.max(...examined.map(({ levelMax }) => levelMax));
+  if (level > 0 && level < known) {
+    to.find('LEVEL_LOW', null, `the feature level is ${level}, and could be ${known}`);
+  } else if (level > 0 && versions.size === 1) {
+    to.note('versions', null, `${examined[0]!.version}, feature level ${level}`);
+  }
+}

@@ -1,0 +1,72 @@
+/** What `kv doctor` can find, and the remedy for each. docs/doctor.md has the same table. */
+
+export const CHECKS = [
+  'sync',
+  'disk',
+  'clock',
+  'limits',
+  'memory',
+  'ports',
+  'certificates',
+  'versions',
+  'health',
+] as const;
+
+export type Check = (typeof CHECKS)[number];
+export type Severity = 'error' | 'warning';
+
+// biome-ignore format: a table
+export const FINDINGS = {
+  SYNC_SLOW: ['sync', 'warning', 'Every write waits for a sync. Use an SSD that the node has to itself.'],
+  DIRECTORY_UNWRITABLE: ['disk', 'error', "Give the node's user a --wal-dir that it can write to, and run this as that user."],
+  FILE_SYSTEM_UNSAFE: ['disk', 'error', 'Put --wal-dir on ext4, XFS or btrfs, on a local disk and with barriers.'],
+  DISK_SMALL: ['disk', 'warning', 'Add space, or lower the quota with `kv config set quota`.'],
+  CLOCK_OFF: ['clock', 'warning', 'Run NTP, and check it with `timedatectl`. Keys expire by these clocks.'],
+  FEW_OPEN_FILES: ['limits', 'warning', 'Raise the hard limit: LimitNOFILE in systemd, --ulimit nofile in Docker.'],
+  ADDRESS_SPACE_LIMITED: ['limits', 'warning', 'Remove LimitAS or `ulimit -v`. Limit the memory with a cgroup instead.'],
+  FILE_SIZE_LIMITED: ['limits', 'error', 'Remove LimitFSIZE or `ulimit -f`.'],
+  FEW_CORES: ['limits', 'warning', 'Give the node two cores or more, and no CPU limit.'],
+  MEMORY_SMALL: ['memory', 'warning', 'Add memory, or lower the quota with `kv config set quota`.'],
+  CANNOT_LISTEN: ['ports', 'error', 'Stop the program that has the port, or correct --port and --listen.'],
+  LISTENS_ON_LOOPBACK: ['ports', 'error', 'Set --listen to an address that the members reach, or to 0.0.0.0.'],
+  PORT_CLOSED: ['ports', 'error', "Check the name, the firewalls of both machines, and the other node's --listen."],
+  GOSSIP_BLOCKED: ['ports', 'warning', "Let UDP pass in both directions, at each node's client port + 1000."],
+  CERTIFICATE_UNUSABLE: ['certificates', 'error', 'Correct the file. `kv tls issue node ID --host NAME` makes a certificate.'],
+  CERTIFICATE_EXPIRING: ['certificates', 'warning', 'Replace the file. A running node loads the new one by itself.'],
+  CERTIFICATE_LACKS_NAME: ['certificates', 'warning', 'Issue it again with that name in --host, or correct --advertise.'],
+  TLS_REFUSED: ['certificates', 'error', 'Give all nodes the same --tls, the same authorities, and certificates of one cluster.'],
+  TLS_MODES_DIFFER: ['certificates', 'warning', 'Restart the nodes with the same --tls, one at a time.'],
+  VERSIONS_DIFFER: ['versions', 'warning', 'Upgrade the older nodes, one at a time.'],
+  LEVEL_LOW: ['versions', 'warning', 'Upgrade every node, then raise it with `kv config set feature-level`. That cannot be undone.'],
+  NO_ANSWER: ['health', 'error', 'Start the node, or repair the network. If it is gone for good, replace it.'],
+  NOT_READY: ['health', 'error', "Read the node's log."],
+} as const satisfies Record<string, readonly [Check, Severity, remedy: string]>;
+
+export type Code = keyof typeof FINDINGS;
+
+export interface Finding {
+  readonly code: Code;
+  readonly check: Check;
+  readonly severity: Severity;
+  /** The node that has it. Null: the cluster as a whole. */
+  readonly node: number | null;
+  readonly detail: string;
+  readonly remedy: string;
+}
+
+/** What one run has found and measured. */
+export class Diagnosis {
+  readonly findings: Finding[] = [];
+  /** What each check has seen. A check without an entry could not run. */
+  readonly seen = new Map<Check, Map<string, (number | null)[]>>();
+
+  find(code: Code, node: number | null, detail: string, own: Partial<Finding> = {}): void {
+    const [check, severity, remedy] = FINDINGS[code];
+    this.findings.push({ code, check, severity, node, detail, remedy, ...own });
+  }
+
+  note(check: Check, node: number | null, text: string): void {
+    const texts = this.seen.get(check) ?? new Map<string, (number | null)[]>();
+    this.seen.set(check, texts.set(text, [...(texts.get(text) ?? []), node]));
+  }
+}

@@ -1,0 +1,103 @@
+/** `kv doctor machine`: checks whether a node with the given flags could run here. */
+import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { DEFAULT_SETTINGS } from '../../core/settings.ts';
+import { machineFacts, RecentSyncs } from '../../runtime/doctor/machine.ts';
+import { tlsFacts } from '../../runtime/doctor/probes.ts';
+import { DaemonLog } from '../../runtime/log/log.ts';
+import { closeListeners, openListeners } from '../../runtime/net/listeners.ts';
+import { isLoopback } from '../../runtime/peers/diagnosis.ts';
+import type { NodeTls } from '../../runtime/tls/node-tls.ts';
+import { listenerPortsOf } from '../node-config.ts';
+import type { ServeFlags } from '../serve-flags.ts';
+import { openTls } from '../serve-tls.ts';
+import { Diagnosis } from './findings.ts';
+import { judgeMachine, judgeTls } from './rules.ts';
+import { type Visit, visitMembers } from './visit.ts';
+
+const SYNCS = { min: 10, max: 200, withinMs: 2000 };
+const BLOCK_BYTES = 4096;
+
+export async function judgeThisMachine(
+  flags: ServeFlags,
+  visit: Omit<Visit, 'node' | 'tls'>,
+): Promise<Diagnosis> {
+  const to = new Diagnosis();
+  const node = flags.id;
+  const directory = nearestDirectory(resolve(flags.walDir, `apex-${node}`));
+  const syncs = new RecentSyncs();
+  try {
+    timeSyncs(directory, syncs);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    to.find('DIRECTORY_UNWRITABLE', node, `cannot write in ${directory}: ${code ?? message}`);
+  }
+  await judgeListening(to, flags, visit);
+  const tls = await judgeCertificates(to, flags);
+  const quota = await visitMembers(to, { ...visit, node, tls });
+  const quotaBytes = quota ?? flags.quota ?? DEFAULT_SETTINGS.quotaBytes;
+  const machine = await machineFacts(directory, syncs);
+  judgeMachine(to, { node, machine, quotaBytes, storedBytes: 0 });
+  return to;
+}
+
+/** The node would create the rest. This command leaves nothing behind. */
+function nearestDirectory(path: string): string {
+  return fs.existsSync(path) ? path : nearestDirectory(dirname(path));
+}
+
+/** Like the log: small writes into space that the file has already. */
+function timeSyncs(directory: string, syncs: RecentSyncs): void {
+  const path = join(directory, `.kv-doctor-${process.pid}`);
+  const file = fs.openSync(path, 'wx', 0o600);
+  try {
+    fs.writeFileSync(file, Buffer.alloc(SYNCS.max * BLOCK_BYTES));
+    fs.fsyncSync(file);
+    const endAt = performance.now() + SYNCS.withinMs;
+    for (let at = 0; at < SYNCS.min || (at < SYNCS.max && performance.now() < endAt); at++) {
+      fs.writeSync(file, randomBytes(BLOCK_BYTES), 0, BLOCK_BYTES, at * BLOCK_BYTES);
+      const began = performance.now();
+      fs.fdatasyncSync(file);
+      syncs.note((performance.now() - began) / 1000);
+    }
+  } finally {
+    fs.closeSync(file);
+    fs.unlinkSync(path);
+  }
+}
+
+async function judgeListening(
+  to: Diagnosis,
+  flags: ServeFlags,
+  { members }: Pick<Visit, 'members'>,
+): Promise<void> {
+  const { id, listen } = flags;
+  const ports = listenerPortsOf(flags);
+  const opened = await openListeners(listen, ports);
+  if ('code' in opened) to.find('CANNOT_LISTEN', id, opened.detail);
+  else {
+    closeListeners(opened);
+    const all = Object.values(ports).filter((port) => port !== null);
+    to.note('ports', id, `${all.join(', ')} are free on ${listen}`);
+  }
+  const remote = members.find(({ host }) => !isLoopback(host));
+  if (isLoopback(listen) && remote !== undefined) {
+    const detail = `the node would listen on ${listen}, where ${remote.host} cannot reach it`;
+    to.find('LISTENS_ON_LOOPBACK', id, detail);
+  }
+}
+
+async function judgeCertificates(to: Diagnosis, flags: ServeFlags): Promise<Visit['tls']> {
+  const { id, advertise, peers } = flags;
+  const opened = await openTls(flags, DaemonLog.silent());
+  if (opened !== null && 'code' in opened) {
+    to.find('CERTIFICATE_UNUSABLE', id, opened.detail);
+    return 'unusable';
+  }
+  const tls: NodeTls | null = opened;
+  tls?.close();
+  const host = advertise ?? peers.find((peer) => peer.id === id)?.host ?? null;
+  judgeTls(to, id, tls && tlsFacts(tls, host));
+  return tls;
+}

@@ -1,0 +1,246 @@
+/**
+ * Causes every finding of `kv doctor` on real machines and nodes, and fails if one is left out.
+ *
+ *   node test/system/doctor/main.ts      needs root, nftables and strace
+ */
+import assert from 'node:assert/strict';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Code, FINDINGS, type Finding } from '../../../src/cli/doctor/findings.ts';
+import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certificates.ts';
+import { eventually, REPOSITORY, run, step } from '../deploy/processes.ts';
+import { LAUNCHER, type Program } from '../harness/node-process.ts';
+import { run as runToEnd } from '../harness/run.ts';
+import { RELEASES, unpackRelease } from '../integration/released.ts';
+import { addressesOf, addressOf, hostOf, inLab, type Lab, on, runOn } from '../members/lab.ts';
+
+/** A slow or small test machine has these by itself. */
+const OF_THIS_MACHINE = /^(SYNC_SLOW|FILE_SYSTEM_UNSAFE|DISK_SMALL|FEW_|MEMORY_SMALL)/;
+const PASSWORD = 'a password';
+/** Namespaces share the wall clock, so the process gets another. */
+const CLOCK_AHEAD = [
+  'env',
+  'NODE_OPTIONS=--import=data:text/javascript,Date.now=(now=>()=>now()+60000)(Date.now)',
+] as const;
+
+const caused = new Set<Code>();
+
+/** A code, the node that has it, and a part of its detail. */
+type Expected = readonly [Code, number | null, RegExp];
+
+/** Runs the doctor until it has these findings, and no others but those of this machine. */
+function expect(command: readonly string[], expected: readonly Expected[]): Promise<void> {
+  return eventually(async () => {
+    const [program, ...args] = [...command, '-o', 'json'];
+    const { status, out, complaints } = await runToEnd(program!, args);
+    assert(out.startsWith('{'), `status ${status}: ${complaints}`);
+    const { findings, errors }: { findings: Finding[]; errors: number } = JSON.parse(out);
+    const fits = ([code, node, detail]: Expected, it: Finding): boolean =>
+      it.code === code && it.node === node && detail.test(it.detail) && it.remedy !== '';
+    const missing = expected.filter((one) => !findings.some((it) => fits(one, it)));
+    const others = findings.filter(
+      (it) => !OF_THIS_MACHINE.test(it.code) && !expected.some((one) => fits(one, it)),
+    );
+    assert.deepEqual({ missing, others }, { missing: [], others: [] });
+    assert.equal(status, errors > 0 ? 9 : 0);
+    for (const [code] of expected) caused.add(code);
+  });
+}
+
+const peersOf = (ids: readonly number[]): string[] => [
+  '--peers',
+  ids.map((id) => `${addressOf(id)}:${id}`).join(','),
+];
+
+const untilReady = (ids: readonly number[]): Promise<string> =>
+  run([LAUNCHER, 'healthcheck', '--wait', '3m', addressesOf(ids)]);
+
+function block(id: number, ...rules: string[]): void {
+  const chain = `chain input { type filter hook input priority 0; ${rules.join('; ')}; }`;
+  runOn(id, 'nft', `flush ruleset; table inet test { ${chain}; }`);
+}
+
+class Clinic {
+  readonly #lab: Lab;
+  readonly #authority: TestAuthority;
+  readonly #passwordFile: string;
+
+  constructor(lab: Lab, authority: TestAuthority) {
+    this.#lab = lab;
+    this.#authority = authority;
+    this.#passwordFile = join(lab.folder, 'password');
+    writeFileSync(this.#passwordFile, PASSWORD);
+  }
+
+  get #login(): string[] {
+    return ['--user', 'admin', '--password-file', this.#passwordFile];
+  }
+
+  get #doctor(): string[] {
+    const where = ['--nodes', addressesOf([1, 2, 3]), '--tls-ca', this.#authority.ca];
+    return [LAUNCHER, 'doctor', ...where, ...this.#login];
+  }
+
+  async #tls(node: number, { days = 90, host = hostOf(node), by = this.#authority } = {}) {
+    const files = await by.issue(`node-${node}`, { kind: 'node', node, hosts: [host] }, days);
+    return ['--tls', 'require', ...tlsFileFlags(files)];
+  }
+
+  #start(id: number, tls: string[], program?: Program): void {
+    const closed = ['--admin-password-file', this.#passwordFile, '--quota', '64MiB'];
+    this.#lab.start(id, [...peersOf([1, 2, 3]), ...closed, ...tls], program);
+  }
+
+  async healthy(): Promise<void> {
+    for (const id of [1, 2, 3]) this.#start(id, await this.#tls(id));
+    await untilReady([1, 2, 3]);
+    await expect(this.#doctor, []);
+    const refused = await runToEnd(LAUNCHER, this.#doctor.slice(1, -this.#login.length));
+    assert.deepEqual([refused.status, /^\w+/.exec(refused.complaints)?.[0]], [7, 'AUTH_REQUIRED']);
+  }
+
+  async joiners(): Promise<void> {
+    const folder = join(this.#lab.folder, 'joiner');
+    mkdirSync(folder);
+    const flags = ['--id', '4', '--join', addressOf(1), '--advertise', hostOf(4)];
+    const doctor = [LAUNCHER, 'doctor', 'machine', ...flags, '--wal-dir', folder];
+    const open = [...doctor, '--listen', '0.0.0.0'];
+    const good = [...on(4), ...open, ...(await this.#tls(4)), ...this.#login];
+    await expect(good, []);
+    assert.match((await runToEnd(good[0]!, good.slice(1))).out, /memory .* a quota of 64 MiB/);
+    assert.deepEqual(readdirSync(folder), []);
+
+    const stranger = await TestAuthority.create(join(this.#lab.folder, 'stranger'));
+    await expect(
+      [...on(4), ...CLOCK_AHEAD, ...doctor, ...(await this.#tls(4, { by: stranger }))],
+      [
+        ['CLOCK_OFF', 4, /(59|60|61)\.\d s ahead/],
+        ['LISTENS_ON_LOOPBACK', 4, /127\.0\.0\.1/],
+        ['TLS_REFUSED', 4, /certificate/],
+      ],
+    );
+    block(1, `ip saddr ${hostOf(4)} tcp dport 7001 reject with tcp reset`);
+    await expect(
+      [...on(4), ...open, '--wal-dir', '/proc'],
+      [
+        ['DIRECTORY_UNWRITABLE', 4, /\/proc/],
+        ['PORT_CLOSED', 4, /10\.0\.0\.11:7001 \(ECONNREFUSED\)$/],
+        ['TLS_REFUSED', 4, /TLS/],
+      ],
+    );
+  }
+
+  async poorMachine(): Promise<void> {
+    const folder = join(this.#lab.folder, 'poor');
+    mkdirSync(folder);
+    const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(
+      readFileSync('/proc/self/status', 'utf8'),
+    )![1]!;
+    const machine = [
+      ...on(1),
+      ...['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs -o size=64m none "$0" && exec "$@"'],
+      ...[folder, 'taskset', '-c', core],
+      ...['prlimit', '--nofile=1024', `--as=${2 ** 40}`, `--fsize=${2 ** 30}`],
+      ...['strace', '-f', '--seccomp-bpf', '-o', '/dev/null', '-e', 'trace=fdatasync'],
+      ...['-e', 'inject=fdatasync:delay_enter=200ms'],
+    ];
+    const flags = [
+      '--id',
+      '5',
+      '--wal-dir',
+      folder,
+      '--quota',
+      '16000GiB',
+      ...(await this.#tls(6)),
+    ];
+    await expect(
+      [...machine, LAUNCHER, 'doctor', 'machine', ...flags],
+      [
+        ['SYNC_SLOW', 5, /median \d{3,}/],
+        ['FILE_SYSTEM_UNSAFE', 5, /tmpfs/],
+        ['DISK_SMALL', 5, /64 MiB free/],
+        ['FEW_OPEN_FILES', 5, /1024/],
+        ['ADDRESS_SPACE_LIMITED', 5, /1024 GiB/],
+        ['FILE_SIZE_LIMITED', 5, /1 GiB/],
+        ['FEW_CORES', 5, /one core/],
+        ['MEMORY_SMALL', 5, /16000 GiB/],
+        ['CANNOT_LISTEN', 5, /7001 is in use/],
+        ['CERTIFICATE_UNUSABLE', 5, /node\/6/],
+      ],
+    );
+  }
+
+  async poorMembers(): Promise<void> {
+    await this.#lab.end([3], 'SIGTERM');
+    const tls = await this.#tls(3, { days: 2, host: 'elsewhere' });
+    this.#start(
+      3,
+      [...tls, '--tls', 'allow'],
+      ['prlimit', '--nofile=1024', ...CLOCK_AHEAD, LAUNCHER],
+    );
+    block(1, `ip saddr ${hostOf(2)} udp dport 8001 drop`);
+    block(2, `ip saddr ${hostOf(3)} tcp dport 9001 reject with tcp reset`);
+    writeFileSync(join(this.#lab.folder, 'tls/node-2.key'), 'no key');
+    await expect(this.#doctor, [
+      ['CLOCK_OFF', 3, /ahead/],
+      ['FEW_OPEN_FILES', 3, /1024/],
+      ['CERTIFICATE_EXPIRING', 3, /node-3\.crt expires in [12]\.\d days/],
+      ['CERTIFICATE_LACKS_NAME', 3, /10\.0\.0\.13/],
+      ['CERTIFICATE_UNUSABLE', 2, /node-2\.key/],
+      ['TLS_MODES_DIFFER', null, /require on 1, 2; allow on 3/],
+      ['GOSSIP_BLOCKED', 1, /node 2 at 10\.0\.0\.12:8001/],
+      ['GOSSIP_BLOCKED', 2, /node 1 at 10\.0\.0\.11:8001/],
+      ['PORT_CLOSED', 3, /node 2 at 10\.0\.0\.12:9001 \(ECONNREFUSED\)$/],
+    ]);
+  }
+
+  async lostMembers(): Promise<void> {
+    await this.#lab.end([2, 3], 'SIGKILL');
+    await expect(this.#doctor, [
+      ['NO_ANSWER', 2, /10\.0\.0\.12/],
+      ['NO_ANSWER', 3, /10\.0\.0\.13/],
+      ['NOT_READY', 1, /QUORUM_LOST/],
+    ]);
+    await this.#lab.end([1], 'SIGKILL');
+    assert.equal((await runToEnd(LAUNCHER, this.#doctor.slice(1))).status, 5);
+  }
+}
+
+async function halfUpgraded(lab: Lab): Promise<void> {
+  const release = RELEASES.at(-1)!;
+  lab.start(4, peersOf([4, 5]), await unpackRelease(release, lab.folder));
+  lab.start(5, peersOf([4, 5]));
+  await untilReady([4, 5]);
+  const level = new RegExp(`level is ${release.featureLevel}`);
+  await expect(
+    [LAUNCHER, 'doctor', addressesOf([4, 5])],
+    [
+      ['VERSIONS_DIFFER', null, /an older build of \S+ on 4; .* on 5$/],
+      ['LEVEL_LOW', null, level],
+    ],
+  );
+  const flags = ['--id', '6', '--listen', '0.0.0.0', '--wal-dir', lab.folder];
+  await expect(
+    [LAUNCHER, 'doctor', 'machine', ...flags, '--join', addressOf(4)],
+    [
+      ['VERSIONS_DIFFER', 6, /10\.0\.0\.14:7001 runs an older build/],
+      ['LEVEL_LOW', null, /joining needs 4/],
+    ],
+  );
+}
+
+const tools = ['nft', 'strace', 'prlimit', 'taskset', 'unshare'];
+await inLab({ machines: 5, tools }, async (lab) => {
+  const clinic = new Clinic(lab, await TestAuthority.create(join(lab.folder, 'tls')));
+  await step('a healthy cluster', () => clinic.healthy());
+  await step('machines that want to join', () => clinic.joiners());
+  await step('a machine with every flaw', () => clinic.poorMachine());
+  await step('members with flaws', () => clinic.poorMembers());
+  await step('members that are down', () => clinic.lostMembers());
+  await step('an upgrade that has not ended', () => halfUpgraded(lab));
+  const codes = Object.keys(FINDINGS) as Code[];
+  const page = readFileSync(join(REPOSITORY, 'docs/doctor.md'), 'utf8');
+  const uncaused = codes.filter((code) => !caused.has(code));
+  const undocumented = codes.filter((code) => !page.includes(`| \`${code}\` |`));
+  assert.deepEqual({ uncaused, undocumented }, { uncaused: [], undocumented: [] });
+});

@@ -73,6 +73,8 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('handshakes', ['node', 'test/system/handshakes/main.ts', ...BOTH_NETS]),
         exclusive('logins', ['node', 'test/system/handshakes/logins.ts', ...LOGIN_CHECKS]),
         exclusive('clients', ['node', 'test/system/clients/main.ts', ...CLIENT_CHECKS]),
+        exclusive('members', ['node', 'test/system/members/main.ts', '--short']),
+        exclusive('doctor', ['node', 'test/system/doctor/main.ts']),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('scripts', ['node', 'test/system/scripts/main.ts', ...SCRIPT_CHECKS]),
         exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),

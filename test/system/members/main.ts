@@ -1,0 +1,184 @@
+/**
+ * A closed cluster goes from 1 to 3, 5 and 3 nodes, under load, and its leader is killed during each
+ * change. Then other machines replace all members, and those restart without --peers and --join.
+ *
+ *   node test/system/members/main.ts [--short] [--only js,go]      needs root
+ *
+ * The libraries know only the first node's address. No call may fail, every counter must be exact,
+ * and Redis clients of the nodes that stay must see no error.
+ *
+ * --short omits 3 to 5 to 3, and only prints the errors of Redis clients: on a busy machine a node
+ * may stand still for a second, and it then admits nobody until it has caught up.
+ */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { Driver } from '../../../clients/conformance/runner/driver.ts';
+import { folderOf, LANGUAGES } from '../../../clients/conformance/runner/languages.ts';
+import { PATIENCE_MS, until } from '../../../clients/conformance/runner/script.ts';
+import { sh } from '../../../clients/conformance/runner/shell.ts';
+import { httpGet } from '../../../src/cli/http-client.ts';
+import type { Access } from '../../../src/client/access.ts';
+import type { MembersView } from '../../../src/runtime/api/member-types.ts';
+import { TestAuthority, tlsFileFlags } from '../../../src/runtime/testing/certificates.ts';
+import { eventually, run, step } from '../deploy/processes.ts';
+import { LAUNCHER } from '../harness/node-process.ts';
+import { addressesOf, addressOf, hostOf, inLab, type Lab } from './lab.ts';
+import { Program, redisCounter } from './load.ts';
+
+const { values: flags } = parseArgs({
+  options: { short: { type: 'boolean' }, only: { type: 'string' } },
+});
+const languages = LANGUAGES.filter(({ name }) => flags.only?.split(',').includes(name) ?? true);
+const LOGIN = { user: 'admin', password: 'a password' };
+
+class Operator {
+  members = [1];
+  readonly redisErrors: string[] = [];
+  readonly access: Access;
+  readonly #lab: Lab;
+  readonly #authority: TestAuthority;
+  readonly #flags = new Map<number, string[]>();
+
+  constructor(lab: Lab, authority: TestAuthority) {
+    this.#lab = lab;
+    this.#authority = authority;
+    const tls = { caFile: authority.ca, certFile: null, keyFile: null, serverName: null };
+    this.access = { tls, login: LOGIN };
+  }
+
+  /** Without `more` the node gets the flags of its last start. */
+  async start(id: number, more: string[] | null = null): Promise<void> {
+    if (more !== null) {
+      const files = await this.#authority.node(id, [hostOf(id)]);
+      this.#flags.set(id, ['--tls', 'require', ...tlsFileFlags(files), ...more]);
+    }
+    this.#lab.start(id, this.#flags.get(id)!);
+  }
+
+  kv(...words: string[]): Promise<string> {
+    const login = { APEX_USER: LOGIN.user, APEX_PASSWORD: LOGIN.password };
+    const where = { APEX_NODES: addressesOf(this.members), APEX_TLS_CA: this.#authority.ca };
+    return run([LAUNCHER, ...words], { ...process.env, ...login, ...where });
+  }
+
+  untilReady(): Promise<unknown> {
+    return this.kv('healthcheck', '--wait', '3m', addressesOf(this.members));
+  }
+
+  /** The first view that fits, from any member that knows a leader. */
+  async view(what: string, fits: (view: MembersView) => boolean): Promise<MembersView> {
+    let found: MembersView | null = null;
+    let turn = 0;
+    await until(what, async () => {
+      const host = hostOf(this.members[turn++ % this.members.length]!);
+      const page = await httpGet({ host, port: 9001 }, '/api/v1/members', PATIENCE_MS, this.access);
+      found = typeof page === 'string' || page.status !== 200 ? null : JSON.parse(page.body);
+      return found !== null && found.leader !== null && fits(found);
+    });
+    return found!;
+  }
+
+  add(ids: number[]): Promise<void> {
+    const words = ['add', ...ids.flatMap((id) => [`${id}`, addressOf(id)])];
+    const seeds = ['--join', addressesOf(this.members)];
+    return this.#change(words, [...this.members, ...ids], async () => {
+      await this.view('the change is recorded', ({ isChanging }) => isChanging);
+      for (const id of ids.slice(1)) await this.start(id, seeds);
+      // The last one is still missing, so the change cannot have ended.
+      const { leader } = await this.view('the others have called', ({ members }) =>
+        members.every(({ id, state }) => id === ids[0] || state !== 'waiting'),
+      );
+      await this.start(ids[0]!, seeds);
+      return leader!;
+    });
+  }
+
+  async remove(ids: number[]): Promise<void> {
+    const { revision } = await this.view('a leader', () => true);
+    const staying = this.members.filter((id) => !ids.includes(id));
+    await this.#change(['remove', ...ids.map(String)], staying, async () => {
+      const view = await this.view('the change is recorded', (it) => it.revision > revision);
+      if (!view.isChanging) console.log('note: the removal had ended before the kill');
+      return view.leader!;
+    });
+  }
+
+  /** `begin` returns the leader, once the change is under way. */
+  async #change(words: string[], after: number[], begin: () => Promise<number>): Promise<void> {
+    const staying = this.members.filter((id) => after.includes(id));
+    const redis = await Promise.all(staying.map((id) => redisCounter(id, this.access)));
+    const command = this.kv('member', ...words, '--timeout', '3m');
+    command.catch(() => {});
+    const leader = await Promise.race([begin(), command.then(() => new Promise<never>(() => {}))]);
+    await this.#lab.end([leader], 'SIGKILL');
+    await this.start(leader);
+    await command;
+    this.members = after;
+    await this.untilReady();
+    const { members } = await this.view('the change has ended', ({ isChanging }) => !isChanging);
+    assert.deepEqual(
+      members.map(({ id, role, address }) => [id, role, address]),
+      after.map((id) => [id, 'voter', addressOf(id)]),
+    );
+    const counted = await Promise.all(
+      redis.filter((_, at) => staying[at] !== leader).map((it) => it()),
+    );
+    const sums = counted.map(({ sum }) => sum);
+    this.redisErrors.push(...counted.flatMap(({ errors }) => errors));
+    console.log(`    killed node ${leader}; Redis clients of the others counted to [${sums}]`);
+  }
+}
+
+async function prepare(): Promise<void> {
+  for (const language of languages) await sh(language.buildDrivers, folderOf(language));
+}
+
+await inLab({ machines: 8, tools: [], prepare }, async (lab, defer) => {
+  const authority = await TestAuthority.create(join(lab.folder, 'tls'));
+  const operator = new Operator(lab, authority);
+  const passwordFile = join(lab.folder, 'password');
+  writeFileSync(passwordFile, LOGIN.password);
+  await operator.start(1, ['--admin-password-file', passwordFile]);
+  await operator.untilReady();
+  await eventually(() => operator.kv('client', addressOf(1), 'PUT', 'first', 'value'));
+
+  const drivers = languages.flatMap(({ drivers: commands }) =>
+    Object.entries(commands).map((entry) => new Driver(...entry)),
+  );
+  defer(() => Promise.all(drivers.map((driver) => driver.stop())));
+  const options = { ...LOGIN, tls: { caFile: authority.ca } };
+  const programs = await Promise.all(drivers.map((it) => Program.open(it, addressOf(1), options)));
+  const untilServed = () => Promise.all(programs.map((program) => program.untilServed()));
+  const retire = async (ids: number[]): Promise<void> => {
+    await operator.remove(ids);
+    await untilServed();
+    await lab.end(ids, 'SIGKILL');
+  };
+
+  await step('1 to 3', () => operator.add([2, 3]));
+  if (!flags.short) {
+    await step('3 to 5', () => operator.add([4, 5]));
+    const { leader } = await operator.view('a leader', () => true);
+    await step('5 to 3, with the leader', () => retire([leader!, leader === 5 ? 4 : 5]));
+  }
+  const first = operator.members;
+  await step('add three other machines', () => operator.add([6, 7, 8]));
+  await step('remove all first members', () => retire(first));
+  await step('restart without --peers and --join', async () => {
+    await lab.end(operator.members, 'SIGTERM');
+    for (const id of operator.members) await operator.start(id, []);
+    await operator.untilReady();
+    await untilServed();
+    const value = await eventually(() => operator.kv('client', addressOf(8), 'GET', 'first'));
+    assert.equal(value, 'value\n');
+  });
+  for (const program of programs) {
+    console.log(`ok  ${program.name}: ${await program.stop()} increments, each counted once`);
+  }
+  const { redisErrors } = operator;
+  console.log(`Redis clients saw ${redisErrors.length} errors`);
+  for (const error of redisErrors.slice(0, 20)) console.log(`    ${error}`);
+  assert(flags.short || redisErrors.length === 0);
+});

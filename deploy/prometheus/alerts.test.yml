@@ -448,9 +448,18 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="node"}', values: 13x30 }
-      - { series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="authority"}', values: 900x30 }
-      - { series: 'apex_tls_certificate_days_left{instance="kv2:9001",certificate="node"}', values: 15x30 }
+      - {
+          series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="node"}',
+          values: 13x30,
+        }
+      - {
+          series: 'apex_tls_certificate_days_left{instance="kv1:9001",certificate="authority"}',
+          values: 900x30,
+        }
+      - {
+          series: 'apex_tls_certificate_days_left{instance="kv2:9001",certificate="node"}',
+          values: 15x30,
+        }
       - { series: 'apex_tls_reload_failing{instance="kv1:9001"}', values: 1x30 }
       - { series: 'apex_tls_reload_failing{instance="kv2:9001"}', values: 1 1 0x28 }
     alert_rule_test:
@@ -473,10 +482,22 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'apex_access_refusals_total{job="a",instance="1",reason="login-failed"}', values: 0+3x30 }
-      - { series: 'apex_access_refusals_total{job="a",instance="2",reason="login-failed"}', values: 0+3x30 }
-      - { series: 'apex_access_refusals_total{job="b",instance="1",reason="login-failed"}', values: 0+1x30 }
-      - { series: 'apex_access_refusals_total{job="b",instance="1",reason="forbidden"}', values: 0+99x30 }
+      - {
+          series: 'apex_access_refusals_total{job="a",instance="1",reason="login-failed"}',
+          values: 0+3x30,
+        }
+      - {
+          series: 'apex_access_refusals_total{job="a",instance="2",reason="login-failed"}',
+          values: 0+3x30,
+        }
+      - {
+          series: 'apex_access_refusals_total{job="b",instance="1",reason="login-failed"}',
+          values: 0+1x30,
+        }
+      - {
+          series: 'apex_access_refusals_total{job="b",instance="1",reason="forbidden"}',
+          values: 0+99x30,
+        }
     alert_rule_test:
       - alertname: ApexLoginsFailing
         eval_time: 15m

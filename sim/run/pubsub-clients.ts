@@ -34,7 +34,7 @@ const TOPICS: readonly (readonly [string, string, readonly string[]])[] = [
   ['', '{m0}', ['{m0}']],
   ['', '{m1}', ['{m1}']],
   ['P', '{m?}', ['{m0}', '{m1}']],
-  ['P', '*1*', ['{m1}']],
+  ['P', '*m1}*', ['{m1}']],
   ['S', SHARD_CHANNEL, [SHARD_CHANNEL]],
 ];
 

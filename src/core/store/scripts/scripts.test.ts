@@ -1,10 +1,9 @@
 /** What the reference store does not model: limits, eviction, and the cost of commands. */
 import { describe, expect, test } from 'vitest';
 import { shaOf } from '../../../../sim/check/reference/scripts/rows.ts';
-import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { encodeCommandList } from '../../commands/list.ts';
-import { buildRing } from '../../router/ring.ts';
 import type { ScriptEngine } from '../../script-engine.ts';
 import { OPERATION, type Settings, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
@@ -14,10 +13,10 @@ import { store } from '../step.ts';
 import { QUEUE_PLACES, SCRIPTS_BYTES_RESERVED } from './library.ts';
 import { BUDGETS_PER_REQUEST } from './runner.ts';
 
-const { engine } = SIMULATED_SCRIPTS;
+const { engine } = STORE_SCRIPTS;
 const configOf = (own: ScriptEngine) => ({
   regionBytes: 16 * 1024 * 1024,
-  scripts: { engine: own, ringOf: buildRing, ran() {}, log() {} },
+  scripts: { ...STORE_SCRIPTS, engine: own },
 });
 const CONFIG = configOf(engine);
 

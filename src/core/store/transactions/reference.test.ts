@@ -8,12 +8,11 @@ import { drawDatabase } from '../../../../sim/run/checked-keys.ts';
 import { drawCall, encodeCall, TEMPLATES } from '../../../../sim/run/random-calls.ts';
 import { NO_SCRIPTS } from '../../../../sim/run/random-scripts.ts';
 import { drawTransaction } from '../../../../sim/run/random-transactions.ts';
-import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
+import { STORE_SCRIPTS } from '../../../../sim/world/scripts.ts';
 import { Streams } from '../../../../sim/world/streams.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { COMMAND, hasFlag } from '../../commands/row.ts';
 import { STORE_COMMANDS } from '../../commands/table.ts';
-import { buildRing } from '../../router/ring.ts';
 import { TX } from '../../transaction.ts';
 import { encodeTransaction } from '../../transaction-objects.ts';
 import { OPERATION, STATUS } from '../../types.ts';
@@ -130,7 +129,7 @@ test.each([
 ])('scripts with %j, under any rights', (own) => {
   const stream = new Streams(`${own.quotaBytes}`).stream('scripts');
   const settings = { ...SETTINGS, ...own, scriptBudget: 100_000 };
-  const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
+  const scripts = STORE_SCRIPTS;
   const replica = Replica.formed(settings, { expiredPerEntryMax: EXPIRED_PER_ENTRY, scripts });
   const reference = new ReferenceStore(settings, GROUP, EXPIRED_PER_ENTRY);
   const isOneGroup = own.groupCount === 1;

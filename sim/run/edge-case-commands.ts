@@ -10,6 +10,7 @@
 import { asciiBytes } from '../../src/base/text.ts';
 import type { GroupId } from '../../src/base/units.ts';
 import { encodeCommand, encodeSwap } from '../../src/core/command.ts';
+import { isAtCommandsLevel } from '../../src/core/store/databases.ts';
 import { EXPIRY, TX } from '../../src/core/transaction.ts';
 import { encodeTransaction } from '../../src/core/transaction-objects.ts';
 import { OPERATION } from '../../src/core/types.ts';
@@ -41,6 +42,9 @@ const VALUES = [
 
 type Command = Parameters<typeof encodeCommand>[0];
 
+const CALLS = { revisions: new Map<string, number>(), mayFlush: false, isOneGroup: true } as const;
+const SCRIPT_INTERVALS_MS = [100, 400];
+const SCRIPT_CALLS_MAX = 60;
 const CLOSED_PERMILLE = 80;
 /** Every fourth run has several bulk writes, each of BULK_SIZE keys. */
 const BULK_WRITES = [1, 1, 1, 8];
@@ -75,6 +79,28 @@ export class EdgeCaseCommands {
     recur({ scheduler, kind: ROUGH_EVENT, stream: this.#stream, meanMs }, () => {
       if (this.isOver || this.#count++ >= WRITES_MAX) return 'over';
       this.#write();
+      return 'again';
+    });
+  }
+
+  /** Scripts under any rights, on the keys of the clients that send calls. */
+  startScripts(): void {
+    const { world, config } = this.#cluster;
+    const stream = world.streams.stream('scripts');
+    const mix = scriptMixOf(config.node.settings);
+    const meanMs = mix === NO_SCRIPTS ? 0 : stream.pick(SCRIPT_INTERVALS_MS);
+    let left = SCRIPT_CALLS_MAX;
+    recur({ scheduler: world.scheduler, kind: ROUGH_EVENT, stream, meanMs }, () => {
+      if (this.isOver || left === 0) return 'over';
+      this.#propose(stream.below(config.node.settings.groupCount) as GroupId, (led, wall) => {
+        if (!isAtCommandsLevel(led.store)) return [];
+        left--;
+        const prefix = stream.pick(['{a}', '{a}', '{b}']);
+        const setting = { ...CALLS, prefix, wall, scripts: { ...mix, permille: 900 } };
+        const rights = stream.pick(['', '', ...RIGHTS.keys()]);
+        const value = encodeCall(drawCall(stream, setting, true), rights);
+        return [encodeCommand({ operation: OPERATION.COMMANDS, value })];
+      });
       return 'again';
     });
   }
@@ -198,20 +224,10 @@ export class EdgeCaseCommands {
     return payload;
   }
 
-  /** The same for commands as words. Scripts run under restricted rights, on the clients' keys. */
+  /** The same for commands as words. */
   #drawCommands(wall: number): Uint8Array {
     const stream = this.#stream;
-    const common = { wall, revisions: new Map(), mayFlush: false, isOneGroup: true };
-    const scripts = scriptMixOf(this.#cluster.config.node.settings);
-    if (stream.permille(scripts.permille)) {
-      const drawn = drawCall(
-        stream,
-        { ...common, prefix: '{a}', scripts: { ...scripts, permille: 900 } },
-        true,
-      );
-      return encodeCall(drawn, stream.pick([...RIGHTS.keys()]));
-    }
-    const setting = { ...common, prefix: 'u', scripts: NO_SCRIPTS };
+    const setting = { ...CALLS, prefix: 'u', wall, scripts: NO_SCRIPTS };
     const payload = encodeCall(drawCall(stream, setting, stream.permille(800)));
     // The counts, the rights, and the first kind or protocol and its padding.
     if (stream.permille(100)) payload[stream.pick([3, 7, 11, 13, 15])] = stream.below(5);

@@ -256,6 +256,7 @@ class Run {
     this.#expiring.start(this.#config.workload.expiringMs);
     this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#edgeCases.start(this.#config.workload.roughMs);
+    this.#edgeCases.startScripts();
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
     this.#pubsub.start();

@@ -14,8 +14,8 @@ import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies
 /** The seeds that every change has to pass; nightly runs and hunts take others. */
 const SIMULATOR_SEEDS = '1..12';
 
-/** The seeds that are compared across engines, in both worlds. */
-const ENGINE_SEEDS = '1..3';
+/** The seeds that are compared across engines, in both worlds. These run scripts. */
+const ENGINE_SEEDS = '5..7';
 const ENGINES = ['node', 'scripts/engines/main.ts', '--seeds', ENGINE_SEEDS] as const;
 
 /** The full minutes of the counters and the rollout are on demand. */

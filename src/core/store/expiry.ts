@@ -6,6 +6,8 @@
  *    removal, renewing one key's deadline would pile up stale items without bound.
  * 2. The order is total and depends only on content. Replicas expire keys in the same order even if
  *    their heaps have different shapes.
+ * 3. Keys of one entry often share a deadline. The heap has half of each hash, so that it seldom
+ *    has to read their records.
  */
 import { assert } from '../../base/assert.ts';
 import { heapIndex, setHeapIndex } from './record.ts';
@@ -18,6 +20,7 @@ const SIZE_MIN = 4;
 /** Most shards of a small table have no deadlines, so they share these empty arrays. */
 const NO_DEADLINES = new Float64Array(0);
 const NO_ADDRESSES = new Uint32Array(0);
+const NO_RANKS = new Int32Array(0);
 
 export class ExpiryHeap {
   count = 0;
@@ -25,6 +28,8 @@ export class ExpiryHeap {
   readonly #order: RecordOrder;
   #deadlines = NO_DEADLINES;
   #addresses = NO_ADDRESSES;
+  /** The upper half of the hash, moved into the range of small integers. */
+  #ranks = NO_RANKS;
 
   constructor(slab: Slab, order: RecordOrder) {
     this.#slab = slab;
@@ -38,7 +43,7 @@ export class ExpiryHeap {
 
   /** Memory that the heap uses. */
   get bytes(): number {
-    return this.#deadlines.byteLength + this.#addresses.byteLength;
+    return this.#deadlines.byteLength + this.#addresses.byteLength + this.#ranks.byteLength;
   }
 
   /** The record that expires first. */
@@ -47,9 +52,9 @@ export class ExpiryHeap {
     return this.#addresses[0]!;
   }
 
-  add(address: number, deadline: number): void {
+  add(address: number, deadline: number, hashHigh: number): void {
     if (this.count === this.#deadlines.length) this.#resize(Math.max(SIZE_MIN, this.count * 2));
-    this.#siftUp(this.count++, address, deadline);
+    this.#siftUp(this.count++, address, deadline, hashHigh ^ 0x8000_0000);
   }
 
   remove(address: number): void {
@@ -58,10 +63,11 @@ export class ExpiryHeap {
     if (index !== last) {
       const moved = this.#addresses[last]!;
       const deadline = this.#deadlines[last]!;
-      if (index > 0 && this.#isBefore(moved, deadline, (index - 1) >>> 1)) {
-        this.#siftUp(index, moved, deadline);
+      const rank = this.#ranks[last]!;
+      if (index > 0 && this.#isBefore(moved, deadline, rank, (index - 1) >>> 1)) {
+        this.#siftUp(index, moved, deadline, rank);
       } else {
-        this.#siftDown(index, moved, deadline);
+        this.#siftDown(index, moved, deadline, rank);
       }
     }
     if (last > SIZE_MIN && last * 4 < this.#deadlines.length) this.#resize(last * 2);
@@ -106,11 +112,9 @@ export class ExpiryHeap {
       assert(this.#indexOf(address) === index, 'internal', 'record has a wrong heap index');
       if (index === 0) continue;
       const parent = (index - 1) >>> 1;
-      assert(
-        !this.#isBefore(address, this.#deadlines[index]!, parent),
-        'internal',
-        'child before its parent in the expiry heap',
-      );
+      const gap = this.#deadlines[index]! - this.#deadlines[parent]!;
+      const isInOrder = (gap || this.#order(address, this.#addresses[parent]!)) > 0;
+      assert(isInOrder, 'internal', 'child before its parent in the expiry heap');
     }
   }
 
@@ -119,24 +123,25 @@ export class ExpiryHeap {
     return heapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address));
   }
 
-  #isBefore(address: number, deadline: number, index: number): boolean {
+  #isBefore(address: number, deadline: number, rank: number, index: number): boolean {
     const other = this.#deadlines[index]!;
     if (deadline !== other) return deadline < other;
+    if (rank !== this.#ranks[index]) return rank < this.#ranks[index]!;
     return this.#order(address, this.#addresses[index]!) < 0;
   }
 
-  #siftUp(from: number, address: number, deadline: number): void {
+  #siftUp(from: number, address: number, deadline: number, rank: number): void {
     let index = from;
     while (index > 0) {
       const parent = (index - 1) >>> 1;
-      if (!this.#isBefore(address, deadline, parent)) break;
-      this.#put(index, this.#addresses[parent]!, this.#deadlines[parent]!);
+      if (!this.#isBefore(address, deadline, rank, parent)) break;
+      this.#put(index, this.#addresses[parent]!, this.#deadlines[parent]!, this.#ranks[parent]!);
       index = parent;
     }
-    this.#put(index, address, deadline);
+    this.#put(index, address, deadline, rank);
   }
 
-  #siftDown(from: number, address: number, deadline: number): void {
+  #siftDown(from: number, address: number, deadline: number, rank: number): void {
     let index = from;
     for (;;) {
       let child = 2 * index + 1;
@@ -144,18 +149,19 @@ export class ExpiryHeap {
       const other = child + 1;
       if (
         other < this.count &&
-        this.#isBefore(this.#addresses[other]!, this.#deadlines[other]!, child)
+        this.#isBefore(this.#addresses[other]!, this.#deadlines[other]!, this.#ranks[other]!, child)
       ) {
         child = other;
       }
-      if (this.#isBefore(address, deadline, child)) break;
-      this.#put(index, this.#addresses[child]!, this.#deadlines[child]!);
+      if (this.#isBefore(address, deadline, rank, child)) break;
+      this.#put(index, this.#addresses[child]!, this.#deadlines[child]!, this.#ranks[child]!);
       index = child;
     }
-    this.#put(index, address, deadline);
+    this.#put(index, address, deadline, rank);
   }
 
-  #put(index: number, address: number, deadline: number): void {
+  #put(index: number, address: number, deadline: number, rank: number): void {
+    this.#ranks[index] = rank;
     this.#addresses[index] = address;
     this.#deadlines[index] = deadline;
     setHeapIndex(this.#slab.bytesAt(address), this.#slab.offsetAt(address), index);
@@ -168,5 +174,8 @@ export class ExpiryHeap {
     addresses.set(this.#addresses.subarray(0, this.count));
     this.#deadlines = deadlines;
     this.#addresses = addresses;
+    const ranks = new Int32Array(size);
+    ranks.set(this.#ranks.subarray(0, this.count));
+    this.#ranks = ranks;
   }
 }

@@ -92,7 +92,7 @@ export class Table {
   /** Finds the key in bytes [from, to), or the slot to insert it at. True: the key exists. */
   locate(bytes: Uint8Array, from: number, to: number): boolean {
     const row = this.ahead.rowOf(bytes, from);
-    if (row < 0) {
+    if (row < 0 || this.ahead.to[row] !== to) {
       this.#hash.hash(bytes, from, to);
       this.hashHigh = this.#hash.high;
       this.hashLow = this.#hash.low;
@@ -367,7 +367,7 @@ export class Table {
     shard.digest.add(this.elementOf(address));
     this.logicalBytes += this.#logicalBytesOfRecord();
     if (this.#record.deadline !== NO_DEADLINE) {
-      shard.expiry.add(address, this.#record.deadline);
+      shard.expiry.add(address, this.#record.deadline, this.hashHigh);
       this.expiringKeys++;
     }
   }

@@ -8,6 +8,7 @@
  * 3. Other arguments can make a cheap script run away when many are already in the log. They must
  *    all run, so the time that long scripts take is added to the timeout of requests.
  */
+import { getU32 } from '../../base/bytes.ts';
 import { crc32c } from '../../base/crc32c.ts';
 import type { Millis } from '../../base/units.ts';
 import type { Arguments } from '../../core/commands/arguments.ts';
@@ -29,6 +30,10 @@ const TIMEOUTS_ADDED_MAX = 24;
 type Config = Pick<NodeConfig, 'limits' | 'requestTimeoutMs'>;
 
 function nameOf({ source, at, bytes }: Arguments): number {
+  // In EVALSHA and EVALSHA_RO, the fifth letter is an S.
+  if (bytes[0]! > 4 && (source[at[0]! + 4]! | 0x20) === 0x73 && bytes[1]! >= 8) {
+    return (Math.imul(getU32(source, at[1]!), 0x9e37_79b1) ^ getU32(source, at[1]! + 4)) >>> 2;
+  }
   return crc32c(source, at[1]!, at[1]! + Math.min(bytes[1]!, NAME_BYTES_MAX)) >>> 2;
 }
 

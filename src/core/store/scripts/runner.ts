@@ -4,6 +4,7 @@
  * A script that exceeds a limit sets `stop`. The request then ends without a commit, so neither the
  * script nor the commands before it have changed anything.
  */
+import { copyBytes, equalRanges } from '../../../base/copy.ts';
 import { WORK } from '../../budget.ts';
 import { type Arguments, latin1 } from '../../commands/arguments.ts';
 import { NO_SCRIPT, type ScriptForm, type Scripts, SHA_BYTES } from '../../commands/scripts.ts';
@@ -40,7 +41,8 @@ export class ScriptRunner implements Scripts {
   readonly #names = new Names();
   #fuelUsed = 0;
   /** The next request probably names the same script. */
-  #lastSha = '';
+  #lastSha = '\0'.repeat(SHA_BYTES);
+  readonly #lastKey = new Uint8Array(SHA_BYTES);
 
   constructor(state: StoreState) {
     this.#state = state;
@@ -164,9 +166,7 @@ export class ScriptRunner implements Scripts {
 
   #recordOf(source: Uint8Array): DraftKey {
     this.#state.budget.spent += SHA_WORK * source.length;
-    const { sha, key } = this.#names.of(source);
-    this.#lastSha = sha;
-    return this.library.find(key, 0);
+    return this.library.find(this.#names.of(source), 0);
   }
 
   /** The word has SHA_BYTES, in any case. */
@@ -180,11 +180,10 @@ export class ScriptRunner implements Scripts {
   }
 
   #shaOf({ key, keyAt }: DraftKey): string {
-    for (let n = 0; n < SHA_BYTES; n++) {
-      if (key[keyAt + n] === this.#lastSha.charCodeAt(n)) continue;
-      this.#lastSha = latin1(key.subarray(keyAt, keyAt + SHA_BYTES));
-      break;
-    }
+    const last = this.#lastKey;
+    if (equalRanges(key, keyAt, last, 0, SHA_BYTES)) return this.#lastSha;
+    copyBytes(last, 0, key, keyAt, SHA_BYTES);
+    this.#lastSha = latin1(last);
     return this.#lastSha;
   }
 }

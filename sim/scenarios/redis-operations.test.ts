@@ -86,7 +86,8 @@ test.each([3, 4])("at level %i, INFO counts the commands of the node's own clien
   scenario.pass(2_000);
   const [info] = client.ask('INFO all');
   for (const line of [
-    /keyspace_hits:3\r\nkeyspace_misses:3\r\ntotal_error_replies:4\r/,
+    /keyspace_hits:3\r\nkeyspace_misses:3\r/,
+    /total_error_replies:4\r/,
     /expired_keys:1\r/,
     /total_commands_processed:13\r/,
     /cmdstat_get:calls=3,.*,rejected_calls=1,failed_calls=0/,

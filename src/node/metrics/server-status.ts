@@ -34,7 +34,7 @@ export function serverStatus(node: NodeState): ServerStatus {
     syncedReplicas: first === undefined ? 0 : syncedReplicas(first),
     isLoading: node.phase !== 'serving',
     isCutOff: isCutOff(node),
-    arePeersProtected: node.ports.access.arePeersProtected(),
+    arePeersProtected: () => node.ports.access.arePeersProtected(),
     wallMs: node.wall,
     uptimeMs: node.now,
     connections: connections.count,

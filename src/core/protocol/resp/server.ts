@@ -59,7 +59,8 @@ export interface ServerStatus {
   readonly isLoading: boolean;
   /** The node has no leader, and not just because of an election. */
   readonly isCutOff: boolean;
-  readonly arePeersProtected: boolean;
+  /** It asks a port. The slow log takes a status at times that a replay does not repeat. */
+  readonly arePeersProtected: () => boolean;
   readonly wallMs: number;
   readonly uptimeMs: number;
   readonly connections: number;
@@ -96,7 +97,7 @@ export const NO_SERVER: Server = {
     syncedReplicas: 0,
     isLoading: true,
     isCutOff: true,
-    arePeersProtected: true,
+    arePeersProtected: () => true,
     wallMs: 0,
     uptimeMs: 0,
     connections: 0,

@@ -34,7 +34,7 @@ function sectionsOf(status: ServerStatus, counts: Counts): Readonly<Record<strin
       apex_node: status.nodeId,
       apex_leader: status.leaderId,
       apex_users_revision: status.usersRevision,
-      apex_peers_protected: Number(status.arePeersProtected),
+      apex_peers_protected: Number(status.arePeersProtected()),
     },
     Clients: {
       connected_clients: status.connections,

@@ -81,7 +81,7 @@ func (c *Client) Subscribe(ctx context.Context, topics Topics) (*Subscription, e
 // Receive returns the next message, or [ErrGap], or the context's error.
 //
 // It returns an [*Error] if no node takes the subscription again within [Options.Timeout], and
-// then tries anew. The code is CLOSED after [Subscription.Close].
+// then tries again. The code is CLOSED after [Subscription.Close].
 func (s *Subscription) Receive(ctx context.Context) (Message, error) {
 	select {
 	case <-s.closed:

@@ -261,7 +261,7 @@ export interface Gap {
 
 /** Use it with `for await`. Leaving the loop with `break` closes it. */
 export interface Subscription extends AsyncIterableIterator<Message | Gap> {
-  /** Rejects if no node takes the subscription again within `timeoutMs`. The next call tries anew. */
+  /** Rejects if no node takes the subscription again within `timeoutMs`. The next call tries again. */
   next(): Promise<IteratorResult<Message | Gap, undefined>>;
   /** Ends the loop. Closing the client does not. */
   close(): void;

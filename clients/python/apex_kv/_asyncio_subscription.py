@@ -45,7 +45,7 @@ class AsyncSubscription:
         """The next item. Cancelling the call loses none.
 
         Raises if no node takes the subscription again in the client's time. The next call tries
-        anew. Raises CLOSED once it is closed.
+        again. Raises CLOSED once it is closed.
         """
         try:
             return await anext(self)

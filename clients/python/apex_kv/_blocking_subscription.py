@@ -19,7 +19,7 @@ from ._subscriber import Gap, Message, Subscriber
 class Subscription:
     """Messages and gaps, for one thread at a time. Iterate over it, or call `receive`.
 
-    Any thread or signal handler may close it. A forked child subscribes anew, and gets a `Gap`.
+    Any thread or signal handler may close it. A forked child subscribes again, and gets a `Gap`.
     """
 
     def __init__(self, subscriber: Subscriber, connect_timeout: float) -> None:
@@ -53,7 +53,7 @@ class Subscription:
         """The next item, or None after `timeout` seconds. A connect in progress finishes first.
 
         Raises if no node takes the subscription again in the client's time. The next call tries
-        anew. Raises CLOSED once it is closed.
+        again. Raises CLOSED once it is closed.
         """
         item = self._take(math.inf if timeout is None else time.monotonic() + timeout)
         if item is None and self._closed:

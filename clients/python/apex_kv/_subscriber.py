@@ -85,7 +85,7 @@ class Subscriber:
         return at if self.deadline is None else min(at, self.deadline)
 
     def step(self, now: float) -> ApexError | None:
-        """Returns why it cannot subscribe, when it is time to say so. It then tries anew."""
+        """Returns why it cannot subscribe, when it is time to say so. It then tries again."""
         if self.channel is not None and now >= self._silent_at(self.channel):
             if self.live and not self._pinged:
                 self.channel.plain += _command([b"PING"])

@@ -146,7 +146,7 @@ impl Subscriber {
         self.deadline.map_or(at, |deadline| deadline.min(at))
     }
 
-    /// Fails when it is time to say that it cannot subscribe. It then tries anew.
+    /// Fails when it is time to say that it cannot subscribe. It then tries again.
     fn step(&mut self, now: Instant) -> Result<()> {
         if self.silent_at().is_some_and(|at| now >= at)
             && let Some(it) = &mut self.connection

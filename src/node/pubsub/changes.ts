@@ -4,7 +4,7 @@
  *   learn the commit index → apply through it → change the subscriptions → tell the peers → confirm
  *
  * 1. The first two steps put the change behind every message that was published before it.
- * 2. The peers learn of a subscription only once it is in effect. So whoever counts it reaches it.
+ * 2. The peers learn of a subscription only once it is in effect. So anyone who counts it reaches it.
  * 3. The confirmation waits for the peers, so that they count it from then on. Messages wait behind
  *    the confirmation.
  */

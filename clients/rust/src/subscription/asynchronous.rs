@@ -40,7 +40,7 @@ impl AsyncSubscription {
     /// Waits for the next item. Dropping the future loses none, so it fits `select!` and `timeout`.
     ///
     /// It fails if no node takes the subscription again within the client's timeout. The next call
-    /// tries anew.
+    /// tries again.
     pub async fn receive(&mut self) -> Result<Delivery> {
         self.subscriber.check_process()?;
         loop {

@@ -16,7 +16,7 @@ const WAIT_MIN: Duration = Duration::from_millis(1);
 /// Messages and gaps, on a connection of its own. It is an endless [`Iterator`]; drop it to close it.
 ///
 /// A call fails if no node takes the subscription again within the client's timeout. The next call
-/// tries anew.
+/// tries again.
 pub struct Subscription {
     subscriber: Subscriber,
     dialer: Dialer,

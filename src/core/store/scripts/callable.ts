@@ -19,7 +19,7 @@ const NOT_ALLOWED = 'ERR This Redis command is not allowed from script';
 const WRONG_ARITY = 'ERR Wrong number of args calling Redis command from script';
 
 export interface ScriptCall extends Translation {
-  /** The time by the clocks in milliseconds. It stands still while a script runs. */
+  /** The time by the clocks in milliseconds. It does not advance while a script runs. */
   readonly clockMs: number;
   select(database: number): void;
 }

@@ -70,9 +70,10 @@ test('SIGHUP and SIGUSR1 are logged and ignored', async () => {
 });
 
 test('a debugger that SIGUSR1 opened during startup is closed', async () => {
+  // The event loop must not run here, so that Node's second attempt to open it is still to come.
   const early = `import { url } from 'node:inspector';
     process.kill(process.pid, 'SIGUSR1');
-    while (!url()) await new Promise((resolve) => setTimeout(resolve));
+    while (!url());
     process.on('exit', () => console.error('debugger:', url()));`;
   const preload = `--import=data:text/javascript,${encodeURIComponent(early)}`;
   const { child, logged, stop } = start([], [ANY_DEBUG_PORT, preload]);

@@ -13,7 +13,14 @@ export function keepDebuggerClosed(): void {
 
 export function ignoreSignals(report: (signal: NodeJS.Signals) => void): void {
   for (const signal of ['SIGHUP', 'SIGUSR1'] as const) process.on(signal, report);
-  if (closeUnaskedDebugger()) report('SIGUSR1');
+  const wasOpen = closeUnaskedDebugger();
+  if (wasOpen) report('SIGUSR1');
+  // Node opens it by an interrupt, and again when the event loop next polls. That lies between these two.
+  setImmediate(() =>
+    setImmediate(() => {
+      if (closeUnaskedDebugger() && !wasOpen) report('SIGUSR1');
+    }),
+  );
 }
 
 /** A signal during Node's own startup comes before any listener. */

@@ -262,6 +262,7 @@ class Run {
     this.#removals.start(this.#config.nemesis.reconfigureMs);
     this.#operator.start();
     this.#edgeCases.start(this.#config.workload.roughMs);
+    this.#edgeCases.startScripts();
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
     this.#pubsub.start();

@@ -12,13 +12,15 @@ export interface Load {
 const HSET = ['HSET', 'hash', `element:${RANDOM}`, RANDOM];
 const LPUSH = ['LPUSH', 'list', 'xxx'];
 
-/** As valkey-benchmark's own tests, each has one key. Here HSET also changes the value. */
+/** As valkey-benchmark's own tests, each has one key. Here HSET and ZADD also change the value. */
 export const LOADS: readonly Load[] = [
   { words: HSET },
   { words: ['HGET', 'hash', `element:${RANDOM}`], before: HSET },
   { words: LPUSH },
   { words: ['RPOP', 'list'], before: LPUSH },
   { words: ['SADD', 'set', `element:${RANDOM}`] },
+  { words: ['ZADD', 'zset', RANDOM, `element:${RANDOM}`] },
+  { words: ['XADD', 'stream', '*', 'field', 'xxx'] },
 ];
 
 export interface Elements {
@@ -37,6 +39,8 @@ export const nameOf = (n: number): string => `element:${`${n}`.padStart(8, '0')}
 const VALUE = 'v'.repeat(16);
 /** Makes each new value differ from the old one. */
 let changes = 0;
+/** After the ids of a stream's elements. */
+const LATE = 1e12;
 
 const adding =
   (name: string, wordsOf: (n: number) => string[]): Elements['adding'] =>
@@ -67,6 +71,21 @@ export const ELEMENTS: Readonly<Record<string, Elements>> = {
     points: [
       { name: 'SISMEMBER', isRead: true, commands: (n) => [['SISMEMBER', 'k', nameOf(n)]] },
       { name: 'SREM, SADD', commands: (n) => [['SREM', 'k', nameOf(n)], ['SADD', 'k', nameOf(n)]] },
+    ],
+  },
+  zset: {
+    adding: adding('ZADD', (n) => [`${n}`, nameOf(n)]),
+    points: [
+      { name: 'ZSCORE', isRead: true, commands: (n) => [['ZSCORE', 'k', nameOf(n)]] },
+      { name: 'ZRANK', isRead: true, commands: (n) => [['ZRANK', 'k', nameOf(n)]] },
+      { name: 'ZADD', commands: (n) => [['ZADD', 'k', `${n}.${++changes}`, nameOf(n)]] },
+    ],
+  },
+  stream: {
+    adding: (from, to) => Array.from({ length: to - from }, (_, n) => ['XADD', 'k', `${from + n + 1}`, 'f', VALUE]),
+    points: [
+      { name: 'XRANGE', isRead: true, commands: (n) => [['XRANGE', 'k', `${n}`, '+', 'COUNT', '1']] },
+      { name: 'XADD, XDEL', commands: () => [['XADD', 'k', `${LATE}-${++changes}`, 'f', VALUE], ['XDEL', 'k', `${LATE}-${changes}`]] },
     ],
   },
 };

@@ -25,12 +25,26 @@ test('numbers come back as Redis 7.2 prints them', () => {
     '5e-324': '5e-324',
     '1.7976931348623157e308': '1.7976931348623157e+308',
   };
-  for (const [text, wanted] of Object.entries(printed)) expect(formatDouble(parse(text))).toBe(wanted);
+  for (const [text, wanted] of Object.entries(printed))
+    expect(formatDouble(parse(text))).toBe(wanted);
 });
 
 test('what is no number, or out of range, is refused', () => {
   const long = '1'.padEnd(6000, '0');
-  for (const text of ['', '-', '.', ' 1', '1 ', '1e', '0x', 'nan', '1.2.3', '1e309', '2e-324', long]) {
+  for (const text of [
+    '',
+    '-',
+    '.',
+    ' 1',
+    '1 ',
+    '1e',
+    '0x',
+    'nan',
+    '1.2.3',
+    '1e309',
+    '2e-324',
+    long,
+  ]) {
     expect(parse(text), text).toBeNaN();
   }
   const rounded = ['1e309', '-1e99999', '2e-324'].map((text) => parse(text, 'round'));
@@ -46,7 +60,8 @@ test('printing keeps every double', () => {
   const prng = newPrng([1]);
   const bits = new DataView(new ArrayBuffer(8));
   for (let n = 0; n < 2_000; n++) {
-    for (let at = 0; at < 8; at++) bits.setUint8(at, at > 1 && n % 4 === 0 ? 0 : nextBelow(prng, 256));
+    for (let at = 0; at < 8; at++)
+      bits.setUint8(at, at > 1 && n % 4 === 0 ? 0 : nextBelow(prng, 256));
     const value = bits.getFloat64(0);
     if (Number.isFinite(value)) expect(parse(formatDouble(value))).toBe(value);
   }

@@ -133,6 +133,7 @@ function grisu2(size: number): Decimal {
   const unit = TENS[high.length - kept]! << point;
   const target = scaled(middle) * TENS[DECIMALS]!;
   let digits = upper / unit;
-  for (let at = digits * unit; at - unit >= lower && 2n * (at - target) > unit; at -= unit) digits--;
+  for (let at = digits * unit; at - unit >= lower && 2n * (at - target) > unit; at -= unit)
+    digits--;
   return { digits: `${digits}`, exponent: high.length - kept - DECIMALS - ten.power };
 }

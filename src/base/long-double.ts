@@ -74,7 +74,9 @@ function roundDecimal(digits: bigint, exponent: number, format: Format): LongDou
   if (3 * exponent > format.magnitudeMax) return 'infinite';
   if (bitLength(digits) + 3 * exponent < format.exponentMin - 1) return LONG_DOUBLE_ZERO;
   const fives = 5n ** BigInt(Math.abs(exponent));
-  return exponent < 0 ? round(digits, fives, exponent, format) : round(digits * fives, 1n, exponent, format);
+  return exponent < 0
+    ? round(digits, fives, exponent, format)
+    : round(digits * fives, 1n, exponent, format);
 }
 
 export function addLongDoubles(left: LongDouble, right: LongDouble): LongDouble {
@@ -93,7 +95,12 @@ export function formatLongDouble({ mantissa, exponent }: Finite): string {
 }
 
 /** The float nearest to numerator / denominator · 2^exponent. */
-function round(numerator: bigint, denominator: bigint, exponent: number, format: Format): LongDouble {
+function round(
+  numerator: bigint,
+  denominator: bigint,
+  exponent: number,
+  format: Format,
+): LongDouble {
   if (numerator === 0n) return LONG_DOUBLE_ZERO;
   const size = absolute(numerator);
   // The quotient's whole part has this many bits, or one more.

@@ -22,4 +22,10 @@ export interface TypeCalls {
   readonly choices: Readonly<Record<string, readonly string[]>>;
 }
 
-export const TYPE_CALLS: readonly TypeCalls[] = [HASH_CALLS, LIST_CALLS, SET_CALLS, ZSET_CALLS, STREAM_CALLS];
+export const TYPE_CALLS: readonly TypeCalls[] = [
+  HASH_CALLS,
+  LIST_CALLS,
+  SET_CALLS,
+  ZSET_CALLS,
+  STREAM_CALLS,
+];

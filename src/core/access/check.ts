@@ -6,7 +6,14 @@
  * 2. A listing needs the right to read everything that its pattern can match.
  */
 import { type Arguments, latin1 } from '../commands/arguments.ts';
-import { beforeCounted, COMMAND, type Command, countedKeys, hasFlag, lastKey } from '../commands/row.ts';
+import {
+  beforeCounted,
+  COMMAND,
+  type Command,
+  countedKeys,
+  hasFlag,
+  lastKey,
+} from '../commands/row.ts';
 import {
   ALL_DATABASES,
   CONDITION,

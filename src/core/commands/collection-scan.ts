@@ -8,8 +8,8 @@ import { PATTERN_BYTES_MAX, SCAN_BYTES_MAX, SCAN_KEYS_MAX } from '../transaction
 import type { Arguments } from './arguments.ts';
 import type { Cells, Collection, CollectionType, Job, Span } from './collection.ts';
 import { countOption } from './collection-words.ts';
-import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from './listing.ts';
 import type { KeySpace } from './key-space.ts';
+import { INVALID_CURSOR, LONG_PATTERN_TEXT, readCursor } from './listing.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import type { Run } from './row.ts';
 import type { RespWriter } from './writer.ts';

@@ -1,10 +1,11 @@
 /** Arguments and parts of rows that the commands of several collections share. */
 import { I64_MIN } from '../../base/text.ts';
+import { WORK } from '../budget.ts';
 import type { Arguments } from './arguments.ts';
 import type { Cells, Collection, CollectionType, Job } from './collection.ts';
 import type { KeySpace } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
-import { portion, type Run } from './row.ts';
+import { type Portion, portion, type Run } from './row.ts';
 import type { RespWriter } from './writer.ts';
 
 export const NOT_POSITIVE = 'ERR value is out of range, must be positive';
@@ -80,6 +81,9 @@ export function* eachCell(
   }
 }
 
+/** For commands that search, add or remove another cell for each that they visit, or sort them. */
+export const costly = ({ cells }: Portion): Portion => portion(cells, 4 * WORK.KEY);
+export const ALL_CELLS_COSTLY = costly(portion((_, count) => count));
 /** It reads one cell. */
 export const ONE_CELL = portion(() => 1);
 /** It reads a cell for each word. */

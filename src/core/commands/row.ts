@@ -127,9 +127,11 @@ export type Reach = (args: Arguments) => number;
 /** How many cells of a collection with `count` cells these words touch, for the intake's estimate. */
 export interface Portion {
   cells(args: Arguments, count: number): number;
+  /** What each costs beyond a visit, such as sorting it or changing another sequence. */
+  readonly cellWork: number;
 }
 
-export const portion = (cells: Portion['cells']): Portion => ({ cells });
+export const portion = (cells: Portion['cells'], cellWork = 0): Portion => ({ cells, cellWork });
 
 export interface Command<Translator = Translate> {
   /** In lower case. A subcommand is `client|id`. */

@@ -6,6 +6,7 @@ import { COMMANDS_LEVEL } from '../settings.ts';
 import type { Arguments } from './arguments.ts';
 import { type Cells, type Job, type Span, TYPE } from './collection.ts';
 import { LIST, SET, ZSET } from './collection-types.ts';
+import { ALL_CELLS_COSTLY } from './collection-words.ts';
 import type { KeySpace } from './key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from './replies.ts';
 import { commands, EXPANDS, GROWS, type Keyword, ONE_KEY, READS, type Run } from './row.ts';
@@ -35,7 +36,15 @@ interface Options {
 }
 
 function readOptions(args: Arguments, mayStore: boolean): Options | string {
-  const options = { isSorting: true, isAlpha: false, isDown: false, offset: 0, limit: -1, gets: 0, target: 0 };
+  const options = {
+    isSorting: true,
+    isAlpha: false,
+    isDown: false,
+    offset: 0,
+    limit: -1,
+    gets: 0,
+    target: 0,
+  };
   for (let word = 2; word < args.count; word++) {
     const left = args.count - word - 1;
     if (args.is(word, 'ASC') || args.is(word, 'DESC')) options.isDown = args.is(word, 'DESC');
@@ -137,6 +146,7 @@ const OPTIONS = 'key [BY nosort] [LIMIT offset count] [ASC | DESC] [ALPHA]';
 // biome-ignore format: a table
 export const SORT_COMMANDS = commands('generic', COMMANDS_LEVEL, [
   [`SORT ${OPTIONS} [STORE destination]`, -2, GROWS | EXPANDS, [1, 1, 1, STORE], sort(true),
-    'Returns or stores the elements of a list, set or sorted set in order'],
-  [`SORT_RO ${OPTIONS}`, -2, READS, ONE_KEY, sort(false), 'The same as SORT without STORE, as a read'],
+    'Returns or stores the elements of a list, set or sorted set in order', ALL_CELLS_COSTLY],
+  [`SORT_RO ${OPTIONS}`, -2, READS, ONE_KEY, sort(false), 'The same as SORT without STORE, as a read',
+    ALL_CELLS_COSTLY],
 ]);

@@ -178,7 +178,8 @@ export class Estimator {
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
     const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
     if (!sizes.hasLarge(node) && (isFew || !sizes.hasTrees(node))) return work;
-    const perCell = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
+    const visit = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
+    const perCell = visit + (portion?.cellWork ?? 0);
     someKey(command, args, ({ at, bytes }, word) => {
       const size = sizes.cellsOf(node, this.#keyAt(at[word]!, bytes[word]!));
       const count = Math.max(1, size.count);

@@ -50,6 +50,10 @@ export async function storeFor(group: string, address: Address, keys: Words, byt
     await storeElements(address, group, key, Math.floor(bytes / BYTES_PER_ELEMENT));
     const large = valueOfSize(Math.ceil(bytes / 2));
     await succeed(address, [encodeCommands(ADDING[group]!(key, ['1'], large))]);
+    if (group !== 'stream') continue;
+    // Forms name the group and the consumer `1`.
+    const reading = ['XREADGROUP', 'GROUP', '1', '1', 'COUNT', '100000', 'STREAMS', key, '>'];
+    await succeed(address, [encodeCommands([['XGROUP', 'CREATE', key, '1', '0'], reading])]);
   }
 }
 

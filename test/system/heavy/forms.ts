@@ -29,6 +29,13 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   username: ['default'],
 };
 
+/** Makes an interval of ids, members or scores select everything. */
+function widened(command: string, slot: Slot): Slot {
+  if (command.startsWith('x')) return slot.word === '-1' ? fixed('+') : slot;
+  if (!command.startsWith('z') || !['min', 'max'].includes(slot.name)) return slot;
+  return fixed((slot.name === 'min' ? '-' : '+') + (command.includes('lex') ? '' : 'inf'));
+}
+
 /** A form's keys reach it as arguments. */
 const SCRIPT = "return ARGV[1] and redis.call('get', ARGV[1])";
 
@@ -103,7 +110,7 @@ export function formsOf({ name, syntax, arity, keys, group }: Command<unknown>):
           ? { ...slot, kind: 'key', word: `key:${at}` }
           : isKeyCount(at)
             ? fixed('1')
-            : withoutMember(name, slot),
+            : widened(name, withoutMember(name, slot)),
       ),
     );
 }

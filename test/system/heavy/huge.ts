@@ -51,6 +51,21 @@ const CASES: Readonly<Record<string, Case>> = {
     write: (n) => ['SADD', KEY, `+${n}`],
     ending: ['PEXPIRE', KEY, '1'],
   },
+  'sorted-set': {
+    linear: [
+      ['ZUNION', '1', KEY],
+      ['ZRANGESTORE', 'copy', KEY, '0', '-1'],
+      ['SORT', KEY, 'ALPHA', 'LIMIT', '0', '1'],
+      ['ZREMRANGEBYRANK', KEY, '1', '900000'],
+    ],
+    write: (n) => ['ZADD', KEY, `${n}`, shortKey(n)],
+    ending: ['DEL', KEY],
+  },
+  stream: {
+    linear: [['XRANGE', KEY, '-', '+'], ['XINFO', 'STREAM', KEY, 'FULL', 'COUNT', '0'], COPY],
+    write: (n) => ['XADD', KEY, '*', shortKey(n), 'w'],
+    ending: ['XTRIM', KEY, 'MAXLEN', '20'],
+  },
 };
 
 async function metric(cluster: Cluster, id: number, name: string): Promise<number> {

@@ -9,8 +9,12 @@ import { zsetAt } from './sorted-set.ts';
 
 const NORMAL_MIN = 2.2250738585072014e-308;
 
+const onList = (name: string): Run => LIST_ROWS[name]![2];
+
 const refusePattern = (option: string): never =>
-  fail(`${option} option of SORT is not supported with a pattern. Read the other keys in a script.`);
+  fail(
+    `${option} option of SORT is not supported with a pattern. Read the other keys in a script.`,
+  );
 
 function optionsIn(words: string[], mayStore: boolean) {
   const options = { order: 'ASC', isAlpha: false, isKept: false, offset: 0, limit: -1, gets: 0 };
@@ -33,7 +37,7 @@ function optionsIn(words: string[], mayStore: boolean) {
 function elementsAt(draft: Draft, key: string, type: string): string[] {
   if (type === 'set') return setAt(draft, key).keys;
   if (type === 'zset') return zsetAt(draft, key).members.map(([member]) => member);
-  return LIST_ROWS['LRANGE']![2](draft, key, '0', '-1') as string[];
+  return onList('LRANGE')(draft, key, '0', '-1') as string[];
 }
 
 function numbered(element: string): Scored {
@@ -51,13 +55,17 @@ const sort =
     const isUnordered = isKept && type === 'set';
     const isForced = isUnordered && (target !== null || draft.isInScript);
     if (isForced || (!isKept && isAlpha)) elements.sort();
-    else if (!isKept) elements = elements.map(numbered).sort(byScore).map(([element]) => element);
+    else if (!isKept)
+      elements = elements
+        .map(numbered)
+        .sort(byScore)
+        .map(([element]) => element);
     if (order === 'DESC' && (isForced || !isUnordered)) elements.reverse();
     const part = elements.slice(offset, limit < 0 ? undefined : offset + limit);
     const result = part.flatMap((element) => Array<string>(Math.max(1, gets)).fill(element));
     if (target === null) return result;
     draft.remove(target);
-    return result.length === 0 ? 0 : LIST_ROWS['RPUSH']![2](draft, target, ...result);
+    return result.length === 0 ? 0 : onList('RPUSH')(draft, target, ...result);
   };
 
 export const SORT_ROWS: Rows = {

@@ -60,7 +60,10 @@ export class SortedSet implements Model {
   without(members: readonly string[]): SortedSet {
     const scores = new Map(this.scores);
     for (const member of members) scores.delete(member);
-    return new SortedSet(members.reduce((rest, member) => rest.without(member), this.hashed), scores);
+    return new SortedSet(
+      members.reduce((rest, member) => rest.without(member), this.hashed),
+      scores,
+    );
   }
 }
 

@@ -21,7 +21,8 @@ export const failSubcommand = (command: string, subcommand: string): never =>
   fail(`unknown subcommand or wrong number of arguments for '${subcommand}'. Try ${command} HELP.`);
 
 export const groupIn = (stream: Stream, key: string, name: string): Group =>
-  stream.groups.get(name) ?? failWithoutGroup(`No such consumer group '${name}' for key name '${key}'`);
+  stream.groups.get(name) ??
+  failWithoutGroup(`No such consumer group '${name}' for key name '${key}'`);
 
 export function groupAt(draft: Draft, key: string, name: string, context = ''): [Stream, Group] {
   const stream = streamAt(draft, key);
@@ -156,7 +157,8 @@ const xclaim: Run = (draft, key, name, consumer, idle, ...words) => {
   const claimed = ids.filter((id) => {
     if (stream.entry(id) === undefined) return dropPending(group, (it) => it.id === id) < 0;
     const old = group.pending.find((pending) => pending.id === id);
-    if (old === undefined ? !flags.has('FORCE') : least > 0n && now - old.time < least) return false;
+    if (old === undefined ? !flags.has('FORCE') : least > 0n && now - old.time < least)
+      return false;
     const usual = BigInt.asIntN(64, (old?.deliveries ?? 1n) + BigInt(!flags.has('JUSTID')));
     setPending(group, [{ id, consumer, time, deliveries: deliveries < 0n ? usual : deliveries }]);
     return true;
@@ -174,7 +176,8 @@ const xautoclaim: Run = (draft, key, name, consumer, idle, first, ...rest) => {
   while (rest.length > 0) {
     const option = upper(rest.shift());
     if (option === 'JUSTID') flags.push(option);
-    else count = option === 'COUNT' ? (integerOf(rest.shift() ?? fail(SYNTAX)) ?? 0n) : fail(SYNTAX);
+    else
+      count = option === 'COUNT' ? (integerOf(rest.shift() ?? fail(SYNTAX)) ?? 0n) : fail(SYNTAX);
     if (count < 1n || count >= 2n ** 59n) fail('COUNT must be > 0');
   }
   const [stream, group] = groupAt(draft, key, name);
@@ -182,7 +185,8 @@ const xautoclaim: Run = (draft, key, name, consumer, idle, first, ...rest) => {
   const taken: bigint[] = [];
   for (let visits = 0; left.length > 0 && taken.length < count && visits < 10n * count; visits++) {
     const { id, time } = left.shift()!;
-    if (stream.entry(id) === undefined || least <= 0n || draft.clockMs - time >= least) taken.push(id);
+    if (stream.entry(id) === undefined || least <= 0n || draft.clockMs - time >= least)
+      taken.push(id);
   }
   const claimed = xclaim(draft, key, name, consumer, '0', ...taken.map(idText), ...flags);
   return [idText(left[0]?.id ?? 0n), claimed, taken.filter((id) => !stream.entry(id)).map(idText)];

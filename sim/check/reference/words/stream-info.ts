@@ -1,15 +1,36 @@
 /** XINFO and XPENDING. */
-import { fail, integer, NULL_ARRAY, type Reply, type Rows, type Run, SYNTAX, upper } from './row.ts';
+import {
+  fail,
+  integer,
+  NULL_ARRAY,
+  type Reply,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+} from './row.ts';
 import { compareTexts } from './scores.ts';
-import { endIn, entryReply, firstOf, type Group, idText, type Stream, startIn, streamAt } from './stream.ts';
+import {
+  endIn,
+  entryReply,
+  firstOf,
+  type Group,
+  idText,
+  type Stream,
+  startIn,
+  streamAt,
+} from './stream.ts';
 import { failSubcommand, groupAt, groupIn } from './stream-groups.ts';
 
-const mapOf = (fields: Readonly<Record<string, Reply>>): Reply => ({ pairs: Object.entries(fields) });
+const mapOf = (fields: Readonly<Record<string, Reply>>): Reply => ({
+  pairs: Object.entries(fields),
+});
 
 const byName = <Item>(items: ReadonlyMap<string, Item>): [string, Item][] =>
   [...items].sort(([left], [right]) => compareTexts(left, right));
 
-const ownedBy = ({ pending }: Group, name: string) => pending.filter(({ consumer }) => consumer === name);
+const ownedBy = ({ pending }: Group, name: string) =>
+  pending.filter(({ consumer }) => consumer === name);
 
 function positionOf(stream: Stream, { last, read }: Group) {
   const known = read === null || stream.hasGapFrom(last) ? stream.addedUpTo(last) : read;
@@ -23,7 +44,12 @@ function positionOf(stream: Stream, { last, read }: Group) {
 const groups: Run = (draft, key) => {
   const stream = streamAt(draft, key) ?? fail('no such key');
   return byName(stream.groups).map(([name, group]) =>
-    mapOf({ name, consumers: group.consumers.size, pending: group.pending.length, ...positionOf(stream, group) }),
+    mapOf({
+      name,
+      consumers: group.consumers.size,
+      pending: group.pending.length,
+      ...positionOf(stream, group),
+    }),
   );
 };
 
@@ -31,7 +57,12 @@ const consumers: Run = (draft, key, groupName) => {
   const group = groupIn(streamAt(draft, key) ?? fail('no such key'), key, groupName);
   const since = (time: number): number => (time < 0 ? time : Math.max(0, draft.clockMs - time));
   return byName(group.consumers).map(([name, { seen, active }]) =>
-    mapOf({ name, pending: ownedBy(group, name).length, idle: since(seen), inactive: since(active) }),
+    mapOf({
+      name,
+      pending: ownedBy(group, name).length,
+      idle: since(seen),
+      inactive: since(active),
+    }),
   );
 };
 
@@ -41,14 +72,23 @@ const wholeGroups = (stream: Stream, count: number): Reply =>
       name,
       ...positionOf(stream, group),
       'pel-count': group.pending.length,
-      pending: firstOf(group.pending, count).map((it) => [idText(it.id), it.consumer, it.time, it.deliveries]),
+      pending: firstOf(group.pending, count).map((it) => [
+        idText(it.id),
+        it.consumer,
+        it.time,
+        it.deliveries,
+      ]),
       consumers: byName(group.consumers).map(([consumer, { seen, active }]) =>
         mapOf({
           name: consumer,
           'seen-time': seen,
           'active-time': active,
           'pel-count': ownedBy(group, consumer).length,
-          pending: firstOf(ownedBy(group, consumer), count).map((it) => [idText(it.id), it.time, it.deliveries]),
+          pending: firstOf(ownedBy(group, consumer), count).map((it) => [
+            idText(it.id),
+            it.time,
+            it.deliveries,
+          ]),
         }),
       ),
     }),
@@ -69,12 +109,21 @@ const whole: Run = (draft, key, ...rest) => {
   };
   if (rest.length === 0) {
     const [first, last] = [entries[0], entries.at(-1)].map((it) => (it ? entryReply(it) : null));
-    return mapOf({ ...head, groups: stream.groups.size, 'first-entry': first!, 'last-entry': last! });
+    return mapOf({
+      ...head,
+      groups: stream.groups.size,
+      'first-entry': first!,
+      'last-entry': last!,
+    });
   }
   if (!/^FULL( COUNT [^ ]*)?$/.test(upper(rest.join(' ')))) failSubcommand('XINFO', 'STREAM');
   const given = Number(integer(rest[2] ?? '10'));
   const count = given < 0 ? 10 : given;
-  return mapOf({ ...head, entries: firstOf(entries, count).map(entryReply), groups: wholeGroups(stream, count) });
+  return mapOf({
+    ...head,
+    entries: firstOf(entries, count).map(entryReply),
+    groups: wholeGroups(stream, count),
+  });
 };
 
 function summaryOf(group: Group): Reply {
@@ -93,7 +142,9 @@ const xpending: Run = (draft, key, name, ...rest) => {
   const [start, end, owner] = [startIn(rest[0]!), endIn(rest[1]!), rest[3]];
   const now = draft.clockMs;
   return groupAt(draft, key, name)[1]
-    .pending.filter(({ id, consumer }) => id >= start && id <= end && consumer === (owner ?? consumer))
+    .pending.filter(
+      ({ id, consumer }) => id >= start && id <= end && consumer === (owner ?? consumer),
+    )
     .filter(({ time }) => least === 0n || now - time >= least)
     .slice(0, count)
     .map((it) => [idText(it.id), it.consumer, Math.max(0, now - it.time), it.deliveries]);

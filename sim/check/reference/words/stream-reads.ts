@@ -1,21 +1,40 @@
 /** XREAD and XREADGROUP, which never wait in the store. */
 import type { Draft } from '../draft.ts';
 import { integerOf } from '../values.ts';
-import { fail, integer, NULL_ARRAY, type Reply, type Rows, type Run, SYNTAX, upper } from './row.ts';
-import { entryReply, firstOf, type Group, ID_MAX, idIn, idText, type Stream, streamAt } from './stream.ts';
+import {
+  fail,
+  integer,
+  NULL_ARRAY,
+  type Reply,
+  type Rows,
+  type Run,
+  SYNTAX,
+  upper,
+} from './row.ts';
+import {
+  entryReply,
+  firstOf,
+  type Group,
+  ID_MAX,
+  idIn,
+  idText,
+  type Stream,
+  streamAt,
+} from './stream.ts';
 import { groupAt, noteSeen, setPending } from './stream-groups.ts';
 
 function checkTimeout(draft: Draft, word: string, name: string): void {
   if (draft.isInScript) fail(`${name} command is not allowed with BLOCK option from scripts`);
   const ms = integerOf(word) ?? fail('timeout is not an integer or out of range');
   if (ms < 0n) fail('timeout is negative');
-  if (ms >= 2n ** 63n - 1n) fail('timeout is out of range');
+  if (ms + BigInt(draft.clockMs) >= 2n ** 63n) fail('timeout is out of range');
 }
 
 function requestIn(draft: Draft, words: string[], name: 'XREAD' | 'XREADGROUP') {
   const request = { count: 0, reader: [] as string[], needsAck: true };
   for (let option = upper(words.shift()); option !== 'STREAMS'; option = upper(words.shift())) {
-    if (words.length < ({ NOACK: 0, COUNT: 1, BLOCK: 1, GROUP: 2 }[option] ?? fail(SYNTAX))) fail(SYNTAX);
+    if (words.length < ({ NOACK: 0, COUNT: 1, BLOCK: 1, GROUP: 2 }[option] ?? fail(SYNTAX)))
+      fail(SYNTAX);
     if (option === 'COUNT') request.count = Math.max(0, Number(integer(words.shift()!)));
     else if (option === 'BLOCK') checkTimeout(draft, words.shift()!, name);
     else if (name === 'XREAD') {
@@ -26,10 +45,15 @@ function requestIn(draft: Draft, words: string[], name: 'XREAD' | 'XREADGROUP') 
   if (words.length === 0) fail(SYNTAX);
   if (words.length % 2 === 1) {
     const id = name === 'XREAD' ? '$' : '>';
-    fail(`Unbalanced '${name.toLowerCase()}' list of streams: for each stream key an ID or '${id}' must be specified.`);
+    fail(
+      `Unbalanced '${name.toLowerCase()}' list of streams: for each stream key an ID or '${id}' must be specified.`,
+    );
   }
   const half = words.length / 2;
-  return { ...request, sources: words.slice(0, half).map((key, at) => [key, words[half + at]!] as const) };
+  return {
+    ...request,
+    sources: words.slice(0, half).map((key, at) => [key, words[half + at]!] as const),
+  };
 }
 
 const replyOf = (pairs: (readonly [string, Reply])[]): Reply =>
@@ -40,10 +64,18 @@ const xread: Run = (draft, ...words) => {
   const found = sources.map(([key, word]) => {
     const entries = streamAt(draft, key)?.entries ?? [];
     if (word === '>') {
-      fail('The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.');
+      fail(
+        'The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
+      );
     }
     const after = word === '$' ? ID_MAX : idIn(word);
-    return [key, firstOf(entries.filter(({ id }) => id > after), count).map(entryReply)] as const;
+    return [
+      key,
+      firstOf(
+        entries.filter(({ id }) => id > after),
+        count,
+      ).map(entryReply),
+    ] as const;
   });
   return replyOf(found.filter(([, entries]) => entries.length > 0));
 };
@@ -55,29 +87,55 @@ interface Reader {
   readonly needsAck: boolean;
 }
 
-function readNew(stream: Stream, group: Group, { consumer, time, count, needsAck }: Reader): Reply[] | null {
-  const entries = firstOf(stream.entries.filter(({ id }) => id > group.last), count);
+function readNew(
+  stream: Stream,
+  group: Group,
+  { consumer, time, count, needsAck }: Reader,
+): Reply[] | null {
+  const entries = firstOf(
+    stream.entries.filter(({ id }) => id > group.last),
+    count,
+  );
   for (const { id } of entries) {
     const hasMissed = group.last < stream.first || stream.hasGapFrom(group.last);
     if (group.read !== null && !hasMissed) group.read = BigInt.asIntN(64, group.read + 1n);
     else if (stream.added !== 0n) group.read = stream.addedUpTo(id);
     group.last = id;
   }
-  if (needsAck) setPending(group, entries.map(({ id }) => ({ id, consumer, time, deliveries: 1n })));
+  if (needsAck)
+    setPending(
+      group,
+      entries.map(({ id }) => ({ id, consumer, time, deliveries: 1n })),
+    );
   noteSeen(group, consumer, time, needsAck && entries.length > 0);
   return entries.length === 0 ? null : entries.map(entryReply);
 }
 
-function readAgain(stream: Stream, group: Group, { consumer, time, count }: Reader, after: bigint): Reply[] {
-  const own = firstOf(group.pending.filter((it) => it.consumer === consumer && it.id > after), count);
+function readAgain(
+  stream: Stream,
+  group: Group,
+  { consumer, time, count }: Reader,
+  after: bigint,
+): Reply[] {
+  const own = firstOf(
+    group.pending.filter((it) => it.consumer === consumer && it.id > after),
+    count,
+  );
   const present = own.filter(({ id }) => stream.entry(id) !== undefined);
-  setPending(group, present.map((it) => ({ ...it, time, deliveries: BigInt.asIntN(64, it.deliveries + 1n) })));
+  setPending(
+    group,
+    present.map((it) => ({ ...it, time, deliveries: BigInt.asIntN(64, it.deliveries + 1n) })),
+  );
   noteSeen(group, consumer, time, false);
   return own.map(({ id }) => [idText(id), stream.entry(id)?.words ?? NULL_ARRAY]);
 }
 
 const xreadgroup: Run = (draft, ...words) => {
-  const { sources, reader: [name, consumer], ...options } = requestIn(draft, words, 'XREADGROUP');
+  const {
+    sources,
+    reader: [name, consumer],
+    ...options
+  } = requestIn(draft, words, 'XREADGROUP');
   if (name === undefined) fail('Missing GROUP option for XREADGROUP');
   const starts = sources.map(([key, word]) => {
     groupAt(draft, key, name, ' in XREADGROUP with GROUP option');
@@ -92,7 +150,8 @@ const xreadgroup: Run = (draft, ...words) => {
   const found = sources.map(([key], at) => {
     const [stream, group] = groupAt(draft, key, name);
     const after = starts[at]!;
-    const entries = after === ID_MAX ? readNew(stream, group, reader) : readAgain(stream, group, reader, after);
+    const entries =
+      after === ID_MAX ? readNew(stream, group, reader) : readAgain(stream, group, reader, after);
     draft.rewrite(key, stream);
     return [key, entries] as const;
   });

@@ -1,6 +1,16 @@
 /** The commands of streams. */
 import { fail, integer, NULL_ARRAY, OK, type Rows, type Run, SYNTAX, upper } from './row.ts';
-import { endIn, entryReply, ID_MAX, idIn, idText, PART, Stream, startIn, streamAt } from './stream.ts';
+import {
+  endIn,
+  entryReply,
+  ID_MAX,
+  idIn,
+  idText,
+  PART,
+  Stream,
+  startIn,
+  streamAt,
+} from './stream.ts';
 import { STREAM_GROUP_ROWS } from './stream-groups.ts';
 import { STREAM_INFO_ROWS } from './stream-info.ts';
 import { STREAM_READ_ROWS } from './stream-reads.ts';
@@ -35,14 +45,16 @@ class Trimming {
     const word = words.shift()!;
     const least = option === 'MINID' ? idIn(word) : 0n;
     const most = option === 'MAXLEN' ? naturalIn(word, option) : Number.POSITIVE_INFINITY;
-    this.#excess = ({ entries }) => entries.filter(({ id }, at) => id < least || entries.length - at > most).length;
+    this.#excess = ({ entries }) =>
+      entries.filter(({ id }, at) => id < least || entries.length - at > most).length;
   }
 
   check(isRequired: boolean): void {
     if (this.#excess === null && this.#limit) {
       fail(`${SYNTAX}, LIMIT cannot be used without specifying a trimming strategy`);
     }
-    if (this.#excess === null && isRequired) fail(`${SYNTAX}, XTRIM must be called with a trimming strategy`);
+    if (this.#excess === null && isRequired)
+      fail(`${SYNTAX}, XTRIM must be called with a trimming strategy`);
     if (this.#limit !== null && !this.#isRough) {
       fail(`${SYNTAX}, LIMIT cannot be used without the special ~ option`);
     }
@@ -63,15 +75,21 @@ const xadd: Run = (draft, key, ...words) => {
   const wish = words.shift() ?? '*';
   const given = wish === '*' ? BigInt(draft.clockMs) * PART : idIn(wish.replace(/-\*$/, '-0'));
   trimming.check(false);
-  if (words.length === 0 || words.length % 2 === 1) fail("wrong number of arguments for 'xadd' command");
-  if (given === 0n && !wish.endsWith('*')) fail('The ID specified in XADD must be greater than 0-0');
+  if (words.length === 0 || words.length % 2 === 1)
+    fail("wrong number of arguments for 'xadd' command");
+  if (given === 0n && !wish.endsWith('*'))
+    fail('The ID specified in XADD must be greater than 0-0');
   const stream = streamAt(draft, key) ?? (trimming.mayCreate ? new Stream() : null);
   if (stream === null) return null;
   const { last } = stream;
-  if (last === ID_MAX) fail('The stream has exhausted the last possible ID, unable to add more items');
-  const follows = wish === '*' || (wish.endsWith('*') && (last + 1n) / PART === given / PART && last / PART === given / PART);
+  if (last === ID_MAX)
+    fail('The stream has exhausted the last possible ID, unable to add more items');
+  const follows =
+    wish === '*' ||
+    (wish.endsWith('*') && (last + 1n) / PART === given / PART && last / PART === given / PART);
   const id = follows && given <= last ? last + 1n : given;
-  if (id <= last) fail('The ID specified in XADD is equal or smaller than the target stream top item');
+  if (id <= last)
+    fail('The ID specified in XADD is equal or smaller than the target stream top item');
   stream.entries = [...stream.entries, { id, words }];
   stream.last = id;
   stream.added = BigInt.asIntN(64, stream.added + 1n);
@@ -113,12 +131,15 @@ const range =
     }
     const entries = streamAt(draft, key)?.entries.filter(({ id }) => id >= start && id <= end);
     if (entries === undefined) return [];
-    return count <= 0 ? NULL_ARRAY : (isReversed ? entries.reverse() : entries).slice(0, count).map(entryReply);
+    return count <= 0
+      ? NULL_ARRAY
+      : (isReversed ? entries.reverse() : entries).slice(0, count).map(entryReply);
   };
 
 const xsetid: Run = (draft, key, word, ...rest) => {
   const id = idIn(word);
-  const isBelow = (what: string, than: string) => fail(`The ${what} specified in XSETID is smaller than ${than}`);
+  const isBelow = (what: string, than: string) =>
+    fail(`The ${what} specified in XSETID is smaller than ${than}`);
   let added: bigint | null = null;
   let deleted = 0n;
   while (rest.length > 0) {
@@ -131,7 +152,8 @@ const xsetid: Run = (draft, key, word, ...rest) => {
   const stream = streamAt(draft, key) ?? fail('no such key');
   if (id < stream.deleted) isBelow('ID', 'current max_deleted_entry_id');
   if (stream.entries.some((entry) => entry.id > id)) isBelow('ID', 'the target stream top item');
-  if (added !== null && added < stream.entries.length) isBelow('entries_added', 'the target stream length');
+  if (added !== null && added < stream.entries.length)
+    isBelow('entries_added', 'the target stream length');
   stream.last = id;
   stream.added = added ?? stream.added;
   stream.deleted = deleted || stream.deleted;

@@ -9,10 +9,15 @@ import { storeMembers, zsetAt } from './sorted-set.ts';
 
 const orZero = (score: number): number => (Number.isNaN(score) ? 0 : score);
 
-const AGGREGATES: Readonly<Record<string, (total: number, score: number) => number>> = {
-  SUM: (total, score) => orZero(total + score),
-  MIN: (total, score) => (score < total ? score : total),
-  MAX: (total, score) => (score > total ? score : total),
+type Aggregate = (total: number, score: number) => number;
+
+const sum: Aggregate = (total, score) => orZero(total + score);
+
+/** The total stays if the score is NaN, or a zero with another sign. */
+const AGGREGATES: Readonly<Record<string, Aggregate>> = {
+  SUM: sum,
+  MIN: (total, score) => (total - score > 0 ? score : total),
+  MAX: (total, score) => (total - score < 0 ? score : total),
 };
 
 function scoresAt(draft: Draft, key: string): ReadonlyMap<string, number> {
@@ -25,12 +30,13 @@ function requestIn(draft: Draft, name: string, [numkeys, ...rest]: string[]) {
   if (count < 1) fail(`at least 1 input key is needed for '${name}' command`);
   if (count > rest.length) fail(SYNTAX);
   const inputs = rest.splice(0, count).map((key) => ({ scores: scoresAt(draft, key), weight: 1 }));
-  const request = { inputs, aggregate: AGGREGATES['SUM']!, hasScores: false, limit: 0 };
+  const request = { inputs, aggregate: sum, hasScores: false, limit: 0 };
   const isWeighted = !/diff|card/.test(name);
   while (rest.length > 0) {
     const option = upper(rest.shift());
     if (option === 'WEIGHTS' && isWeighted && rest.length >= count) {
-      for (const input of inputs) input.weight = scoreIn(rest.shift()!, 'weight value is not a float');
+      for (const input of inputs)
+        input.weight = scoreIn(rest.shift()!, 'weight value is not a float');
     } else if (option === 'AGGREGATE' && isWeighted) {
       request.aggregate = AGGREGATES[upper(rest.shift())] ?? fail(SYNTAX);
     } else if (option === 'LIMIT' && name === 'zintercard' && rest.length > 0) {
@@ -44,18 +50,24 @@ function requestIn(draft: Draft, name: string, [numkeys, ...rest]: string[]) {
 function combined(name: string, { inputs, aggregate }: ReturnType<typeof requestIn>): Scored[] {
   if (name.startsWith('zdiff')) {
     const [first, ...others] = inputs;
-    return [...first!.scores].filter(([member]) => others.every(({ scores }) => !scores.has(member)));
+    return [...first!.scores].filter(([member]) =>
+      others.every(({ scores }) => !scores.has(member)),
+    );
   }
   const isUnion = name.startsWith('zunion');
   const bySize = inputs.toSorted((left, right) => left.scores.size - right.scores.size);
-  return [...new Set(inputs.flatMap(({ scores }) => [...scores.keys()]))].flatMap((member): Scored[] => {
-    const holders = bySize.filter(({ scores }) => scores.has(member));
-    if (!isUnion && holders.length < inputs.length) return [];
-    const products = holders.map(({ scores, weight }) => scores.get(member)! * weight);
-    // An intersection turns only its first product into a number.
-    const parts = products.map((product, at) => (isUnion || at === 0 ? orZero(product) : product));
-    return [[member, parts.reduce((total, part) => aggregate(total, part))]];
-  });
+  return [...new Set(inputs.flatMap(({ scores }) => [...scores.keys()]))].flatMap(
+    (member): Scored[] => {
+      const holders = bySize.filter(({ scores }) => scores.has(member));
+      if (!isUnion && holders.length < inputs.length) return [];
+      const products = holders.map(({ scores, weight }) => scores.get(member)! * weight);
+      // An intersection turns only its first product into a number.
+      const parts = products.map((product, at) =>
+        isUnion || at === 0 ? orZero(product) : product,
+      );
+      return [[member, parts.reduce((total, part) => aggregate(total, part))]];
+    },
+  );
 }
 
 const replying =

@@ -36,7 +36,8 @@ function byMembers(min: string, max: string): Select {
     if (word === '+' || word === '-') return word === '+';
     return member < word.slice(1) || (word[0] === taking && member === word.slice(1));
   };
-  return (members) => members.slice(bisect(members, before(min, '(')), bisect(members, before(max, '[')));
+  return (members) =>
+    members.slice(bisect(members, before(min, '(')), bisect(members, before(max, '[')));
 }
 
 function byRanks(start: string, stop: string): Select {
@@ -48,13 +49,20 @@ const SELECTS = { RANK: byRanks, BYSCORE: byScores, BYLEX: byMembers };
 type By = keyof typeof SELECTS;
 
 /** `fixed` holds the options that the name implies. Null: the words may choose them. */
-function rangeOf(draft: Draft, [key, start, stop, ...rest]: string[], fixed: string[] | null, mayScore: boolean) {
+function rangeOf(
+  draft: Draft,
+  [key, start, stop, ...rest]: string[],
+  fixed: string[] | null,
+  mayScore: boolean,
+) {
   const options = new Set(fixed);
-  const by = (): By => (options.has('BYSCORE') ? 'BYSCORE' : options.has('BYLEX') ? 'BYLEX' : 'RANK');
+  const by = (): By =>
+    options.has('BYSCORE') ? 'BYSCORE' : options.has('BYLEX') ? 'BYLEX' : 'RANK';
   let [offset, limit] = [0, -1];
   while (rest.length > 0) {
     const option = upper(rest.shift());
-    const isFree = option === 'REV' ? !options.has('REV') : /^BY(SCORE|LEX)$/.test(option) && by() === 'RANK';
+    const isFree =
+      option === 'REV' ? !options.has('REV') : /^BY(SCORE|LEX)$/.test(option) && by() === 'RANK';
     if (option === 'LIMIT' && rest.length >= 2) {
       [offset, limit] = rest.splice(0, 2).map((word) => Number(integer(word))) as [number, number];
     } else if (option === 'WITHSCORES' ? mayScore : isFree && fixed === null) options.add(option);
@@ -64,13 +72,19 @@ function rangeOf(draft: Draft, [key, start, stop, ...rest]: string[], fixed: str
   if (by() === 'RANK' && limit !== -1) {
     fail(`${SYNTAX}, LIMIT is only supported in combination with either BYSCORE or BYLEX`);
   }
-  if (by() === 'BYLEX' && hasScores) fail(`${SYNTAX}, WITHSCORES not supported in combination with BYLEX`);
+  if (by() === 'BYLEX' && hasScores)
+    fail(`${SYNTAX}, WITHSCORES not supported in combination with BYLEX`);
   const isReversed = options.has('REV');
-  const select = isReversed && by() !== 'RANK' ? SELECTS[by()](stop!, start!) : SELECTS[by()](start!, stop!);
+  const select =
+    isReversed && by() !== 'RANK' ? SELECTS[by()](stop!, start!) : SELECTS[by()](start!, stop!);
   const { members } = zsetAt(draft, key!);
-  if (by() === 'RANK') return { hasScores, found: select(isReversed ? members.reverse() : members) };
+  if (by() === 'RANK')
+    return { hasScores, found: select(isReversed ? members.reverse() : members) };
   const all = isReversed ? select(members).reverse() : select(members);
-  return { hasScores, found: offset < 0 ? [] : all.slice(offset, limit < 0 ? undefined : offset + limit) };
+  return {
+    hasScores,
+    found: offset < 0 ? [] : all.slice(offset, limit < 0 ? undefined : offset + limit),
+  };
 }
 
 const range =

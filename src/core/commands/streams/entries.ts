@@ -6,7 +6,17 @@ import { STREAM } from '../collection-types.ts';
 import { countOption, onKey } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
-import { BLIND, CHANGES, commands, FREES, GROWS, ONE_KEY, READS, type Run, SHALLOW } from '../row.ts';
+import {
+  BLIND,
+  CHANGES,
+  commands,
+  FREES,
+  GROWS,
+  ONE_KEY,
+  READS,
+  type Run,
+  SHALLOW,
+} from '../row.ts';
 import type { RespWriter } from '../writer.ts';
 import {
   copyId,
@@ -56,7 +66,8 @@ function readWish(args: Arguments, word: number): Wish | string {
 function advanceQuickly(stream: Collection, clockMs: number): boolean {
   const { meta } = stream;
   const sequence = meta.getUint32(META.LAST_ID + 12);
-  const isLater = clockMs > meta.getUint32(META.LAST_ID) * TWO_32 + meta.getUint32(META.LAST_ID + 4);
+  const isLater =
+    clockMs > meta.getUint32(META.LAST_ID) * TWO_32 + meta.getUint32(META.LAST_ID + 4);
   if (!isLater && sequence === TWO_32 - 1) return false;
   meta.setUint32(META.LAST_ID + 12, isLater ? 0 : sequence + 1);
   if (!isLater) return true;
@@ -110,7 +121,8 @@ const xadd: Run = (args, keys, out) => {
   if (stream === null) return out.error(WRONG_TYPE_TEXT);
   if (!stream.exists && !mayCreate) return out.null();
   const value = encodeFields(args, word + 1, keys);
-  if (value.bytes > CELL_PART_BYTES_MAX) return out.error('ERR Elements are too large to be stored');
+  if (value.bytes > CELL_PART_BYTES_MAX)
+    return out.error('ERR Elements are too large to be stored');
   const refusal = advance(stream, wish, keys.clockMs);
   if (refusal !== null) return out.error(refusal);
   stream.meta.setBigInt64(META.ADDED, addedOf(stream) + 1n);

@@ -3,9 +3,19 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collection.ts';
 import { STREAM } from '../collection-types.ts';
+import { ALL_CELLS_COSTLY } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
-import { BLIND, CHANGES, commands, FREES, GROWS, type KeyWords, type Run, SHALLOW } from '../row.ts';
+import {
+  BLIND,
+  CHANGES,
+  commands,
+  FREES,
+  GROWS,
+  type KeyWords,
+  type Run,
+  SHALLOW,
+} from '../row.ts';
 import type { RespWriter } from '../writer.ts';
 import { Group, UNKNOWN } from './groups.ts';
 import { INVALID_ID, idText, readAnyId, readId } from './ids.ts';
@@ -19,7 +29,8 @@ const NO_STREAM =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use ' +
   'the MKSTREAM option to create an empty stream automatically.';
 
-export const quotedName = (args: Arguments, word: number): string => args.quoted(word, NAME_BYTES_MAX);
+export const quotedName = (args: Arguments, word: number): string =>
+  args.quoted(word, NAME_BYTES_MAX);
 
 export const noGroup = (args: Arguments, key: number, group: number): string =>
   `NOGROUP No such key '${quotedName(args, key)}' or consumer group '${quotedName(args, group)}'`;
@@ -126,5 +137,5 @@ export const GROUP_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   ['XGROUP|CREATECONSUMER key group consumer', 5, GROWS | SHALLOW | BLIND, AFTER_SUBCOMMAND, createConsumer,
     'Adds a consumer to a group'],
   ['XGROUP|DELCONSUMER key group consumer', 5, FREES | BLIND, AFTER_SUBCOMMAND, removeConsumer,
-    'Removes a consumer and its pending entries, and counts those'],
+    'Removes a consumer and its pending entries, and counts those', ALL_CELLS_COSTLY],
 ]);

@@ -13,7 +13,15 @@ import { type Consumer, Group, groupsOf, NEVER, type Ranks, UNKNOWN } from './gr
 import { formatId, formatIdIn, idIn } from './ids.ts';
 import { PENDING_WORK } from './pending.ts';
 import { Progress } from './progress.ts';
-import { addedOf, atMost, deletedIdOf, firstIdOf, lastIdOf, writeEntries, writeEntry } from './stream.ts';
+import {
+  addedOf,
+  atMost,
+  deletedIdOf,
+  firstIdOf,
+  lastIdOf,
+  writeEntries,
+  writeEntry,
+} from './stream.ts';
 import { blockOf } from './trimming.ts';
 
 const LISTED_DEFAULT = 10;
@@ -44,7 +52,11 @@ const onStream =
   };
 
 /** Writes an array of maps with this many fields. The first is the name, and `write` adds the others. */
-function* eachGroup(report: Report, fields: number, write: (group: Group, progress: Progress) => Job | null): Job {
+function* eachGroup(
+  report: Report,
+  fields: number,
+  write: (group: Group, progress: Progress) => Job | null,
+): Job {
   const { stream, keys, out } = report;
   const groups = groupsOf(stream);
   const progress = new Progress(stream);
@@ -60,7 +72,12 @@ function* eachGroup(report: Report, fields: number, write: (group: Group, progre
 }
 
 /** Like `eachGroup`. */
-function* eachConsumer({ keys, out }: Report, group: Group, fields: number, write: (consumer: Consumer) => Job | null): Job {
+function* eachConsumer(
+  { keys, out }: Report,
+  group: Group,
+  fields: number,
+  write: (consumer: Consumer) => Job | null,
+): Job {
   const { from, to } = group.ranksIn(group.consumers);
   out.array(to - from);
   for (let rank = from; rank < to; rank++) {
@@ -123,7 +140,12 @@ function writePending({ keys, out }: Report, group: Group, owner: Consumer | nul
 function* writeEverything(report: Report, most: number): Job {
   const { stream, keys, out } = report;
   out.string('entries');
-  yield* writeEntries(stream.cells, { rank: 0, count: atMost(stream.cells.count, most) }, keys, out);
+  yield* writeEntries(
+    stream.cells,
+    { rank: 0, count: atMost(stream.cells.count, most) },
+    keys,
+    out,
+  );
   out.string('groups');
   yield* eachGroup(report, 7, function* (group, progress): Job {
     writeFields(out, positionOf(group, progress));

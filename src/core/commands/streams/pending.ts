@@ -5,7 +5,7 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collection.ts';
 import { STREAM } from '../collection-types.ts';
-import { CELL_PER_WORD, countOption } from '../collection-words.ts';
+import { CELL_PER_WORD, costly, countOption } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { BLIND, commands, FREES, ONE_KEY, portion, READS, SHALLOW } from '../row.ts';
@@ -13,7 +13,16 @@ import type { RespWriter } from '../writer.ts';
 import { endOfIds } from './entries.ts';
 import { noGroup, quotedName } from './group-commands.ts';
 import { type Consumer, type Delivery, Group } from './groups.ts';
-import { formatId, formatIdIn, type Id, INVALID_ID, idIn, OPTION_WORDS_MAX, readEnd, readId } from './ids.ts';
+import {
+  formatId,
+  formatIdIn,
+  type Id,
+  INVALID_ID,
+  idIn,
+  OPTION_WORDS_MAX,
+  readEnd,
+  readId,
+} from './ids.ts';
 import { entryKey, writeEntry } from './stream.ts';
 
 /** Decoding a pending entry, and building its keys. */
@@ -282,9 +291,9 @@ export const PENDING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   ['XACK key group id [id ...]', -4, FREES | SHALLOW | BLIND, ONE_KEY, xack,
     'Acknowledges entries, so that they are no longer pending'],
   ['XPENDING key group [[IDLE min-idle-time] start end count [consumer]]', -3, READS, ONE_KEY, xpending,
-    'Counts or lists the entries that are delivered and not acknowledged', LISTED],
+    'Counts or lists the entries that are delivered and not acknowledged', costly(LISTED)],
   [`XCLAIM ${CLAIMER} id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] ` +
     '[LASTID lastid]', -6, FREES, ONE_KEY, xclaim, 'Gives pending entries to another consumer', CELL_PER_WORD],
   [`XAUTOCLAIM ${CLAIMER} start [COUNT count] [JUSTID]`, -6, FREES, ONE_KEY, xautoclaim,
-    'Finds and claims entries that have been pending for too long', countOption(CLAIMS_DEFAULT)],
+    'Finds and claims entries that have been pending for too long', costly(countOption(CLAIMS_DEFAULT))],
 ]);

@@ -5,7 +5,7 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Collection, Job } from '../collection.ts';
 import { STREAM } from '../collection-types.ts';
-import { eachCell } from '../collection-words.ts';
+import { costly, eachCell } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { COMMAND, commands, FREES, type KeyWords, portion, READS, type Run } from '../row.ts';
@@ -247,5 +247,5 @@ export const READING_COMMANDS = commands('stream', COMMANDS_LEVEL, [
   [`XREAD ${LIMITS} ${STREAMS}`, -4, READS | COMMAND.BLOCKS, afterStreams(1), read(false),
     'Returns the entries after an id, from several streams', portionOf(false)],
   [`XREADGROUP GROUP group consumer ${LIMITS} [NOACK] ${STREAMS}`, -7, FREES | COMMAND.BLOCKS, afterStreams(4), read(true),
-    'Delivers new entries to a consumer, or its pending ones again', portionOf(true)],
+    'Delivers new entries to a consumer, or its pending ones again', costly(portionOf(true))],
 ]);

@@ -41,7 +41,8 @@ export function entryKey(id: Id): Span {
 export const rankOf = (entries: Cells, id: Id): number =>
   id > ID_MAX ? entries.count : id === 0n ? 0 : entries.seekFrom(entryKey(id));
 
-const numberBytes = (value: number): number => (value < 0x80 ? 1 : ((38 - Math.clz32(value)) / 7) | 0);
+const numberBytes = (value: number): number =>
+  value < 0x80 ? 1 : ((38 - Math.clz32(value)) / 7) | 0;
 
 function putNumber(bytes: Uint8Array, from: number, value: number): number {
   let at = from;

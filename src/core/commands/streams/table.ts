@@ -5,4 +5,10 @@ import { INFO_COMMANDS } from './info.ts';
 import { PENDING_COMMANDS } from './pending.ts';
 import { READING_COMMANDS } from './reading.ts';
 
-export const STREAM_COMMANDS = [...ENTRY_COMMANDS, ...READING_COMMANDS, ...GROUP_COMMANDS, ...PENDING_COMMANDS, ...INFO_COMMANDS];
+export const STREAM_COMMANDS = [
+  ...ENTRY_COMMANDS,
+  ...READING_COMMANDS,
+  ...GROUP_COMMANDS,
+  ...PENDING_COMMANDS,
+  ...INFO_COMMANDS,
+];

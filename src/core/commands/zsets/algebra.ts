@@ -4,7 +4,7 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import { type Cells, type Job, type Span, TYPE } from '../collection.ts';
 import { SET, ZSET } from '../collection-types.ts';
-import { readAtLeast } from '../collection-words.ts';
+import { ALL_CELLS_COSTLY, readAtLeast } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import { commands, EXPANDS, GROWS, type KeyWords, READS, type Run } from '../row.ts';
@@ -34,7 +34,12 @@ interface Request {
 
 type Reading = Generator<void, Request | string, void>;
 
-function* readRequest(args: Arguments, keys: KeySpace, operation: Operation, outcome: Outcome): Reading {
+function* readRequest(
+  args: Arguments,
+  keys: KeySpace,
+  operation: Operation,
+  outcome: Outcome,
+): Reading {
   let word = outcome === 'store' ? 2 : 1;
   const count = args.integer(word++);
   if (count === null) return NOT_AN_INTEGER_TEXT;
@@ -177,17 +182,17 @@ const WEIGHTED = `${KEYS} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | 
 // biome-ignore format: a table
 export const ALGEBRA_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   [`ZUNION ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('union', ''),
-    'Returns the members that any sorted set has'],
+    'Returns the members that any sorted set has', ALL_CELLS_COSTLY],
   [`ZINTER ${WEIGHTED} [WITHSCORES]`, -3, READS, INPUTS, combine('inter', ''),
-    'Returns the members that all sorted sets have'],
+    'Returns the members that all sorted sets have', ALL_CELLS_COSTLY],
   [`ZDIFF ${KEYS} [WITHSCORES]`, -3, READS, INPUTS, combine('diff', ''),
-    'Returns the members that only the first sorted set has'],
+    'Returns the members that only the first sorted set has', ALL_CELLS_COSTLY],
   [`ZUNIONSTORE destination ${WEIGHTED}`, -4, STORES, TARGET_AND_INPUTS, combine('union', 'store'),
-    'Stores what ZUNION returns'],
+    'Stores what ZUNION returns', ALL_CELLS_COSTLY],
   [`ZINTERSTORE destination ${WEIGHTED}`, -4, STORES, TARGET_AND_INPUTS, combine('inter', 'store'),
-    'Stores what ZINTER returns'],
+    'Stores what ZINTER returns', ALL_CELLS_COSTLY],
   [`ZDIFFSTORE destination ${KEYS}`, -4, STORES, TARGET_AND_INPUTS, combine('diff', 'store'),
-    'Stores what ZDIFF returns'],
+    'Stores what ZDIFF returns', ALL_CELLS_COSTLY],
   [`ZINTERCARD ${KEYS} [LIMIT limit]`, -3, READS, INPUTS, zintercard,
-    'Counts the members that all sorted sets have'],
+    'Counts the members that all sorted sets have', ALL_CELLS_COSTLY],
 ]);

@@ -70,7 +70,13 @@ function increase(zset: Collection, member: Span, amount: number, options: numbe
 }
 
 /** The scores from word `first` on are all checked before the first change. */
-function* addMany(args: Arguments, keys: KeySpace, out: RespWriter, first: number, options: number): Job {
+function* addMany(
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  first: number,
+  options: number,
+): Job {
   const scores = new Float64Array((args.count - first) / 2);
   for (let n = 0; n < scores.length; n++) {
     keys.spend(readingWork(args.bytes[first + 2 * n]!));
@@ -133,7 +139,9 @@ function writeScoreOf(cells: Cells, member: Span, keys: KeySpace, out: RespWrite
   else out.null();
 }
 
-const zscore = onKey(ZSET, (cells, args, keys, out) => writeScoreOf(cells, args.span(2), keys, out));
+const zscore = onKey(ZSET, (cells, args, keys, out) =>
+  writeScoreOf(cells, args.span(2), keys, out),
+);
 
 const zmscore = onKey(ZSET, function* (cells, args, keys, out): Job {
   out.array(args.count - 2);

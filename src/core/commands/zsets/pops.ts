@@ -2,7 +2,13 @@
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Collection, Job } from '../collection.ts';
 import { ZSET } from '../collection-types.ts';
-import { COUNTED_CELLS, countOption, NOT_POSITIVE, readAtLeast } from '../collection-words.ts';
+import {
+  COUNTED_CELLS,
+  costly,
+  countOption,
+  NOT_POSITIVE,
+  readAtLeast,
+} from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import { readMultiPop } from '../lists.ts';
 import { SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
@@ -71,9 +77,9 @@ export const popFirstOf = (numkeys: number): Run =>
 // biome-ignore format: a table
 export const POP_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   ['ZPOPMIN key [count]', -2, FREES, ONE_KEY, pop('MIN'),
-    'Removes and returns the members with the lowest scores', COUNTED_CELLS],
+    'Removes and returns the members with the lowest scores', costly(COUNTED_CELLS)],
   ['ZPOPMAX key [count]', -2, FREES, ONE_KEY, pop('MAX'),
-    'Removes and returns the members with the highest scores', COUNTED_CELLS],
+    'Removes and returns the members with the highest scores', costly(COUNTED_CELLS)],
   ['ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]', -4, FREES, [0, 0, 0, 1], popFirstOf(1),
-    'Pops members from the first sorted set that has any', countOption(1)],
+    'Pops members from the first sorted set that has any', costly(countOption(1))],
 ]);

@@ -3,7 +3,13 @@ import { COMMANDS_LEVEL } from '../../settings.ts';
 import type { Arguments } from '../arguments.ts';
 import type { Job } from '../collection.ts';
 import { ZSET } from '../collection-types.ts';
-import { eachCell, RANGE_OF_CELLS, rankRange } from '../collection-words.ts';
+import {
+  ALL_CELLS_COSTLY,
+  costly,
+  eachCell,
+  RANGE_OF_CELLS,
+  rankRange,
+} from '../collection-words.ts';
 import { NOT_AN_INTEGER_TEXT, SYNTAX_ERROR_TEXT, WRONG_TYPE_TEXT } from '../replies.ts';
 import {
   commands,
@@ -148,9 +154,9 @@ export const RANGE_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [
   ['ZLEXCOUNT key min max', 4, READS | SHALLOW, ONE_KEY, counting('BYLEX', false),
     'Counts the members between two strings'],
   ['ZREMRANGEBYRANK key start stop', 4, FREES, ONE_KEY, counting('RANK', true),
-    'Removes the members between two ranks', RANGE_OF_CELLS],
+    'Removes the members between two ranks', costly(RANGE_OF_CELLS)],
   ['ZREMRANGEBYSCORE key min max', 4, FREES, ONE_KEY, counting('BYSCORE', true),
-    'Removes the members between two scores'],
+    'Removes the members between two scores', ALL_CELLS_COSTLY],
   ['ZREMRANGEBYLEX key min max', 4, FREES, ONE_KEY, counting('BYLEX', true),
-    'Removes the members between two strings'],
+    'Removes the members between two strings', ALL_CELLS_COSTLY],
 ]);

@@ -4,4 +4,9 @@ import { MEMBER_COMMANDS } from './members.ts';
 import { POP_COMMANDS } from './pops.ts';
 import { RANGE_COMMANDS } from './ranges.ts';
 
-export const ZSET_COMMANDS = [...MEMBER_COMMANDS, ...RANGE_COMMANDS, ...POP_COMMANDS, ...ALGEBRA_COMMANDS];
+export const ZSET_COMMANDS = [
+  ...MEMBER_COMMANDS,
+  ...RANGE_COMMANDS,
+  ...POP_COMMANDS,
+  ...ALGEBRA_COMMANDS,
+];

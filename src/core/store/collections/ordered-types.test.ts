@@ -16,7 +16,8 @@ const request = (lines: readonly string[]): Command => ({
   value: encodeCommandList(lines.map((line) => ({ words: line.split(' ') }))),
 });
 
-const textIn = ({ value }: { value: string }): string => value.slice(12).replaceAll('\r\n', ' ').trimEnd();
+const textIn = ({ value }: { value: string }): string =>
+  value.slice(12).replaceAll('\r\n', ' ').trimEnd();
 const run = (replica: Replica, ...lines: string[]): string => textIn(replica.one(request(lines)));
 const times = (count: number, line: (n: number) => string): string[] =>
   Array.from({ length: count }, (_, n) => line(n));
@@ -53,12 +54,36 @@ describe('work', () => {
   test('point commands cost little more on ten times the elements', () => {
     const [small, large] = [filled(COUNT / 10), filled(COUNT)];
     for (const line of [
-      ...['ZADD z 50.5 new', 'ZINCRBY z 3 17', 'ZREM z 18', 'ZRANK z 99', 'ZPOPMAX z', 'ZCOUNT z 5 +inf'],
-      ...['ZLEXCOUNT tied [1 (9', 'ZRANGE z -inf +inf BYSCORE LIMIT 150 1', 'XADD x * f v', 'XDEL x 1-70'],
-      ...['XREADGROUP GROUP g c COUNT 1 STREAMS x >', 'XACK x g 1-90', 'XCLAIM x g d 0 1-95', 'XPENDING x g'],
-      ...['XAUTOCLAIM x g d 0 1-120 COUNT 1', 'XINFO GROUPS x', 'XINFO STREAM x', 'XREVRANGE x + - COUNT 1'],
+      ...[
+        'ZADD z 50.5 new',
+        'ZINCRBY z 3 17',
+        'ZREM z 18',
+        'ZRANK z 99',
+        'ZPOPMAX z',
+        'ZCOUNT z 5 +inf',
+      ],
+      ...[
+        'ZLEXCOUNT tied [1 (9',
+        'ZRANGE z -inf +inf BYSCORE LIMIT 150 1',
+        'XADD x * f v',
+        'XDEL x 1-70',
+      ],
+      ...[
+        'XREADGROUP GROUP g c COUNT 1 STREAMS x >',
+        'XACK x g 1-90',
+        'XCLAIM x g d 0 1-95',
+        'XPENDING x g',
+      ],
+      ...[
+        'XAUTOCLAIM x g d 0 1-120 COUNT 1',
+        'XINFO GROUPS x',
+        'XINFO STREAM x',
+        'XREVRANGE x + - COUNT 1',
+      ],
     ]) {
-      const [few, many] = [small, large].map((it) => inTurns(it, line, Number.POSITIVE_INFINITY).turns[0]!);
+      const [few, many] = [small, large].map(
+        (it) => inTurns(it, line, Number.POSITIVE_INFINITY).turns[0]!,
+      );
       expect(many, line).toBeLessThan(3 * few!);
     }
   });
@@ -67,10 +92,29 @@ describe('work', () => {
     const LIMIT = 50_000;
     const [whole, sliced] = [filled(COUNT), filled(COUNT)];
     for (const line of [
-      ...['ZRANGE z 0 -1 WITHSCORES', 'ZUNION 2 z tied', 'ZINTERSTORE both 2 z tied', 'ZDIFF 2 z none'],
-      ...['ZINTERCARD 2 z both', 'ZRANGESTORE part z 1 -1', 'SORT z DESC STORE list', 'SORT_RO list ALPHA'],
-      ...['ZPOPMIN part 1500', 'ZREMRANGEBYSCORE z 5 +inf', 'XRANGE x - +', 'XREADGROUP GROUP g c STREAMS x 0'],
-      ...['XPENDING x g IDLE 5 - + 1', 'XINFO STREAM x FULL COUNT 0', 'XAUTOCLAIM x g d 0 0 COUNT 1500'],
+      ...[
+        'ZRANGE z 0 -1 WITHSCORES',
+        'ZUNION 2 z tied',
+        'ZINTERSTORE both 2 z tied',
+        'ZDIFF 2 z none',
+      ],
+      ...[
+        'ZINTERCARD 2 z both',
+        'ZRANGESTORE part z 1 -1',
+        'SORT z DESC STORE list',
+        'SORT_RO list ALPHA',
+      ],
+      ...[
+        'ZPOPMIN part 1500',
+        'ZREMRANGEBYSCORE z 5 +inf',
+        'XRANGE x - +',
+        'XREADGROUP GROUP g c STREAMS x 0',
+      ],
+      ...[
+        'XPENDING x g IDLE 5 - + 1',
+        'XINFO STREAM x FULL COUNT 0',
+        'XAUTOCLAIM x g d 0 0 COUNT 1500',
+      ],
       `XACK x g ${times(500, (n) => `1-${4 * n}`).join(' ')}`,
       'XGROUP DELCONSUMER x g d',
     ]) {
@@ -86,10 +130,21 @@ describe('work', () => {
 describe('a stream', () => {
   test("takes its ids from the entry's stamp, and never goes back", () => {
     const replica = Replica.formed();
-    const add = (id: string, stamp: number) => textIn(replica.one(request([`XADD x ${id} f v`]), stamp));
-    const ids = [add('*', 5e12), add('*', 5e12), add('5000000000009-4294967295', 5e12), add('*', 5e12 + 1)];
+    const add = (id: string, stamp: number) =>
+      textIn(replica.one(request([`XADD x ${id} f v`]), stamp));
+    const ids = [
+      add('*', 5e12),
+      add('*', 5e12),
+      add('5000000000009-4294967295', 5e12),
+      add('*', 5e12 + 1),
+    ];
     expect([...ids, add('*', 5e12 + 10)].map((reply) => reply.split(' ')[1])).toEqual([
-      ...['5000000000000-0', '5000000000000-1', '5000000000009-4294967295', '5000000000009-4294967296'],
+      ...[
+        '5000000000000-0',
+        '5000000000000-1',
+        '5000000000009-4294967295',
+        '5000000000009-4294967296',
+      ],
       '5000000000010-0',
     ]);
   });
@@ -99,14 +154,19 @@ describe('a stream', () => {
     const half = new Uint8Array(4_300_000);
     const value = encodeCommandList([{ words: ['XADD', 'x', '*', half, half] }]);
     const result = replica.one({ operation: OPERATION.COMMANDS, value });
-    expect([textIn(result), result.revision]).toEqual(['-ERR Elements are too large to be stored', 0]);
+    expect([textIn(result), result.revision]).toEqual([
+      '-ERR Elements are too large to be stored',
+      0,
+    ]);
   });
 
   test('leaves no cell of a destroyed group, and keeps those of its neighbours', () => {
     const replica = filled(200);
     const before = [logicalBytes(replica.state), run(replica, 'XINFO STREAM x FULL COUNT 0')];
     run(replica, 'XGROUP CREATE x h 0', 'XREADGROUP GROUP h c STREAMS x >', 'XGROUP DESTROY x h');
-    expect([logicalBytes(replica.state), run(replica, 'XINFO STREAM x FULL COUNT 0')]).toEqual(before);
+    expect([logicalBytes(replica.state), run(replica, 'XINFO STREAM x FULL COUNT 0')]).toEqual(
+      before,
+    );
   });
 });
 

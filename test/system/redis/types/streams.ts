@@ -15,7 +15,24 @@ const NEW = 'x:new';
 const PART_MAX = '18446744073709551615';
 const DAY_MS = '86400000';
 const ODD_IDS = [
-  ...['-', '+', '$', '>', '', '0', '0-0', '1-', '-1', '1--1', '1--01', '+1', ' 1-2', '01-02', '1-2-3', 'x'],
+  ...[
+    '-',
+    '+',
+    '$',
+    '>',
+    '',
+    '0',
+    '0-0',
+    '1-',
+    '-1',
+    '1--1',
+    '1--01',
+    '+1',
+    ' 1-2',
+    '01-02',
+    '1-2-3',
+    'x',
+  ],
   ...['1-2\0x', '(1', '18446744073709551616', '0'.repeat(128)],
 ];
 
@@ -27,8 +44,10 @@ class Draws {
   }
 
   readonly key = (): string => this.#draw.pick([keyOf(this.#draw, 'x'), this.grouped])();
-  readonly grouped = (): string => this.#draw.pick(this.#draw.below(30) === 0 ? [TIED, NEW] : GROUPED);
-  readonly group = (): string => (this.#draw.below(8) === 0 ? this.#draw.pick(['', 'g2', 'g\r\n']) : 'g');
+  readonly grouped = (): string =>
+    this.#draw.pick(this.#draw.below(30) === 0 ? [TIED, NEW] : GROUPED);
+  readonly group = (): string =>
+    this.#draw.below(8) === 0 ? this.#draw.pick(['', 'g2', 'g\r\n']) : 'g';
   readonly consumer = (): string => this.#draw.pick(['c1', 'c1', 'c2', 'c2', '', 'c'.repeat(300)]);
   readonly count = (): string => this.#draw.integer('0', '1', '1', '2', '5', '-1', '1000');
   readonly counted = (): Words => this.maybe('COUNT', this.count());
@@ -40,7 +59,15 @@ class Draws {
   };
 
   end(usual: string): string {
-    return this.#draw.pick([usual, usual, usual, this.id(), `(${this.id()}`, '1', `(${PART_MAX}-${PART_MAX}`]);
+    return this.#draw.pick([
+      usual,
+      usual,
+      usual,
+      this.id(),
+      `(${this.id()}`,
+      '1',
+      `(${PART_MAX}-${PART_MAX}`,
+    ]);
   }
 
   maybe(...words: Words): Words {
@@ -54,8 +81,14 @@ class Draws {
   /** Only exact ones: what `~` removes in Redis depends on the history of its nodes. */
   trimming(): Words {
     const draw = this.#draw;
-    const threshold = draw.pick([['MAXLEN', draw.integer('20', '20', '6', '0', '-1')], ['minid', this.id()]]);
-    const odd = draw.pick([['LIMIT', this.count()], ['MAXLEN', '1']]);
+    const threshold = draw.pick([
+      ['MAXLEN', draw.integer('20', '20', '6', '0', '-1')],
+      ['minid', this.id()],
+    ]);
+    const odd = draw.pick([
+      ['LIMIT', this.count()],
+      ['MAXLEN', '1'],
+    ]);
     return [threshold[0]!, ...this.maybe('='), threshold[1]!, ...this.rarely(...odd)];
   }
 
@@ -68,25 +101,49 @@ class Draws {
 function entryKinds(draw: RandomCommands, it: Draws): (() => Words)[] {
   const fields = (): Words => draw.some(3, () => [member(draw), draw.value()]).flat();
   const id = (): string => draw.pick(['1-*', '1-*', '1-*', '0-*', it.id()]);
-  const counters = (): Words => [...it.maybe('ENTRIESADDED', draw.integer('0', '25', '-1', '1000')), ...it.rarely('MAXDELETEDID', it.id())];
+  const counters = (): Words => [
+    ...it.maybe('ENTRIESADDED', draw.integer('0', '25', '-1', '1000')),
+    ...it.rarely('MAXDELETEDID', it.id()),
+  ];
   return [
     () => ['XADD', it.grouped(), '1-*', member(draw), member(draw)],
     () => ['XADD', it.key(), '1-*', ...fields()],
-    () => ['XADD', it.key(), ...it.maybe('NOMKSTREAM'), ...it.maybe(...it.trimming()), id(), ...fields()],
-    () => draw.pick([['XLEN', it.key()], ['XTRIM', it.key(), ...it.trimming()], ['XSETID', it.grouped(), it.id(), ...counters()]]),
+    () => [
+      'XADD',
+      it.key(),
+      ...it.maybe('NOMKSTREAM'),
+      ...it.maybe(...it.trimming()),
+      id(),
+      ...fields(),
+    ],
+    () =>
+      draw.pick([
+        ['XLEN', it.key()],
+        ['XTRIM', it.key(), ...it.trimming()],
+        ['XSETID', it.grouped(), it.id(), ...counters()],
+      ]),
     () => ['XDEL', it.key(), ...draw.some(2, it.id)],
-    () => draw.pick([
-      ['XRANGE', it.key(), it.end('-'), it.end('+'), ...it.counted()],
-      ['XREVRANGE', it.key(), it.end('+'), it.end('-'), ...it.counted()],
-    ]),
-    () => ['XREAD', ...it.counted(), ...it.rarely(...draw.pick([['NOACK'], ['BLOCK', '-1'], ['BLOCK', 'x']])), ...it.sources(it.key, ['0', '$'])],
+    () =>
+      draw.pick([
+        ['XRANGE', it.key(), it.end('-'), it.end('+'), ...it.counted()],
+        ['XREVRANGE', it.key(), it.end('+'), it.end('-'), ...it.counted()],
+      ]),
+    () => [
+      'XREAD',
+      ...it.counted(),
+      ...it.rarely(...draw.pick([['NOACK'], ['BLOCK', '-1'], ['BLOCK', 'x']])),
+      ...it.sources(it.key, ['0', '$']),
+    ],
     () => ['XINFO', 'STREAM', it.key(), ...it.maybe('FULL', ...it.counted())],
   ];
 }
 
 function groupKinds(draw: RandomCommands, it: Draws): (() => Words)[] {
   const both = (): Words => [it.grouped(), it.group()];
-  const position = (): Words => [draw.pick(['0', '0', '$', it.id()]), ...it.rarely('ENTRIESREAD', it.count())];
+  const position = (): Words => [
+    draw.pick(['0', '0', '$', it.id()]),
+    ...it.rarely('ENTRIESREAD', it.count()),
+  ];
   const claiming = (): Words =>
     draw.pick([
       [],
@@ -97,22 +154,58 @@ function groupKinds(draw: RandomCommands, it: Draws): (() => Words)[] {
       ['RETRYCOUNT', it.count()],
       ['LASTID', it.id()],
     ]);
-  const reading = (): Words => ['GROUP', it.group(), it.consumer(), ...it.counted(), ...it.rarely('NOACK')];
+  const reading = (): Words => [
+    'GROUP',
+    it.group(),
+    it.consumer(),
+    ...it.counted(),
+    ...it.rarely('NOACK'),
+  ];
   return [
     () => ['XGROUP', 'CREATE', ...both(), ...position(), ...it.maybe('MKSTREAM')],
-    () => draw.pick([
-      ['XGROUP', 'SETID', ...both(), ...position()],
-      ['XGROUP', 'createconsumer', ...both(), it.consumer()],
-      ['XGROUP', 'DELCONSUMER', ...both(), it.consumer()],
-      ['XGROUP', 'DESTROY', it.grouped(), draw.pick(['g', 'g2', ''])],
-    ]),
+    () =>
+      draw.pick([
+        ['XGROUP', 'SETID', ...both(), ...position()],
+        ['XGROUP', 'createconsumer', ...both(), it.consumer()],
+        ['XGROUP', 'DELCONSUMER', ...both(), it.consumer()],
+        ['XGROUP', 'DESTROY', it.grouped(), draw.pick(['g', 'g2', ''])],
+      ]),
     () => ['XREADGROUP', ...reading(), ...it.sources(it.grouped, ['>', '>', '>', '0'])],
     () => ['XREADGROUP', ...reading(), 'STREAMS', it.grouped(), '>'],
     () => ['XACK', ...both(), ...draw.some(3, it.id)],
-    () => ['XCLAIM', ...both(), it.consumer(), it.idle(), ...draw.some(4, it.id), ...draw.some(2, claiming).flat()],
-    () => ['XAUTOCLAIM', ...both(), it.consumer(), it.idle(), it.end('0'), ...it.counted(), ...it.maybe('JUSTID')],
-    () => ['XPENDING', ...both(), ...it.maybe(...it.maybe('IDLE', it.idle()), it.end('-'), it.end('+'), it.count(), ...it.maybe(it.consumer()))],
-    () => draw.pick([['XINFO', 'GROUPS', it.grouped()], ['XINFO', 'CONSUMERS', ...both()]]),
+    () => [
+      'XCLAIM',
+      ...both(),
+      it.consumer(),
+      it.idle(),
+      ...draw.some(4, it.id),
+      ...draw.some(2, claiming).flat(),
+    ],
+    () => [
+      'XAUTOCLAIM',
+      ...both(),
+      it.consumer(),
+      it.idle(),
+      it.end('0'),
+      ...it.counted(),
+      ...it.maybe('JUSTID'),
+    ],
+    () => [
+      'XPENDING',
+      ...both(),
+      ...it.maybe(
+        ...it.maybe('IDLE', it.idle()),
+        it.end('-'),
+        it.end('+'),
+        it.count(),
+        ...it.maybe(it.consumer()),
+      ),
+    ],
+    () =>
+      draw.pick([
+        ['XINFO', 'GROUPS', it.grouped()],
+        ['XINFO', 'CONSUMERS', ...both()],
+      ]),
   ];
 }
 
@@ -120,14 +213,31 @@ function groupKinds(draw: RandomCommands, it: Draws): (() => Words)[] {
 function story(draw: RandomCommands): Words[] {
   const add = (id: string): Words => ['XADD', NEW, id, 'f', 'v'];
   const rough = (): Words => [
-    ...draw.pick([['MAXLEN', '~', `${draw.below(150)}`], ['MINID', '~', `1-${draw.below(300)}`]]),
+    ...draw.pick([
+      ['MAXLEN', '~', `${draw.below(150)}`],
+      ['MINID', '~', `1-${draw.below(300)}`],
+    ]),
     ...draw.pick([[], ['LIMIT', draw.pick(['0', '99', '100', '250'])]]),
   ];
   const middle = draw.pick([
     () => [...draw.some(280, () => add('1-*')), ['XTRIM', NEW, ...rough()], ['XLEN', NEW]],
-    () => [add(`${PART_MAX}-18446744073709551613`), add('*'), add(`${PART_MAX}-*`), add('*'), add('5')],
-    () => [add(`99999999999999-${draw.pick(['4294967295', PART_MAX])}`), add('99999999999999-*'), add('*')],
-    () => [['COPY', draw.pick(GROUPED), NEW], ['XINFO', 'STREAM', NEW, 'FULL'], ['DEL', draw.pick(GROUPED)]],
+    () => [
+      add(`${PART_MAX}-18446744073709551613`),
+      add('*'),
+      add(`${PART_MAX}-*`),
+      add('*'),
+      add('5'),
+    ],
+    () => [
+      add(`99999999999999-${draw.pick(['4294967295', PART_MAX])}`),
+      add('99999999999999-*'),
+      add('*'),
+    ],
+    () => [
+      ['COPY', draw.pick(GROUPED), NEW],
+      ['XINFO', 'STREAM', NEW, 'FULL'],
+      ['DEL', draw.pick(GROUPED)],
+    ],
   ]);
   return [['DEL', NEW], ...middle(), ['DEL', NEW]];
 }
@@ -150,8 +260,18 @@ export const STREAMS: TypeTest = {
   kinds(draw) {
     const it = new Draws(draw);
     const single = [...entryKinds(draw, it), ...groupKinds(draw, it)];
-    return [...single.map((kind) => () => [kind()]), () => (draw.below(12) === 0 ? story(draw) : [])];
+    return [
+      ...single.map((kind) => () => [kind()]),
+      () => (draw.below(12) === 0 ? story(draw) : []),
+    ];
   },
-  probes: [...new Set([...keysOf('x'), ...GROUPED])].map((key) => ['XINFO', 'STREAM', key, 'FULL', 'COUNT', '0']),
+  probes: [...new Set([...keysOf('x'), ...GROUPED])].map((key) => [
+    'XINFO',
+    'STREAM',
+    key,
+    'FULL',
+    'COUNT',
+    '0',
+  ]),
   views: { XINFO: withoutTimes, XPENDING: withoutTimes },
 };

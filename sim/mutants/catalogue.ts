@@ -15,6 +15,7 @@ import { REPLICATION_MUTANTS } from './replication.ts';
 import { SCRIPT_MUTANTS } from './scripts.ts';
 import { SNAPSHOT_MUTANTS } from './snapshots.ts';
 import { SWIM_MUTANTS } from './swim.ts';
+import { WAITER_MUTANTS } from './waiters.ts';
 import { WAL_MUTANTS } from './wal.ts';
 
 const BUGS: readonly Mutant[] = [
@@ -28,6 +29,7 @@ const BUGS: readonly Mutant[] = [
   ...BUDGET_MUTANTS,
   ...ACCESS_MUTANTS,
   ...PUBSUB_MUTANTS,
+  ...WAITER_MUTANTS,
   ...SCRIPT_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...WAL_MUTANTS,

@@ -39,6 +39,7 @@ import { hasAllStores, mayWipe, newestLeader } from './membership.ts';
 import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
 import { PubSubClients } from './pubsub-clients.ts';
+import { QueueClients } from './queue-clients.ts';
 import { RedisClient } from './redis-client.ts';
 import { Removals } from './removals.ts';
 import { isWholeSchedule, type NemesisFault, WHOLE_SCHEDULE } from './schedule.ts';
@@ -130,6 +131,7 @@ class Run {
   readonly #bursts: Bursts;
   readonly #heavy: HeavyClients;
   readonly #pubsub: PubSubClients;
+  readonly #queues: QueueClients;
   readonly #users: UserClients;
   readonly #malformed: MalformedClients;
   readonly #transactions: readonly TransactionClient[];
@@ -166,6 +168,7 @@ class Run {
     this.#bursts = new Bursts({ world, nodes: this.#scenario.reachable });
     this.#heavy = new HeavyClients(world, this.#scenario.reachable);
     this.#pubsub = new PubSubClients(this.#scenario);
+    this.#queues = new QueueClients(this.#scenario);
     this.#users = new UserClients(this.#cluster, this.#scenario.reachable);
     const { connectionsMax } = config.node.limits;
     this.#malformed = new MalformedClients({
@@ -266,6 +269,7 @@ class Run {
     this.#bursts.start(this.#config.workload.burstMs);
     this.#heavy.start();
     this.#pubsub.start();
+    this.#queues.start();
     this.#users.start();
     this.#malformed.start(this.#config.workload.rudeMs);
     const transactionMs = world.streams.stream('transactions').pick(TRANSACTION_INTERVALS_MS);
@@ -281,6 +285,7 @@ class Run {
     this.#awaitLiveness();
     this.#operator.end();
     this.#pubsub.finish(this.#stall === null);
+    this.#queues.finish(this.#stall === null);
     if (this.#stall === null) this.#scenario.checkTransactions();
     if (this.#cluster.lost.size === 0) runFinalScenarios(this.#scenario);
     this.#cluster.checkFullStates();
@@ -316,6 +321,7 @@ class Run {
     this.#bursts.end();
     this.#heavy.end();
     this.#pubsub.end();
+    this.#queues.end();
     this.#users.end();
     this.#malformed.end();
     for (const client of [...this.#transactions, this.#calls, ...this.#redis]) client.end();

@@ -1,0 +1,21 @@
+/** Bugs that lose an element of a queue, or leave a client waiting beside one. */
+import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
+
+const rows: readonly MutantRow[] = [
+  {
+    id: 'BL1',
+    tier: 2,
+    violates: [],
+    also: ['delivery'],
+    note: 'what was popped for a client that has gone is not put back',
+    edits: [
+      {
+        file: 'src/node/waiters/attempts.ts',
+        find: "if (kind === 'pop') returns.add(waiter, queue.group, outcome);",
+        replace: '',
+      },
+    ],
+  },
+];
+
+export const WAITER_MUTANTS: readonly Mutant[] = rows.map((row) => newMutant(row, 'cluster'));

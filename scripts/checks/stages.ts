@@ -77,6 +77,7 @@ export function stagesOf(list: ListName): readonly Stage[] {
         exclusive('doctor', ['node', 'test/system/doctor/main.ts']),
         exclusive('redis', ['node', 'scripts/redis/main.ts']),
         exclusive('scripts', ['node', 'test/system/scripts/main.ts', ...SCRIPT_CHECKS]),
+        exclusive('queues', ['node', 'test/system/queues/main.ts', '--short']),
         exclusive('heavy clients', ['node', 'test/system/heavy/main.ts', ...HEAVY_CHECKS]),
         exclusive('dashboard', ['node', '--test', 'ui/test/dashboard.test.ts']),
         exclusive('npm package', ['node', 'scripts/package/check.ts', 'tarball', '--short']),

@@ -1,0 +1,66 @@
+// `node jobs.mjs COUNT PORT…` adds BullMQ jobs and works on them. It prints `ack` for each added job,
+// and ends once the server holds all as completed. Each new connection goes to the next port.
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Queue, Worker } from 'bullmq';
+
+const PRODUCERS = 8;
+const host = '127.0.0.1';
+const [count, ...ports] = process.argv.slice(2).map(Number);
+
+const balancer = createServer({ noDelay: true }, (near) => {
+  ports.push(ports.shift());
+  const far = connect({ host, port: ports[0], noDelay: true });
+  for (const [from, to] of [
+    [near, far],
+    [far, near],
+  ]) {
+    from.on('error', () => {}).on('close', () => to.destroy());
+    from.pipe(to);
+  }
+}).listen(0, host);
+await once(balancer, 'listening');
+
+const connection = { host, port: balancer.address().port, retryStrategy: () => 50 };
+const ignore = () => {};
+const queue = new Queue('jobs', { connection }).on('error', ignore);
+const stalls = { lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
+let runs = 0;
+const work = async ({ data }) => {
+  runs++;
+  return -data;
+};
+for (const _ of ports) {
+  new Worker('jobs', work, { connection, concurrency: 4, runRetryDelay: 200, ...stalls }).on(
+    'error',
+    ignore,
+  );
+}
+process.on('unhandledRejection', ignore);
+
+async function insist(action) {
+  for (;;) {
+    try {
+      return await action();
+    } catch {
+      await sleep(50);
+    }
+  }
+}
+
+let added = 0;
+async function produce() {
+  while (added < count) {
+    const n = ++added;
+    await insist(() => queue.add('negate', n, { jobId: `n${n}`, delay: n % 8 === 0 ? 100 : 0 }));
+    console.log('ack');
+  }
+}
+
+await Promise.all(Array.from({ length: PRODUCERS }, produce));
+while ((await insist(() => queue.getCompletedCount())) < count) await sleep(100);
+const completed = await insist(() => queue.getCompleted(0, -1));
+const right = new Set(completed.filter((job) => job.returnvalue === -job.data).map(({ id }) => id));
+console.log(`${right.size} of ${count} jobs completed in ${runs} runs`);
+process.exit(right.size === count ? 0 : 1);

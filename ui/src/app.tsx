@@ -1,12 +1,14 @@
 /** The frame of every page: navigation, the state of the connection, and the theme. */
 import type { ComponentType } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import type { NodeAddress } from '../../src/runtime/api/types.ts';
 import { ConsolePage } from './console/page.tsx';
 import { clock } from './format.ts';
 import { KeysPage } from './keys/page.tsx';
 import { HOME_URL, type Live, live } from './live.ts';
 import { me } from './login.ts';
 import logo from './logo.svg';
+import { dashboardOf, heirsIn, isRemoved } from './moving.ts';
 import type { PageProps } from './page-props.ts';
 import { LatencyPage } from './pages/latency.tsx';
 import { Account, LoginForm, refreshMe } from './pages/login.tsx';
@@ -145,11 +147,30 @@ function Sidebar({ current, state }: { current: Page; state: Live }) {
   );
 }
 
+function Heirs({ nodes }: { nodes: readonly NodeAddress[] }) {
+  const links = nodes.map(({ node, url }, at) => (
+    <span key={node}>
+      {at === 0 ? ' Other dashboards: ' : ', '}
+      <a href={dashboardOf(url)}>node {node}</a>
+    </span>
+  ));
+  return <>{links}</>;
+}
+
 function Connection({ state: { view, isLost, url, home, receivedAt } }: { state: Live }) {
   if (isLost) {
     return (
       <Notice tone="bad" title="No node answers">
         The page keeps trying. {view !== null && `It shows the cluster as of ${clock(receivedAt)}.`}
+        {view !== null && <Heirs nodes={heirsIn(view, home)} />}
+      </Notice>
+    );
+  }
+  if (view !== null && isRemoved(view)) {
+    return (
+      <Notice tone="warn" title={`Node ${view.self} is not a member`}>
+        It serves no keys, and its view may be old.
+        <Heirs nodes={heirsIn(view, view.self)} />
       </Notice>
     );
   }
@@ -157,7 +178,7 @@ function Connection({ state: { view, isLost, url, home, receivedAt } }: { state:
   return (
     <Notice tone="warn" title={`Node ${home}, which served this page, does not answer`}>
       The page now follows node {view?.self}. For keys, the console and the simulator, open{' '}
-      <a href={`${url}/ui/${location.hash}`}>the dashboard of node {view?.self}</a>.
+      <a href={dashboardOf(url)}>the dashboard of node {view?.self}</a>.
     </Notice>
   );
 }

@@ -5,10 +5,11 @@
  *    each tab a seventh could not load. A hidden tab asks nothing.
  * 2. At the start, after a gap and after an election, the page loads the nodes' history.
  * 3. If the node that served the page stops answering, the page follows another node. It returns
- *    when the first one is up again.
+ *    when the first one is up again. moving.ts handles members that come and go.
  */
 import { type ClusterHistory, type ClusterView, STEP_MS } from '../../src/runtime/api/types.ts';
 import { loginHeaders, me, noteRefusal } from './login.ts';
+import { followMembers, isAllowed, moveIfShutOut } from './moving.ts';
 import { sampleBetween } from './samples.ts';
 import { SharedValue } from './shared-value.ts';
 import { EMPTY_TIMELINE, type Timeline, withHistory, withSample } from './timeline.ts';
@@ -51,11 +52,13 @@ export async function follow(): Promise<never> {
     } else if (view === null) {
       const urls = candidates();
       if (++failures >= urls.length) live.set({ ...live.get(), isLost: true });
+      if (failures % urls.length === 0) await moveIfShutOut(live.get());
       url = urls[(urls.indexOf(url) + 1) % urls.length]!;
     } else {
       failures = 0;
       if (me.get() === 'nobody') me.set(null);
       receive(view, url);
+      if (url === HOME_URL) followMembers(view);
       const { home } = live.get();
       if (view.nodes.some(({ node, state }) => node === home && state === 'up')) url = HOME_URL;
     }
@@ -83,7 +86,7 @@ async function get<Body>(address: string): Promise<Body | 'refused' | null> {
 
 function candidates(): string[] {
   const { view, home } = live.get();
-  const others = view?.nodes.filter(({ node }) => node !== home) ?? [];
+  const others = view?.nodes.filter(({ node, url }) => node !== home && isAllowed(url)) ?? [];
   return [HOME_URL, ...others.map(({ url }) => url)];
 }
 

@@ -5,6 +5,7 @@ import { clusterTests, failureTests } from './cluster.ts';
 import { consoleTests } from './console.ts';
 import { keyTests } from './keys.ts';
 import { loginTests } from './login.ts';
+import { memberTests } from './members.ts';
 import { proxyTests } from './proxy.ts';
 import { simulatorTests } from './simulator.ts';
 
@@ -17,5 +18,6 @@ suite('behind nginx', () => proxyTests(site));
 suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));
 suite('failing nodes', () => failureTests(site));
+suite('members', () => memberTests(site));
 // Last, because a million keys make restarts slow.
 suite('keys', () => keyTests(site));

@@ -1,5 +1,5 @@
 /** Is anything wrong, who leads, and how busy is the cluster? */
-import type { ClusterView, NodeView } from '../../../src/runtime/api/types.ts';
+import type { ClusterView, GroupView, NodeView } from '../../../src/runtime/api/types.ts';
 import {
   capital,
   compact,
@@ -29,17 +29,20 @@ import {
 } from '../samples.ts';
 import { inSteps, lastOf } from '../timeline.ts';
 import { majorityOf, verdictOf } from '../verdict.ts';
+import { Change, useMembers } from './change.tsx';
 
 const RECENT_MS = 10_000;
 const RECENT = `last ${duration(RECENT_MS)}`.replaceAll(' ', '\u00a0');
 
 export function OverviewPage({ view, timeline }: PageProps) {
   const { tone, word, text } = verdictOf(view);
+  const members = useMembers(view);
   return (
     <>
       <Notice tone={tone} title={word}>
         {text}
       </Notice>
+      {members?.isChanging && <Change members={members} />}
       {view.problems.length > 0 && <Problems view={view} />}
       <Tiles view={view} timeline={timeline} />
       <div class="columns">
@@ -110,7 +113,8 @@ function Tiles({ view, timeline }: Omit<PageProps, 'query'>) {
   );
 }
 
-function graphNode({ node: id, state, role, term, lag, figures }: NodeView): GraphNode {
+function graphNode(view: NodeView, group: GroupView | undefined): GraphNode {
+  const { node: id, state, role, term, lag, figures } = view;
   if (state === 'down') return { id, kind: 'down', title: 'Down', note: 'no answer' };
   if (figures === null)
     return { id, kind: 'paused', title: 'No status', note: 'no answer by HTTP' };
@@ -118,7 +122,7 @@ function graphNode({ node: id, state, role, term, lag, figures }: NodeView): Gra
   const kind = role === 'pre-candidate' ? 'candidate' : role;
   const note =
     lag === null || role === 'leader' ? `term ${term}` : `term ${term} · lag ${compact(lag)}`;
-  return { id, kind, title: capital(role), note };
+  return { id, kind, title: voteOf(id, group) === 'learner' ? 'Learner' : capital(role), note };
 }
 
 function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
@@ -136,12 +140,13 @@ function Topology({ view: { nodes, groups } }: { view: ClusterView }) {
   );
   return (
     <Card title="Cluster" aside={committed} class="topology">
-      <Graph nodes={nodes.map(graphNode)} links={links} />
+      <Graph nodes={nodes.map((node) => graphNode(node, group))} links={links} />
       <p class="hint">
         The <b>leader</b> puts every write into its log and sends it to the <b>followers</b>. A
-        write is committed once {majorityOf(voters)} of {plural(voters, 'node')} stored it;{' '}
-        <b>lag</b> counts the entries that a node still lacks. If the leader fails, the others elect
-        a new one for the next <b>term</b>. <a href={linkTo('simulator')}>Watch an election</a>
+        write is committed once {majorityOf(voters)} of{' '}
+        {plural(voters, voters < nodes.length ? 'voter' : 'node')} stored it; <b>lag</b> counts the
+        entries that a node still lacks. If the leader fails, the others elect a new one for the
+        next <b>term</b>. <a href={linkTo('simulator')}>Watch an election</a>
       </p>
     </Card>
   );
@@ -184,6 +189,7 @@ const COLUMNS = [
   'Node',
   'Role',
   'Address',
+  'Vote',
   'Term',
   'Lag',
   'Clients',
@@ -201,7 +207,7 @@ function Nodes({ view }: { view: ClusterView }) {
           <Head columns={COLUMNS} />
           <tbody>
             {view.nodes.map((node) => (
-              <NodeRow key={node.node} node={node} />
+              <NodeRow key={node.node} node={node} group={view.groups[0]} />
             ))}
           </tbody>
         </table>
@@ -210,8 +216,13 @@ function Nodes({ view }: { view: ClusterView }) {
   );
 }
 
-function NodeRow({ node }: { node: NodeView }) {
-  const { kind, title } = graphNode(node);
+function voteOf(id: number, group: GroupView | undefined): string {
+  if (group?.voters.includes(id)) return 'voter';
+  return group?.learners.includes(id) ? 'learner' : NONE;
+}
+
+function NodeRow({ node, group }: { node: NodeView; group: GroupView | undefined }) {
+  const { kind, title } = graphNode(node, group);
   const { figures } = node;
   return (
     <tr>
@@ -221,6 +232,7 @@ function NodeRow({ node }: { node: NodeView }) {
         {figures?.ready === false && <small> not ready</small>}
       </td>
       <td class="mono">{node.address}</td>
+      <td>{voteOf(node.node, group)}</td>
       <td>{count(node.term)}</td>
       <td>{count(node.lag)}</td>
       <td>{count(figures?.connections ?? null)}</td>

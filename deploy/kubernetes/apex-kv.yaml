@@ -50,7 +50,7 @@ metadata:
     app.kubernetes.io/name: apex-kv
 spec:
   serviceName: apex-kv-peers
-  # Do not scale: the members are fixed when the cluster forms.
+  # Raising this adds members. Before you lower it, run `kv member remove`: see docs/production.md.
   replicas: 3
   # A pod's ordinal is its node id, and ids start at 1.
   ordinals:
@@ -96,6 +96,18 @@ spec:
         - name: kv
           image: apex-kv:latest
           imagePullPolicy: IfNotPresent
+          # Pods 1 to 3 form the cluster, and higher ones join it. No hook removes a member: preStop
+          # also runs at every restart.
+          command:
+            - sh
+            - -c
+            - |
+              if [ "$APEX_ID" -gt 3 ]; then
+                unset APEX_PEERS
+                export APEX_JOIN=apex-kv:7001
+              fi
+              exec kv serve "$@"
+            - kv
           envFrom:
             - configMapRef: { name: apex-kv, optional: true }
           env:
@@ -110,7 +122,8 @@ spec:
             - name: APEX_ADVERTISE
               value: apex-kv-$(APEX_ID).apex-kv-peers.$(NAMESPACE).svc
             - name: APEX_PEERS
-              value: apex-kv-1.apex-kv-peers:7001:1,apex-kv-2.apex-kv-peers:7001:2,apex-kv-3.apex-kv-peers:7001:3
+              # Clients learn these names, so they work in every namespace and are in the certificate.
+              value: apex-kv-1.apex-kv-peers.$(NAMESPACE).svc:7001:1,apex-kv-2.apex-kv-peers.$(NAMESPACE).svc:7001:2,apex-kv-3.apex-kv-peers.$(NAMESPACE).svc:7001:3
           ports:
             - { name: client, containerPort: 7001 }
             - { name: gossip, containerPort: 8001, protocol: UDP }

@@ -13,6 +13,8 @@ export interface Spec {
   readonly hosts: readonly string[];
   readonly environment: Record<string, string>;
   readonly args: readonly string[] | null;
+  /** Replaces the image's entry point and command. */
+  readonly program?: readonly string[];
   /** Folders of this machine, by the path at which the container reads them. */
   readonly mounts: Record<string, string>;
 }
@@ -51,7 +53,7 @@ export class Engine {
     return specs.map((spec, at) => this.#start(spec, addresses[at]!, hosts));
   }
 
-  #start({ environment, args, mounts }: Spec, address: string, hosts: string): Container {
+  #start({ environment, args, mounts, program }: Spec, address: string, hosts: string): Container {
     const { root, user, entrypoint, command, borrowed } = this.image;
     const [uid, gid] = user.split(':');
     const asUser = ['chroot', root, 'setpriv', `--reuid=${uid}`, `--regid=${gid}`];
@@ -71,7 +73,7 @@ export class Engine {
       [
         ...['nsenter', `--net=/run/netns/${this.#network.add(address)}`],
         ...['unshare', '--mount', '--pid', '--kill-child', 'sh', '-ec', script.join('\n'), 'sh'],
-        ...[...asUser, ...entrypoint, ...(args ?? command)],
+        ...[...asUser, ...(program ?? [...entrypoint, ...(args ?? command)])],
       ],
       env,
     );

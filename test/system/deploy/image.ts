@@ -83,7 +83,7 @@ async function checkDashboard(engine: Engine): Promise<void> {
 async function checkClosedPods(engine: Engine, parent: string): Promise<void> {
   const folder = mkdtempSync(join(parent, 'secrets-'));
   await makeSecretFiles(folder, engine.image.executable);
-  const nodes = await startHealthy(engine, closedPodSpecs(folder));
+  const nodes = await startHealthy(engine, closedPodSpecs(folder, 5));
   const { address, exec } = nodes[0]!;
   const passwords: string[] = [];
   for (const line of guideLines(/^kubectl exec apex-kv-1 -- /)) {
@@ -108,7 +108,20 @@ async function checkClosedPods(engine: Engine, parent: string): Promise<void> {
     `${scheme}://${tlsConfig.serverName}:9001/metrics`,
   );
   assert.match(scraped, /^apex_tls_certificate_days_left/m);
+  await shrinkPods(nodes[0]!);
   await Promise.all(nodes.map((node) => signalInit(node, 'SIGKILL')));
+}
+
+/** Pods 4 and 5 are ready, so they have joined by their certificate. */
+async function shrinkPods({ exec }: Container): Promise<void> {
+  const [prefix] = guideLines(/^pod_kv\(\)/);
+  const inPod = / -- (.*) "\$@"/.exec(prefix!)![1]!.split(' ');
+  const counts: number[] = [];
+  for (const line of guideLines(/^pod_kv member /)) {
+    const said = await eventually(() => exec([...inPod, ...line.split(' ').slice(1)]));
+    counts.push(said.match(/^\d\t.*\tactive\t/gm)?.length ?? 0);
+  }
+  assert.deepEqual(counts, [5, 3]);
 }
 
 const PARTS = new Map<string, (engine: Engine, folder: string) => Promise<void>>([

@@ -25,8 +25,12 @@ export function guideLines(pattern: RegExp): string[] {
   return section.split('\n').filter((line) => pattern.test(line));
 }
 
-export function podSpecs(settings: Record<string, string> = {}, mounts = {}): Spec[] {
-  return Array.from({ length: spec.replicas }, (_, at) => {
+export function podSpecs(
+  settings: Record<string, string> = {},
+  mounts = {},
+  replicas: number = spec.replicas,
+): Spec[] {
+  return Array.from({ length: replicas }, (_, at) => {
     const ordinal = `${spec.ordinals.start + at}`;
     const fields: Record<string, string> = {
       "metadata.labels['apps.kubernetes.io/pod-index']": ordinal,
@@ -38,7 +42,9 @@ export function podSpecs(settings: Record<string, string> = {}, mounts = {}): Sp
       environment[name] = expanded ?? fields[valueFrom.fieldRef.fieldPath];
     }
     const host = `${metadata.name}-${ordinal}.${spec.serviceName}`;
-    return { hosts: [host, `${host}.default.svc`], environment, args: null, mounts };
+    // The Service leads to a ready pod.
+    const hosts = [host, `${host}.default.svc`, ...(at === 0 ? [metadata.name] : [])];
+    return { hosts, environment, args: null, program: container.command, mounts };
   });
 }
 
@@ -49,7 +55,7 @@ export async function makeSecretFiles(folder: string, kv: string): Promise<void>
 }
 
 /** The pods after the guide has created the secrets from the files in `folder`, and the settings. */
-export function closedPodSpecs(folder: string): Spec[] {
+export function closedPodSpecs(folder: string, replicas: number): Spec[] {
   const settings = parse(read('deploy/kubernetes/closed/settings.yaml'));
   assert.equal(container.envFrom[0].configMapRef.name, settings.metadata.name);
   const [{ name, projected }] = pod.volumes;
@@ -66,5 +72,5 @@ export function closedPodSpecs(folder: string): Spec[] {
     }
   }
   const { mountPath } = container.volumeMounts.find((it: { name: string }) => it.name === name);
-  return podSpecs(settings.data, { [mountPath]: volume });
+  return podSpecs(settings.data, { [mountPath]: volume }, replicas);
 }

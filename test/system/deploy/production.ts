@@ -14,6 +14,7 @@ import { copyFileSync, cpSync, existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { Machine } from './machine.ts';
+import { ADDED, grow, replaceMachine, shrink } from './members.ts';
 import { Network } from './network.ts';
 import { eventually, REPOSITORY, run, runTest, step } from './processes.ts';
 import {
@@ -220,7 +221,7 @@ await runTest(TOOLS, async (folder, defer) => {
   assert.ok(existsSync(executable), `${executable} does not exist`);
   const network = new Network();
   defer(() => network.remove());
-  for (const [at, name] of ['monitor', ...NODES, NEW].entries()) {
+  for (const [at, name] of ['monitor', ...NODES, NEW, ...ADDED].entries()) {
     const machine = new Machine(name === NEW ? 'kv3-new' : name, `10.0.0.1${at}`, network, folder);
     machines.set(name, machine);
     defer(() => machine.powerOff());
@@ -241,5 +242,8 @@ await runTest(TOOLS, async (folder, defer) => {
   await step('back up and restore', backUpAndRestore);
   await step('form an open cluster', formOpenCluster);
   await step('close it', closeOpenCluster);
+  await step('grow to five nodes', grow);
+  await step('shrink to three', shrink);
+  await step('replace a machine', replaceMachine);
   assert.deepEqual([...skipped], [], 'these commands of the page did not run');
 });

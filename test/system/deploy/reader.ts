@@ -30,11 +30,11 @@ export async function execute(one: Instruction, machine = one.machine): Promise<
   return await on(machine).run(one.commands);
 }
 
-/** Runs a section, or one block of it, and returns its output. */
-export async function follow(section: string, block: number | null = null): Promise<string> {
-  const chosen = instructions.filter(
-    (one) => one.section === section && (block ?? one.block) === one.block,
-  );
+/** Runs a section, or one block of it, or one machine's part of that. Returns its output. */
+export async function follow(section: string, block?: number, machine?: string): Promise<string> {
+  const chosen = instructions
+    .filter((one) => one.section === section && (block ?? one.block) === one.block)
+    .filter((one) => (machine ?? one.machine) === one.machine);
   assert.notEqual(chosen.length, 0, `the page has no commands for ${section}`);
   let output = '';
   for (const one of chosen) output += await execute(one);

@@ -27,7 +27,9 @@ export async function store(address: Address, keys: Words, bytes: number): Promi
 }
 
 /** For each type, by the group of its commands: those that add these elements with this value. */
-const ADDING: Readonly<Record<string, (key: Word, names: readonly string[], value: Word) => Words[]>> = {
+const ADDING: Readonly<
+  Record<string, (key: Word, names: readonly string[], value: Word) => Words[]>
+> = {
   hash: (key, names, value) => [['HSET', key, ...names.flatMap((name) => [name, value])]],
   list: (key, names, value) => [['LPUSH', key, ...names.map(() => value)]],
   set: (key, names) => [['SADD', key, ...names]],

@@ -1,12 +1,12 @@
 /** Large collections in the rest of the store. reference.test.ts compares the commands' replies. */
 import { expect, test } from 'vitest';
 import { SIMULATED_SCRIPTS } from '../../../../sim/world/scripts.ts';
-import { buildRing } from '../../router/ring.ts';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { Millis } from '../../../base/units.ts';
 import { COMMAND_FLAG } from '../../command.ts';
 import { encodeCommandList } from '../../commands/list.ts';
 import { RESULT_HEAD_BYTES } from '../../commands/rows.ts';
+import { buildRing } from '../../router/ring.ts';
 import { TX } from '../../transaction.ts';
 import { OPERATION, STATUS } from '../../types.ts';
 import { checkWholeStore } from '../check.ts';
@@ -46,7 +46,11 @@ const scripts = { ...SIMULATED_SCRIPTS, ringOf: buildRing, ran() {} };
 
 /** Four elements fill a page. */
 function withList(count: number, settings = {}): Replica {
-  const replica = Replica.formed(settings, { regionBytes: 1024 * 1024, preimageBytesMax: 2 ** 24, scripts });
+  const replica = Replica.formed(settings, {
+    regionBytes: 1024 * 1024,
+    preimageBytesMax: 2 ** 24,
+    scripts,
+  });
   reply(replica, ['RPUSH', 'k', ...names(count, 230)]);
   return replica;
 }

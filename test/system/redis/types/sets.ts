@@ -56,7 +56,11 @@ export const SETS: TypeTest = {
       ['DEL', 's:new'],
       ['SPOP', 's:new', ...draw.pick([[], ['2']])],
     ];
-    return [...single.map((kind) => () => [kind()]), integers, () => (draw.below(3) === 0 ? spop() : [])];
+    return [
+      ...single.map((kind) => () => [kind()]),
+      integers,
+      () => (draw.below(3) === 0 ? spop() : []),
+    ];
   },
   probes: keysOf('s').map((key) => ['SMEMBERS', key]),
   views: {

@@ -102,6 +102,54 @@ test.each(['restarted', 'was cut off'])('a node that %s drops the requests that 
   expect(admin.ask('GET k')).toEqual(['$-1\r\n']);
 });
 
+test.each(['stood still', 'was cut off'])("a node that %s holds a user's requests", (how) => {
+  const { scenario, follower, at, admin, close } = start();
+  close();
+  scenario.converge();
+  const user = at(follower);
+  expect(user.ask('AUTH admin pw')).toEqual([OK]);
+  if (how === 'stood still') scenario.pause(follower);
+  else scenario.isolate(follower);
+  expect(admin.ask('RPUSH q job')).toEqual([':1\r\n']);
+  scenario.pass(6000);
+  user.send(['INCR n', 'GET n', 'BLMOVE q done LEFT LEFT 0']);
+  scenario.pass(100);
+  if (how === 'stood still') scenario.resume(follower);
+  else scenario.heal();
+  expect(user.texts(3)).toEqual([':1\r\n', '$1\r\n1\r\n', '$3\r\njob\r\n']);
+});
+
+test.each(['SET k stolen', 'BLPOP q 0'])('a held %s does not outlast its right', (request) => {
+  const { scenario, follower, at, admin, close, starve } = start();
+  close();
+  admin.ask('ACL SETUSER app reset on nopass ~* +@all', 'RPUSH q job');
+  scenario.converge();
+  const user = at(follower);
+  expect(user.ask('AUTH app any')).toEqual([OK]);
+  const rule = starve();
+  expect(admin.ask('ACL SETUSER app reset on nopass ~app:* +@all')).toEqual([OK]);
+  scenario.pass(6000);
+  user.send([request]);
+  scenario.pass(500);
+  scenario.release(rule);
+  expect(user.texts(1)).toEqual([error('(CLUSTERDOWN|NOPERM)')]);
+  scenario.converge();
+  expect(admin.ask('GET k', 'LLEN q')).toEqual(['$-1\r\n', ':1\r\n']);
+});
+
+test('a request is held no longer than the usual deadline', () => {
+  const { scenario, follower, at, admin, close, starve } = start();
+  close();
+  scenario.converge();
+  const user = at(follower);
+  expect(user.ask('AUTH admin pw')).toEqual([OK]);
+  starve();
+  admin.ask('SET other v');
+  scenario.pass(6000);
+  expect(user.ask('SET k late')).toEqual([NO_VERDICT]);
+  expect(admin.ask('GET k')).toEqual(['$-1\r\n']);
+});
+
 test('without users, a follower that is far behind forwards as before', () => {
   const { scenario, follower, at, admin, starve } = start();
   starve();

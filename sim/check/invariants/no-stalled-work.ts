@@ -8,7 +8,7 @@
  * 3. A request gets its reply when its entry is applied.
  * 4. Records created after the turn's WAL append are written at once.
  * 5. Requests that wait for a leader continue in the turn after one is known, unless we are the leader
- *    and transfer leadership.
+ *    and transfer leadership, or must first learn whether the users have changed.
  * 6. Entries that are committed and locally durable are applied.
  */
 import { NOBODY } from '../../../src/base/units.ts';
@@ -45,13 +45,13 @@ export class StalledWorkCheck {
         violate('liveness', `node ${config.id} sleeps with entries to apply`);
       }
       if (stream !== null) this.#checkStream(node, group, stream);
-      if (group.routing.parked.length > 0) this.#checkParked(group);
+      if (group.routing.parked.length > 0) this.#checkParked(node, group);
     }
   }
 
-  #checkParked({ raft, routing }: Group): void {
+  #checkParked({ connections }: NodeState, { raft, routing }: Group): void {
     const { parked } = routing;
-    if ((raft.leading?.transfer ?? null) !== null) {
+    if ((raft.leading?.transfer ?? null) !== null || !connections.logins.users.isKnown) {
       this.#led.delete(parked);
       return;
     }

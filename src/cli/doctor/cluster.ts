@@ -62,7 +62,7 @@ export function judgeCluster({ self, members }: ClusterExamination): Diagnosis {
   }
   const silent = members.filter((one) => one.examination === null && one.olderVersion === null);
   for (const { node, address } of silent) {
-    to.find('NO_ANSWER', node, `node ${self} gets no report from it at ${address} + 2000`);
+    to.find('NO_ANSWER', node, `node ${self} gets no report from the HTTP port of ${address}`);
   }
   judgeClocks(to, members);
   judgeReach(to, examined, silent);

@@ -28,6 +28,7 @@ import { refuseOne } from './requester.ts';
 import { isForAllGroups, partsOf, withSources } from './script-groups.ts';
 import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
+import { mayHoldRequests } from './users.ts';
 
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
@@ -88,7 +89,9 @@ function routeCommand(
     refuseOne(node, request.requester, slot, group);
     return;
   }
-  const isServing = node.phase === 'serving' && node.connections.logins.users.isKnown;
+  const flags = node.connections.out.requests.flags[row]!;
+  const { isKnown } = node.connections.logins.users;
+  const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
   if (group === null || !isServing || !isMember || isClosing(node.stopping)) {
     node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
@@ -99,17 +102,21 @@ function routeCommand(
     addWaiter(node, connection, wait, request);
     return;
   }
-  const flags = node.connections.out.requests.flags[row]!;
+  const send = isKnown ? execute : park;
   const mayNeedOthers = node.ring!.isSplit && isCommandList(operation);
   const whole = mayNeedOthers ? withSources(node, group, request) : request;
   if ((flags & FLAG.STALE) !== 0 && isRead(operation)) readStale(node, group, connection, whole);
   else if ((flags & FLAG.REDIRECT) !== 0 && !isLeading(group)) {
     node.connections.redirect(connection, slot, group.raft.leader);
   } else if (mayNeedOthers && isForAllGroups(request)) {
-    for (const each of partsOf(node.groups, group, request)) execute(node, each.group, each.part);
-  } else execute(node, group, whole);
+    for (const each of partsOf(node.groups, group, request)) send(node, each.group, each.part);
+  } else send(node, group, whole);
   if (!isRead(operation)) noteWrite(node.throttle.turn, connection, request.bytes);
 }
+
+/** A client that takes a stale read or a redirect is better served by another node. */
+const mayHold = (node: NodeState, flags: number): boolean =>
+  (flags & (FLAG.STALE | FLAG.REDIRECT)) === 0 && mayHoldRequests(node);
 
 function count(node: NodeState, operation: number): void {
   if (isRead(operation)) node.counters.gets++;
@@ -173,9 +180,10 @@ function readStale(
   group.batch.staleReads.rows.push(request.requester, request.slot);
 }
 
-/** Once there is a leader, parked requests run before new ones. */
+/** Once there is a leader and the users are current, parked requests run before new ones. */
 function unpark(node: NodeState, group: Group): void {
   if (group.routing.parked.length === 0 || isAwaitingOutcomes(group)) return;
+  if (!node.connections.logins.users.isKnown) return;
   if (isTransferring(group) || (!isLeading(group) && group.raft.leader === NOBODY)) return;
   for (const parked of takeParked(group)) {
     // A request that was refused meanwhile must not be applied.

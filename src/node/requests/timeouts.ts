@@ -50,6 +50,7 @@ function expireGroup(node: NodeState, group: Group, before: number): void {
   while (group.routing.parked.length > 0 && group.routing.parked[0]!.since < before) {
     const { requester, slot, command } = group.routing.parked.shift()!;
     group.routing.parkedBytes -= command.length;
-    refuseOne(node, requester, slot, 'NO_LEADER');
+    const { isKnown } = node.connections.logins.users;
+    refuseOne(node, requester, slot, isKnown ? 'NO_LEADER' : 'UNAVAILABLE');
   }
 }

@@ -9,6 +9,8 @@
  * 3. while it knows a leader but is far behind it, or has not caught up since it found one.
  *
  * Rule 3 holds only if this node or a peer has users, so a cluster without them is not affected.
+ * Under rule 3, a request that the known users allow is parked until the node has caught up. It is
+ * refused if the users change before that.
  */
 import { type Millis, NOBODY } from '../../base/units.ts';
 import { linesOf, readLine, USERS_RECORD } from '../../core/access/record.ts';
@@ -60,8 +62,12 @@ export function doubtUsers(node: NodeState): void {
   logins.flush();
   if (!node.userWatch.exist || !logins.users.isKnown || knowsUsers(node)) return;
   logins.users.isKnown = false;
-  refuseParked(node);
+  if (!mayHoldRequests(node)) refuseParked(node);
 }
+
+/** Whether a node that doubts its users has had a record of them, and only needs to catch up. */
+export const mayHoldRequests = ({ userWatch, connections }: NodeState): boolean =>
+  !userWatch.hasPendingChange && connections.logins.users.revision > 0;
 
 /** After apply. */
 export function followUsers(node: NodeState): void {
@@ -81,7 +87,7 @@ export function followUsers(node: NodeState): void {
   logins.users.isKnown ||= knowsUsers(node);
 }
 
-function loadUsers(node: NodeState, { store }: Group): void {
+function loadUsers(node: NodeState, { store, raft }: Group): void {
   const { userWatch: watch } = node;
   watch.store = store;
   watch.changes = store.catalogChanges;
@@ -90,7 +96,10 @@ function loadUsers(node: NodeState, { store }: Group): void {
   if (record === null) return;
   watch.exist = true;
   node.peers!.hasUsers = true;
-  node.connections.logins.load(latin1(record.value), record.revision);
+  const { logins } = node.connections;
+  const wasCurrent = logins.users.isKnown && raft.leader !== NOBODY;
+  if (!wasCurrent && record.revision !== logins.users.revision) refuseParked(node);
+  logins.load(latin1(record.value), record.revision);
 }
 
 /** Whether the node has gone without a leader for long, or has been suspended. */

@@ -7,12 +7,15 @@
  * The libraries know only the first node's address. No call may fail, every counter must be exact,
  * and Redis clients of the nodes that stay must see no error.
  *
- * --short omits 3 to 5 to 3, and only prints the errors of Redis clients: on a busy machine a node
- * may stand still for a second, and it then admits nobody until it has caught up.
+ * A follower also stands still during a change. A leader that a busy machine deposes has not stayed
+ * in that sense: its clients may get one refusal for each entry that it has lost.
+ *
+ * --short omits 3 to 5 to 3.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Driver } from '../../../clients/conformance/runner/driver.ts';
 import { folderOf, LANGUAGES } from '../../../clients/conformance/runner/languages.ts';
@@ -32,10 +35,13 @@ const { values: flags } = parseArgs({
 });
 const languages = LANGUAGES.filter(({ name }) => flags.only?.split(',').includes(name) ?? true);
 const LOGIN = { user: 'admin', password: 'a password' };
+/** After a second, a node doubts that it knows the users. */
+const STILL_MS = 1200;
+const LOST_ENTRIES = /^apex_raft_proposals_failed_total\{.*reason="lost".*\} (\d+)$/m;
 
 class Operator {
   members = [1];
-  readonly redisErrors: string[] = [];
+
   readonly access: Access;
   readonly #lab: Lab;
   readonly #authority: TestAuthority;
@@ -90,9 +96,40 @@ class Operator {
       const { leader } = await this.view('the others have called', ({ members }) =>
         members.every(({ id, state }) => id === ids[0] || state !== 'waiting'),
       );
+      const follower = this.members.find((id) => id !== leader);
+      if (follower !== undefined) await this.#standStill(follower);
       await this.start(ids[0]!, seeds);
       return leader!;
     });
+  }
+
+  async #standStill(id: number): Promise<void> {
+    this.#lab.nodes.get(id)!.signal('SIGSTOP');
+    await sleep(STILL_MS);
+    this.#lab.nodes.get(id)!.signal('SIGCONT');
+  }
+
+  #lostEntries(id: number): Promise<number> {
+    return eventually(async () => {
+      const address = { host: hostOf(id), port: 9001 };
+      const page = await httpGet(address, '/metrics', PATIENCE_MS, this.access);
+      assert(typeof page !== 'string', `${page}`);
+      return Number(LOST_ENTRIES.exec(page.body)![1]);
+    });
+  }
+
+  /** The returned function ends the client, checks its errors, and returns its count. */
+  async #redisClient(id: number): Promise<() => Promise<number>> {
+    const lostBefore = await this.#lostEntries(id);
+    const stop = await redisCounter(id, this.access);
+    return async () => {
+      const { sum, errors } = await stop();
+      const lost = (await this.#lostEntries(id)) - lostBefore;
+      const excused = errors.filter((it) => it.includes('CLUSTERDOWN UNAVAILABLE')).slice(0, lost);
+      assert.deepEqual(errors, excused, `a Redis client saw errors:\n${errors.join('\n')}`);
+      for (const error of excused) console.log(`note: a deposed leader lost a write: ${error}`);
+      return sum;
+    };
   }
 
   async remove(ids: number[]): Promise<void> {
@@ -108,7 +145,7 @@ class Operator {
   /** `begin` returns the leader, once the change is under way. */
   async #change(words: string[], after: number[], begin: () => Promise<number>): Promise<void> {
     const staying = this.members.filter((id) => after.includes(id));
-    const redis = await Promise.all(staying.map((id) => redisCounter(id, this.access)));
+    const redis = await Promise.all(staying.map((id) => this.#redisClient(id)));
     const command = this.kv('member', ...words, '--timeout', '3m');
     command.catch(() => {});
     const leader = await Promise.race([begin(), command.then(() => new Promise<never>(() => {}))]);
@@ -122,11 +159,10 @@ class Operator {
       members.map(({ id, role, address }) => [id, role, address]),
       after.map((id) => [id, 'voter', addressOf(id)]),
     );
-    const counted = await Promise.all(
+    const sums = await Promise.all(
       redis.filter((_, at) => staying[at] !== leader).map((it) => it()),
     );
-    const sums = counted.map(({ sum }) => sum);
-    this.redisErrors.push(...counted.flatMap(({ errors }) => errors));
+
     console.log(`    killed node ${leader}; Redis clients of the others counted to [${sums}]`);
   }
 }
@@ -177,8 +213,4 @@ await inLab({ machines: 8, tools: [], prepare }, async (lab, defer) => {
   for (const program of programs) {
     console.log(`ok  ${program.name}: ${await program.stop()} increments, each counted once`);
   }
-  const { redisErrors } = operator;
-  console.log(`Redis clients saw ${redisErrors.length} errors`);
-  for (const error of redisErrors.slice(0, 20)) console.log(`    ${error}`);
-  assert(flags.short || redisErrors.length === 0);
 });

@@ -3,6 +3,7 @@ import dns from 'node:dns';
 import { once } from 'node:events';
 import net from 'node:net';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { ANONYMOUS } from '../client/access.ts';
 import { stageOfAll } from '../runtime/testing/stage.ts';
 import * as client from './client.ts';
 import * as config from './config.ts';
@@ -49,9 +50,9 @@ test('kv config does', async () => {
 });
 
 test('kv import does', async () => {
-  const target = new Target([{ host: NAME, port: ports().port }], 60_000);
+  const target = await Target.open([{ host: NAME, port: ports().port }], 60_000, ANONYMOUS);
   onTestFinished(() => target.close());
-  await target.open();
-  await target.write([{ key: Buffer.from('k'), value: Buffer.from('v'), expiry: null }], true);
+  const parts = [{ type: 'string', value: Buffer.from('v') }] as const;
+  await target.write([{ key: Buffer.from('k'), parts, expiry: null }]);
   expect(await printedBy('client', `127.0.0.1:${ports().port}`, 'GET', 'k')).toBe('v\n');
 });

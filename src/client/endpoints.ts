@@ -7,6 +7,7 @@
 import dns from 'node:dns';
 import { domainToASCII } from 'node:url';
 import { promisify } from 'node:util';
+import type { Access } from './access.ts';
 import { type Address, addressText } from './address.ts';
 
 export interface Endpoint extends Address {
@@ -22,6 +23,19 @@ export async function* endpointsOf(addresses: readonly Address[]): AsyncGenerato
     const ips = await promisify(dns.lookup)(host, { all: true }).catch(() => []);
     if (ips.length > 1) for (const { address } of ips) yield { host: address, port, name };
   }
+}
+
+/**
+ * What the JavaScript client needs. A lone name may stand for the cluster. In a list, a slow lookup
+ * must not delay the first node.
+ */
+export async function routesOf(
+  to: readonly Address[],
+  { tls, login }: Access,
+): Promise<{ addresses: readonly Address[]; access: Access }> {
+  if (to.length > 1) return { addresses: to, access: { tls, login } };
+  const named = tls && { ...tls, serverName: tls.serverName ?? to[0]!.host };
+  return { addresses: await allEndpointsOf(to), access: { tls: named, login } };
 }
 
 /** Looks up every name before it returns. */

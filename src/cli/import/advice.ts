@@ -1,15 +1,16 @@
 /** Turns Redis' refusals and failed connections into a message with a remedy. */
 import { EXIT } from '../../base/errors.ts';
 import type { ConnectionLost } from '../../client/resp-connection.ts';
-import { ImportFailure } from './failure.ts';
+import { TransferFailure } from '../transfer/failure.ts';
 
 const LOG_IN = 'Put PASSWORD@ or USER:PASSWORD@ in the URL, or the password in REDISCLI_AUTH.';
 const CLIENT_CERTIFICATE = 'Give a client certificate that Redis trusts, with --cert and --key.';
 
 /** `server` names Redis, and `text` is its error. */
-export function refusalOf(server: string, command: string, text: string): ImportFailure {
+export function refusalOf(server: string, command: string, text: string): TransferFailure {
   const message = `${server} refused ${command}: ${text.replace(/\.$/, '')}.`;
-  const denied = (remedy: string) => new ImportFailure(EXIT.NOT_AUTHORISED, `${message} ${remedy}`);
+  const denied = (remedy: string) =>
+    new TransferFailure(EXIT.NOT_AUTHORISED, `${message} ${remedy}`);
   if (text.startsWith('NOAUTH')) return denied(LOG_IN);
   if (text.startsWith('WRONGPASS')) return denied('Check the user and the password.');
   if (/^NOPERM .*\bto run\b/.test(text)) {
@@ -22,7 +23,7 @@ export function refusalOf(server: string, command: string, text: string): Import
   const remedy = /^(MOVED|ASK) /.test(text)
     ? ' Import from the masters of a Redis Cluster, while no slots move.'
     : '';
-  return new ImportFailure(EXIT.ERROR, `${message}${remedy}`);
+  return new TransferFailure(EXIT.ERROR, `${message}${remedy}`);
 }
 
 export interface Link {
@@ -30,13 +31,13 @@ export interface Link {
   readonly hasAnswered: boolean;
 }
 
-export function lossOf(server: string, error: ConnectionLost, link: Link): ImportFailure {
+export function lossOf(server: string, error: ConnectionLost, link: Link): TransferFailure {
   const message = `cannot read from ${server}: ${error.message.trimEnd()}.`;
   if (/_ALERT_.*(CERTIFICATE|UNKNOWN_CA|HANDSHAKE_FAILURE|DECRYPT_ERROR)/.test(error.code ?? '')) {
-    return new ImportFailure(EXIT.NOT_AUTHORISED, `${message} ${CLIENT_CERTIFICATE}`);
+    return new TransferFailure(EXIT.NOT_AUTHORISED, `${message} ${CLIENT_CERTIFICATE}`);
   }
   const remedy = link.hasAnswered ? '' : remedyOf(error.code, link.usesTls);
-  return new ImportFailure(EXIT.UNAVAILABLE, `${message} ${remedy}`.trimEnd());
+  return new TransferFailure(EXIT.UNAVAILABLE, `${message} ${remedy}`.trimEnd());
 }
 
 function remedyOf(code: string | null, usesTls: boolean): string {

@@ -1,9 +1,9 @@
 /** Decides which of Redis' databases an import copies, and names what it leaves. */
 import { EXIT } from '../../base/errors.ts';
 import { DATABASES } from '../../core/types.ts';
-import { ImportFailure } from './failure.ts';
+import { TransferFailure } from '../transfer/failure.ts';
 
-const NEEDS_LEVEL = 'needs feature level 4 (kv config set feature-level 4)';
+export const NEEDS_LEVEL = 'needs feature level 4 (kv config set feature-level 4)';
 
 export interface Database {
   readonly index: number;
@@ -41,7 +41,7 @@ export async function planOf(
   const wantsAll = wish.source === null && wish.target === null;
   const isAtLevel = (target > 0 || (wantsAll && others.length > 0)) && (await hasDatabases());
   if (target > 0 && !isAtLevel) {
-    throw new ImportFailure(EXIT.ERROR, `--db ${target} ${NEEDS_LEVEL}.`);
+    throw new TransferFailure(EXIT.ERROR, `--db ${target} ${NEEDS_LEVEL}.`);
   }
   const whyLeft = ({ index }: Database): string | null => {
     const alone = `end the URL with /${index} to import them`;

@@ -1,46 +1,18 @@
-/** Reads the strings of a running Redis. It sends only commands that read. */
+/** A running Redis as the source of an import. It gets only commands that read. */
 import type { ConnectionOptions } from 'node:tls';
 import { encodeUtf8 } from '../../base/text.ts';
 import { addressText } from '../../client/address.ts';
 import { ConnectionLost, RespConnection } from '../../client/resp-connection.ts';
 import { type RespReply, textOf, type Word } from '../../core/protocol/resp/client.ts';
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../../core/types.ts';
+import { KeyReader, type ReaderOptions } from '../transfer/reader.ts';
 import { lossOf, refusalOf } from './advice.ts';
 import { clockByKey, clockByTime, type Reading } from './clocks.ts';
 import type { Database, Survey } from './databases.ts';
 import { databasesIn, notesOf } from './survey.ts';
 import type { RedisUrl } from './url.ts';
 
-const PAGE_KEYS = 1000;
 /** Without INFO, each database costs a round trip. */
 const PROBED_DATABASES_MAX = 256;
-/** Bounds the values in memory, and in flight to the cluster. */
-const BATCH_BYTES_MAX = 4 * 1024 * 1024;
-
-export interface Expiry {
-  /** The remaining time at `readAt`, which is a value of `performance.now()`. */
-  readonly leftMs: bigint;
-  readonly readAt: number;
-  /** Unix milliseconds by Redis' clock. Null before Redis 7. */
-  readonly at: bigint | null;
-}
-
-export interface Item {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-  readonly expiry: Expiry | null;
-}
-
-export interface Skipped {
-  readonly key: Uint8Array;
-  readonly type: string;
-  readonly reason: string;
-}
-
-export interface Batch {
-  readonly items: readonly Item[];
-  readonly skipped: readonly Skipped[];
-}
 
 export class Source {
   readonly #url: RedisUrl;
@@ -89,14 +61,14 @@ export class Source {
     return clockByTime((commands) => this.#send(commands));
   }
 
-  async *batches(pattern: string): AsyncGenerator<Batch> {
-    let cursor = '0';
-    do {
-      const scan = ['SCAN', cursor, 'MATCH', encodeUtf8(pattern), 'COUNT', `${PAGE_KEYS}`];
-      const [page] = await this.#ask([scan]);
-      cursor = textOf(page!.items[0]!)!;
-      yield* this.#readPage(page!.items[1]!.items.map(({ value }) => value!));
-    } while (cursor !== '0');
+  /** It reads the selected database. */
+  reader(whyNoCollections: ReaderOptions['whyNoCollections']): KeyReader {
+    const server = {
+      send: this.#send.bind(this),
+      refusalOf: (command: string, reply: RespReply) =>
+        refusalOf(this.#name, command, textOf(reply)!),
+    };
+    return new KeyReader(server, { tells: this.#tells, whyNoCollections });
   }
 
   close(): void {
@@ -143,63 +115,11 @@ export class Source {
     throw refusalOf(this.#name, 'AUTH', textOf(reply!)!);
   }
 
-  async *#readPage(keys: readonly Uint8Array[]): AsyncGenerator<Batch> {
-    const lengths = await this.#ask(keys.map((key) => ['STRLEN', key]));
-    let from = 0;
-    while (from < keys.length) {
-      const strings: Uint8Array[] = [];
-      const others: Uint8Array[] = [];
-      for (let bytes = 0; from < keys.length && bytes < BATCH_BYTES_MAX; from++) {
-        const length = Number(textOf(lengths[from]!));
-        const fits = length <= VALUE_BYTES_MAX && keys[from]!.length <= KEY_BYTES_MAX;
-        (fits ? strings : others).push(keys[from]!);
-        if (fits) bytes += length;
-      }
-      const items = await this.#readStrings(strings, others);
-      yield { items, skipped: await this.#describe(others) };
-    }
-  }
-
-  /** Adds to `others` the keys that have meanwhile changed their type or grown too large. */
-  async #readStrings(keys: readonly Uint8Array[], others: Uint8Array[]): Promise<Item[]> {
-    const { exact, remaining } = this.#tells;
-    const names = ['GET', ...(remaining ? ['PTTL'] : []), ...(exact ? ['PEXPIRETIME'] : [])];
-    const replies = await this.#ask(keys.flatMap((key) => names.map((name) => [name, key])));
-    const readAt = performance.now();
-    const items: Item[] = [];
-    for (const [row, key] of keys.entries()) {
-      const [got, ...rest] = replies.slice(row * names.length, (row + 1) * names.length);
-      const { kind, value } = got!;
-      const times = rest.map((reply) => BigInt(textOf(reply)!));
-      if (value === null || times.includes(-2n)) continue;
-      const leftMs = remaining ? times[0]! : times[0]! - BigInt(Date.now());
-      const expiry = times.includes(-1n)
-        ? null
-        : { leftMs, readAt, at: exact ? times.at(-1)! : null };
-      if (kind === '-' || value.length > VALUE_BYTES_MAX) others.push(key);
-      else items.push({ key, value, expiry });
-    }
-    return items;
-  }
-
-  async #describe(keys: readonly Uint8Array[]): Promise<Skipped[]> {
-    const types = await this.#ask(keys.map((key) => ['TYPE', key]));
-    const skipped = keys.map((key, at) => {
-      const type = textOf(types[at]!)!;
-      const size = key.length > KEY_BYTES_MAX ? 'key over 64 KiB' : 'value over 8 MiB';
-      return { key, type, reason: type === 'string' ? size : 'not a string' };
-    });
-    return skipped.filter(({ type }) => type !== 'none');
-  }
-
-  /** Any error but WRONGTYPE ends the import. */
+  /** Any error ends the import. */
   async #ask(commands: readonly (readonly Word[])[]): Promise<RespReply[]> {
     const replies = await this.#send(commands);
-    for (const [at, reply] of replies.entries()) {
-      const text = reply.kind === '-' ? textOf(reply)! : null;
-      if (text === null || text.startsWith('WRONGTYPE')) continue;
-      throw refusalOf(this.#name, `${commands[at]![0]}`, text);
-    }
+    const at = replies.findIndex(({ kind }) => kind === '-');
+    if (at >= 0) throw refusalOf(this.#name, `${commands[at]![0]}`, textOf(replies[at]!)!);
     return replies;
   }
 

@@ -5,7 +5,7 @@ import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Command } from 'commander';
 import { EXIT } from '../../base/errors.ts';
 import { reasonOf } from '../../client/socket-error.ts';
-import { ImportFailure } from './failure.ts';
+import { TransferFailure } from '../transfer/failure.ts';
 
 export interface TlsFlags {
   readonly tls?: true;
@@ -30,7 +30,7 @@ export function addTlsFlags(command: Command): Command {
     .option('--insecure', "do not check Redis' certificate");
 }
 
-/** Null: no TLS. Throws ImportFailure. */
+/** Null: no TLS. Throws TransferFailure. */
 export function tlsOptionsOf(flags: TlsFlags, urlUsesTls: boolean): ConnectionOptions | null {
   if (!urlUsesTls && flags.tls === undefined) {
     const stray = NEED_TLS.find((name) => flags[name] !== undefined);
@@ -78,4 +78,4 @@ function filesIn(folder: string): string[] {
   return paths.filter((path) => statSync(path, { throwIfNoEntry: false })?.isFile());
 }
 
-const usage = (message: string): ImportFailure => new ImportFailure(EXIT.USAGE, message);
+const usage = (message: string): TransferFailure => new TransferFailure(EXIT.USAGE, message);

@@ -22,15 +22,15 @@ const STRINGS: Word[][] = [
   ...['large:1', 'large:2', 'large:3'].map((key) => [key, new Uint8Array(VALUE_BYTES_MAX).fill(7)]),
 ];
 const OTHERS: Word[][] = [
-  ['RPUSH', 'queue', 'job'],
-  ['HSET', 'a\thash', 'field', 'value'],
+  ['RPUSH', 'queue', 'job', new Uint8Array(VALUE_BYTES_MAX + 1)],
+  ['HSET', 'a\thash', 'field', new Uint8Array(VALUE_BYTES_MAX + 1)],
   ['SET', 'huge', new Uint8Array(VALUE_BYTES_MAX + 1)],
 ];
 const SKIPPED = [
-  '"a\\thash"\thash\tnot a string',
+  '"a\\thash"\thash\telement over 8 MiB',
   'huge\tstring\tvalue over 8 MiB',
-  'queue\tlist\tnot a string',
-  'tags\tset\tnot a string\tdatabase 2',
+  'queue\tlist\telement over 8 MiB',
+  'tags\tset\telement over 8 MiB\tdatabase 2',
 ];
 
 export const importFromRedis = (cluster: Cluster): Promise<string> =>
@@ -43,7 +43,7 @@ export const importFromRedis = (cluster: Cluster): Promise<string> =>
         ['AUTH', PASSWORD],
         ['SELECT', '2'],
         ['SET', 'other', '2'],
-        ['SADD', 'tags', 'a'],
+        ['SADD', 'tags', new Uint8Array(VALUE_BYTES_MAX + 1)],
         ['SELECT', '0'],
       ]);
       await redis.pipeline([...STRINGS.map((words) => ['SET', ...words]), ...OTHERS]);

@@ -1,13 +1,14 @@
 /**
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
- *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-setups] [programs] [haproxy]
- *                              [exporter] [logins] [lua] [--seed N] [--commands N] [--level 3|4]
+ *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
+ *                              [programs] [haproxy] [exporter] [logins] [lua]
+ *                              [--seed N] [--commands N] [--level 3|4]
  *
  * The differential test sends that many commands at each feature level, or only at the given one.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -18,6 +19,7 @@ import { differential } from './differential.ts';
 import { exporter } from './exporter.ts';
 import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
+import { importBelowLevel, importCollections } from './import-collections.ts';
 import { importFromSetups } from './import-setups.ts';
 import { logins } from './logins.ts';
 import { luaDifferential } from './lua.ts';
@@ -51,8 +53,7 @@ function shared(): Promise<Cluster> {
 
 /** A new cluster forms at the highest level. One that opens a release's data stays at its level. */
 async function bootAt(level: number): Promise<Cluster> {
-  const at = { name: 'redis', folder: join(folder, `level-${level}`) };
-  mkdirSync(at.folder);
+  const at = { name: 'redis', folder: mkdtempSync(join(folder, `level-${level}-`)) };
   await unpackReleasedData(RELEASES.find((it) => it.featureLevel === level)!, at.folder);
   return await Cluster.boot(at, false);
 }
@@ -70,11 +71,18 @@ async function differentials(): Promise<string> {
   return outcomes.join('; ');
 }
 
+async function collectionImports(): Promise<string> {
+  const older = await bootAt(TRANSACTIONS_LEVEL);
+  const refused = await importBelowLevel(older).finally(() => older.close());
+  return `${await importCollections(await shared())}; ${refused}`;
+}
+
 const PARTS = new Map<string, () => Promise<string>>([
   ['differential', differentials],
   ['pubsub', () => shared().then((it) => pubSubDifferential(it, seed, commands / PER_PUBSUB_STEP))],
   ['lua', () => shared().then((it) => luaDifferential(it, seed, commands * SCRIPTS_PER_COMMAND))],
   ['import', () => shared().then(importFromRedis)],
+  ['import-collections', collectionImports],
   ['import-setups', () => shared().then(importFromSetups)],
   ['programs', () => shared().then(programs)],
   ['haproxy', () => shared().then(behindHaproxy)],

@@ -1,7 +1,7 @@
 import type { ExitStatus } from '../../base/errors.ts';
 
-/** Ends an import. The message names the cause and what to do. */
-export class ImportFailure extends Error {
+/** Ends a transfer of keys. The message names the cause and what to do. */
+export class TransferFailure extends Error {
   readonly exit: ExitStatus;
 
   constructor(exit: ExitStatus, message: string) {

@@ -158,6 +158,8 @@ export interface CommandResult {
   revision: number;
   /** Null unless the status is VALUE. */
   value: Buffer | null;
+  /** Only with WRONG_TYPE: what the key holds, such as `hash`. */
+  type?: string;
   /** Only for `scan`. */
   page?: Page;
 }

@@ -1,15 +1,15 @@
 /**
- * `kv client HOST:PORT[,…] [COMMAND …]`
+ * `kv client [HOST:PORT,…] [COMMAND …]`
  *
  * Runs the given command. Without one, it prompts on a terminal and otherwise reads a script.
  */
 import { isatty } from 'node:tty';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { ApexError } from '../../clients/js/apex_kv.mjs';
 import { EXIT, errorRow, isErrorCode } from '../base/errors.ts';
-import { type Access, AccessError } from '../client/access.ts';
-import { type Address, addressText } from '../client/address.ts';
-import { allEndpointsOf } from '../client/endpoints.ts';
+import { AccessError } from '../client/access.ts';
+import { type Address, addressText, parseAddresses } from '../client/address.ts';
+import { routesOf } from '../client/endpoints.ts';
 import { type AccessFlags, accessOf, withAccess } from './access-flags.ts';
 import {
   addresses,
@@ -23,7 +23,7 @@ import { ClusterLink } from './client/connect.ts';
 import { malformed, parseShellWords } from './client/grammar.ts';
 import { historyFile } from './client/history.ts';
 import { Interpreter } from './client/interpreter.ts';
-import { listenUntilSignal } from './client/listen.ts';
+import { isEndless, listenUntilSignal } from './client/listen.ts';
 import { type Form, Printer } from './client/printer.ts';
 import { runRepl } from './client/repl.ts';
 import { runScript } from './client/script.ts';
@@ -37,7 +37,11 @@ const TIMEOUT_MS = 15_000;
 /** If stdout closes early, the script is incomplete. */
 const ENDED_BY_SIGPIPE = 128 + 13;
 
+/** Commander would take the lowest score for an option. No argument of a process has a zero byte. */
+const LOWEST_SCORE = /^\0?(-inf(?:inity)?)$/i;
+
 interface ClientFlags extends AccessFlags {
+  readonly nodes?: readonly Address[];
   readonly db?: number;
   readonly timeout: number;
   readonly output?: OutputForm | 'text';
@@ -48,22 +52,41 @@ export function register(program: Command): void {
   const command = program
     .command('client')
     .description('talk to a cluster: a prompt, one command, or a script on standard input')
-    .argument('<addresses>', 'HOST:PORT, or several with commas to try in turn', addresses)
+    .argument('[addresses]', 'HOST:PORT, or several with commas to try in turn (env: APEX_NODES)')
     .argument('[command...]', 'one command to run, as in: kv client 127.0.0.1:7001 GET key')
+    .addOption(new Option('--nodes <addresses>', 'the same as the argument').argParser(addresses))
     .option('--db <number>', 'the database, 0 to 15 (default: 0)', databaseNumber)
     .addOption(timeoutOption(TIMEOUT_MS))
     .addOption(outputOption('text').choices(['text', ...OUTPUT_FORMS]))
     .option('--files', 'a value @name of PUT, SET or EVAL is always a file, also in a script')
     .option('--no-files', 'the values @name and - are always text');
+  const parseOptions = command.parseOptions.bind(command);
+  command.parseOptions = (args) =>
+    parseOptions(args.map((arg) => arg.replace(LOWEST_SCORE, '\0$1')));
   withAccess(command)
     .addHelpText(
       'after',
       '\nPut -- before arguments that begin with a dash. Type HELP at the prompt for the commands.',
     )
-    .action(async (to: readonly Address[], words: readonly string[], flags: ClientFlags) => {
+    .action(async (first: string | undefined, rest: readonly string[], flags: ClientFlags) => {
+      const { to, words } = splitArguments(first, rest, flags);
+      if (typeof to === 'string') return command.error(`error: ${to}.`);
       exitOnClosedStdout(ENDED_BY_SIGPIPE);
-      process.exitCode = await talk(to, words, flags);
+      const plain = words.map((word) => word.replace(LOWEST_SCORE, '$1'));
+      process.exitCode = await talk(to, plain, flags);
     });
+}
+
+/** A command's name has only letters and `_`, and no address has only those. */
+function splitArguments(first: string | undefined, rest: readonly string[], flags: ClientFlags) {
+  const { APEX_NODES = '' } = process.env;
+  const named = flags.nodes ?? (APEX_NODES === '' ? null : parseAddresses(APEX_NODES));
+  if (first !== undefined && (named === null || !/^[a-z_]+$/i.test(first))) {
+    return { to: parseAddresses(first), words: rest };
+  }
+  const to = typeof named === 'string' ? `in APEX_NODES, ${named}` : named;
+  const words = first === undefined ? rest : [first, ...rest];
+  return { to: to ?? 'name the cluster as HOST:PORT, or in APEX_NODES', words };
 }
 
 async function talk(
@@ -77,7 +100,8 @@ async function talk(
   const input = isOneShot ? 'command' : isatty(0) && stdout.isTTY ? 'prompt' : 'script';
   const form: Form = output === 'table' ? 'text' : output;
   const access = await accessOf(flags);
-  const link = await linkTo(to, flags.timeout, access);
+  const routes = await routesOf(to, access);
+  const link = new ClusterLink(routes.addresses, flags.timeout, routes.access);
   const printer = new Printer({ form, stdout, stderr, isOneShot });
   const note = (line: string) => printer.note(line);
   const shell: Shell = {
@@ -97,13 +121,6 @@ async function talk(
   }
 }
 
-/** A lone name may stand for the cluster. In a list, a slow lookup must not delay the first node. */
-async function linkTo(to: readonly Address[], timeoutMs: number, { tls, login }: Access) {
-  if (to.length > 1) return new ClusterLink(to, timeoutMs, { tls, login });
-  const named = tls && { ...tls, serverName: tls.serverName ?? to[0]!.host };
-  return new ClusterLink(await allEndpointsOf(to), timeoutMs, { tls: named, login });
-}
-
 /** A wrong password or certificate ends the prompt before it opens. A node that is down does not. */
 function throwDenial({ code, detail }: ApexError): void {
   if (isErrorCode(code) && errorRow(code).exit === EXIT.NOT_AUTHORISED) {
@@ -111,7 +128,7 @@ function throwDenial({ code, detail }: ApexError): void {
   }
 }
 
-/** Returns the exit status, if a signal has ended a subscription. */
+/** Returns the exit status, if a signal has ended a subscription or a wait. */
 async function runOne(words: readonly string[], shell: Shell): Promise<number | null> {
   const { interpreter, printer, source } = shell;
   let parsed = parseShellWords(words, source);
@@ -121,6 +138,7 @@ async function runOne(words: readonly string[], shell: Shell): Promise<number | 
     printer.end(null);
     return status;
   }
+  if (isEndless(parsed)) return await listenUntilSignal(parsed, shell);
   if (parsed.action.kind === 'multi' || parsed.action.kind === 'watch') {
     const advice = 'type them at the prompt, or pipe them to standard input';
     parsed = malformed(`${parsed.name} needs further commands on the same client; ${advice}`);

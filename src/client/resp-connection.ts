@@ -12,6 +12,9 @@ import { tlsFailureOf } from './access.ts';
 import type { Address } from './address.ts';
 import { reasonOf } from './socket-error.ts';
 
+/** While a command blocks, nothing else shows that the server's machine is gone. */
+const KEEP_ALIVE_MS = 5000;
+
 export interface RespOptions {
   /** How long the server may be silent while replies are due. */
   readonly timeoutMs: number;
@@ -31,9 +34,10 @@ export class ConnectionLost extends Error {
 }
 
 function dial({ host, port }: Address, secure: tls.ConnectionOptions | null): net.Socket {
-  if (secure === null) return net.connect({ host, port }).setNoDelay();
   const name = net.isIP(host) === 0 ? { servername: host } : {};
-  return tls.connect({ host, port, ...name, ...secure }).setNoDelay();
+  const socket =
+    secure === null ? net.connect({ host, port }) : tls.connect({ host, port, ...name, ...secure });
+  return socket.setNoDelay().setKeepAlive(true, KEEP_ALIVE_MS);
 }
 
 export class RespConnection {
@@ -82,9 +86,9 @@ export class RespConnection {
     if (this.#lostBecause === null) this.#socket.write(bytes);
   }
 
-  /** The next `count` replies, or fewer if the connection ends. */
-  async read(count: number): Promise<RespReply[]> {
-    await this.#await(count, this.#timeoutMs);
+  /** The next `count` replies, or fewer if the connection ends. A timeout of 0 is none. */
+  async read(count: number, timeoutMs = this.#timeoutMs): Promise<RespReply[]> {
+    await this.#await(count, timeoutMs);
     return this.#replies.splice(0, count);
   }
 
@@ -113,6 +117,13 @@ export class RespConnection {
   /** Why the connection has ended, or null. */
   get lostBecause(): string | null {
     return this.#lostBecause;
+  }
+
+  /** Sends no more, and reads on until the server closes or the time is up. */
+  end(withinMs: number): void {
+    if (!(this.#socket instanceof net.Socket)) return void setImmediate(() => this.close());
+    this.#socket.end();
+    setTimeout(() => this.close(), withinMs).unref();
   }
 
   close(): void {

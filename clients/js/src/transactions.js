@@ -238,6 +238,7 @@ function decodeRow(reader, op) {
   if (status === undefined) throw new RangeError('the server sent an unknown status');
   const revision = reader.u64();
   const value = reader.string();
+  if (status === 'WRONG_TYPE') return { status, revision, value: null, type: value.toString() };
   if (status !== 'VALUE') return { status, revision, value: null };
   return { status, revision, value, ...(op === 'scan' ? { page: decodePage(value) } : {}) };
 }

@@ -20,9 +20,9 @@ export interface ConsoleAnswer {
   readonly prompt: string;
 }
 
-/** Takes a subscription's output. */
+/** Takes the output of a subscription or of a command that waits. */
 export interface ConsoleStream {
-  /** Ends the subscription. */
+  /** Ends it. */
   readonly signal: AbortSignal;
   write(answer: ConsoleAnswer): void | Promise<void>;
 }
@@ -54,6 +54,7 @@ export class Console {
   #listenerOf(stream: ConsoleStream): Listener {
     return {
       signal: stream.signal,
+      waiting: () => void stream.write(this.#answer({ kind: 'text', text: 'waiting…' })),
       subscribed: (text) => void stream.write(this.#answer({ kind: 'text', text })),
       received: async (messages) => {
         for (const message of messages) await stream.write(this.#answer(message));

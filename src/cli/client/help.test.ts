@@ -38,6 +38,8 @@ test.each([
   ['GET s', []],
   ['memory u', ['USAGE ']],
   ['memory usage k s', ['SAMPLES ']],
+  ['lmpop 1 k l', ['LEFT ']],
+  ['xgroup createc', ['CREATECONSUMER ']],
   ['SET k n', []],
   ['PUT k v ', []],
 ])('Tab after %j offers %j', (line, offers) => {

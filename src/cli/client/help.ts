@@ -15,7 +15,6 @@ const USAGE_WIDTH = 30;
 
 /** What other stores call our commands. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ['HSET', 'PUT'],
   ['DELETE', 'DEL'],
   ['REMOVE', 'DEL'],
   ['RM', 'DEL'],
@@ -88,6 +87,7 @@ function candidatesAfter([name, ...given]: readonly string[]): readonly string[]
   const command = commandNamed(name);
   if (command === null) return [];
   if (command.name === 'HELP') return given.length === 0 ? FIRST_WORDS : [];
-  const required = command.words.split(' ').findIndex((word) => /[A-Z]/.test(word));
+  const words = command.words.replace(/ \[[a-z -]+\.\.\.\]/g, '').split(' ');
+  const required = words.findIndex((word) => /[A-Z]/.test(word));
   return given.length < required ? [] : [...new Set(command.words.match(/[A-Z][A-Z\d_-]*/g))];
 }

@@ -16,11 +16,13 @@ import type { Call, Listing, Steps } from './commands/command.ts';
 import { conditional } from './commands/options.ts';
 import type { KeyCondition } from './connect.ts';
 import type { Parsed } from './grammar.ts';
+import { guardedKeysOf, runGuarded } from './guard.ts';
 import { helpOn } from './help.ts';
 import { printable } from './quoting.ts';
 import { conditionFailed, mistake, OK, type Reply, refusalOf, refused, replyOf } from './reply.ts';
 import { type Listener, subscribe } from './subscription.ts';
 import { MIXED, Transaction } from './transaction.ts';
+import { wait } from './waiting.ts';
 
 /** Takes the keys of KEYS page by page, instead of the reply. Returns false to stop the listing. */
 export type KeySink = (keys: readonly Uint8Array[]) => boolean;
@@ -29,6 +31,11 @@ const KEYS_PER_PAGE = 4096;
 /** How often EXEC checks its conditions again, if their keys keep changing. */
 const CHECKS_MAX = 16;
 const NOTHING_RAN = { succeeded: true, failedCondition: null, revision: 0, results: [] };
+
+const NOT_RUN = {
+  collection: refused('WRONG_TYPE', 'the key holds a collection, not a string; nothing ran'),
+  busy: refused('OVERLOADED', 'the key kept changing; nothing ran'),
+};
 
 export class Interpreter {
   readonly #link: Link;
@@ -46,12 +53,13 @@ export class Interpreter {
   }
 
   /** Whether the commands before and after this one must wait: it takes several requests. */
-  runsAlone({ name }: Parsed): boolean {
+  runsAlone({ name, action }: Parsed): boolean {
+    if (action.kind === 'steps') return guardedKeysOf([action]).length > 0;
     if (name === 'EXEC') return this.#transaction.takesRounds;
     return name === 'KEYS' || name === 'WATCH' || name === 'AUTH';
   }
 
-  /** Null: the command has no answer. A subscription needs `listener`, and runs until it ends. */
+  /** Null: the command has no answer. Subscribing and waiting need `listener`. */
   async run(
     parsed: Parsed,
     sink: KeySink | null = null,
@@ -63,6 +71,9 @@ export class Interpreter {
     const transaction = this.#transaction;
     if (action.kind === 'subscribe' && listener !== null && !transaction.isOpen) {
       return await subscribe(this.#link, action, listener);
+    }
+    if (action.kind === 'call' && action.waits && listener !== null && !transaction.isOpen) {
+      return await this.#wait(action, listener);
     }
     const running = transaction.isOpen ? this.#runInMulti(parsed) : this.#runNow(parsed, sink);
     const reply = await running.catch(refusalOfError);
@@ -146,10 +157,14 @@ export class Interpreter {
     if (transaction.needsWords) {
       return transaction.canBeWords ? await this.#execWords(transaction) : MIXED;
     }
+    const guarded = { conditions, steps, keys: transaction.guardedKeys };
     const result =
       steps.length + conditions.length === 0
         ? NOTHING_RAN
-        : await this.#link.client.transaction(conditions, steps, { db: this.#database });
+        : await runGuarded(this.#link.client, guarded, { db: this.#database });
+    if (typeof result === 'string') {
+      return transaction.canBeWords ? await this.#execWords(transaction) : NOT_RUN[result];
+    }
     if (!result.succeeded) return transaction.failureOf(result);
     return await transaction.replyOfRows(result, (call) => this.#call(call));
   }
@@ -190,10 +205,24 @@ export class Interpreter {
     return this.#link.client.call(words, options).then(reply, refusalOfError);
   }
 
-  async #steps({ steps, reply, request, isStale }: Steps): Promise<Reply> {
+  /** Only a command that finds nothing needs a connection. It may name keys of several groups. */
+  async #wait(action: Call, listener: Listener): Promise<Reply | null> {
+    const database = this.#database;
+    const first = await this.#call(action);
+    const isEmpty = first.kind === 'result' && first.status === 'NOT_FOUND';
+    if (!isEmpty && !(first.kind === 'refused' && first.code === 'CROSSSLOT')) return first;
+    return await wait(this.#link, { words: action.words as Uint8Array[], database }, listener);
+  }
+
+  async #steps(action: Steps): Promise<Reply> {
+    const { steps, reply, request, call, isStale } = action;
     const options = { db: this.#database, stale: isStale };
-    if (request === null)
-      return reply((await this.#link.client.transaction([], steps, options)).results);
+    if (request === null) {
+      const guarded = { conditions: [], steps, keys: guardedKeysOf([action]) };
+      const result = await runGuarded(this.#link.client, guarded, options);
+      if (typeof result !== 'string') return reply(result.results);
+      return result === 'busy' && call !== null ? await this.#call(call) : NOT_RUN[result];
+    }
     const result = await this.#link.client.send(request, options);
     if (result.status !== 'CONDITION_FAILED') return replyOf(result);
     // Only CAS has a condition here, and it returns the current value.

@@ -6,7 +6,11 @@ import type { Shell } from './shell.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-/** `signal` ends a subscription. */
+/** Whether the command may run until the user stops it. */
+export const isEndless = ({ action }: Parsed): boolean =>
+  action.kind === 'subscribe' || (action.kind === 'call' && action.waits);
+
+/** `signal` ends a subscription or a wait. */
 export async function runAndPrint(
   parsed: Parsed,
   shell: Shell,
@@ -15,6 +19,7 @@ export async function runAndPrint(
   const { interpreter, printer } = shell;
   const reply = await interpreter.run(parsed, printer.sink, {
     signal,
+    waiting: () => printer.stdout.isTTY && printer.note('waiting; Ctrl-C stops'),
     subscribed: (text) => printer.note(`${text}; Ctrl-C stops`),
     received: async (messages) => {
       for (const message of messages) printer.print(parsed, message);

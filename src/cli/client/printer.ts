@@ -50,7 +50,7 @@ export class Printer {
     this.sink = this.#isJson ? null : (keys) => this.#printKeys(keys);
   }
 
-  get stdout(): Writable {
+  get stdout(): PrinterOptions['stdout'] {
     return this.#options.stdout;
   }
 

@@ -7,7 +7,7 @@ import { VERSION } from '../version.ts';
 import type { Parsed } from './grammar.ts';
 import { complete } from './help.ts';
 import { HISTORY_LINES_MAX, loadHistory, saveHistory } from './history.ts';
-import { runAndPrint } from './listen.ts';
+import { isEndless, runAndPrint } from './listen.ts';
 import { Multiline } from './multiline.ts';
 import { toByteString } from './quoting.ts';
 import type { Shell } from './shell.ts';
@@ -38,15 +38,15 @@ export async function runRepl(terminal: Terminal, shell: Shell): Promise<void> {
   });
   const multiline = new Multiline(shell.source);
   filterHistory(prompt, multiline, history);
-  let subscription: AbortController | null = null;
-  prompt.on('SIGINT', () => (subscription ? subscription.abort() : interrupt(prompt, multiline)));
+  let endless: AbortController | null = null;
+  prompt.on('SIGINT', () => (endless ? endless.abort() : interrupt(prompt, multiline)));
   keepSeparators(prompt, multiline);
   output.write(`apex-kv ${VERSION} at ${terminal.address}; HELP lists the commands\n`);
   // The input may end while a command is under way.
   let isOpen = true;
   prompt.once('close', () => {
     isOpen = false;
-    subscription?.abort();
+    endless?.abort();
   });
   const show = (): void => {
     prompt.setPrompt(multiline.isOpen ? multiline.prompt : interpreter.prompt);
@@ -57,9 +57,9 @@ export async function runRepl(terminal: Terminal, shell: Shell): Promise<void> {
     if (parsed.action.kind === 'quit') break;
     const stop = new AbortController();
     if (!isOpen) stop.abort();
-    if (parsed.action.kind === 'subscribe') subscription = stop;
+    if (isEndless(parsed)) endless = stop;
     await runAndPrint(parsed, shell, stop.signal);
-    subscription = null;
+    endless = null;
     show();
   }
   prompt.close();

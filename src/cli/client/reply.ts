@@ -90,7 +90,8 @@ export function mistake(code: Mistake['code'], message: string): Mistake {
 }
 
 /** The row as it is: OK, its value, (nil) or its error. */
-export function replyOf({ status, value, revision }: Row): Result | Refused {
+export function replyOf({ status, value, revision, type }: Row): Result | Refused {
+  if (status === 'WRONG_TYPE') return refused('WRONG_TYPE', `the key holds a ${type}, not a string`);
   const isResult = status === 'NOT_FOUND' || status === 'CONDITION_FAILED';
   if (isErrorCode(status) && !isResult) return refused(status, errorRow(status).meaning);
   const shown = status === 'VALUE' ? value : null;
@@ -99,7 +100,8 @@ export function replyOf({ status, value, revision }: Row): Result | Refused {
 
 /** Prints `shown` and keeps the row's status, so that Redis' `0` still sets the exit status. */
 export function showing(row: Row, shown: string | number): Result {
-  const status = row.status === 'OK' ? 'VALUE' : row.status;
+  // EXISTS, TYPE and REVISION ask for a length, which only a string has.
+  const status = row.status === 'OK' || row.status === 'WRONG_TYPE' ? 'VALUE' : row.status;
   const value = encodeUtf8(`${shown}`);
   return { kind: 'result', status, value, line: null, revision: row.revision };
 }

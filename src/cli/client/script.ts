@@ -9,14 +9,14 @@
 import type { Readable } from 'node:stream';
 import { malformed } from './grammar.ts';
 import { hasCommandAfterCr, linesOf } from './lines.ts';
-import { listenUntilSignal } from './listen.ts';
+import { isEndless, listenUntilSignal } from './listen.ts';
 import { ScriptLines } from './script-lines.ts';
 import type { Shell } from './shell.ts';
 
 const PIPELINE_MAX = 64;
 const CR_IS_DATA = 'CR alone ends no line, so the commands after one were read as data; use LF';
 
-/** Returns the exit status, if a signal has ended a subscription. */
+/** Returns the exit status, if a signal has ended a subscription or a wait. */
 export async function runScript(input: Readable, shell: Shell): Promise<number | null> {
   const { interpreter, printer, source } = shell;
   const order = new Order();
@@ -32,7 +32,7 @@ export async function runScript(input: Readable, shell: Shell): Promise<number |
     const parsed = typeof line === 'string' ? lines.add(line) : malformed(line.reason);
     if (parsed === null) continue;
     if (parsed.action.kind === 'quit') break;
-    if (parsed.action.kind === 'subscribe') {
+    if (isEndless(parsed)) {
       await order.drained();
       signalled = await listenUntilSignal(parsed, shell);
       if (signalled === null) continue;

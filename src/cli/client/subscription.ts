@@ -17,8 +17,10 @@ const PING_EVERY_MS = 5000;
 const PING = encodeCommands([['PING']]);
 
 export interface Listener {
-  /** Ends the subscription. */
+  /** Ends the subscription, or the wait of a blocking command. */
   readonly signal: AbortSignal;
+  /** A blocking command has found nothing so far. */
+  waiting(): void;
   /** Gets a sentence, once every message from now on will arrive. */
   subscribed(text: string): void;
   /** The node holds further messages back until this resolves. */
@@ -88,9 +90,10 @@ function messageOf({ items }: RespReply): Message {
   return { kind: 'message', channel: channel!, pattern, value: value! };
 }
 
-function refusalIn(error: RespReply): Refused {
+export function refusalIn(error: RespReply): Refused {
   const denial = accessErrorOf(error);
   if (denial !== null) return refused(denial.code, denial.detail);
   const [code, ...words] = Buffer.from(error.value!).toString().split(' ');
-  return { ...refused('UNAVAILABLE', words.join(' ')), code: code! };
+  const kind = code === 'UNCERTAIN' ? code : 'UNAVAILABLE';
+  return { ...refused(kind, words.join(' ')), code: code! };
 }

@@ -5,6 +5,7 @@ import { type Call, type Steps, steps } from './commands/command.ts';
 import { whyFailed } from './commands/options.ts';
 import type { KeyCondition, RawReply, Step } from './connect.ts';
 import type { Parsed } from './grammar.ts';
+import { guardedKeysOf } from './guard.ts';
 import { printable } from './quoting.ts';
 import {
   conditionFailed,
@@ -45,6 +46,12 @@ export class Transaction {
     return this.#queued.flatMap(({ action }) => (action.kind === 'steps' ? action.steps : []));
   }
 
+  get guardedKeys(): KeyCondition['key'][] {
+    return guardedKeysOf(
+      this.#queued.flatMap(({ action }) => (action.kind === 'steps' ? action : [])),
+    );
+  }
+
   /** The same commands as words. */
   get calls(): Call[] {
     return this.#queued.flatMap(({ action }) => storeCallOf(action) ?? []);
@@ -61,7 +68,7 @@ export class Transaction {
 
   /** Whether EXEC takes more than one request. */
   get takesRounds(): boolean {
-    return this.#queued.some(({ action }) => action.kind === 'call');
+    return this.#queued.some(({ action }) => action.kind === 'call') || this.guardedKeys.length > 0;
   }
 
   abort(because: string): void {

@@ -1,4 +1,4 @@
-/** The response to a line that subscribes: one JSON object a line, until the caller hangs up. */
+/** The response to a line that subscribes or waits: one JSON object a line, until the caller hangs up. */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import { errorBody, type Headers, STREAM_HEADERS } from './answer.ts';
@@ -40,10 +40,11 @@ export class ConsoleStream {
     await once(this.#response, 'drain', { signal }).catch(() => {});
   }
 
-  /** `last` says why the subscription has ended. */
+  /** `last` is the awaited reply, or says why the subscription has ended. */
   end(last: ConsoleOutput): void {
     const { reason } = this.signal;
-    const output = typeof reason === 'string' ? { ...last, ...failed(reason) } : last;
+    const isCut = typeof reason === 'string' && (last.text === '' || last.isError);
+    const output = isCut ? { ...last, ...failed(reason) } : last;
     this.#response.end(this.#lineOf(output));
     this.#stop.abort();
   }
@@ -71,7 +72,7 @@ export class ConsoleStream {
 function failed(reason: string): Omit<ConsoleOutput, 'prompt'> {
   const { code, detail, remedy } =
     reason === 'AUTH_REQUIRED'
-      ? errorBody(reason, 'the login has ended, and with it the subscription')
-      : errorBody('UNAVAILABLE', 'the node stops, and the subscription has ended');
+      ? errorBody(reason, 'the login has ended, and with it the command')
+      : errorBody('UNAVAILABLE', 'the node stops, and the command has ended');
   return { text: `${code} ${detail}`, isError: true, remedy };
 }

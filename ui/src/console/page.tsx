@@ -72,9 +72,7 @@ function Actions({ onCommand }: { onCommand: (text: string) => void }) {
           Stop
         </button>
       )}
-      {running !== null && (
-        <small role="status">Subscribed. Other commands wait until you stop.</small>
-      )}
+      {running !== null && <small role="status">Other commands wait until this one ends.</small>}
     </div>
   );
 }

@@ -36,10 +36,14 @@ export function replaced([old, written]: readonly Row[]): Reply {
 export const readThenChanged = (rows: readonly Row[]): Reply =>
   replyOf({ ...rows[0]!, revision: rows.at(-1)!.revision });
 
+/** For MGET, a collection is a missing string. */
+const asString = (row: Row): Row =>
+  row.status === 'WRONG_TYPE' ? { ...row, status: 'NOT_FOUND' } : row;
+
 const values: Answer = (rows, steps) => {
   const items = steps.map((step, at) => ({
     label: { name: 'GET', key: 'key' in step ? Buffer.from(step.key) : null },
-    reply: replyOf(rows[at]!),
+    reply: replyOf(asString(rows[at]!)),
   }));
   const isAnyFound = rows.some(({ status }) => status === 'VALUE');
   return { kind: 'list', status: isAnyFound ? 'VALUE' : 'NOT_FOUND', items, revision: 0 };
@@ -75,7 +79,7 @@ const ANSWERS_BY_NAMES: Readonly<Record<string, Answer>> = {
   MGET: values,
   MSETNX: allOrNone,
   STRLEN: ([row]) => (row!.status === 'NOT_FOUND' ? showing(row!, 0) : replyOf(row!)),
-  TYPE: ([row]) => showing(row!, row!.status === 'NOT_FOUND' ? 'none' : 'string'),
+  TYPE: ([row]) => showing(row!, row!.status === 'NOT_FOUND' ? 'none' : (row!.type ?? 'string')),
   RENAME: renamed(first),
   RENAMENX: renamed(changed),
   'TTL EXPIRETIME': time(1000),

@@ -11,6 +11,8 @@ export interface Call {
   readonly reply: (raw: RawReply) => Reply;
   /** The node answers it, so it cannot be a part of a transaction. */
   readonly isLocal: boolean;
+  /** Outside of MULTI it waits until it finds something. */
+  readonly waits: boolean;
   readonly isStale: boolean;
 }
 
@@ -62,7 +64,7 @@ export interface Command {
 }
 
 export function call(words: Call['words'], reply: Call['reply'] = replyOfCall): Call {
-  return { kind: 'call', words, reply, isLocal: false, isStale: false };
+  return { kind: 'call', words, reply, isLocal: false, waits: false, isStale: false };
 }
 
 export function steps(all: readonly Step[], reply: Steps['reply']): Steps {

@@ -1,9 +1,10 @@
 /** Makes a command of the prompt from any row of the server's table. */
 import { clampSafe, Arguments as RowArguments } from '../../../core/commands/arguments.ts';
 import { hasArity } from '../../../core/commands/lookup.ts';
-import { hasFlag, LOCAL, READS } from '../../../core/commands/row.ts';
+import { COMMAND, hasFlag, LOCAL, READS } from '../../../core/commands/row.ts';
 import { storeCommand } from '../../../core/commands/table.ts';
 import type { AnyCommand } from '../../../core/protocol/resp/local.ts';
+import { waitOf } from '../../../core/protocol/resp/waits.ts';
 import { type Arguments, BadArguments, I64_MAX, INTEGER } from '../arguments.ts';
 import { toBytes } from '../quoting.ts';
 import { ANSWERS } from './answers.ts';
@@ -39,7 +40,8 @@ function parse(row: AnyCommand, args: Arguments): Action {
   const parsed = RowArguments.of(words);
   if (!hasArity(row, parsed)) throw new BadArguments(arityFault(row, texts.length));
   if (row.keys[0] > 0) args.firstKey = words[row.keys[0]] ?? null;
-  const asCall = { ...call(words), isLocal: hasFlag(row, LOCAL), isStale };
+  const waits = hasFlag(row, COMMAND.BLOCKS) && waitOf(row, parsed) !== null;
+  const asCall = { ...call(words), isLocal: hasFlag(row, LOCAL), waits, isStale };
   if (answer === undefined) return asCall;
   const all = translateToSteps(storeCommand(parsed)!.translate!, parsed);
   return { ...steps(all, (rows) => answer(rows, all)), call: asCall, isStale };

@@ -105,6 +105,11 @@ const SENDABLE = ROWS.filter(
 const TITLES: Readonly<Record<string, string>> = {
   string: 'Strings',
   generic: 'Keys',
+  hash: 'Hashes',
+  list: 'Lists',
+  set: 'Sets',
+  'sorted-set': 'Sorted sets',
+  stream: 'Streams',
   pubsub: 'Pub/sub',
 };
 const titleOf = (group: string): string =>

@@ -78,12 +78,14 @@ test('a removed leader hands over, serves nothing, and returns only with a new s
   become(`${rest}/`);
   expect(scenario.leaderState()!.currentTerm).toBe(term + 1);
   expect(subscriber.isClosed).toBe(true);
+  for (const client of scenario.workload) client.isStopped = true;
   for (const restarts of [false, true]) {
     if (restarts) scenario.powerCycle([gone]);
     scenario.until(() => scenario.state(gone).phase === 'serving');
     const reader = scenario.client(gone);
     reader.getStale('k0');
     expect(reader.answer()?.code).toBe('UNAVAILABLE');
+    expect(at(gone).ask('GET k0')[0]).toMatch(/^-CLUSTERDOWN .* was removed/);
     expect(at(gone).ask('SUBSCRIBE news').join()).not.toContain('subscribe');
     const lister = at(gone);
     lister.send(['MEMBER LIST']);

@@ -83,7 +83,7 @@ const AVAILABILITY = {
   ),
   UNAVAILABLE: notApplied(
     EXIT.UNAVAILABLE,
-    'The node is not serving: it lost its leader or quorum, or is starting, joining or stopping.',
+    'The node is not serving: it lost its leader or quorum, is starting, joining or stopping, or was removed.',
     'Try another node, or retry when `/readyz` returns 200.',
   ),
   UNCERTAIN: unknown(

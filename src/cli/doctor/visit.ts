@@ -58,9 +58,10 @@ export async function visitMembers(to: Diagnosis, visit: Visit): Promise<number 
     const detail = `the feature level is ${featureLevel}, and ${need}`;
     to.find('LEVEL_LOW', null, detail, isFatal ? { severity: 'error' } : {});
   }
+  const why = visit.login === null ? '' : ', and no member has accepted this one';
   const level =
     featureLevel === undefined
-      ? "; the cluster's feature level and quota need a login"
+      ? `; the cluster's feature level and quota need a login${why}`
       : `, feature level ${featureLevel}`;
   if (to.findings.length === before) to.note('versions', node, `${VERSION}${level}`);
   return typeof quota === 'number' ? quota : null;

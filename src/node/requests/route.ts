@@ -30,6 +30,8 @@ import { noteWrite } from './throttle.ts';
 import { ownerOfCommands, ownerOfTransaction } from './transactions.ts';
 import { mayHoldRequests } from './users.ts';
 
+const REMOVED = 'this node was removed from the cluster';
+
 export function routeRequests(node: NodeState): void {
   endStaleStreams(node);
   for (const group of node.groups) unpark(node, group);
@@ -94,7 +96,8 @@ function routeCommand(
   const isServing = node.phase === 'serving' && (isKnown || mayHold(node, flags));
   const isMember = node.roster.standing === 'member';
   if (group === null || !isServing || !isMember || isClosing(node.stopping)) {
-    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail: null });
+    const detail = node.roster.standing === 'removed' ? REMOVED : null;
+    node.connections.refuse(connection.id, slot, { code: 'UNAVAILABLE', detail });
     return;
   }
   count(node, operation);

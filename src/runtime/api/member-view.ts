@@ -64,17 +64,26 @@ export function newestReports(reports: readonly NodeReport[]): GroupReport[] {
   return newest.sort((left, right) => left.group - right.group);
 }
 
+interface Copy {
+  readonly at: number;
+  readonly bytesSent: number;
+  readonly bytesTotal: number;
+}
+
 /** Estimates the time left from the bytes that were sent since it was first asked. */
 export class Estimates {
-  readonly #starts = new Map<number, { readonly at: number; readonly bytesSent: number }>();
+  readonly #starts = new Map<number, Copy>();
 
   progress(id: number, places: readonly MemberReport[], now: number): MemberProgress {
-    const bytesSent = sum(places.map((place) => place.bytesSent));
-    const bytesTotal = sum(places.map((place) => place.bytesTotal));
     const known = this.#starts.get(id);
+    const sent = sum(places.map((place) => place.bytesSent));
+    const total = sum(places.map((place) => place.bytesTotal));
+    // A leader no longer counts a snapshot that has arrived.
+    const bytesTotal = Math.max(total, sent > 0 ? (known?.bytesTotal ?? 0) : 0);
+    const bytesSent = bytesTotal - (total - sent);
     const isGoing = known !== undefined && known.bytesSent > 0 && known.bytesSent <= bytesSent;
     const start = isGoing ? known : { at: now, bytesSent };
-    this.#starts.set(id, start);
+    this.#starts.set(id, { ...start, bytesTotal });
     const perSecond = (1000 * (bytesSent - start.bytesSent)) / (now - start.at);
     const secondsLeft = perSecond > 0 ? Math.ceil((bytesTotal - bytesSent) / perSecond) : null;
     return { bytesSent, bytesTotal, secondsLeft };

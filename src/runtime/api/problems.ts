@@ -10,7 +10,7 @@ const LAG_WARNING_ENTRIES = 10_000;
 
 /** Aliases of `vote` and `space`. */
 const ALIASES = ['seat', 'room'];
-/** Without a leader these fail too, and add nothing. */
+/** Without a leader, or outside the cluster, these fail too and add nothing. */
 const AFTER_LEADER = ['formed', 'vote', 'quorum', 'peers'];
 
 /** The words for failed checks that have no error code. */
@@ -38,8 +38,10 @@ export function nodeProblems(
   warnings: readonly string[],
 ): Problem[] {
   const failed = checks.filter(({ name, isGood }) => !isGood && !ALIASES.includes(name));
-  const hasLeader = !failed.some(({ name }) => name === 'leader');
-  const errors = failed.filter(({ name }) => hasLeader || !AFTER_LEADER.includes(name));
+  const isOutside = failed.some(
+    ({ name, detail }) => name === 'leader' || detail.startsWith('NOT_A_MEMBER'),
+  );
+  const errors = failed.filter(({ name }) => !isOutside || !AFTER_LEADER.includes(name));
   const foreign = checks.filter(({ name, detail }) => name === 'cluster' && coded(detail) !== null);
   const notes = [...warnings, ...foreign.map(({ detail }) => detail)];
   return [

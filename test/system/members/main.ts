@@ -86,6 +86,17 @@ class Operator {
     return found!;
   }
 
+  /** Nodes 2 and 3 do not run yet, and the lone node leads. */
+  async addTooEarly(): Promise<void> {
+    const words = ['member', 'add', '2', addressOf(2), '3', addressOf(3), '--timeout', '1s'];
+    const waits = `node 2: waiting; node 3: waiting; start node 2 at ${addressOf(2)} with --join`;
+    await assert.rejects(this.kv(...words), new RegExp(`status 9 .*CHANGE_PENDING.*${waits}`, 's'));
+    const list = await this.kv('member', 'list', '-o', 'table');
+    assert.match(list, new RegExp(`^ *1 +${addressOf(1)} +leader +active +yes`, 'm'));
+    assert.match(list, new RegExp(`^ *3 +${addressOf(3)} +voter +waiting +no`, 'm'));
+    assert.match(list, /^The cluster survives no failure\.\nWaiting: start node 2/m);
+  }
+
   add(ids: number[]): Promise<void> {
     const words = ['add', ...ids.flatMap((id) => [`${id}`, addressOf(id)])];
     const seeds = ['--join', addressesOf(this.members)];
@@ -193,6 +204,7 @@ await inLab({ machines: 8, tools: [], prepare }, async (lab, defer) => {
     await lab.end(ids, 'SIGKILL');
   };
 
+  await step('a wait that ends early', () => operator.addTooEarly());
   await step('1 to 3', () => operator.add([2, 3]));
   if (!flags.short) {
     await step('3 to 5', () => operator.add([4, 5]));

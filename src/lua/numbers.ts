@@ -9,6 +9,10 @@ const TWO_64 = 4 * TWO_62;
 export const numberFuel = (value: number): number =>
   Number.isInteger(value) && Math.abs(value) < 1e14 ? 2 * FUEL.VALUE : 2 * FUEL.SLOW_NUMBER;
 
+/** For `formatDouble`, which computes with BigInts. */
+export const doubleFuel = (value: number): number =>
+  Number.isSafeInteger(value) ? 2 * FUEL.VALUE : 4 * FUEL.SLOW_NUMBER;
+
 /** C's cast to a signed integer. */
 export function toI64(value: number): bigint {
   return Math.abs(value) < TWO_63 ? BigInt(Math.trunc(value)) : I64_MIN;
@@ -36,8 +40,8 @@ function plain(digits: string, power: number): string {
   return `${digits.slice(0, power + 1)}.${digits.slice(power + 1)}`;
 }
 
-function scientific(digits: string, power: number, powerDigits: number): string {
-  const size = `${Math.abs(power)}`.padStart(powerDigits, '0');
+function scientific(digits: string, power: number): string {
+  const size = `${Math.abs(power)}`.padStart(2, '0');
   return `${plain(digits, 0)}e${power < 0 ? '-' : '+'}${size}`;
 }
 
@@ -49,7 +53,7 @@ export function formatGeneral(value: number, precision = 14): string {
   if (!Number.isFinite(value)) return infinity(value);
   const [digits, power] = split(roundToEven(size, precision));
   const isPlain = power >= -4 && power < precision;
-  return (value < 0 ? '-' : '') + (isPlain ? plain(digits, power) : scientific(digits, power, 2));
+  return (value < 0 ? '-' : '') + (isPlain ? plain(digits, power) : scientific(digits, power));
 }
 
 /** `toExponential` rounds a tie up, and C rounds it to the even digit. */
@@ -58,18 +62,6 @@ function roundToEven(size: number, precision: number): string {
   const mayTie = /[02468]\.?5e/.test(longer) && Number(longer) === size;
   const isTie = mayTie && split(size.toExponential(60))[0].length === precision + 1;
   return isTie ? longer.replace('5e', 'e') : size.toExponential(precision - 1);
-}
-
-/** The fewest digits that keep the value: how Redis writes arguments and doubles. Not for NaN. */
-export function formatExact(value: number): string {
-  const size = Math.abs(value);
-  if (Number.isSafeInteger(value)) return `${value}`;
-  if (Number.isInteger(value) && size <= TWO_62) return `${BigInt(value)}`;
-  if (!Number.isFinite(value)) return infinity(value);
-  const [digits, power] = split(size.toExponential());
-  const zeros = power + 1 - digits.length;
-  const isPlain = zeros >= 0 ? zeros < 8 : zeros > -7 || Math.abs(power) < 4;
-  return (value < 0 ? '-' : '') + (isPlain ? plain(digits, power) : scientific(digits, power, 1));
 }
 
 /** The integer of up to 15 digits in bytes [from, to), or NaN. */

@@ -1,11 +1,13 @@
 /** Converts between RESP and Lua's values, by Redis' rules. */
+
+import { formatDouble } from '../base/double.ts';
 import { latin1 } from '../core/commands/arguments.ts';
 import type { RespWriter } from '../core/commands/writer.ts';
 import { TX_RESULT_BYTES_MAX } from '../core/transaction.ts';
 import { copyFuel, FUEL, REPLY_DEPTH_MAX } from './limits.ts';
 import { type Lua, TYPE } from './lua.ts';
 import { OUT_OF_MEMORY } from './machine.ts';
-import { formatExact, numberFuel, readInteger, toI64 } from './numbers.ts';
+import { doubleFuel, readInteger, toI64 } from './numbers.ts';
 
 const NAMES = [
   ...['err', 'ok', 'double', 'big_number', 'verbatim_string', 'format', 'string', 'map', 'set'],
@@ -226,9 +228,8 @@ export class ReplyWriter {
     else if (this.#has(names.ok, TYPE.STRING)) out.raw(`+${oneLine(this.#line())}\r\n`);
     else if (this.#has(names.double, TYPE.NUMBER)) {
       const value = lua.number(-1);
-      lua.c.burn(numberFuel(value));
-      const zero = Object.is(value, -0) ? '-0' : null;
-      this.#typed(out, ',', Number.isNaN(value) ? 'nan' : (zero ?? formatExact(value)));
+      lua.c.burn(doubleFuel(value));
+      this.#typed(out, ',', Number.isNaN(value) ? 'nan' : formatDouble(value));
     } else if (this.#has(names.big_number, TYPE.STRING)) {
       lua.c.burn(8 * lua.length(-1));
       this.#typed(out, '(', oneLine(lua.text(-1)));

@@ -1,4 +1,6 @@
 /** The table `redis`, by which a script reaches its host. */
+
+import { formatDouble } from '../../base/double.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import { Arguments } from '../../core/commands/arguments.ts';
 import { RespWriter } from '../../core/commands/writer.ts';
@@ -6,7 +8,7 @@ import { ABORT_SCRIPT, SCRIPT_OUTCOME, type ScriptHost } from '../../core/script
 import { copyFuel, FUEL } from '../limits.ts';
 import { type Lua, TYPE } from '../lua.ts';
 import { Stop } from '../machine.ts';
-import { formatExact, numberFuel } from '../numbers.ts';
+import { doubleFuel } from '../numbers.ts';
 import { type Names, pushError, ReplyReader } from '../replies.ts';
 
 const ABORTED = new Stop(SCRIPT_OUTCOME.ABORTED);
@@ -115,8 +117,8 @@ export class RedisLibrary {
     const value = lua.number(index);
     if (Number.isNaN(value)) lua.makeString(index);
     else {
-      lua.c.burn(numberFuel(value));
-      lua.pushText(formatExact(value));
+      lua.c.burn(doubleFuel(value));
+      lua.pushText(value === 0 ? '0' : formatDouble(value));
       lua.c.lua_replace(lua.state, index);
     }
   }

@@ -34,17 +34,6 @@ const ERRORS = [
   ...['must be strings or integers', 'RESP version', 'MINE'],
 ];
 
-/** Redis does not always write the fewest digits. Then only a number's value must agree. */
-const byValue = (reply: string): string =>
-  reply
-    .replace(/\$\d+\r/g, '$\r')
-    .replace(/\d[\d.]{8,}(e[+-]\d+)?/g, (digits) => `${Number(digits)}`);
-
-function isSame(script: string, theirs: string, ours: string): boolean {
-  const hasLongNumber = /\d{5}\.\d+e/.test(script) && /call\(|double/.test(script);
-  return theirs === ours || (hasLongNumber && byValue(theirs) === byValue(ours));
-}
-
 export function luaDifferential(cluster: Cluster, seed: number, count: number): Promise<string> {
   const compare = async (address: Address): Promise<string> => {
     const redis = connect(address);
@@ -85,7 +74,7 @@ async function run(
     const [wanted, got] = await both(commands);
     for (const [at, [, script]] of commands.entries()) {
       const replies = [rawText(wanted[at]!), rawText(got[at]!)] as const;
-      if (!isSame(script!, ...replies)) {
+      if (replies[0] !== replies[1]) {
         const [theirs, mine] = replies.map((reply) => JSON.stringify(reply).slice(0, 600));
         demand(false, `script ${sent + at} differs:\n${script}\nRedis: ${theirs}\nours:  ${mine}`);
       }

@@ -60,11 +60,11 @@ export async function idle(cluster: Cluster, seconds: number): Promise<string> {
       'EVAL',
       FILL,
       '0',
-      `${Math.ceil((2 * waiters.length) / COMMANDS.length)}`,
+      `${2 * Math.ceil(waiters.length / COMMANDS.length)}`,
     );
     for (const waiter of waiters) {
       const [reply] = await waiter.read(1);
-      demand(reply!.kind === '$' || reply!.items.length > 0, 'a waiter gets no element');
+      demand(reply?.kind === '$' || (reply?.items.length ?? 0) > 0, 'a waiter gets no element');
     }
   } finally {
     for (const waiter of waiters) waiter.close();

@@ -1,26 +1,15 @@
 /** BullMQ completes every acknowledged job while leaders are killed (test/redis-clients/jobs.mjs). */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
-import { run } from '../harness/run.ts';
 import { demand } from '../harness/verdict.ts';
-import { CLIENTS } from '../redis/programs.ts';
+import { CLIENTS, installPackages } from '../redis/install.ts';
 import { killLeaders } from './shared.ts';
 
 export async function jobs(cluster: Cluster, count: number, kills: number): Promise<string> {
-  if (!existsSync(join(CLIENTS, 'node_modules/bullmq'))) {
-    const { status, complaints } = await run('npm', [
-      'ci',
-      '--ignore-scripts',
-      '--prefix',
-      CLIENTS,
-    ]);
-    demand(status === 0, `npm ci fails: ${complaints}`);
-  }
+  await installPackages();
   const ports = cluster.ids.map((id) => `${cluster.address(id).port}`);
   const child = spawn(process.execPath, ['jobs.mjs', `${count}`, ...ports], {
     cwd: CLIENTS,

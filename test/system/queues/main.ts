@@ -1,6 +1,6 @@
 /**
  * Tests blocking commands on three real nodes:
- * `node test/system/queues/main.ts [replies] [idle] [moves] [jobs]`.
+ * `node test/system/queues/main.ts [replies] [idle] [quota] [moves] [jobs]`.
  *
  *   --short   2 kills of the leader instead of 20, a fiftieth of the work, and 2 idle seconds of 60
  *
@@ -15,6 +15,7 @@ import { CheckFailed } from '../harness/verdict.ts';
 import { idle } from './idle.ts';
 import { jobs } from './jobs.ts';
 import { moves } from './moves.ts';
+import { quota } from './quota.ts';
 import { replies } from './replies.ts';
 
 const { values, positionals } = parseArgs({
@@ -26,6 +27,7 @@ const [kills, share, seconds] = values.short ? [2, 50, 2] : [20, 1, 60];
 const PARTS = new Map<string, (cluster: Cluster) => Promise<string>>([
   ['replies', replies],
   ['idle', (cluster) => idle(cluster, seconds)],
+  ['quota', quota],
   ['moves', (cluster) => moves(cluster, 100_000 / share, kills)],
   ['jobs', (cluster) => jobs(cluster, 20_000 / share, kills)],
 ]);

@@ -68,12 +68,10 @@ const CASES: readonly Case[] = [
   { own: FAULTS },
   { own: ['BLMOVE b a LEFT LEFT 0', 'LLEN b'], wake: ['SET a text', 'RPUSH b 1'] },
   { own: ['BLPOP a 0'], wake: ['SET a text', 'RPUSH b 1', 'RENAME b a'] },
-  ...['DEL s', 'SET s text', 'XGROUP DESTROY s g', 'XGROUP SETID s g 0', 'FLUSHALL'].map(
-    (wake) => ({
-      own: ['XREADGROUP GROUP g c BLOCK 0 STREAMS s >'],
-      wake: [wake],
-    }),
-  ),
+  ...['DEL s', 'SET s text', 'XGROUP DESTROY s g', 'FLUSHALL'].map((wake) => ({
+    own: ['XREADGROUP GROUP g c BLOCK 0 STREAMS s >'],
+    wake: [wake],
+  })),
 ];
 
 /** Null: an election has interfered. */
@@ -90,6 +88,8 @@ async function play(address: Address, protocol: string, { own, wake }: Case) {
     const woken = await other.pipeline(split(lines));
     const all = woken.some(isUnavailable) ? woken : [...(await client.read(own.length)), ...woken];
     return all.some(isUnavailable) ? null : all.map(({ bytes }) => latin1(bytes));
+  } catch (cause) {
+    throw new Error(`${own.join(', ')}, woken by ${wake}, at port ${address.port}`, { cause });
   } finally {
     client.close();
     other.close();

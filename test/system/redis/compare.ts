@@ -1,6 +1,7 @@
 /** Compares Redis' reply with ours. They must be the same bytes, except as listed here. */
 import { latin1 } from '../../../src/core/commands/arguments.ts';
 import { type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { Coverage } from './coverage.ts';
 import { ABSOLUTE_MS_MIN, type Words, WRAPPERS } from './random-commands.ts';
 import { TYPE_TESTS, type TypeTest } from './types/index.ts';
 
@@ -19,23 +20,63 @@ export const rawText = ({ bytes }: RespReply): string => latin1(bytes);
 
 const sortedItems = ({ items }: RespReply): string => JSON.stringify(items.map(rawText).sort());
 
+const isWrapped = (words: Words): boolean => words[0] === 'EVAL' && WRAPPERS.includes(words[1]!);
+
+/** What a run has compared. */
+export class Tally {
+  inResp3 = 0;
+  inMulti = 0;
+  inScripts = 0;
+  errors = 0;
+  failedWatches = 0;
+  readonly coverage = new Coverage();
+}
+
 /** Follows one connection, to know which commands an EXEC answers. */
 export class Comparison {
   #queued: Words[] = [];
+  #isResp3 = false;
+  readonly #tally: Tally;
+
+  constructor(tally: Tally) {
+    this.#tally = tally;
+  }
+
+  /** Call it with each of Redis' replies, before `isSame`. */
+  follow(words: Words, theirs: RespReply): void {
+    const name = words[0]!.toUpperCase();
+    const text = theirs.kind === '+' ? textOf(theirs) : null;
+    if (name === 'MULTI' && text === 'OK') this.#queued = [];
+    if (text === 'QUEUED') {
+      this.#queued.push(words);
+      return;
+    }
+    if (name === 'EXEC') {
+      this.#tally.inMulti += theirs.items.length;
+      for (const [at, item] of theirs.items.entries()) this.follow(this.#queued[at]!, item);
+      if (theirs.kind !== '-' && theirs.items.length === 0 && rawText(theirs) !== '*0\r\n') {
+        this.#tally.failedWatches++;
+      }
+    }
+    if (text === 'RESET' || (name === 'HELLO' && theirs.kind !== '-')) {
+      this.#isResp3 = theirs.kind === '%';
+    }
+    if (this.#isResp3) this.#tally.inResp3++;
+    if (isWrapped(words)) this.#tally.inScripts++;
+    if (theirs.kind === '-') this.#tally.errors++;
+    else this.#tally.coverage.note(isWrapped(words) ? words.slice(3) : words);
+  }
 
   /** `slackMs`: how far times that came from a relative expiry may differ. */
   isSame(words: Words, theirs: RespReply, ours: RespReply, slackMs: number): boolean {
-    if (words[0] === 'EVAL' && WRAPPERS.includes(words[1]!)) {
+    if (isWrapped(words)) {
       // A Lua table loses the order of a RESP3 map or set, so the key gets no promise of one.
       const [name, key, ...rest] = words.slice(3);
       const inner = [name!, words[1]!.includes('setresp') ? '' : key!, ...rest];
       return this.isSame(inner, theirs, ours, slackMs);
     }
     const name = words[0]!.toUpperCase();
-    const text = rawText(theirs);
-    if (name === 'MULTI' && text === '+OK\r\n') this.#queued = [];
-    if (text === '+QUEUED\r\n') this.#queued.push(words);
-    if (text === rawText(ours)) return true;
+    if (Buffer.compare(theirs.bytes, ours.bytes) === 0) return true;
     if (theirs.kind !== ours.kind || theirs.kind === '-') return false;
     if (ONLY_TYPE.test(words.join(' ').toUpperCase())) {
       return (theirs.value === null) === (ours.value === null);

@@ -1,8 +1,8 @@
 /**
  * Sends the same random commands to Redis 7.2 and to a cluster, and compares the replies.
  *
- * There is one pair of connections for each node. Only one pair is active at a time, so both
- * servers see the same order.
+ * Three pairs of connections are spread over the nodes. Only one pair is active at a time, so both
+ * servers see the same order. After a difference it empties both servers and goes on.
  */
 import { once } from 'node:events';
 import net from 'node:net';
@@ -14,14 +14,19 @@ import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
-import { demand } from '../harness/verdict.ts';
+import { CheckFailed, demand } from '../harness/verdict.ts';
 import { levelOf } from '../integration/feature-levels.ts';
-import { Comparison, rawText } from './compare.ts';
+import { Comparison, rawText, Tally } from './compare.ts';
 import { KEYS, RandomCommands, type Words } from './random-commands.ts';
 
 const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
-const SHOWN_COMMANDS = 12;
+const SHOWN_COMMANDS = 8;
+const DIFFERENCES_MAX = 10;
+const PAIRS = 3;
+const PROGRESS_COMMANDS = 100_000;
+/** Fewer commands may miss an option by chance. */
+const COVERING_COMMANDS = 200_000;
 const REDIS_VALUE_BYTES_MAX = 512 * 1024 * 1024;
 const STRAY_BYTES = ['\r', '\n', '\r\n', '*', '$', '-', '0', '9', '"', "'", '\\', ' ', '\t', 'x'];
 const LINES = [
@@ -46,6 +51,16 @@ interface Pair {
 
 const shown = (value: unknown): string => JSON.stringify(value).slice(0, 200);
 
+/** Both replies, from a little before the first byte that differs. */
+function bothAround(theirs: string, ours: string): string {
+  let same = 0;
+  while (same < theirs.length && theirs[same] === ours[same]) same++;
+  const [wanted, got] = [theirs, ours].map((text) =>
+    JSON.stringify(text.slice(Math.max(0, same - 80), same + 600)),
+  );
+  return `Redis: ${wanted}\nours:  ${got}`;
+}
+
 export interface Plan {
   readonly seed: number;
   readonly commands: number;
@@ -57,16 +72,26 @@ export function differential(cluster: Cluster, { seed, commands, level }: Plan):
   const compare = async (redis: Address): Promise<string> => {
     const nodes = cluster.ids.map((id) => cluster.address(id));
     const run = new Run(new RandomCommands(seed, level), redis, nodes);
-    try {
-      await run.until(commands);
-    } finally {
-      run.close();
-    }
+    const { differences, tally } = run;
+    const forms = await run.until(commands).finally(() => run.close());
+    demand(differences.length === 0, differences.join('\n\n'));
     const found = await levelOf(cluster, 1);
     demand(found === level, `the cluster is at feature level ${found}, not ${level}`);
-    const { sent, errors, malformed, failedWatches } = run;
-    const parts = `${errors} errors, ${failedWatches} failed watches`;
-    return `level ${level}, seed ${seed}: ${sent} commands (${parts}) and ${malformed} damaged streams agree`;
+    const parts = [
+      `${tally.inResp3} in RESP3, ${tally.inMulti} in MULTI, ${tally.inScripts} in scripts`,
+      `${tally.errors} errors, ${tally.failedWatches} failed watches`,
+    ];
+    if (level >= COMMANDS_LEVEL) {
+      const { all, missed } = forms;
+      demand(
+        commands < COVERING_COMMANDS || missed.length === 0,
+        `never ran: ${missed.join(', ')}`,
+      );
+      parts.push(
+        `${all.length - missed.length} of ${all.length} commands and options of collections`,
+      );
+    }
+    return `level ${level}, seed ${seed}: ${run.sent} commands (${parts.join(', ')}) and ${run.malformed} damaged streams agree`;
   };
   const databases = level < COMMANDS_LEVEL ? 1 : DATABASES;
   return withRedis(['--databases', `${databases}`], compare, referenceRedis());
@@ -74,9 +99,9 @@ export function differential(cluster: Cluster, { seed, commands, level }: Plan):
 
 class Run {
   sent = 0;
-  errors = 0;
-  failedWatches = 0;
   malformed = 0;
+  readonly tally = new Tally();
+  readonly differences: string[] = [];
   readonly #draw: RandomCommands;
   readonly #redis: Address;
   readonly #nodes: readonly Address[];
@@ -88,26 +113,42 @@ class Run {
     this.#draw = draw;
     this.#redis = redis;
     this.#nodes = nodes;
-    this.#pairs = nodes.map((node) => ({
+    this.#pairs = Array.from({ length: PAIRS }, (_, n) => ({
       redis: connect(redis),
-      ours: connect(node),
-      comparison: new Comparison(),
+      ours: connect(nodes[n % nodes.length]!),
+      comparison: new Comparison(this.tally),
     }));
   }
 
-  async until(commands: number): Promise<void> {
+  async until(commands: number) {
     const draw = this.#draw;
     await this.#send(this.#pairs[0]!, [['FLUSHALL']]);
     const long = Array.from({ length: Math.min(commands, LONG_PIPELINE) }, () => draw.data());
-    await this.#send(draw.pick(this.#pairs), long.flat());
-    while (this.sent < commands) {
-      const kind = draw.below(10);
-      if (kind < 4) await this.#pipeline();
-      else if (kind < 6) await this.#watchOther();
-      else if (kind < 9) await this.#damagedStream();
-      else await this.#compareAll();
+    await this.#send(draw.pick(this.#pairs), long.flat()).catch(this.#startAgain);
+    let shownAt = PROGRESS_COMMANDS;
+    while (this.sent < commands && this.differences.length < DIFFERENCES_MAX) {
+      await this.#round().catch(this.#startAgain);
+      if (this.sent < shownAt) continue;
+      console.log(
+        `      ${shownAt} of ${commands} commands, ${this.differences.length} differences`,
+      );
+      shownAt += PROGRESS_COMMANDS;
     }
+    return await this.tally.coverage.compareWith(this.#pairs[0]!.redis);
   }
+
+  #round(): Promise<void> {
+    const kind = this.#draw.below(10);
+    if (kind < 4) return this.#pipeline();
+    if (kind < 6) return this.#watchOther();
+    return kind < 9 ? this.#damagedStream() : this.#compareAll();
+  }
+
+  readonly #startAgain = async (error: unknown): Promise<void> => {
+    if (!(error instanceof CheckFailed)) throw error;
+    this.differences.push(error.message);
+    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL']]);
+  };
 
   close(): void {
     for (const { redis, ours } of this.#pairs) for (const side of [redis, ours]) side.close();
@@ -139,11 +180,10 @@ class Run {
     this.#slackMs = Math.max(this.#slackMs, 2 * (performance.now() - since));
     for (const [at, words] of commands.entries()) {
       const theirs = wanted[at]!;
-      if (theirs.kind === '-') this.errors++;
-      if (/^exec$/i.test(words[0]!) && /^(_|\*-1)/.test(rawText(theirs))) this.failedWatches++;
+      comparison.follow(words, theirs);
       if (comparison.isSame(words, theirs, got[at]!, this.#slackMs)) continue;
       const recent = commands.slice(Math.max(0, at - SHOWN_COMMANDS), at + 1).map(shown);
-      const replies = `Redis: ${shown(rawText(theirs))}\nours:  ${shown(rawText(got[at]!))}`;
+      const replies = bothAround(rawText(theirs), rawText(got[at]!));
       demand(false, `command ${this.sent + at} differs:\n${recent.join('\n')}\n${replies}`);
     }
     this.sent += commands.length;

@@ -7,8 +7,8 @@ import { asAdmin, bootClosed, setUser } from '../harness/closed-cluster.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { PATIENCE_MS } from '../harness/redis-server.ts';
 import { configure, poolAt } from './haproxy.ts';
-import { CLIENTS, install } from './programs.ts';
-import { type CommandLine, output, run } from './run.ts';
+import { CLIENTS, install } from './install.ts';
+import { type CommandLine, run } from './run.ts';
 
 /** Each character that means something in a URL, and two that are not ASCII. */
 const PASSWORD = 'p@ss:w/o?r#d% +&="\'\\ü✓';
@@ -22,12 +22,9 @@ const urlOf = (port: number, password: string): string =>
   `rediss://app:${encodeURIComponent(password)}@${HOST}:${port}/2`;
 
 async function clientsOf(folder: string, authority: string): Promise<Map<string, Client>> {
-  await install(folder);
-  const goLogin = join(folder, 'go-login');
-  const build = ['go', 'build', '-buildvcs=false', '-o', goLogin, './login'] as const;
-  await output(build, { cwd: join(CLIENTS, 'go') });
+  const { goLogin, python } = await install(folder);
   const said = async (command: CommandLine): Promise<string> => {
-    const env = { PYTHONPATH: join(folder, 'python') };
+    const env = { PYTHONPATH: python };
     const { stdout, stderr } = await run(command, { cwd: CLIENTS, env });
     return stderr + stdout;
   };

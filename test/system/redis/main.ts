@@ -3,9 +3,10 @@
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
  *                              [programs] [haproxy] [exporter] [logins] [lua]
- *                              [--seed N] [--commands N] [--level 3|4]
+ *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
  *
  * The differential test sends that many commands at each feature level, or only at the given one.
+ * With `--nodes 1` it uses one node, which is much cheaper.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -32,6 +33,7 @@ const { values, positionals } = parseArgs({
     seed: { type: 'string', default: '1' },
     commands: { type: 'string', default: '40000' },
     level: { type: 'string' },
+    nodes: { type: 'string', default: '3' },
   },
 });
 
@@ -47,7 +49,7 @@ let booted: Promise<Cluster> | undefined;
 
 /** The cluster at the highest level, which the parts use in turn. */
 function shared(): Promise<Cluster> {
-  booted ??= Cluster.boot({ name: 'redis', folder }, false);
+  booted ??= Cluster.boot({ name: 'redis', folder, size: Number(values.nodes) }, false);
   return booted;
 }
 

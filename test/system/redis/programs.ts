@@ -8,16 +8,16 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
+
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
+import { CLIENTS, type Installed, install } from './install.ts';
 import { type CommandLine, output } from './run.ts';
 import { benchmarkThroughKill, checkBenchmark, checkCli } from './tools.ts';
 
-export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
 const LIBRARIES = [
   'ioredis',
   'iovalkey',
@@ -67,23 +67,8 @@ class Writer {
   }
 }
 
-let installed: Promise<Map<string, CommandLine>> | undefined;
-
-/** Installs the libraries once, and returns each writer's command line by name. */
-export function install(folder: string): Promise<Map<string, CommandLine>> {
-  installed ??= installAll(folder);
-  return installed;
-}
-
-async function installAll(folder: string): Promise<Map<string, CommandLine>> {
-  const goWriter = join(folder, 'go-writer');
-  const pip = ['-m', 'pip', 'install', '--quiet', '--target', join(folder, 'python')];
-  await Promise.all([
-    output(['npm', 'ci', '--ignore-scripts'], { cwd: CLIENTS }),
-    output(['python3', ...pip, '-r', 'requirements.txt'], { cwd: CLIENTS }),
-    output(['go', 'build', '-buildvcs=false', '-o', goWriter], { cwd: join(CLIENTS, 'go') }),
-  ]);
-  return new Map<string, CommandLine>([
+const writersOf = ({ goWriter }: Installed) =>
+  new Map<string, CommandLine>([
     ...LIBRARIES.map((name): [string, CommandLine] => [
       name,
       [process.execPath, 'writer.mjs', name],
@@ -92,17 +77,19 @@ async function installAll(folder: string): Promise<Map<string, CommandLine>> {
     ['go-redis', [goWriter]],
     ['redis-cli', ['sh', 'writer.sh']],
   ]);
-}
 
 export async function programs(cluster: Cluster): Promise<string> {
-  const commands = await install(cluster.folder);
+  const installed = await install(cluster.folder);
+  const commands = writersOf(installed);
   const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);
   await checkCli(port);
   await checkBenchmark(port);
   const ports = cluster.members.map((member) => `${member.port}`);
   await output([process.execPath, 'socket-io.mjs', ...ports], { cwd: CLIENTS });
-  const writes = await writeThroughKill(cluster, commands);
-  for (const signal of ['SIGKILL', 'SIGTERM'] as const) await countThrough(cluster, signal);
+  const writes = await writeThroughKill(cluster, commands, installed.python);
+  for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
+    await countThrough(cluster, installed.goCounter, signal);
+  }
   for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
   const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
   const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
@@ -114,9 +101,9 @@ export async function programs(cluster: Cluster): Promise<string> {
 async function writeThroughKill(
   cluster: Cluster,
   commands: ReadonlyMap<string, CommandLine>,
+  python: string,
 ): Promise<number> {
   const first = await cluster.untilLeader();
-  const python = join(cluster.folder, 'python');
   const writers: Writer[] = [];
   try {
     // One after the other, so that their checks do not overload a small machine.
@@ -139,10 +126,7 @@ async function writeThroughKill(
 }
 
 /** go-redis retries a whole pipeline after some errors. At a node that stays, none counts twice. */
-async function countThrough(cluster: Cluster, signal: NodeJS.Signals): Promise<void> {
-  const program = join(cluster.folder, 'go-counter');
-  const build = ['build', '-buildvcs=false', '-o', program, './counter'];
-  await output(['go', ...build], { cwd: join(CLIENTS, 'go') });
+async function countThrough(cluster: Cluster, program: string, signal: NodeJS.Signals) {
   const leader = await cluster.untilLeader();
   const { port } = cluster.member(cluster.others(leader)[0]!);
   const counter = new Writer([program], port, `counter-${signal}`, '');

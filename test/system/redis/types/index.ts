@@ -1,6 +1,7 @@
 /** What the differential test knows about collections, one file for each type. */
 import type { RespReply } from '../../../../src/core/protocol/resp/client.ts';
 import type { RandomCommands, Words } from '../random-commands.ts';
+import { BLOCKING } from './blocking.ts';
 import { HASHES } from './hashes.ts';
 import { LISTS } from './lists.ts';
 import { SETS } from './sets.ts';
@@ -19,4 +20,4 @@ export interface TypeTest {
   readonly views: Readonly<Record<string, (reply: RespReply, words: Words) => string | null>>;
 }
 
-export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS, ZSETS, STREAMS];
+export const TYPE_TESTS: readonly TypeTest[] = [HASHES, LISTS, SETS, ZSETS, STREAMS, BLOCKING];

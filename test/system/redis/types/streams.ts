@@ -220,7 +220,14 @@ function story(draw: RandomCommands): Words[] {
     ...draw.pick([[], ['LIMIT', draw.pick(['0', '99', '100', '250'])]]),
   ];
   const middle = draw.pick([
-    () => [...draw.some(280, () => add('1-*')), ['XTRIM', NEW, ...rough()], ['XLEN', NEW]],
+    () => [
+      ...draw.some(280, () => add('1-*')),
+      draw.pick([
+        ['XTRIM', NEW, ...rough()],
+        ['XADD', NEW, ...rough(), '1-*', 'f', 'v'],
+      ]),
+      ['XLEN', NEW],
+    ],
     () => [
       add(`${PART_MAX}-18446744073709551613`),
       add('*'),

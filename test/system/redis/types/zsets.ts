@@ -182,6 +182,7 @@ const WITH_SCORES = [
     'ZMPOP',
     'ZRANGE',
   ],
+  ...['BZPOPMIN', 'BZPOPMAX', 'BZMPOP'],
   ...['ZREVRANGE', 'ZRANGEBYSCORE', 'ZREVRANGEBYSCORE', 'ZUNION', 'ZINTER', 'ZDIFF'],
 ];
 

@@ -1,0 +1,46 @@
+/** Installs the libraries of test/redis-clients, and builds its Go programs. Each happens once. */
+import { copyFileSync, existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { output } from './run.ts';
+
+export const CLIENTS = fileURLToPath(new URL('../../redis-clients', import.meta.url));
+
+export async function installPackages(): Promise<void> {
+  const lock = join(CLIENTS, 'package-lock.json');
+  const copy = join(CLIENTS, 'node_modules/.installed-lock.json');
+  if (existsSync(copy) && readFileSync(copy).equals(readFileSync(lock))) return;
+  await output(['npm', 'ci', '--ignore-scripts'], { cwd: CLIENTS });
+  copyFileSync(lock, copy);
+}
+
+export interface Installed {
+  /** For PYTHONPATH. */
+  readonly python: string;
+  readonly goWriter: string;
+  readonly goCounter: string;
+  readonly goLogin: string;
+}
+
+let installed: Promise<Installed> | undefined;
+
+export function install(folder: string): Promise<Installed> {
+  installed ??= installAll(join(folder, 'python'), join(folder, 'go/'));
+  return installed;
+}
+
+async function installAll(python: string, go: string): Promise<Installed> {
+  const pip = ['-m', 'pip', 'install', '--quiet', '--target', python, '-r', 'requirements.txt'];
+  const build = ['build', '-buildvcs=false', '-ldflags=-s -w', '-o', go, './...'];
+  await Promise.all([
+    installPackages(),
+    output(['python3', ...pip], { cwd: CLIENTS }),
+    output(['go', ...build], { cwd: join(CLIENTS, 'go') }),
+  ]);
+  return {
+    python,
+    goWriter: `${go}redis-clients`,
+    goCounter: `${go}counter`,
+    goLogin: `${go}login`,
+  };
+}

@@ -30,11 +30,14 @@ const work = async ({ id, opts, attemptsMade }) => {
   done.add(id);
 };
 const stalls = { lockDuration: 3000, stalledInterval: 1000, maxStalledCount: 1000 };
-const refusals = [];
-new Worker('full', work, { connection, concurrency: 4, runRetryDelay: 200, ...stalls }).on(
-  'error',
-  ({ message }) => message.startsWith('OOM ') && refusals.push(message),
-);
+const worker = new Worker('full', work, {
+  connection,
+  concurrency: 4,
+  runRetryDelay: 200,
+  ...stalls,
+});
+// Its check for stalled jobs is refused until there is room.
+worker.on('error', () => {});
 while (done.size < added) await sleep(50);
 assert.ok(await add(16_000), 'the quota is still full');
 console.log(`${done.size} jobs of BullMQ`);

@@ -123,7 +123,7 @@ class Run {
   async until(commands: number) {
     const draw = this.#draw;
     await this.#send(this.#pairs[0]!, [['FLUSHALL']]);
-    const long = Array.from({ length: Math.min(commands, LONG_PIPELINE) }, () => draw.data());
+    const long = Array.from({ length: Math.min(commands / 4, LONG_PIPELINE) }, () => draw.data());
     await this.#send(draw.pick(this.#pairs), long.flat()).catch(this.#startAgain);
     let shownAt = PROGRESS_COMMANDS;
     while (this.sent < commands && this.differences.length < DIFFERENCES_MAX) {

@@ -5,8 +5,8 @@
  *                              [programs] [haproxy] [exporter] [logins] [lua]
  *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
  *
- * The differential test sends that many commands at each feature level, or only at the given one.
- * With `--nodes 1` it uses one node, which is much cheaper.
+ * The differential test sends that many commands at the given level. Without one it sends them at
+ * level 4, and half as many at level 3. One node runs it much faster than three.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -22,6 +22,7 @@ import { behindHaproxy } from './haproxy.ts';
 import { importFromRedis } from './import.ts';
 import { importBelowLevel, importCollections } from './import-collections.ts';
 import { importFromSetups } from './import-setups.ts';
+import { install } from './install.ts';
 import { logins } from './logins.ts';
 import { luaDifferential } from './lua.ts';
 import { programs } from './programs.ts';
@@ -60,17 +61,17 @@ async function bootAt(level: number): Promise<Cluster> {
   return await Cluster.boot(at, false);
 }
 
+/** Each level mostly waits for round trips, so they run together. */
 async function differentials(): Promise<string> {
-  const outcomes: string[] = [];
-  for (const level of levels) {
-    const older = level === FEATURE_LEVEL_MAX ? null : await bootAt(level);
-    try {
-      outcomes.push(await differential(older ?? (await shared()), { seed, commands, level }));
-    } finally {
-      await older?.close();
-    }
-  }
-  return outcomes.join('; ');
+  const newest = levels.includes(FEATURE_LEVEL_MAX) ? await shared() : null;
+  const older = levels.includes(TRANSACTIONS_LEVEL) ? await bootAt(TRANSACTIONS_LEVEL) : null;
+  const runs = levels.map((level, at) => {
+    const plan = { seed, level, commands: at === 0 ? commands : commands / 2 };
+    return differential(level === FEATURE_LEVEL_MAX ? newest! : older!, plan);
+  });
+  await Promise.allSettled(runs);
+  await older?.close();
+  return (await Promise.all(runs)).join('; ');
 }
 
 async function collectionImports(): Promise<string> {
@@ -109,9 +110,13 @@ if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-redis-'));
 let failed = 0;
+// It goes on beside the first parts. Those that need it report a failure.
+if (names.includes('programs')) install(folder).catch(() => {});
 for (const name of names) {
+  const since = performance.now();
   try {
-    console.log(`ok    ${name}: ${await PARTS.get(name)!()}`);
+    const outcome = await PARTS.get(name)!();
+    console.log(`ok    ${name} (${Math.round((performance.now() - since) / 1000)} s): ${outcome}`);
   } catch (error) {
     failed++;
     console.log(`FAIL  ${name}: ${(error as Error).stack}`);

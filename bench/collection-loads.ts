@@ -39,7 +39,7 @@ export const nameOf = (n: number): string => `element:${`${n}`.padStart(8, '0')}
 const VALUE = 'v'.repeat(16);
 /** Makes each new value differ from the old one. */
 let changes = 0;
-/** After the ids of a stream's elements. */
+/** After the ids of a stream's elements. In collection-sizes.ts the clock stands at 0. */
 const LATE = 1e12;
 
 const adding =
@@ -82,9 +82,9 @@ export const ELEMENTS: Readonly<Record<string, Elements>> = {
     ],
   },
   stream: {
-    adding: (from, to) => Array.from({ length: to - from }, (_, n) => ['XADD', 'k', `${from + n + 1}`, 'f', VALUE]),
+    adding: (from, to) => Array(to - from).fill(['XADD', 'k', '*', 'f', VALUE]),
     points: [
-      { name: 'XRANGE', isRead: true, commands: (n) => [['XRANGE', 'k', `${n}`, '+', 'COUNT', '1']] },
+      { name: 'XRANGE', isRead: true, commands: (n) => [['XRANGE', 'k', `0-${n}`, '+', 'COUNT', '1']] },
       { name: 'XADD, XDEL', commands: () => [['XADD', 'k', `${LATE}-${++changes}`, 'f', VALUE], ['XDEL', 'k', `${LATE}-${changes}`]] },
     ],
   },

@@ -41,7 +41,11 @@ function heapBytes(): number {
 /** Returns the CPU microseconds of running the commands in one entry, or in one batch of reads. */
 function run(replica: Replica, commands: readonly string[][], isRead = false): number {
   const operation = isRead ? OPERATION.READ_COMMANDS : OPERATION.COMMANDS;
-  const all = commands.map((words) => ({ operation, value: encodeCommandList([{ words }]) }));
+  let value: Uint8Array;
+  const all = commands.map((words, n) => {
+    if (words !== commands[n - 1]) value = encodeCommandList([{ words }]);
+    return { operation, value };
+  });
   const event = isRead
     ? ({ kind: 'read', batch: readBatch(all), times: timesAt(0) } as const)
     : ({
@@ -49,9 +53,10 @@ function run(replica: Replica, commands: readonly string[][], isRead = false): n
         entry: commandsEntry(replica.state.appliedIndex + 1, 0, all),
         reads: null,
       } as const);
-  const before = process.threadCpuUsage();
+  // The thread's own time advances only at the kernel's ticks.
+  const before = process.cpuUsage();
   const { reads, writes } = replica.step(event);
-  const { user, system } = process.threadCpuUsage(before);
+  const { user, system } = process.cpuUsage(before);
   const lane = isRead ? reads : writes;
   const isError = lane.status[0] !== STATUS.VALUE || lane.value(0)[12] === 0x2d;
   if (isError) throw new Error(`${commands[0]!.slice(0, 4).join(' ')} has failed`);
@@ -68,13 +73,13 @@ function filled({ adding }: Elements, count: number): Replica {
   return replica;
 }
 
-const rows = [['', `CPU µs at ${FEW}`, `at ${values.elements}`, `ratio (limit ${RATIO_MAX})`]];
 const memory = [
   ['', 'bytes for each element', `growth of the heap in MB (limit ${HEAP_BYTES_MAX / 1e6})`],
 ];
 for (const [type, elements] of Object.entries(ELEMENTS)) {
   if (values.only?.split(',').includes(type) === false) continue;
   const count = Number(values.elements);
+  const rows = [[type, `CPU µs at ${FEW}`, `at ${count}`, `ratio (limit ${RATIO_MAX})`]];
   const small = filled(elements, FEW);
   const heapBefore = heapBytes();
   const large = filled(elements, count);
@@ -105,5 +110,6 @@ for (const [type, elements] of Object.entries(ELEMENTS)) {
     rows.push([name, ...figures.map((figure) => figure.toFixed(2))]);
     if (ratio > RATIO_MAX) process.exitCode = 1;
   }
+  console.log(tableOf(rows));
 }
-console.log(`${tableOf(rows)}\n${tableOf(memory)}`);
+console.log(tableOf(memory));

@@ -1,18 +1,22 @@
 /**
- * node bench/collections.ts [--rounds N] [--ops N] [--only HSET,HGET] [--server PROGRAM]: commands on
- * collections, against a valkey-server that syncs every write.
+ * node bench/collections.ts [--rounds N] [--ops N] [--jobs N] [--only HSET,BullMQ,memory]
+ * [--server PROGRAM]: commands on collections, against a valkey-server that syncs every write.
  *
  * One node and the other server get the same load in turns: 50 connections with 16 requests each,
  * from the valkey-benchmark beside that program. Figures are medians over the rounds. CPU time is
  * that of the whole server process. It exits with 1 if a rate is below 0.7 of the other's.
+ *
+ * The row BullMQ counts `--jobs` jobs, which one program adds and completes, 50 at a time.
  */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { RespConnection } from '../src/client/resp-connection.ts';
 import { textOf } from '../src/core/protocol/resp/client.ts';
+import { CLIENTS } from '../test/system/redis/programs.ts';
 import { ELEMENTS, LOADS, type Load } from './collection-loads.ts';
 import { type LocalContestant, NO_NATIVE_LOAD, nativeLoad } from './compare/contestant.ts';
 import { startNodes } from './compare/nodes.ts';
@@ -24,11 +28,13 @@ import { median, tableOf } from './table.ts';
 const RATIO_MIN = 0.7;
 const RANDOM_MAX = '100000';
 const MEASURED_ELEMENTS = 1_000_000;
+const BULLMQ: Load = { words: ['BullMQ'] };
 
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '7' },
     ops: { type: 'string', default: '300000' },
+    jobs: { type: 'string', default: '10000' },
     only: { type: 'string' },
     server: { type: 'string', default: 'valkey-server' },
   },
@@ -56,14 +62,19 @@ async function send(server: LocalContestant, words: readonly string[]): Promise<
   return Number(stdout.trim().split('\n').at(-1)!.split('","')[1]);
 }
 
-async function measure(server: LocalContestant, { words, before }: Load) {
-  if (before !== undefined) await send(server, before);
+/** Returns the jobs per second. */
+async function runJobs(server: LocalContestant): Promise<number> {
+  const { port } = await server.target();
+  const args = ['job-rate.mjs', `${port}`, values.jobs];
+  return Number((await promisify(execFile)(process.execPath, args, { cwd: CLIENTS })).stdout);
+}
+
+async function measure(server: LocalContestant, load: Load) {
+  if (load.before !== undefined) await send(server, load.before);
   const ticks = server.cpuTicks();
-  const rate = await send(server, words);
-  return {
-    rate,
-    micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / Number(values.ops),
-  };
+  const rate = await (load === BULLMQ ? runJobs(server) : send(server, load.words));
+  const count = Number(load === BULLMQ ? values.jobs : values.ops);
+  return { rate, micros: ((server.cpuTicks() - ticks) * 1e6) / TICKS_PER_SECOND / count };
 }
 
 async function compare(load: Load, [ours, theirs]: readonly LocalContestant[]): Promise<string[]> {
@@ -100,6 +111,11 @@ async function memoryRows(server: LocalContestant): Promise<string[][]> {
   return rows;
 }
 
+const isWanted = (name: string): boolean => values.only?.split(',').includes(name) !== false;
+
+if (isWanted('BullMQ') && !existsSync(join(CLIENTS, 'node_modules/bullmq'))) {
+  await promisify(execFile)('npm', ['ci', '--ignore-scripts', '--prefix', CLIENTS]);
+}
 const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));
 const servers: LocalContestant[] = [];
 try {
@@ -115,12 +131,13 @@ try {
       'the other',
     ],
   ];
-  for (const load of LOADS) {
-    if (values.only?.split(',').includes(load.words[0]!) !== false)
-      rows.push(await compare(load, servers));
+  for (const load of [...LOADS, BULLMQ]) {
+    if (!isWanted(load.words[0]!)) continue;
+    console.error(`measuring ${load.words[0]}`);
+    rows.push(await compare(load, servers));
   }
   console.log(tableOf(rows));
-  if (values.only === undefined) console.log(tableOf(await memoryRows(servers[1]!)));
+  if (isWanted('memory')) console.log(tableOf(await memoryRows(servers[1]!)));
 } finally {
   for (const server of servers) await server.stop();
   await rm(folder, { recursive: true });

@@ -23,8 +23,8 @@ const rows: readonly MutantRow[] = [
     edits: [
       {
         file: 'src/core/store/collections/pages.ts',
-        find: 'saveLocated(this.#state, table);\n    table.beginRewrite();',
-        replace: 'table.beginRewrite();',
+        find: 'if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(',
+        replace: 'if (false) saveLocated(',
       },
     ],
   },

@@ -92,7 +92,7 @@ export class Node implements NodeDriver {
         access: ports.access,
         limits: config.limits,
         turnWorkMax: config.turnWorkMax,
-        estimate: (requests, row) => estimator.estimate(state, requests, row),
+        estimate: (requests, row, call) => estimator.estimate(state, requests, row, call),
         local: {
           server: config.server,
           metrics: () => wireMetrics(state),

@@ -67,6 +67,8 @@ export interface Cells {
   add(key: Span, value: Span): boolean;
   /** Only in ORDER.POSITION: the new cell gets this rank, from 0 to `count`. */
   insert(rank: number, value: Span): void;
+  /** Only in ORDER.BYTES: adds a cell whose key is greater than all others. */
+  append(key: Span, value: Span): void;
   /** These two act on the current cell. */
   setValue(value: Span): void;
   remove(): void;

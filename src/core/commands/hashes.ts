@@ -23,20 +23,34 @@ import type { RespWriter } from './writer.ts';
 /** A float may have thousands of digits, and each goes through big integers. */
 const FLOAT_DIGIT_WORK = 8 * WORK.STEP;
 
-const setFields = (name: 'hset' | 'hmset'): Run =>
-  function* (args, keys, out): Job {
+function* setMany(
+  cells: Cells,
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+  counts: boolean,
+): Job {
+  const before = cells.count;
+  for (let word = 2; word < args.count; word += 2) {
+    if (word > 2 && keys.isDue) yield;
+    cells.put(args.span(word), args.span(word + 1));
+  }
+  if (counts) out.integer(cells.count - before);
+  else out.raw('+OK\r\n');
+}
+
+const setFields =
+  (name: 'hset' | 'hmset'): Run =>
+  (args, keys, out) => {
     if (args.count % 2 === 1) {
       return out.error(`ERR wrong number of arguments for '${name}' command`);
     }
     const cells = keys.collection(args, 1, HASH)?.cells;
     if (cells === undefined) return out.error(WRONG_TYPE_TEXT);
-    const before = cells.count;
-    for (let word = 2; word < args.count; word += 2) {
-      if (word > 2 && keys.isDue) yield;
-      cells.put(args.span(word), args.span(word + 1));
+    if (args.count === 4 && name === 'hset') {
+      return out.integer(Number(cells.put(args.span(2), args.span(3))));
     }
-    if (name === 'hset') out.integer(cells.count - before);
-    else out.raw('+OK\r\n');
+    return setMany(cells, args, keys, out, name === 'hset');
   };
 
 const hsetnx = onKey(HASH, (cells, args, _, out) =>

@@ -34,6 +34,47 @@ export interface ListCondition {
   readonly key: Uint8Array;
 }
 
+function commandBytesOf({ count, bytes }: Arguments): number {
+  let size = COMMAND_BYTES;
+  for (let word = 0; word < count; word++) size += 4 + bytes[word]!;
+  return size;
+}
+
+/** Writes payloads of one command, without conditions or rights, into a caller's buffer. */
+export class LoneWriter {
+  database = 0;
+  isResp3 = false;
+  readonly #copier = new Copier();
+
+  sizeOf(args: Arguments): number {
+    return LIST_HEAD_BYTES + commandBytesOf(args);
+  }
+
+  /** `view` shows `target`. */
+  write(target: Uint8Array, view: DataView, from: number, args: Arguments): void {
+    const { source, at, bytes, count } = args;
+    view.setInt32(from, 0);
+    view.setInt32(from + 4, 1);
+    view.setInt32(from + 8, 0);
+    view.setInt32(from + LIST_HEAD_BYTES, headOf(this.database, this.isResp3));
+    view.setInt32(from + LIST_HEAD_BYTES + 4, count);
+    for (let word = 0, to = from + LIST_HEAD_BYTES + COMMAND_BYTES; word < count; word++) {
+      const length = bytes[word]!;
+      view.setInt32(to, length);
+      this.#copier.copy(target, to + 4, source, at[word]!, length);
+      to += 4 + length;
+    }
+  }
+
+  /** Keeps no buffer alive. */
+  release(): void {
+    this.#copier.release();
+  }
+}
+
+const headOf = (database: number, isResp3: boolean): number =>
+  (database << 24) | ((isResp3 ? 3 : 2) << 16);
+
 /** Builds a payload in a reused buffer. All conditions come before the first command. */
 export class CommandList {
   bytes = new Uint8Array(BYTES_FIRST);
@@ -62,11 +103,9 @@ export class CommandList {
   }
 
   add(args: Arguments, flags: number, database: number, isResp3: boolean): void {
-    let size = COMMAND_BYTES;
-    for (let word = 0; word < args.count; word++) size += 4 + args.bytes[word]!;
-    let at = this.#reserve(size);
+    let at = this.#reserve(commandBytesOf(args));
     const { bytes } = this;
-    putU32BE(bytes, at, (database << 24) | ((isResp3 ? 3 : 2) << 16));
+    putU32BE(bytes, at, headOf(database, isResp3));
     putU32BE(bytes, at + 4, args.count);
     at += COMMAND_BYTES;
     for (let word = 0; word < args.count; word++) {
@@ -207,8 +246,8 @@ export class ListReader {
     if (words > COMMAND_WORDS_MAX) return false;
     args.begin(bytes, words);
     for (at += COMMAND_BYTES; args.count < words; ) {
-      if (end - at < 4 || getU32BE(bytes, at) > end - at - 4) return false;
-      const length = getU32BE(bytes, at) | 0;
+      const length = end - at < 4 ? -1 : getU32BE(bytes, at) | 0;
+      if (length < 0 || length > end - at - 4) return false;
       args.push(at + 4, length);
       at += 4 + length;
     }
@@ -254,7 +293,7 @@ export class ListReader {
       const command = storeCommand(args);
       if (command === null) return 'UNKNOWN_COMMAND';
       if (hasLongKey(command, args)) return 'KEY_TOO_LARGE';
-      for (let word = 1; word < args.count; word++) {
+      for (let word = 1; end - at > VALUE_BYTES_MAX && word < args.count; word++) {
         if (args.bytes[word]! > VALUE_BYTES_MAX) return 'VALUE_TOO_LARGE';
       }
       this.flags |= command.flags;

@@ -35,14 +35,26 @@ import type { RespWriter } from './writer.ts';
 export const SIDES = ['LEFT', 'RIGHT'] as const;
 export type Side = (typeof SIDES)[number];
 
+/** Pushes the elements after the first. */
+function* pushRest(
+  cells: Cells,
+  side: Side,
+  args: Arguments,
+  keys: KeySpace,
+  out: RespWriter,
+): Job {
+  for (let word = 3; word < args.count; word++) {
+    if (keys.isDue) yield;
+    cells.insert(side === 'LEFT' ? 0 : cells.count, args.span(word));
+  }
+  out.integer(cells.count);
+}
+
 const push = (side: Side, mustExist: boolean): Run =>
-  onKey(LIST, function* (cells, args, keys, out): Job {
+  onKey(LIST, (cells, args, keys, out) => {
     if (mustExist && cells.count === 0) return out.integer(0);
-    for (let word = 2; word < args.count; word++) {
-      if (word > 2 && keys.isDue) yield;
-      cells.insert(side === 'LEFT' ? 0 : cells.count, args.span(word));
-    }
-    out.integer(cells.count);
+    cells.insert(side === 'LEFT' ? 0 : cells.count, args.span(2));
+    return args.count === 3 ? out.integer(cells.count) : pushRest(cells, side, args, keys, out);
   });
 
 /** Writes the element at that end, or null, and removes it. */

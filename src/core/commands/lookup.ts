@@ -1,50 +1,66 @@
 /** Finds the row that a command's first words name. A lookup allocates nothing. */
-import { asciiBytes, toUpperAscii } from '../../base/text.ts';
+import { asciiBytes } from '../../base/text.ts';
 import type { Arguments } from './arguments.ts';
 import type { Command } from './row.ts';
 
 export interface Entry<Translator> {
   /** The word that selects it, in upper case. */
   readonly word: string;
+  readonly code: number;
+  /** The next one in its bucket. */
+  readonly next: Entry<Translator> | null;
   /** Null for a command such as CLIENT, which only has subcommands. */
   command: Command<Translator> | null;
   readonly subcommands: Entry<Translator>[];
 }
 
 const NAME_BYTES_MAX = 16;
-const BUCKETS = 256;
+/** A name of so many letters is its own code. */
+const CODED_BYTES_MAX = 6;
+const BUCKET_BITS = 10;
 
-function bucketOf(source: Uint8Array, at: number, bytes: number): number {
-  let hash = 0;
+/** Five bits for each letter, in any case. Negative: it is only a hash, which other words may have. */
+function codeOf(source: Uint8Array, at: number, bytes: number): number {
+  let code = 0;
+  let isHash = bytes > CODED_BYTES_MAX;
   for (let n = Math.min(bytes, NAME_BYTES_MAX) - 1; n >= 0; n--) {
-    hash = (hash * 31 + toUpperAscii(source[at + n]!)) & (BUCKETS - 1);
+    const letter = (source[at + n]! | 0x20) - 0x60;
+    isHash ||= letter < 1 || letter > 26;
+    code = ((code << 5) | (code >>> 27)) ^ letter;
   }
-  return hash;
+  return isHash ? code | -0x4000_0000 : code;
 }
+
+const bucketOf = (code: number): number => Math.imul(code, 0x9e37_79b1) >>> (32 - BUCKET_BITS);
 
 export class CommandIndex<Translator> {
   readonly entries: Entry<Translator>[] = [];
-  readonly #buckets: Entry<Translator>[][] = Array.from({ length: BUCKETS }, () => []);
+  readonly #buckets: (Entry<Translator> | null)[] = new Array(1 << BUCKET_BITS).fill(null);
 
   constructor(commands: readonly Command<Translator>[]) {
     for (const command of commands) {
       const [word, subword] = command.name.toUpperCase().split('|') as [string, string?];
       const entry = this.entries.find((known) => known.word === word) ?? this.#add(word);
       if (subword === undefined) entry.command = command;
-      else entry.subcommands.push({ word: subword, command, subcommands: [] });
+      else entry.subcommands.push({ word: subword, code: 0, next: null, command, subcommands: [] });
     }
   }
 
   #add(word: string): Entry<Translator> {
-    const entry = { word, command: null, subcommands: [] };
+    const code = codeOf(asciiBytes(word), 0, word.length);
+    const next = this.#buckets[bucketOf(code)]!;
+    const entry = { word, code, next, command: null, subcommands: [] };
     this.entries.push(entry);
-    this.#buckets[bucketOf(asciiBytes(word), 0, word.length)]!.push(entry);
+    this.#buckets[bucketOf(code)] = entry;
     return entry;
   }
 
   entry(args: Arguments, word: number): Entry<Translator> | null {
-    const bucket = bucketOf(args.source, args.at[word]!, args.bytes[word]!);
-    return findAmong(this.#buckets[bucket]!, args, word);
+    const code = codeOf(args.source, args.at[word]!, args.bytes[word]!);
+    for (let entry = this.#buckets[bucketOf(code)] ?? null; entry !== null; entry = entry.next) {
+      if (entry.code === code && (code >= 0 || args.is(word, entry.word))) return entry;
+    }
+    return null;
   }
 
   /** The command or subcommand. Null: there is none. The caller checks the number of words. */

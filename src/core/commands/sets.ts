@@ -23,14 +23,20 @@ import {
 } from './row.ts';
 import type { RespWriter } from './writer.ts';
 
-const sadd = onKey(SET, function* (cells, args, keys, out): Job {
+function* addMany(cells: Cells, args: Arguments, keys: KeySpace, out: RespWriter): Job {
   const before = cells.count;
   for (let word = 2; word < args.count; word++) {
     if (word > 2 && keys.isDue) yield;
     cells.add(args.span(word), EMPTY);
   }
   out.integer(cells.count - before);
-});
+}
+
+const sadd = onKey(SET, (cells, args, keys, out) =>
+  args.count === 3
+    ? out.integer(Number(cells.add(args.span(2), EMPTY)))
+    : addMany(cells, args, keys, out),
+);
 
 const scard = onKey(SET, (cells, _, __, out) => out.integer(cells.count));
 

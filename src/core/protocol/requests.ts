@@ -23,6 +23,8 @@ import {
   writeCommandHead,
   writePlainCommandHead,
 } from '../command.ts';
+import type { Arguments } from '../commands/arguments.ts';
+import { LoneWriter } from '../commands/list.ts';
 import type { Reply } from '../commands/replies.ts';
 import { RespWriter } from '../commands/writer.ts';
 import { EXPECT_ABSENT, type Frame, newFrame } from './frame.ts';
@@ -62,6 +64,8 @@ export class RequestLane {
   keyBytes = new Uint32Array(ROWS_FIRST);
   commands = new Uint8Array(COMMAND_BYTES_FIRST);
   commandBytes = 0;
+  readonly lone = new LoneWriter();
+  #commandsView = new DataView(this.commands.buffer);
   readonly #view = newCommandView();
   readonly #copier = new Copier();
 
@@ -70,8 +74,14 @@ export class RequestLane {
     this.count = 0;
     this.commandBytes = 0;
     this.#copier.release();
+    this.lone.release();
     const isTooLarge = commands.length > Math.max(COMMAND_BYTES_KEPT, 4 * commandBytes);
-    if (isTooLarge && commandBytes > 0) this.commands = new Uint8Array(COMMAND_BYTES_FIRST);
+    if (isTooLarge && commandBytes > 0) this.#use(new Uint8Array(COMMAND_BYTES_FIRST));
+  }
+
+  #use(commands: Uint8Array<ArrayBuffer>): void {
+    this.commands = commands;
+    this.#commandsView = new DataView(commands.buffer);
   }
 
   /** Adds a row for a complete, valid frame. */
@@ -83,6 +93,20 @@ export class RequestLane {
     else if ((row.fields & FIELD.EXPECTED) !== 0 || (frame.flags & FLAG.SESSION) !== 0) {
       this.#appendCommand(index, frame);
     } else this.#appendPlain(index, frame);
+  }
+
+  /** Adds a row for a CALL or READ_CALL of these words, as `lone` encodes them. */
+  pushWords(connection: number, frame: Frame, args: Arguments): void {
+    const index = this.#newRow(connection, frame);
+    const { operation } = commandRow(frame.command)!;
+    const valueBytes = this.lone.sizeOf(args);
+    const size = commandSize(0, 0, valueBytes);
+    const at = this.#reserve(size);
+    const to = writePlainCommandHead(this.commands, at, operation, 0, valueBytes);
+    this.lone.write(this.commands, this.#commandsView, to, args);
+    this.operation[index] = operation;
+    this.bytes[index] = size;
+    this.keyAt[index] = to;
   }
 
   /** Adds an error row. Uses only the frame's header. */
@@ -193,7 +217,7 @@ export class RequestLane {
     if (this.commandBytes > this.commands.length) {
       const commands = new Uint8Array(Math.max(this.commandBytes, this.commands.length * 2));
       commands.set(this.commands.subarray(0, at));
-      this.commands = commands;
+      this.#use(commands);
     }
     return at;
   }
@@ -237,7 +261,7 @@ export interface Close {
   readonly reason: ErrorCode;
 }
 
-export type Estimate = (requests: RequestLane, row: number) => number;
+export type Estimate = (requests: RequestLane, row: number, call: Call) => number;
 
 export class ProtocolOut {
   readonly requests = new RequestLane();
@@ -262,7 +286,8 @@ export class ProtocolOut {
   charge(): void {
     const { requests } = this;
     const isRequest = requests.count > this.#chargedRows;
-    this.credit -= isRequest ? this.estimate(requests, requests.count - 1) : WORK.KEY;
+    this.credit -= isRequest ? this.estimate(requests, requests.count - 1, this.call) : WORK.KEY;
+    this.call.lone = null;
     this.#chargedRows = requests.count;
   }
 

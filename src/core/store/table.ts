@@ -299,6 +299,17 @@ export class Table {
     this.#trackRecord(shard, address);
   }
 
+  /** Takes a page out of the digest while it changes. `high` is its hash. Ends the last `locate`. */
+  leaveDigest(address: number, high: number): void {
+    this.hashHigh = high;
+    this.shards[shardOf(high)]!.digest.subtract(this.elementOf(address));
+  }
+
+  joinDigest(address: number, high: number): void {
+    this.hashHigh = high;
+    this.shards[shardOf(high)]!.digest.add(this.elementOf(address));
+  }
+
   /** Removes the located record. */
   remove(): void {
     this.slab.free(this.take());

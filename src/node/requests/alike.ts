@@ -1,19 +1,19 @@
 /**
- * The fast path for pipelines: a plain GET or PUT goes where the same kind of request of its
- * connection has just gone, without the checks of route.ts and propose.ts.
+ * The fast path for pipelines: a plain GET or PUT, or a Redis client's words, go where the same kind
+ * of request of the connection has just gone, without the checks of route.ts and propose.ts.
  *
  * That is safe because those checks read only the request's kind, its database, and state that
- * routing does not change.
+ * routing does not change. Only a leader that is short of space looks at the words.
  */
 import { DATABASE_AT } from '../../core/command.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
 import { FLAG } from '../../core/protocol/wire.ts';
-import { OPERATION } from '../../core/types.ts';
+import { isCommandList, isRead, OPERATION } from '../../core/types.ts';
 import type { Connection } from '../clients/connection.ts';
 import type { Group } from '../group.ts';
 import type { NodeState } from '../state.ts';
 import type { RoutedRequest, Rows } from './batch.ts';
-import { appendToBatch } from './propose.ts';
+import { appendToBatch, spaceRefusal } from './propose.ts';
 import { noteWrite } from './throttle.ts';
 
 /** Batches the rows that are like `request`, which came from `row`. Returns the last one. */
@@ -26,7 +26,11 @@ export function batchAlike(
   const { connections, counters } = node;
   const { requests } = connections.out;
   const { reads, writes, staleReads } = group.batch;
-  const isGet = request.operation === OPERATION.GET;
+  const isGet = isRead(request.operation);
+  if (isCommandList(request.operation)) {
+    const isShort = spaceRefusal(node, group, request.operation) !== null;
+    if (isShort || connection.protocol.resp === null) return row;
+  }
   const isStale = isGet && (requests.flags[row]! & FLAG.STALE) !== 0;
   if (!isLast((isStale ? staleReads : isGet ? reads : writes).rows, request)) return row;
   const { slots } = connection;
@@ -53,11 +57,13 @@ export function batchAlike(
   return last;
 }
 
-/** Whether a row with a plain GET or PUT is followed by another like it. */
+/** Whether a row of such a kind is followed by another like it. */
 export function startsAlike(node: NodeState, row: number): boolean {
   const { requests, call } = node.connections.out;
-  const operation = requests.operation[row];
-  if (operation !== OPERATION.GET && operation !== OPERATION.PUT) return false;
+  const operation = requests.operation[row]!;
+  if (operation !== OPERATION.GET && operation !== OPERATION.PUT && !isCommandList(operation)) {
+    return false;
+  }
   return isAlike(requests, row + 1, row) && !call.activity.wantsAll && node.ring?.isSplit === false;
 }
 
@@ -71,6 +77,7 @@ function isAlike(requests: RequestLane, row: number, first: number): boolean {
     connection[row] === connection[first] &&
     operation[row] === operation[first] &&
     flags[row] === flags[first] &&
+    requests.error[row] === null &&
     commands[at[row]! + DATABASE_AT] === commands[at[first]! + DATABASE_AT]
   );
 }

@@ -17,6 +17,7 @@ import {
   someKey,
 } from '../../core/commands/row.ts';
 import type { RequestLane } from '../../core/protocol/requests.ts';
+import type { Call } from '../../core/protocol/resp/state.ts';
 import { RESP_FLAG } from '../../core/protocol/resp/state.ts';
 import { isCall } from '../../core/protocol/wire.ts';
 import { hasTarget, SCAN_KEYS_MAX, TX, TxReader, usesKey } from '../../core/transaction.ts';
@@ -54,9 +55,17 @@ export class Estimator {
   readonly #steps = new TxReader();
   readonly #list = new ListReader();
 
-  estimate(node: NodeState, requests: RequestLane, row: number): number {
+  estimate(node: NodeState, requests: RequestLane, row: number, call: Call): number {
     const operation = requests.operation[row]!;
     const bytes = requests.bytes[row]!;
+    if (call.lone !== null) {
+      const key = this.#key;
+      key.source = call.args.source;
+      key.database = call.database;
+      const work = this.#wordsWork(node, call.lone, call.args);
+      key.source = requests.commands;
+      return WORK.KEY + bytes + SLOW_PATH_WORK + work;
+    }
     const isPlain =
       operation === OPERATION.GET
         ? !this.#sizes.hasLarge(node)
@@ -153,12 +162,16 @@ export class Estimator {
       }
       const command = list.next();
       this.#key.database = list.database;
-      const isSlow = hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW);
-      if (command.group === 'scripting') work += scriptWork(node, command, list.args);
-      else work += isSlow ? openWorkMax : WORK.KEY + this.#commandWork(node, command, list.args);
+      work += this.#wordsWork(node, command, list.args);
     }
     list.end();
     return work + restWork(work, openWorkMax, list.commands);
+  }
+
+  #wordsWork(node: NodeState, command: Command, args: Arguments): number {
+    if (command.group === 'scripting') return scriptWork(node, command, args);
+    if (hasFlag(command, COMMAND.SPANS_KEYS | COMMAND.SLOW)) return node.config.limits.openWorkMax;
+    return WORK.KEY + this.#commandWork(node, command, args);
   }
 
   #copyWork(node: NodeState, key: KeyName): number {
@@ -171,13 +184,20 @@ export class Estimator {
   #cellsWork(node: NodeState, command: Command, args: Arguments): number {
     const sizes = this.#sizes;
     const { portion } = command;
-    let work = ADDED_CELL_WORK * (args.count - 1);
+    const work = ADDED_CELL_WORK * (args.count - 1);
     if (args.spanBytes >= LARGE_BYTES && hasFlag(command, COMMAND.GROWS)) {
       sizes.noteAppend(node, this.#keyAt(args.at[1]!, args.bytes[1]!), args.spanBytes);
     }
     if (hasFlag(command, COMMAND.SHALLOW)) return work;
     const isFew = portion !== null && portion.cells(args, CELLS_MAX) <= FEW_CELLS;
     if (!sizes.hasLarge(node) && (isFew || !sizes.hasTrees(node))) return work;
+    return Math.min(work + this.#visitsWork(node, command, args), WORK_MAX);
+  }
+
+  #visitsWork(node: NodeState, command: Command, args: Arguments): number {
+    const sizes = this.#sizes;
+    const { portion } = command;
+    let work = 0;
     const visit = hasFlag(command, COMMAND.EXPANDS) ? ADDED_CELL_WORK : 2 * WORK.CELL;
     const perCell = visit + (portion?.cellWork ?? 0);
     someKey(command, args, ({ at, bytes }, word) => {
@@ -186,7 +206,7 @@ export class Estimator {
       work += (portion?.cells(args, count) ?? count) * Math.ceil(perCell + size.bytes / count);
       return work >= node.config.limits.openWorkMax;
     });
-    return Math.min(work, WORK_MAX);
+    return work;
   }
 
   #commandWork(node: NodeState, command: Command, args: Arguments): number {

@@ -65,7 +65,7 @@ function refusalOf(node: NodeState, group: Group, request: RoutedRequest): Error
   return spaceRefusal(node, group, spaceOperation(request)) ?? levelRefusal(group, request);
 }
 
-function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {
+export function spaceRefusal(node: NodeState, group: Group, operation: number): ErrorCode | null {
   if (exceedsQuotaMax(group, operation)) return 'QUOTA_EXCEEDED';
   return isRefusedForSpace(node, group, operation) ? 'DISK_FULL' : null;
 }

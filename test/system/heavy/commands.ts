@@ -2,7 +2,7 @@
 import { COMMANDS } from '../../../src/core/protocol/resp/table.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
-import { scaled } from './data.ts';
+import { isOnCollections, scaled } from './data.ts';
 import { runNative } from './native.ts';
 import type { Options } from './options.ts';
 import { RowTrial, type Sizes } from './row-trial.ts';
@@ -12,6 +12,8 @@ const PIPELINE = 300;
 const SHORT_PIPELINE = 40;
 /** The short form takes one in so many trials, and one form of each row. */
 const SHORT_STRIDE = 8;
+/** Storing a collection takes much longer than a string of its size, so the short form scales it. */
+const SHORT_COLLECTION_SCALE = 1 / 16;
 const SLOWEST_SHOWN = 10;
 
 interface Trial {
@@ -25,7 +27,8 @@ function trialsOf({ scale, isShort, seed, only }: Options): Trial[] {
   const trials: Trial[] = COMMANDS.map((row) => ({
     name: row.name,
     async run(target, isHeavy) {
-      const trial = new RowTrial(row, target, sizes);
+      const share = isShort && isOnCollections(row.group) ? SHORT_COLLECTION_SCALE : 1;
+      const trial = new RowTrial(row, target, { ...sizes, scale: scale * share });
       const forms = await trial.validForms();
       const chosen = forms[Math.floor(seed / SHORT_STRIDE) % forms.length]!;
       if (isHeavy) await trial.run(isShort ? [chosen] : forms);
@@ -48,11 +51,12 @@ export async function runCommands(cluster: Cluster, options: Options): Promise<b
   const timings: Timing[] = [];
   let passed = 0;
   let failed = 0;
+  let target: Target | null = null;
   if (isShort) console.log(`--seed ${seed}`);
   for (const [position, trial] of trialsOf(options).entries()) {
     const isHeavy = !isShort || only.length > 0 || (position + seed) % SHORT_STRIDE === 0;
     for (const role of roles) {
-      const target = await Target.find(cluster, role);
+      if (isHeavy || target === null) target = await Target.find(cluster, role);
       const since = performance.now();
       const title = `${trial.name} at the ${role}`;
       try {
@@ -65,7 +69,8 @@ export async function runCommands(cluster: Cluster, options: Options): Promise<b
         failed++;
         console.log(`FAILED  ${title}: ${error.message}`);
       }
-      for (const { what, ms } of target.timings) timings.push({ what: `${what} (${role})`, ms });
+      for (const { what, ms } of target.timings.splice(0))
+        timings.push({ what: `${what} (${role})`, ms });
     }
   }
   console.log('slowest:');

@@ -8,7 +8,7 @@
  *   appends      measures the nodes' CPU time for N and for 10 N APPENDs to one key
  *
  *   --only A,B   commands such as `mset`, `config|get` or `native`; or cases of another test
- *   --short      commands: a share of the rows, in shorter pipelines, and only at the leader
+ *   --short      commands: a share of the rows, shorter pipelines, smaller collections, only the leader
  *   --seed N     chooses that share. Default: the number of the day
  *   --rounds N   of a measurement. Default: 5
  *   --scale S    a share of the full sizes. Default: 1

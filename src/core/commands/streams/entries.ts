@@ -20,7 +20,6 @@ import {
 import type { RespWriter } from '../writer.ts';
 import {
   copyId,
-  formatIdIn,
   ID_BYTES,
   ID_MAX,
   ID_WORK,
@@ -33,6 +32,7 @@ import {
   putIdInView,
   readEnd,
   readId,
+  writeIdIn,
 } from './ids.ts';
 import {
   addedOf,
@@ -127,9 +127,9 @@ const xadd: Run = (args, keys, out) => {
   if (refusal !== null) return out.error(refusal);
   stream.meta.setBigInt64(META.ADDED, addedOf(stream) + 1n);
   copyId(NEW_KEY.source, 0, stream.meta, META.LAST_ID);
-  stream.cells.add(NEW_KEY, value);
+  stream.cells.append(NEW_KEY, value);
   trimming.trim(stream.cells);
-  out.string(formatIdIn(NEW_KEY));
+  writeIdIn(out, NEW_KEY);
 };
 
 const xtrim: Run = (args, keys, out) => {

@@ -3,6 +3,8 @@ import { getU32BE, getU64BE, putU32BE } from '../../../base/bytes.ts';
 import { type Arguments, latin1 } from '../arguments.ts';
 import type { Span } from '../collection.ts';
 
+import type { RespWriter } from '../writer.ts';
+
 export type Id = bigint;
 
 export const ID_BYTES = 16;
@@ -16,8 +18,10 @@ const SAFE_HIGH = 0x20_0000;
 /** What `strtoull` takes. */
 const UNSIGNED = /^[ \t-\r]*([+-]?)(\d+)$/;
 const PLAIN = /^(\d{1,19})-(\d{1,19})$/;
-/** It holds nothing between calls. */
+const BILLION = 1_000_000_000;
+/** They hold nothing between calls. */
 const BITS = new DataView(new ArrayBuffer(ID_BYTES));
+const TEXT = new Uint8Array(32);
 
 export const idInView = (view: DataView, at: number): Id =>
   (view.getBigUint64(at) << 64n) | view.getBigUint64(at + 8);
@@ -52,6 +56,33 @@ export function formatIdIn(key: Span): string {
   const at = key.at + key.bytes - ID_BYTES;
   const isSafe = getU32BE(source, at) < SAFE_HIGH && getU32BE(source, at + 8) < SAFE_HIGH;
   return isSafe ? `${getU64BE(source, at)}-${getU64BE(source, at + 8)}` : formatId(idIn(key));
+}
+
+/** Like `out.string(formatIdIn(key))`, but usual ids need no text. */
+export function writeIdIn(out: RespWriter, key: Span): void {
+  const { source } = key;
+  const at = key.at + key.bytes - ID_BYTES;
+  const sequence = getU64BE(source, at + 8);
+  if (getU32BE(source, at) >= SAFE_HIGH || sequence >= BILLION) {
+    out.string(formatIdIn(key));
+    return;
+  }
+  const ms = getU64BE(source, at);
+  const billions = Math.floor(ms / BILLION);
+  let from = putDigits(sequence, TEXT.length, 1) - 1;
+  TEXT[from] = 0x2d;
+  from = putDigits(ms - billions * BILLION, from, billions > 0 ? 9 : 1);
+  from = putDigits(billions, from, 0);
+  out.bulk(TEXT, from, TEXT.length - from);
+}
+
+/** Writes at least `least` digits into TEXT, before `end`. Returns where they start. */
+function putDigits(value: number, end: number, least: number): number {
+  let at = end;
+  for (let rest = value | 0; rest > 0 || end - at < least; rest = (rest / 10) | 0) {
+    TEXT[--at] = 0x30 + (rest % 10);
+  }
+  return at;
 }
 
 /** Like Redis, it refuses a negative i64, and lets any other negative number wrap around. */

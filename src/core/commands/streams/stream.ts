@@ -12,7 +12,7 @@ import { type Cells, type Collection, type Job, type Span, spanOf } from '../col
 import { eachCell } from '../collection-words.ts';
 import type { KeySpace } from '../key-space.ts';
 import type { RespWriter } from '../writer.ts';
-import { formatIdIn, ID_BYTES, ID_MAX, type Id, idIn, idInView, putId } from './ids.ts';
+import { ID_BYTES, ID_MAX, type Id, idIn, idInView, putId, writeIdIn } from './ids.ts';
 
 export const META = { LAST_ID: 0, DELETED_ID: 16, ADDED: 32, LAST_NUMBER: 40 } as const;
 
@@ -81,7 +81,7 @@ export function writeEntry({ key, value }: Cells, keys: KeySpace, out: RespWrite
   const words = getNumber(source, value.at);
   keys.spend(ENTRY_WORK + WORD_WORK * words);
   out.array(2);
-  out.string(formatIdIn(key));
+  writeIdIn(out, key);
   out.array(words);
   for (let left = words, at = value.at + numberBytes(words); left > 0; left--) {
     const length = getNumber(source, at);

@@ -6,18 +6,18 @@
  * 2. From feature level 4 on, a command on keys is sent as its words. Below, it is translated into
  *    a transaction's steps here. Steps work at every level, so a node that lags may send them too.
  * 3. A single GET, SET, DEL, INCR or APPEND becomes a native operation at every level.
- * 4. Plain GET and SET skip the table.
+ * 4. Plain GET and SET skip the table. Most other commands on keys go straight into their row.
  */
 
 import { ACCESS, RIGHT } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { error, OK, REPLIES, type Reply, refusal, VALUE } from '../../commands/replies.ts';
 import { COMMAND, hasFlag, lastKey } from '../../commands/row.ts';
-import { hasLongKey } from '../../commands/table.ts';
+import { hasLongKey, storeCommand } from '../../commands/table.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import { CONDITION, EXPIRY, TX, TX_BYTES_MAX, TX_COMMAND_BYTES } from '../../transaction.ts';
 import { KEY_BYTES_MAX } from '../../types.ts';
-import type { ProtocolOut } from '../requests.ts';
+import type { ProtocolOut, RequestLane } from '../requests.ts';
 import { REQUEST } from '../wire.ts';
 import { type Shown, TAG } from './activity/activity.ts';
 import { COUNTED } from './activity/counts.ts';
@@ -37,6 +37,10 @@ const LOCAL_BYTES_MAX = 1024;
 const NATIVE_WORDS_MAX = 3;
 const STEPS_MAX = Math.floor(TX_BYTES_MAX / TX_COMMAND_BYTES);
 
+/** Such words hold neither too long a key nor too many. */
+const PLAIN_BYTES_MAX = KEY_BYTES_MAX;
+const NOT_PLAIN = COMMAND.BLOCKS | COMMAND.CATALOG | COMMAND.PUBLISHES | COMMAND.LOCAL;
+
 const GET = 0x67_65_74;
 const SET = 0x73_65_74;
 
@@ -55,7 +59,7 @@ export function dispatch(state: RespState, out: ProtocolOut): boolean {
   const { args } = out.call;
   beginCommand(state);
   const isPlain = state.queue === null && state.watch === null && state.subscriptions === null;
-  if (isPlain && tryGetOrSet(state, out)) return true;
+  if (isPlain && (tryGetOrSet(state, out) || tryWords(state, out))) return true;
   // A web page can make a browser send HTTP to this port.
   if (args.is(0, 'POST') || args.is(0, 'HOST:')) return false;
   return runCommand(state, out);
@@ -192,6 +196,30 @@ function tryGetOrSet(state: RespState, out: ProtocolOut): boolean {
   return true;
 }
 
+/** Rule 4. False: the command needs one of the checks or forms of `replyTo`. */
+function tryWords(state: RespState, out: ProtocolOut): boolean {
+  const { call, frame, requests } = out;
+  const { args } = call;
+  const command = storeCommand(args);
+  if (command === null || hasFlag(command, NOT_PLAIN) || command.name === 'keys') return false;
+  if (hasFlag(command, COMMAND.NATIVE) && args.count <= NATIVE_WORDS_MAX) return false;
+  if (args.spanBytes > PLAIN_BYTES_MAX || call.gate.restricts(state.login)) return false;
+  if (hasFlag(command, COMMAND.SCRIPT) && state.login.user!.encodedRights.length > 0) return false;
+  if (call.server.level() < COMMANDS_LEVEL) return false;
+  const { counts } = call.activity;
+  const isAgain = counts.commands[state.lastCommand]!.name === command.name;
+  observe(call, state, isAgain ? state.lastCommand : counts.numberOf(command.name), command);
+  frame.command = hasFlag(command, COMMAND.WRITES) ? REQUEST.CALL : REQUEST.READ_CALL;
+  frame.flags = state.isResp3 ? RESP_FLAG.RESP3 : 0;
+  requests.lone.database = state.database;
+  requests.lone.isResp3 = state.isResp3;
+  requests.pushWords(state.connection, frame, args);
+  describeRow(state, requests, REPLIES);
+  call.lone = command;
+  call.database = state.database;
+  return true;
+}
+
 /** Adds the row for the call's words or steps. */
 export function submit(state: RespState, out: ProtocolOut, reply: Reply): void {
   const { call, frame } = out;
@@ -266,6 +294,10 @@ function tryNative({ call, frame }: ProtocolOut): boolean {
 function push(state: RespState, { frame, requests }: ProtocolOut, reply: Reply): void {
   if (state.isResp3) frame.flags |= RESP_FLAG.RESP3;
   requests.push(state.connection, frame);
+  describeRow(state, requests, reply);
+}
+
+function describeRow(state: RespState, requests: RequestLane, reply: Reply): void {
   requests.setReply(reply);
   requests.tag[requests.count - 1] = state.isSilent ? state.tag | TAG.SILENT : state.tag;
   if ((state.tag & TAG.TRACED) !== 0) requests.trace[requests.count - 1] = state.trace;

@@ -6,7 +6,7 @@ import type { Rights } from '../../access/rights.ts';
 import { Arguments } from '../../commands/arguments.ts';
 import { CommandList, ListReader } from '../../commands/list.ts';
 import type { Reply } from '../../commands/replies.ts';
-import type { Translation } from '../../commands/row.ts';
+import type { Command, Translation } from '../../commands/row.ts';
 import { Payload } from '../../commands/steps.ts';
 import { COMMANDS_LEVEL } from '../../settings.ts';
 import { TxReader } from '../../transaction.ts';
@@ -156,6 +156,8 @@ export class Call implements Translation {
   readonly list = new CommandList();
   readonly reader = new TxReader();
   readonly listReader = new ListReader();
+  /** Until the request is charged: its only command, if `args` went into the row as they are. */
+  lone: Command | null = null;
   database = 0;
   targetDatabase = 0;
   /** How many of the payload's steps are conditions. */

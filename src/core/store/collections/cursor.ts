@@ -37,6 +37,8 @@ export interface Workspace {
 /** The work of finding a place in one page. */
 const PAGE_WORK = WORK.KEY / 2;
 const SEARCH_VISITS = 8;
+const HASH_MAX = 0x7fff_ffff;
+const CACHE_LINE = 64;
 const NONE = EMPTY.source;
 
 export class Part implements Span {
@@ -72,6 +74,8 @@ export class Cursor {
   depth = 0;
   /** The hash of the key that was sought last. */
   soughtHash = 0;
+  /** Keeps the compiler from removing the prefetch. */
+  touched = 0;
   readonly #other = new Part();
 
   constructor(space: Workspace, order: number) {
@@ -136,7 +140,7 @@ export class Cursor {
 
   seekHash(hash: number): boolean {
     this.soughtHash = hash;
-    this.#descend(EMPTY);
+    this.#descendByHash(EMPTY);
     this.#searchByHash(EMPTY);
     return this.at < this.end ? this.load() : this.seek(this.rank);
   }
@@ -226,13 +230,13 @@ export class Cursor {
     budget.spent += PAGE_WORK + key.bytes;
     this.space.visit(SEARCH_VISITS);
     if (this.order === ORDER.BYTES) {
-      this.#descend(key);
+      this.#descendByBytes(key);
       return this.#searchByBytes(key);
     }
     if (this.root === 0) return this.#searchSmall(key);
     hash.hash(key.source, key.at, key.at + key.bytes);
     this.soughtHash = hash.high >>> 1;
-    this.#descend(key);
+    this.#descendByHash(key);
     return this.#searchByHash(key);
   }
 
@@ -253,18 +257,58 @@ export class Cursor {
   #walkTo(index: number): void {
     const { leaf } = this;
     let at = this.start;
-    for (let left = index; left > 0; left--) at += getU16(leaf, at);
+    if (this.root === 0) for (let left = index; left > 0; left--) at += getU16(leaf, at);
+    else for (let left = index; left > 0; left--) at += leaf[at]!;
     this.at = at;
     this.index = index;
   }
 
-  #descend(key: Span): void {
+  /** Hashes are spread evenly, so the search in a page starts where the hash should be. */
+  #descendByHash(key: Span): void {
+    const { pages } = this.space;
+    const { soughtHash, childBytes } = this;
+    let least = 0;
+    let most = HASH_MAX;
+    for (let id = this.root, depth = 0; id !== 0; depth++) {
+      const address = pages.addressOf(id);
+      const bytes = pages.slab.bytesAt(address);
+      const page = pages.pageAt(address);
+      if (this.#enter(address, depth, bytes, page)) break;
+      const last = getU16(bytes, page + PAGE.CELLS) - 1;
+      const first = page + PAGE.BODY + CHILD.SEPARATOR;
+      const guess = (((soughtHash - least) / (most - least + 1)) * (last + 1)) | 0;
+      let slot = Math.max(0, Math.min(last, guess));
+      while (slot < last && hashAt(bytes, first + (slot + 1) * childBytes) <= soughtHash) slot++;
+      for (; slot > 0; slot--) {
+        const at = first + slot * childBytes;
+        const separator = hashAt(bytes, at);
+        if (separator > soughtHash) continue;
+        least = separator;
+        if (separator < soughtHash) break;
+        if (this.#reachesFirstKey(key, getU32(bytes, at - CHILD.SEPARATOR))) break;
+      }
+      if (slot < last) most = hashAt(bytes, first + (slot + 1) * childBytes);
+      this.slots[depth] = slot;
+      id = getU32(bytes, page + PAGE.BODY + slot * childBytes);
+    }
+    this.#prefetchLeaf();
+  }
+
+  /** The walk through a leaf would wait for one cache line after the other. */
+  #prefetchLeaf(): void {
+    const { leaf, end } = this;
+    let touched = 0;
+    for (let at = this.start + CACHE_LINE; at < end; at += CACHE_LINE) touched ^= leaf[at]!;
+    this.touched = touched;
+  }
+
+  #descendByBytes(key: Span): void {
     const { pages } = this.space;
     for (let id = this.root, depth = 0; id !== 0; depth++) {
       const address = pages.addressOf(id);
       const bytes = pages.slab.bytesAt(address);
       const page = pages.pageAt(address);
-      if (this.#enter(address, depth, bytes, page)) return;
+      if (this.#enter(address, depth, bytes, page)) break;
       let low = 0;
       for (let high = getU16(bytes, page + PAGE.CELLS) - 1; low < high; ) {
         const middle = (low + high + 1) >>> 1;
@@ -274,14 +318,12 @@ export class Cursor {
       this.slots[depth] = low;
       id = getU32(bytes, page + PAGE.BODY + low * this.childBytes);
     }
+    this.#prefetchLeaf();
   }
 
   /** Whether the key belongs to the child of the inner cell at `at`, or to a later one. */
   #reaches(key: Span, bytes: Uint8Array, at: number): boolean {
-    const order =
-      this.order === ORDER.HASH
-        ? this.soughtHash - getU32(bytes, at + CHILD.SEPARATOR)
-        : comparePrefix(key, bytes, at + CHILD.SEPARATOR);
+    const order = comparePrefix(key, bytes, at + CHILD.SEPARATOR);
     return order === 0 ? this.#reachesFirstKey(key, getU32(bytes, at)) : order > 0;
   }
 
@@ -322,8 +364,9 @@ export class Cursor {
     let { start: at } = this;
     let index = 0;
     let order = 1;
-    for (; at < end; at += getU16(leaf, at), index++) {
-      order = soughtHash - getU32(leaf, at + CELL_HEAD_BYTES) || this.#compare(key, leaf, at);
+    // In a page, the size of a cell fits its first byte.
+    for (; at < end; at += leaf[at]!, index++) {
+      order = soughtHash - hashAt(leaf, at + CELL_HEAD_BYTES) || this.#compare(key, leaf, at);
       if (order <= 0) break;
     }
     this.at = at;
@@ -374,6 +417,9 @@ export class Cursor {
     budget.spent += PAGE_WORK / 4;
   }
 }
+
+/** A hash has 31 bits, so it can stay a signed integer. */
+const hashAt = (bytes: Uint8Array, at: number): number => getU32(bytes, at) | 0;
 
 function comparePrefix({ source, at, bytes }: Span, page: Uint8Array, prefixAt: number): number {
   for (let n = 0; n < PREFIX_BYTES; n++) {

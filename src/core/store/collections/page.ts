@@ -9,7 +9,7 @@
  * A small sequence has leaf cells without the hash. In a page, a long key or value is a record of
  * its own, a *blob*. The cell then has its u32 id and u32 length.
  */
-import { getU16, getU32, putU16, putU32 } from '../../../base/bytes.ts';
+import { getU16, getU32, joinU64, putU16, putU32 } from '../../../base/bytes.ts';
 import { CELL_OVERHEAD_BYTES, ORDER } from '../../commands/collection.ts';
 
 /** With its record's head and its id, a page takes 1 KiB. */
@@ -53,11 +53,11 @@ export const cellHeadOf = (order: number): number =>
   order === ORDER.HASH ? CELL_HEAD_BYTES + HASH_BYTES : CELL_HEAD_BYTES;
 
 export const getU48 = (bytes: Uint8Array, at: number): number =>
-  getU32(bytes, at) + getU16(bytes, at + 4) * TWO_32;
+  joinU64(getU16(bytes, at + 4), getU32(bytes, at));
 
 export function putU48(bytes: Uint8Array, at: number, value: number): void {
   putU32(bytes, at, value >>> 0);
-  putU16(bytes, at + 4, Math.floor(value / TWO_32));
+  putU16(bytes, at + 4, value < TWO_32 ? 0 : Math.floor(value / TWO_32));
 }
 
 /** What the leaf cell at `at` counts towards the quota. */
@@ -96,4 +96,12 @@ export function cutCells(bytes: Uint8Array, page: number, from: number, to: numb
   if (to - from > 64) bytes.fill(0, newEnd, end);
   else for (let at = newEnd; at < end; at++) bytes[at] = 0;
   setFill(bytes, page, getU16(bytes, page + PAGE.CELLS) - cells, newEnd - page - PAGE.BODY);
+}
+
+/** Makes room for one more cell at `at`. */
+export function openCell(bytes: Uint8Array, page: number, at: number, size: number): void {
+  const used = getU16(bytes, page + PAGE.USED);
+  const end = page + PAGE.BODY + used;
+  if (at < end) bytes.copyWithin(at + size, at, end);
+  setFill(bytes, page, getU16(bytes, page + PAGE.CELLS) + 1, used + size);
 }

@@ -33,7 +33,7 @@ import { shardOf } from '../shard.ts';
 import type { Slab } from '../slab.ts';
 import type { StoreState } from '../state.ts';
 import { PageHash, type Table } from '../table.ts';
-import { PAGE_BYTES } from './page.ts';
+import { addToChild, cutCells, openCell, PAGE_BYTES } from './page.ts';
 import { UndoLog } from './undo-log.ts';
 
 const ID_BYTES = 4;
@@ -132,8 +132,28 @@ export class Pages {
 
   /** Like `change`, if only a few bytes at this offset of the region will change. */
   changePart(address: number, at: number, length: number): void {
-    if (this.#undo.count >= PARTS_MAX) this.change(address);
-    else if (!this.#open(address)) this.#undo.save(address, at, length);
+    if (this.#needsRow(address)) this.#undo.save(address, at, length);
+  }
+
+  /** Adds to the totals in the inner cell at `at`. */
+  addTotals(address: number, at: number, count: number, quota: number): void {
+    if (this.#needsRow(address)) this.#undo.noteTotals(address, at, count, quota);
+    addToChild(this.slab.bytesAt(address), at, count, quota);
+  }
+
+  /** Makes room for a cell at `at`. The page has it. */
+  openCell(address: number, at: number, size: number): void {
+    const page = this.pageAt(address);
+    if (this.#needsRow(address)) this.#undo.noteInsert(address, page, at, size);
+    openCell(this.slab.bytesAt(address), page, at, size);
+  }
+
+  /** Takes `cells` cells out of a leaf. They are the bytes [from, to). */
+  cutCells(address: number, from: number, to: number, cells: number): void {
+    const page = this.pageAt(address);
+    if (cells !== 1) this.change(address);
+    else if (this.#needsRow(address)) this.#undo.noteCut(address, page, from);
+    cutCells(this.slab.bytesAt(address), page, from, to, cells);
   }
 
   /** Returns the address of a page of zeros, which needs no `change`. */
@@ -198,12 +218,12 @@ export class Pages {
       if (this.#newBlobs.ids.length > 0) this.#newBlobs.ids.length = 0;
       return false;
     }
-    if (!this.#locate(id)) return true;
-    const table = this.#table;
-    const bytes = this.slab.bytesAt(table.address);
-    const at = this.slab.offsetAt(table.address);
+    const address = this.addressOf(id);
+    if (address === 0) return true;
+    const bytes = this.slab.bytesAt(address);
+    const at = this.slab.offsetAt(address);
     putU32(bytes, at + CRC_AT, crc32c(bytes, at + VALUE_AT, at + VALUE_AT + PAGE_BYTES));
-    table.endRewrite(table.address);
+    this.#table.joinDigest(address, PageHash.highOf(id));
     this.#state.budget.spent += PAGE_BYTES;
     return true;
   }
@@ -214,6 +234,14 @@ export class Pages {
     return last.database === PAGES ? last : tableOf(this.#state, PAGES);
   }
 
+  /** Opens the page for a small change. False: all of it is saved, so the undo log needs no more. */
+  #needsRow(address: number): boolean {
+    if (this.#undo.count >= PARTS_MAX) this.change(address);
+    if (this.#open(address)) return false;
+    this.#state.budget.spent += WORK.KEY / 2;
+    return true;
+  }
+
   /** Returns whether this request has already saved the whole page. */
   #open(address: number): boolean {
     const bytes = this.slab.bytesAt(address);
@@ -221,13 +249,12 @@ export class Pages {
     const index = this.#state.appliedIndex + 1;
     this.#isChanged = true;
     if (recordRevision(bytes, at) === index) return getU32(bytes, at + CRC_AT) === this.#request;
-    const table = this.#table;
-    table.locateRecord(address);
-    saveLocated(this.#state, table);
-    table.beginRewrite();
+    const id = getU32(bytes, at + ID_AT);
+    if (this.#state.snapshot !== null && this.#locate(id)) saveLocated(this.#state, this.#table);
+    this.#table.leaveDigest(address, PageHash.highOf(id));
     setRevision(bytes, at, index);
     putU32(bytes, at + CRC_AT, 0);
-    this.#opened.push(getU32(bytes, at + ID_AT));
+    this.#opened.push(id);
     return false;
   }
 
@@ -236,7 +263,7 @@ export class Pages {
     const at = this.pageAt(address);
     this.slab.bytesAt(address).fill(0, at, at + PAGE_BYTES);
     this.#table.store(address);
-    this.#table.beginRewrite();
+    this.#table.leaveDigest(address, PageHash.highOf(id));
     this.#newPages.ids.push(id);
     return address;
   }
@@ -279,7 +306,7 @@ export class Pages {
     assert(this.#locate(id), 'internal', 'freed a page that does not exist');
     const revision = recordRevision(slab.bytesAt(table.address), slab.offsetAt(table.address));
     const isOpen = isPage && revision === this.#state.appliedIndex + 1;
-    if (isOpen) table.endRewrite(table.address);
+    if (isOpen) table.joinDigest(table.address, table.hashHigh);
     this.#state.budget.spent += WORK.KEY + 2 * saveLocated(this.#state, table);
     table.remove();
   }

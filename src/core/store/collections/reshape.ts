@@ -45,8 +45,7 @@ function addToPath(tree: Cursor, depth: number, count: number, quota: number): v
   for (let above = 0; above < depth; above++) {
     const address = tree.addresses[above]!;
     const at = pages.pageAt(address) + PAGE.BODY + tree.slots[above]! * tree.childBytes;
-    pages.changePart(address, at + CHILD.COUNT, CHILD.SEPARATOR - CHILD.COUNT);
-    addToChild(pages.slab.bytesAt(address), at, count, quota);
+    pages.addTotals(address, at, count, quota);
   }
 }
 
@@ -79,16 +78,16 @@ function insertCell(tree: Cursor, depth: number, offset: number, size: number): 
   const { pages } = tree.space;
   const address = tree.addresses[depth]!;
   const bytes = pages.slab.bytesAt(address);
-  const page = pages.change(address);
+  const page = pages.pageAt(address);
   const cells = getU16(bytes, page + PAGE.CELLS);
   const used = getU16(bytes, page + PAGE.USED);
   const body = page + PAGE.BODY;
   if (used + size <= BODY_BYTES && (cells < LEAF_CELLS_MAX || bytes[page + PAGE.LEVEL] !== 0)) {
-    if (offset < used) bytes.copyWithin(body + offset + size, body + offset, body + used);
+    pages.openCell(address, body + offset, size);
     copyBytes(bytes, body + offset, CELL, 0, size);
-    setFill(bytes, page, cells + 1, used + size);
     return;
   }
+  pages.change(address);
   copyBytes(JOINED, 0, bytes, body, offset);
   copyBytes(JOINED, offset, CELL, 0, size);
   copyBytes(JOINED, offset + size, bytes, body + offset, used - offset);
@@ -185,7 +184,6 @@ function putSeparator(tree: Cursor, at: number, isLeaf: boolean): void {
 export function cutFromLeaf(tree: Cursor, most: number): number {
   const { pages } = tree.space;
   const { leaf, headBytes } = tree;
-  const page = pages.change(tree.addresses[tree.depth]!);
   let count = 0;
   let quota = 0;
   let to = tree.at;
@@ -193,7 +191,7 @@ export function cutFromLeaf(tree: Cursor, most: number): number {
     quota += quotaOfCell(leaf, to, headBytes);
     addBlobs(pages.freedBlobs, leaf, to, headBytes);
   }
-  cutCells(leaf, page, tree.at, to, count);
+  pages.cutCells(tree.addresses[tree.depth]!, tree.at, to, count);
   tree.end -= to - tree.at;
   addToPath(tree, tree.depth, -count, -quota);
   return count;

@@ -77,6 +77,12 @@ export class Sequence extends Cursor implements Cells {
     this.#owner.touch();
   }
 
+  append(key: Span, value: Span): void {
+    this.moveTo(this.count);
+    this.#insertHere(key, value);
+    this.#owner.touch();
+  }
+
   setValue(value: Span): void {
     const old = this.value;
     const isBlob = (getU16(this.leaf, this.at + 2) & VALUE_IS_BLOB) !== 0;

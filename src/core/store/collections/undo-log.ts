@@ -1,14 +1,20 @@
-/** The old bytes of the records that a request has changed in place. */
+/** What a request has changed in the pages, so that it can be taken back. */
+import { getU16 } from '../../../base/bytes.ts';
 import { copyBytes } from '../../../base/copy.ts';
 import type { Slab } from '../slab.ts';
+import { addToChild, cutCells, openCell } from './page.ts';
 
 const BYTES_KEPT = 64 * 1024;
+const ROWS_KEPT = 1024;
+
+/** A row has its kind, the record's address, an offset in its region, and two numbers. */
+const ROW = 5;
+const KIND = { BYTES: 0, TOTALS: 1, INSERTED: 2, CUT: 3 } as const;
 
 export class UndoLog {
   count = 0;
   readonly #slab: Slab;
-  /** Three numbers for each range: the record's address, the offset in its region, the length. */
-  readonly #ranges: number[] = [];
+  readonly #rows: number[] = [];
   /** Buffers of BYTES_KEPT, so that growing copies nothing. No range spans two. */
   readonly #buffers = [new Uint8Array(BYTES_KEPT)];
   readonly #usedBefore: number[] = [];
@@ -20,6 +26,73 @@ export class UndoLog {
 
   save(address: number, at: number, length: number): void {
     if (length === 0) return;
+    this.#keep(address, at, length);
+    this.#rows[this.#add(KIND.BYTES, address, at)] = length;
+  }
+
+  /** The inner cell at `at` gains these totals. */
+  noteTotals(address: number, at: number, count: number, quota: number): void {
+    const rest = this.#add(KIND.TOTALS, address, at);
+    this.#rows[rest] = count;
+    this.#rows[rest + 1] = quota;
+  }
+
+  /** The page will get a cell at `at`. */
+  noteInsert(address: number, page: number, at: number, size: number): void {
+    const rest = this.#add(KIND.INSERTED, address, at);
+    this.#rows[rest] = size;
+    this.#rows[rest + 1] = page;
+  }
+
+  /** The leaf will lose the cell at `at`. */
+  noteCut(address: number, page: number, at: number): void {
+    const size = getU16(this.#slab.bytesAt(address), at);
+    this.#keep(address, at, size);
+    const rest = this.#add(KIND.CUT, address, at);
+    this.#rows[rest] = size;
+    this.#rows[rest + 1] = page;
+  }
+
+  /** Takes all changes back, the latest first. */
+  undo(): void {
+    const rows = this.#rows;
+    for (let row = ROW * (this.count - 1); row >= 0; row -= ROW) {
+      const kind = rows[row];
+      const bytes = this.#slab.bytesAt(rows[row + 1]!);
+      const at = rows[row + 2]!;
+      const first = rows[row + 3]!;
+      if (kind === KIND.TOTALS) addToChild(bytes, at, -first, -rows[row + 4]!);
+      else if (kind === KIND.INSERTED) cutCells(bytes, rows[row + 4]!, at, at + first, 1);
+      else {
+        if (kind === KIND.CUT) openCell(bytes, rows[row + 4]!, at, first);
+        this.#restore(bytes, at, first);
+      }
+    }
+    this.clear();
+  }
+
+  clear(): void {
+    if (this.count > ROWS_KEPT) this.#rows.length = 0;
+    if (this.#buffers.length > 1) {
+      this.#buffers.length = 1;
+      this.#usedBefore.length = 0;
+    }
+    this.count = 0;
+    this.#used = 0;
+  }
+
+  /** Returns the index of the row's two numbers. */
+  #add(kind: number, address: number, at: number): number {
+    const rows = this.#rows;
+    const row = ROW * this.count++;
+    if (row === rows.length) rows.push(0, 0, 0, 0, 0);
+    rows[row] = kind;
+    rows[row + 1] = address;
+    rows[row + 2] = at;
+    return row + 3;
+  }
+
+  #keep(address: number, at: number, length: number): void {
     const buffers = this.#buffers;
     if (this.#used + length > BYTES_KEPT) {
       buffers.push(new Uint8Array(BYTES_KEPT));
@@ -28,35 +101,14 @@ export class UndoLog {
     }
     copyBytes(buffers[buffers.length - 1]!, this.#used, this.#slab.bytesAt(address), at, length);
     this.#used += length;
-    const row = 3 * this.count++;
-    this.#ranges[row] = address;
-    this.#ranges[row + 1] = at;
-    this.#ranges[row + 2] = length;
   }
 
-  /** Restores all ranges, the latest first. */
-  undo(): void {
-    const ranges = this.#ranges;
-    for (let row = 3 * (this.count - 1); row >= 0; row -= 3) {
-      if (this.#used === 0) {
-        this.#buffers.pop();
-        this.#used = this.#usedBefore.pop()!;
-      }
-      const length = ranges[row + 2]!;
-      this.#used -= length;
-      const bytes = this.#slab.bytesAt(ranges[row]!);
-      copyBytes(bytes, ranges[row + 1]!, this.#buffers.at(-1)!, this.#used, length);
+  #restore(bytes: Uint8Array, at: number, length: number): void {
+    if (this.#used === 0) {
+      this.#buffers.pop();
+      this.#used = this.#usedBefore.pop()!;
     }
-    this.clear();
-  }
-
-  clear(): void {
-    if (this.count > 1024) this.#ranges.length = 0;
-    if (this.#buffers.length > 1) {
-      this.#buffers.length = 1;
-      this.#usedBefore.length = 0;
-    }
-    this.count = 0;
-    this.#used = 0;
+    this.#used -= length;
+    copyBytes(bytes, at, this.#buffers.at(-1)!, this.#used, length);
   }
 }

@@ -110,7 +110,11 @@ function pushReplies({ call, draft, progress }: TxContext, lane: ResultLane): vo
   const { bytes, start, pendingBytes } = call.out.arena;
   putU32BE(bytes, start, progress.isRead ? draft.hits : 0);
   putU32BE(bytes, start + 4, progress.isRead ? draft.misses : 0);
-  putU32BE(bytes, start + 8, Number(progress.observed.some(isTouched)));
+  putU32BE(
+    bytes,
+    start + 8,
+    progress.observed.length > 0 && progress.observed.some(isTouched) ? 1 : 0,
+  );
   lane.push(STATUS.VALUE, draft.isChanged ? draft.revision : 0, bytes, start, pendingBytes);
 }
 

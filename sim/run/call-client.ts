@@ -128,13 +128,15 @@ export class CallClient {
     };
     const drawn = drawCall(stream, setting, isWrite);
     const name = this.#keys.drawUnique(prefix);
-    drawn.commands.push({ database: 0, protocol: 2, words: ['GET', name] });
+    const group = this.#keys.groupOf(asciiBytes(prefix));
+    const hasSeveralGroups = this.#keys.groupOf(asciiBytes(name)) !== group;
+    // The drawn commands may name no key, as a script that declares none.
+    for (const key of hasSeveralGroups ? [prefix, name] : [name])
+      drawn.commands.push({ database: 0, protocol: 2, words: ['GET', key] });
     const view = { ...newRequestView(), command: REQUEST.CALL, value: encodeCall(drawn) };
     const payload = textIn(view.value, 0, view.value.length);
-    const group = this.#keys.groupOf(asciiBytes(prefix));
     const results = cluster.transactionResults(group);
     results.sent(payload, { name, isWrite, database: null });
-    const hasSeveralGroups = this.#keys.groupOf(asciiBytes(name)) !== group;
     const hasSession = this.#session.id !== 0 && group === this.#keys.groupOf(NO_KEY);
     const place = hasSession && stream.permille(SESSION_PERMILLE) ? this.#session.use(view) : 0;
     const sequence = isWrite ? place : 0;

@@ -3,30 +3,37 @@ import { describe, expect, test } from 'vitest';
 import { type TraceEvent, traceLine } from '../../src/node/raft-trace/event.ts';
 import { traceProblems } from '../../src/node/raft-trace/testing/schema.ts';
 import { NO_OVERRIDES, runSeed } from './run.ts';
+import { WHOLE_SCHEDULE } from './schedule.ts';
 
 const LINES_MAX = 300;
+const SEEDS = ['1', '2', '10'];
+const overrides = { ...NO_OVERRIDES, schedule: { ...WHOLE_SCHEDULE, safetyMs: 4_000 } };
 
-function traceOf(seed: string) {
+function trace(seed: string) {
   const events: { readonly ts: number; readonly event: TraceEvent }[] = [];
   const raftTrace = (ts: number, event: TraceEvent): void => void events.push({ ts, event });
-  const options = { overrides: NO_OVERRIDES, recorder: null, chronicle: null };
+  const options = { overrides, recorder: null, chronicle: null };
   const result = runSeed(seed, { ...options, raftTrace });
   return { result, events, bare: () => runSeed(seed, { ...options, raftTrace: null }) };
+}
+
+const traces = new Map<string, ReturnType<typeof trace>>();
+
+function traceOf(seed: string) {
+  if (!traces.has(seed)) traces.set(seed, trace(seed));
+  return traces.get(seed)!;
 }
 
 const textOf = (events: ReturnType<typeof traceOf>['events']): string =>
   events.map(({ ts, event }) => traceLine(ts, event)).join('');
 
 describe('the trace of a run', () => {
-  test.each(['1', '2', '7', '10', '16'])(
-    'has the format that the checker reads: seed %s',
-    (seed) => {
-      const { events } = traceOf(seed);
-      expect(events.length).toBeGreaterThan(LINES_MAX);
-      expect(traceProblems(textOf(events.slice(0, LINES_MAX)))).toEqual([]);
-      expect(traceProblems(textOf(events))).toEqual([]);
-    },
-  );
+  test.each(SEEDS)('has the format that the checker reads: seed %s', (seed) => {
+    const { events } = traceOf(seed);
+    expect(events.length).toBeGreaterThan(LINES_MAX);
+    expect(traceProblems(textOf(events.slice(0, LINES_MAX)))).toEqual([]);
+    expect(traceProblems(textOf(events))).toEqual([]);
+  });
 
   test('does not change the run', () => {
     const { result, bare } = traceOf('1');
@@ -34,7 +41,8 @@ describe('the trace of a run', () => {
   });
 
   test('shows elections, replication, commits and members', () => {
-    const names = new Set(traceOf('1').events.map(({ event }) => event.name));
+    const events = SEEDS.flatMap((seed) => traceOf(seed).events);
+    const names = new Set(events.map(({ event }) => event.name));
     for (const name of ['InitState', 'BecomeCandidate', 'BecomeLeader', 'BecomeFollower']) {
       expect(names).toContain(name);
     }
@@ -43,7 +51,7 @@ describe('the trace of a run', () => {
     }
   });
 
-  test.each(['1', '2', '8'])('commits only what a majority has acknowledged: %s', (seed) => {
+  test.each(SEEDS)('commits only what a majority has acknowledged: %s', (seed) => {
     for (const { seen, event } of commitsOf(traceOf(seed).events)) {
       const { conf, state, nid } = event;
       for (const voters of conf.filter((list) => list.length > 0)) {

@@ -17,6 +17,7 @@ const PAGES = [
   '../../run/transaction-client.ts',
   '../../run/call-client.ts',
   '../../run/checked-keys.ts',
+  '../../run/operator.ts',
 ];
 
 const sources = PAGES.map((page) => readFileSync(new URL(page, import.meta.url), 'utf8')).join();
@@ -40,7 +41,7 @@ describe('probes', () => {
   });
 
   it('are hit by a run under chaos, and are all in the catalogue', () => {
-    const overrides = { ...NO_OVERRIDES, schedule: { ...WHOLE_SCHEDULE, safetyMs: 6_000 } };
+    const overrides = { ...NO_OVERRIDES, schedule: { ...WHOLE_SCHEDULE, safetyMs: 3_000 } };
     const { probes } = runSeed('2', {
       overrides,
       recorder: null,

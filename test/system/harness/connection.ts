@@ -17,7 +17,7 @@ export type Answer = Reply | { readonly kind: 'lost'; readonly reason: string };
 type Attempt = Frame & { readonly resolve: (answer: Answer) => void };
 
 export class Connection {
-  readonly #transport: Transport<Attempt>;
+  readonly #transport: InstanceType<typeof Transport<Attempt>>;
   readonly #writer = new FrameWriter(0);
   /** The client's sockets do not keep a process alive. */
   readonly #keepAlive = setInterval(() => {}, 60_000);

@@ -177,7 +177,7 @@ const INPUTS: KeyWords = [0, 0, 0, 1];
 const TARGET_AND_INPUTS: KeyWords = [1, 1, 1, 2];
 const STORES = GROWS | EXPANDS;
 const KEYS = 'numkeys key [key ...]';
-const WEIGHTED = `${KEYS} [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]`;
+const WEIGHTED = `${KEYS} [WEIGHTS weight ...] [AGGREGATE <SUM | MIN | MAX>]`;
 
 // biome-ignore format: a table
 export const ALGEBRA_COMMANDS = commands('sorted-set', COMMANDS_LEVEL, [

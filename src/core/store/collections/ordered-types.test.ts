@@ -181,7 +181,7 @@ test('queues drain at a full quota', () => {
     expect(run(replica, `XCLAIM x g d 0 1-${n} JUSTID`)).toContain(` 1-${n}`);
     expect(run(replica, `XACK x g 1-${n}`)).toBe(':1');
   }
-  expect(run(replica, 'ZPOPMIN z')).toBe('*2 $1 a $1 1');
+  expect(run(replica, 'ZPOPMIN z')).toBe('*2 $1 a ,1');
   expect(run(replica, 'XTRIM x MAXLEN 0')).toBe(`:${added}`);
 });
 

@@ -10,7 +10,7 @@ import {
 } from '../scripts/checks/tallies.ts';
 
 function stage(script: string, report: Report | null): Stage {
-  return { name: 'it', command: [process.execPath, '-e', script], alone: false, report };
+  return { name: 'it', command: [process.execPath, '-e', script], turn: 'shared', report };
 }
 
 const simulator: Report = { file: null, tally: simulatorTally };
@@ -45,7 +45,7 @@ describe('a stage', () => {
   });
 
   test('whose program does not exist fails', async () => {
-    const missing: Stage = { name: 'it', command: ['no-such-tool'], alone: false, report: null };
+    const missing: Stage = { name: 'it', command: ['no-such-tool'], turn: 'shared', report: null };
     expect(await runStage(missing)).toMatchObject({ passed: 0, failed: 1 });
   });
 });

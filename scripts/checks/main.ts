@@ -3,7 +3,7 @@
  *
  * Usage: node scripts/checks/main.ts [test|core|ci]
  */
-import { type Outcome, runStage, type Stage, statusOf } from './stage.ts';
+import { type Outcome, runStage, type Stage, statusOf, type Turn } from './stage.ts';
 import { listNames, stagesOf } from './stages.ts';
 
 /** The time budget assumes two cores. */
@@ -23,29 +23,25 @@ async function main(): Promise<void> {
   }
 
   const stages = stagesOf(list);
-  const shared = stages.filter((stage) => !stage.alone);
-  const outcomes = await runSideBySide(shared);
-  for (const stage of stages.filter((each) => each.alone)) {
-    outcomes.push(await runAndReport(stage));
-  }
+  const outcomes: Outcome[] = [];
+  const run = async (turn: Turn, atOnce = 1): Promise<void> => {
+    const waiting = stages.filter((stage) => stage.turn === turn);
+    const worker = async () => {
+      for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
+        outcomes.push(await runAndReport(stage));
+      }
+    };
+    await Promise.all(Array.from({ length: atOnce }, worker));
+  };
+  await run('shared', STAGES_AT_ONCE);
+  await Promise.all([run('alone'), run('background')]);
+  await run('last');
 
   for (const outcome of outcomes) if (outcome.failed > 0) recall(outcome);
   const passed = sum(outcomes.map((outcome) => outcome.passed));
   const failed = sum(outcomes.map((outcome) => outcome.failed));
   process.stdout.write(`\n${passed} passed, ${failed} failed\n`);
   process.exitCode = failed === 0 ? 0 : 1;
-}
-
-async function runSideBySide(stages: readonly Stage[]): Promise<Outcome[]> {
-  const waiting = [...stages];
-  const outcomes: Outcome[] = [];
-  const worker = async () => {
-    for (let stage = waiting.shift(); stage !== undefined; stage = waiting.shift()) {
-      outcomes.push(await runAndReport(stage));
-    }
-  };
-  await Promise.all(Array.from({ length: STAGES_AT_ONCE }, worker));
-  return outcomes;
 }
 
 async function runAndReport(stage: Stage): Promise<Outcome> {

@@ -1,12 +1,20 @@
 /**
  * The native helper's own tests, in three builds: plain, ASan with UBSan, TSan; warnings are errors.
  *
- * Usage: node scripts/checks/native.ts [plain|address|thread …]
+ * Usage: node scripts/checks/native.ts [--build] [plain|address|thread …]
  *
  * Each has a folder of its own below native/build, so a second run builds only what has changed. The
  * addon is built by the plain one only: a sanitizer's code does not load into an ordinary Node.
+ * `--build` runs no test, and also builds the addon that the sanitized storms use.
  */
 import { spawnSync } from 'node:child_process';
+import { parseArgs } from 'node:util';
+import { buildSanitizedAddon } from '../../test/system/storms/sanitizer.ts';
+
+const { values, positionals: asked } = parseArgs({
+  options: { build: { type: 'boolean', default: false } },
+  allowPositionals: true,
+});
 
 const SOURCE = 'native';
 const BUILDS: Readonly<Record<string, readonly string[]>> = {
@@ -27,11 +35,11 @@ function check(name: string, options: readonly string[]): boolean {
   return (
     run('cmake', ['-S', SOURCE, '-B', folder, '-DAPEX_WERROR=ON', ...options]) &&
     run('cmake', ['--build', folder, '--parallel', '2']) &&
-    run('ctest', ['--test-dir', folder, '--output-on-failure'])
+    (values.build || run('ctest', ['--test-dir', folder, '--output-on-failure']))
   );
 }
 
-const asked = process.argv.slice(2);
+if (values.build) buildSanitizedAddon();
 for (const name of asked.length > 0 ? asked : Object.keys(BUILDS)) {
   const options = BUILDS[name];
   if (options === undefined) process.stdout.write(`there is no build "${name}"\n`);

@@ -4,7 +4,7 @@
  * A test runner counts its tests; every other tool counts as one check. A stage that exits with an
  * error has at least one failure, whatever its report says.
  */
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 
 export interface Tally {
@@ -12,11 +12,20 @@ export interface Tally {
   readonly failed: number;
 }
 
+/**
+ * When a stage runs.
+ *
+ * - `shared`: first, two at a time.
+ * - `alone`: then one at a time, because they need both cores or start real processes.
+ * - `background`: beside those, on the CPU time that they leave. These must not depend on timing.
+ * - `last`: one at a time, after all others.
+ */
+export type Turn = 'shared' | 'alone' | 'background' | 'last';
+
 export interface Stage {
   readonly name: string;
   readonly command: readonly [string, ...string[]];
-  /** Stages that keep both cores busy by themselves run alone. */
-  readonly alone: boolean;
+  readonly turn: Turn;
   /** How to read a test runner's counts; null for other tools. */
   readonly report: Report | null;
   /** Any output of this stage is a warning, which is shown even if the stage passes. */
@@ -36,14 +45,22 @@ export interface Outcome extends Tally {
   readonly output: string;
 }
 
+/** Linux may share the CPU among sessions first. So the stage gets its own, and lowers that too. */
+const LOWEST_PRIORITY = 'echo 19 2>/dev/null >/proc/self/autogroup; exec nice -n 19 "$@"';
+
 export function runStage(stage: Stage): Promise<Outcome> {
   const began = performance.now();
-  const [program, ...args] = stage.command;
+  const detached = stage.turn === 'background';
+  const [program, ...args] = detached
+    ? ['sh', '-c', LOWEST_PRIORITY, 'sh', ...stage.command]
+    : stage.command;
   const child = spawn(program, args, {
+    detached,
     stdio: ['ignore', 'pipe', 'pipe'],
     // Output is indented and saved in logs, so turn off escape codes.
     env: { ...process.env, NO_COLOR: '1', FORCE_COLOR: undefined },
   });
+  if (detached) endWithThisProcess(child);
   const stdout: Buffer[] = [];
   const output: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => {
@@ -62,6 +79,18 @@ export function runStage(stage: Stage): Promise<Outcome> {
     child.on('error', (error) => finish(false, `${program}: ${error.message}`));
     child.on('close', (code, signal) => finish(code === 0, signal === null ? '' : `${signal}`));
   });
+}
+
+/** Ctrl-C does not reach another session. */
+function endWithThisProcess(child: ChildProcess): void {
+  const passOn = (signal: NodeJS.Signals): void => {
+    process.kill(-child.pid!, signal);
+    process.kill(process.pid, signal);
+  };
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.once(signal, passOn);
+    child.once('exit', () => process.off(signal, passOn));
+  }
 }
 
 export function statusOf({ stage, failed, output }: Outcome): 'ok' | 'warn' | 'FAIL' {

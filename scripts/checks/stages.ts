@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import type { Report, Stage } from './stage.ts';
+import type { Report, Stage, Turn } from './stage.ts';
 import { ctestTally, mutantsTally, simulatorTally, vitestTally } from './tallies.ts';
 
 /** The seeds that every change has to pass; nightly runs and hunts take others. */
@@ -27,6 +27,11 @@ const SCRIPT_CHECKS = ['--kills', '3', '--budget', '200k'];
 
 /** One in eight commands. All of them are on demand. */
 const HEAVY_CHECKS = ['commands', '--short', '--seed', '1'];
+
+/** Two versions of TypeScript are installed, and either may own the command `tsc`. */
+const TSC = ['node', 'node_modules/typescript-7/bin/tsc'] as const;
+/** Version 7 does not take a class from `require` as a type. */
+const TSC_6 = ['node', 'node_modules/typescript/bin/tsc'] as const;
 
 const BOTH_NETS = ['--nets', 'node,native'];
 const LOGIN_CHECKS = [...BOTH_NETS, '--count', '200'];
@@ -50,8 +55,8 @@ export function stagesOf(list: ListName): readonly Stage[] {
         types('pure'),
         types('sim'),
         types('all'),
-        tool('types (dashboard)', ['tsc', '-p', 'ui']),
-        tool('types (JavaScript client)', ['tsc', '-p', 'clients/js']),
+        tool('types (dashboard)', [...TSC, '-p', 'ui']),
+        tool('types (JavaScript client)', [...TSC_6, '-p', 'clients/js']),
         lint,
         fileSizes,
         importRules,
@@ -62,9 +67,9 @@ export function stagesOf(list: ListName): readonly Stage[] {
       return [
         ...stagesOf('test'),
         tool('deployment files', ['scripts/deploy/lint.sh']),
-        native(),
+        ...native(),
         exclusive('native faults', ['scripts/native-faults.sh']),
-        mutants,
+        inTurn('background', mutants),
         exclusive(`engines (seeds ${ENGINE_SEEDS})`, ENGINES),
         exclusive('npm start', ['node', 'test/system/npm-start/main.ts']),
         exclusive('integration', ['scripts/integration-test.sh']),
@@ -107,7 +112,7 @@ const coreImportRules = tool('import rules (core)', [
 
 function types(project: 'pure' | 'sim' | 'all'): Stage {
   const file = project === 'all' ? 'tsconfig.json' : `tsconfig.${project}.json`;
-  return tool(`types (${project})`, ['tsc', '-p', file]);
+  return tool(`types (${project})`, [...TSC, '-p', file]);
 }
 
 function vitest(what: string, args: readonly string[]): Stage {
@@ -127,17 +132,20 @@ function simulator(): readonly Stage[] {
 }
 
 /** The native helper's libraries, with sanitizers too. */
-function native(): Stage {
-  if (!hasCMake()) return tool('native: skipped, no cmake', ['true']);
+function native(): readonly Stage[] {
+  if (!hasCMake()) return [tool('native: skipped, no cmake', ['true'])];
   const command: Stage['command'] = ['node', 'scripts/checks/native.ts'];
-  return runner('native (ctest)', command, { file: null, tally: ctestTally });
+  return [
+    inTurn('background', tool('native (build)', [...command, '--build'])),
+    inTurn('last', runner('native (ctest)', command, { file: null, tally: ctestTally })),
+  ];
 }
 
 /** A small scale is enough: the helper's memory errors do not depend on volume. */
 function sanitizedStorms(): Stage {
   if (!hasCMake()) return tool('storms, sanitized: skipped, no cmake', ['true']);
   const command: Stage['command'] = ['node', 'test/system/storms/main.ts', '--scale', '0.001'];
-  return exclusive('storms, sanitized', [...command, '--sanitized']);
+  return inTurn('last', tool('storms, sanitized', [...command, '--sanitized']));
 }
 
 const hasCMake = (): boolean => spawnSync('cmake', ['--version']).status === 0;
@@ -151,16 +159,18 @@ const mutants = runner('mutants (gate)', ['node', 'sim/cli/main.ts', ...MUTANTS]
 });
 
 function tool(name: string, command: Stage['command']): Stage {
-  return { name, command, alone: false, report: null };
+  return { name, command, turn: 'shared', report: null };
 }
+
+const inTurn = (turn: Turn, stage: Stage): Stage => ({ ...stage, turn });
 
 /** A stage that starts real processes and needs the whole machine. */
 function exclusive(name: string, command: Stage['command']): Stage {
-  return { name, command, alone: true, report: null };
+  return { name, command, turn: 'alone', report: null };
 }
 
 function runner(name: string, command: Stage['command'], report: Report): Stage {
-  return { name, command, alone: true, report };
+  return { name, command, turn: 'alone', report };
 }
 
 function present(paths: readonly string[]): readonly string[] {

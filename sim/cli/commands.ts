@@ -127,7 +127,7 @@ async function manySeeds(
   let passed = 0;
   let exitCode: number = EXIT.pass;
   const view = task.isTwice ? 'twice' : 'none';
-  const pool = { spec, view, jobs, mutant: null, seedWallMsMax: null } as const;
+  const pool = { spec, view, jobs, mutant: null, seedCpuMsMax: null } as const;
   for await (const report of runSeeds(seeds, pool)) {
     sums.simulatedMs += report.simulatedMs;
     sums.events += report.events;

@@ -11,7 +11,7 @@ import { runInThread, runSeeds } from './pool.ts';
 import { type RunSpec, type SeedReport, seedAsJson } from './report.ts';
 
 /** A mutant can make a run hang. */
-const SEED_WALL_MS_MAX = 180_000;
+const SEED_CPU_MS_MAX = 180_000;
 
 export interface MutantReport {
   readonly mutant: string;
@@ -41,7 +41,7 @@ export async function huntMutant(
     view: 'none' as const,
     jobs: options.jobs,
     mutant: mutant.id,
-    seedWallMsMax: SEED_WALL_MS_MAX,
+    seedCpuMsMax: SEED_CPU_MS_MAX,
   };
   let seedsTried = 0;
   let other: Death | null = null;

@@ -11,8 +11,8 @@ import type { WorkerOrder, WorkerTask } from './worker.ts';
 export interface ThreadOptions {
   /** The id of the mutant to inject, or null. */
   readonly mutant: string | null;
-  /** A longer run is aborted as undecided; null: no limit. */
-  readonly seedWallMsMax: number | null;
+  /** A run is aborted as undecided when the process has used this much CPU; null: no limit. */
+  readonly seedCpuMsMax: number | null;
 }
 
 export interface PoolOptions extends ThreadOptions {
@@ -33,17 +33,17 @@ export class SeedThread {
   }
 
   async run(order: WorkerOrder): Promise<SeedReport> {
-    const { seedWallMsMax } = this.#options;
+    const { seedCpuMsMax } = this.#options;
     this.#seed = order.seed;
     this.#worker ??= this.#start();
     const worker = this.#worker;
     const answer = new Promise<SeedReport>((resolve) => {
       this.#isDone = resolve;
     });
-    const timer = seedWallMsMax === null ? null : this.#abortAfter(seedWallMsMax);
+    const timer = seedCpuMsMax === null ? null : this.#abortAfter(seedCpuMsMax);
     worker.postMessage(order);
     const report = await answer;
-    if (timer !== null) clearTimeout(timer);
+    if (timer !== null) clearInterval(timer);
     return report;
   }
 
@@ -53,11 +53,13 @@ export class SeedThread {
   }
 
   #abortAfter(limitMs: number): NodeJS.Timeout {
-    const timer = setTimeout(() => {
+    const before = process.cpuUsage();
+    const timer = setInterval(() => {
+      if (process.cpuUsage(before).user < limitMs * 1_000) return;
       this.stop();
-      const message = `timed out after ${limitMs / 1_000} s`;
+      const message = `timed out after ${limitMs / 1_000} s of CPU time`;
       this.#isDone?.(reportWithoutRun(this.#seed, 'undecided', message));
-    }, limitMs);
+    }, 1_000);
     // A stopped thread never answers, so the timer must not keep the process alive.
     return timer.unref();
   }
@@ -116,7 +118,7 @@ export async function* runSeeds(
 
 /** Runs one seed in a new thread, which loads the sources again. */
 export async function runInThread(order: WorkerOrder, mutant: string | null): Promise<SeedReport> {
-  const thread = new SeedThread({ mutant, seedWallMsMax: null });
+  const thread = new SeedThread({ mutant, seedCpuMsMax: null });
   try {
     return await thread.run(order);
   } finally {

@@ -17,7 +17,7 @@ export interface RunSpec {
 
 export interface SeedReport {
   readonly seed: string;
-  /** undecided: the run was aborted, for example by a wall-clock timeout. */
+  /** undecided: the run was aborted, for example by a timeout. */
   readonly verdict: 'pass' | 'violation' | 'undecided';
   readonly checker: string | null;
   readonly message: string;

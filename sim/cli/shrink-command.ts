@@ -21,7 +21,7 @@ export async function shrinkSeed(
   { spec }: Request,
   print: Print,
 ): Promise<Answer> {
-  const thread = new SeedThread({ mutant: mutant?.id ?? null, seedWallMsMax: null });
+  const thread = new SeedThread({ mutant: mutant?.id ?? null, seedCpuMsMax: null });
   try {
     const failed = await thread.run({ seed, spec, view: 'none' });
     if (failed.verdict !== 'violation' || failed.checker === null) {

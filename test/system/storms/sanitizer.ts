@@ -22,13 +22,17 @@ const FRAME = /^ +#\d+ .*$/gm;
 /** Stack frames of allocators and other wrappers. */
 const WRAPPER = /libasan|libstdc\+\+|std::|operator new/;
 
-/** Builds the addon; processes that are started from now on use it. */
-export function useSanitizedAddon(folder: string): void {
+export function buildSanitizedAddon(): void {
   // The addon and the preloaded runtime must come from the same compiler.
   const compiler = '-DCMAKE_CXX_COMPILER=g++';
   const options = [compiler, '-DAPEX_SANITIZE=address', '-DAPEX_TESTS=OFF'];
   run('cmake', ['-S', join(ROOT, 'native'), '-B', BUILD, ...options]);
   run('cmake', ['--build', BUILD, '--target', 'apex', '--parallel', '2']);
+}
+
+/** Builds the addon; processes that are started from now on use it. */
+export function useSanitizedAddon(folder: string): void {
+  buildSanitizedAddon();
   const settings = ['detect_leaks=1', 'exitcode=86', `log_path=${join(folder, REPORT)}`];
   Object.assign(process.env, {
     APEX_ADDON: ADDON,

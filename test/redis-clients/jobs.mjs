@@ -1,7 +1,9 @@
 // `node jobs.mjs COUNT PORT…` adds BullMQ jobs and works on them. It prints `ack` for each added job,
 // and ends once the server holds all as completed. Each new connection goes to the next port.
+// Each line of its input says how many jobs it may have added.
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
+import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 
@@ -50,9 +52,15 @@ async function insist(action) {
 }
 
 let added = 0;
+let allowed = 0;
+createInterface(process.stdin).on('line', (line) => {
+  allowed = Number(line);
+});
+
 async function produce() {
   while (added < count) {
     const n = ++added;
+    while (n > allowed) await sleep(50);
     await insist(() => queue.add('negate', n, { jobId: `n${n}`, delay: n % 8 === 0 ? 100 : 0 }));
     console.log('ack');
   }

@@ -13,8 +13,9 @@ export async function jobs(cluster: Cluster, count: number, kills: number): Prom
   const ports = cluster.ids.map((id) => `${cluster.address(id).port}`);
   const child = spawn(process.execPath, ['jobs.mjs', `${count}`, ...ports], {
     cwd: CLIENTS,
-    stdio: ['ignore', 'pipe', 'inherit'],
+    stdio: ['pipe', 'pipe', 'inherit'],
   });
+  child.stdin.on('error', () => {});
   const closed = once(child, 'close');
   let acknowledged = 0;
   let verdict = '';
@@ -23,7 +24,10 @@ export async function jobs(cluster: Cluster, count: number, kills: number): Prom
     else verdict = line;
   });
   try {
-    await killLeaders(cluster, kills, () => acknowledged / count);
+    await killLeaders(cluster, kills, {
+      progress: () => acknowledged / count,
+      allow: (share) => child.stdin.write(`${share * count}\n`),
+    });
     await until('all jobs are completed', 5 * PATIENCE_MS, async () => child.exitCode !== null);
   } finally {
     child.kill('SIGKILL');

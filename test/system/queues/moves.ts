@@ -13,7 +13,7 @@ import { killLeaders } from './shared.ts';
 const CONSUMERS = 60;
 const BATCH = 50;
 const BACKLOG_MAX = 200;
-const RECONNECT_MS = 50;
+const PAUSE_MS = 50;
 
 /** Goes on at the next node after a lost connection. */
 class Roamer {
@@ -33,7 +33,7 @@ class Roamer {
     const reply = await this.#connection.call(...words).catch(() => null);
     if (reply !== null && !isUnavailable(reply)) return reply;
     this.close();
-    await sleep(RECONNECT_MS);
+    await sleep(PAUSE_MS);
     return null;
   }
 
@@ -47,9 +47,11 @@ export async function moves(cluster: Cluster, count: number, kills: number): Pro
   const acknowledged: string[] = [];
   const received = Array.from({ length: CONSUMERS }, (): string[] => []);
   let unanswered = 0;
+  let allowed = 0;
   let isOver = false;
   const produce = async (client: Roamer): Promise<void> => {
     for (let next = 0, backlog = 0; acknowledged.length < count && !isOver; ) {
+      while (acknowledged.length >= allowed && !isOver) await sleep(PAUSE_MS);
       const batch = Array.from({ length: backlog < BACKLOG_MAX ? BATCH : 1 }, () => `${next++}`);
       const reply = await client.call('RPUSH', 'moves', ...batch);
       if (reply?.kind === ':') acknowledged.push(...batch);
@@ -68,7 +70,12 @@ export async function moves(cluster: Cluster, count: number, kills: number): Pro
   const producer = produce(new Roamer(cluster, 0));
   const consumers = received.map((_, n) => consume(new Roamer(cluster, n), n));
   try {
-    await killLeaders(cluster, kills, () => acknowledged.length / count);
+    await killLeaders(cluster, kills, {
+      progress: () => acknowledged.length / count,
+      allow: (share) => {
+        allowed = share * count;
+      },
+    });
     await producer;
     await until('the queue is empty', PATIENCE_MS, async () => {
       return textOf(await insist(cluster, 1, 'LLEN', 'moves')) === '0';

@@ -12,13 +12,23 @@ export async function untilBlocked(address: Address, count: number): Promise<voi
   }).finally(() => connection.close());
 }
 
-/** Kills the leader at even steps of the work. `progress` goes from 0 to 1. */
-export async function killLeaders(cluster: Cluster, kills: number, progress: () => number) {
+/** Both count from 0 to 1. */
+export interface Work {
+  progress(): number;
+  /** The producers may go on up to this point. */
+  allow(share: number): void;
+}
+
+/** Kills the leader at even steps of the work, which waits if it gets ahead of the kills. */
+export async function killLeaders(cluster: Cluster, kills: number, work: Work): Promise<void> {
+  const step = 1 / (kills + 1);
   for (let kill = 1; kill <= kills; kill++) {
-    await until('the work goes on', PATIENCE_MS, async () => progress() >= kill / (kills + 1));
+    work.allow((kill + 0.5) * step);
+    await until('the work goes on', PATIENCE_MS, async () => work.progress() >= kill * step);
     const leader = await cluster.untilLeader();
     await cluster.end(leader, 'SIGKILL');
     await cluster.untilLeader(cluster.others(leader));
     await cluster.bringBack(leader);
   }
+  work.allow(1);
 }

@@ -2,20 +2,21 @@
  * Sends the same random commands to Redis 7.2 and to a cluster, and compares the replies.
  *
  * Three pairs of connections are spread over the nodes. Only one pair is active at a time, so both
- * servers see the same order. After a difference it empties both servers and goes on.
+ * servers see the same order. After a difference or an outage it empties both servers and goes on.
  */
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Address } from '../../../src/client/address.ts';
 import type { RespConnection } from '../../../src/client/resp-connection.ts';
 import { latin1 } from '../../../src/core/commands/arguments.ts';
-import { encodeCommands, textOf } from '../../../src/core/protocol/resp/client.ts';
+import { encodeCommands, type RespReply, textOf } from '../../../src/core/protocol/resp/client.ts';
 import { COMMANDS_LEVEL } from '../../../src/core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { connect, referenceRedis, withRedis } from '../harness/redis-server.ts';
 import { CheckFailed, demand } from '../harness/verdict.ts';
 import { levelOf } from '../integration/feature-levels.ts';
+import { isUnavailable } from '../scripts/agreement.ts';
 import { Comparison, rawText, Tally } from './compare.ts';
 import { KEYS, RandomCommands, type Words } from './random-commands.ts';
 
@@ -23,6 +24,8 @@ const SLACK_MS = 2000;
 const LONG_PIPELINE = 10_000;
 const SHOWN_COMMANDS = 8;
 const DIFFERENCES_MAX = 10;
+/** A busy machine may lose its leader. The commands of that pipeline do not count. */
+const OUTAGES_MAX = 20;
 const PAIRS = 3;
 const PROGRESS_COMMANDS = 100_000;
 /** Fewer commands may miss an option by chance. */
@@ -47,6 +50,13 @@ interface Pair {
   readonly redis: RespConnection;
   readonly ours: RespConnection;
   readonly comparison: Comparison;
+}
+
+class Outage extends CheckFailed {}
+
+function demandService(replies: readonly RespReply[]): void {
+  const refusal = replies.find(isUnavailable);
+  if (refusal !== undefined) throw new Outage(textOf(refusal)!);
 }
 
 const shown = (value: unknown): string => JSON.stringify(value).slice(0, 200);
@@ -100,6 +110,7 @@ export function differential(cluster: Cluster, { seed, commands, level }: Plan):
 class Run {
   sent = 0;
   malformed = 0;
+  #outages = 0;
   readonly tally = new Tally();
   readonly differences: string[] = [];
   readonly #draw: RandomCommands;
@@ -122,7 +133,7 @@ class Run {
 
   async until(commands: number) {
     const draw = this.#draw;
-    await this.#send(this.#pairs[0]!, [['FLUSHALL']]);
+    await this.#empty().catch(this.#startAgain);
     const long = Array.from({ length: Math.min(commands / 4, LONG_PIPELINE) }, () => draw.data());
     await this.#send(draw.pick(this.#pairs), long.flat()).catch(this.#startAgain);
     let shownAt = PROGRESS_COMMANDS;
@@ -146,9 +157,16 @@ class Run {
 
   readonly #startAgain = async (error: unknown): Promise<void> => {
     if (!(error instanceof CheckFailed)) throw error;
-    this.differences.push(error.message);
-    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL']]);
+    if (!(error instanceof Outage)) this.differences.push(error.message);
+    else demand(++this.#outages <= OUTAGES_MAX, `too many outages: ${error.message}`);
+    await this.#empty().catch((next) => {
+      return next instanceof Outage ? this.#startAgain(next) : Promise.reject(next);
+    });
   };
+
+  async #empty(): Promise<void> {
+    for (const pair of this.#pairs) await this.#send(pair, [['RESET'], ['FLUSHALL']]);
+  }
 
   close(): void {
     for (const { redis, ours } of this.#pairs) for (const side of [redis, ours]) side.close();
@@ -177,6 +195,7 @@ class Run {
   async #send({ redis, ours, comparison }: Pair, commands: Words[]): Promise<void> {
     const since = performance.now();
     const [wanted, got] = await Promise.all([redis.pipeline(commands), ours.pipeline(commands)]);
+    demandService(got);
     this.#slackMs = Math.max(this.#slackMs, 2 * (performance.now() - since));
     for (const [at, words] of commands.entries()) {
       const theirs = wanted[at]!;
@@ -240,7 +259,9 @@ async function scanAll(connection: RespConnection, count: string): Promise<strin
   const keys = new Set<string>();
   let cursor = '0';
   do {
-    const { items } = await connection.call('SCAN', cursor, 'COUNT', count);
+    const reply = await connection.call('SCAN', cursor, 'COUNT', count);
+    demandService([reply]);
+    const { items } = reply;
     cursor = textOf(items[0]!)!;
     for (const key of items[1]!.items) keys.add(textOf(key)!);
   } while (cursor !== '0');

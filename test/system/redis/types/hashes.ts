@@ -52,8 +52,9 @@ export const HASHES: TypeTest = {
         ]),
       () => [draw.pick(['HGETALL', 'HKEYS', 'HVALS']), ORDERED],
     ];
+    // No field comes twice: Redis' encoding also depends on the values that were overwritten.
     const encoding = (): Words[] => [
-      ['HSET', 'h:new', ...several(draw, pair).flat()],
+      ['HSET', 'h:new', ...new Map(several(draw, pair).map((it) => [it[0], it])).values()].flat(),
       ['OBJECT', 'ENCODING', 'h:new'],
       ['DEL', 'h:new'],
     ];

@@ -47,9 +47,10 @@ export const SETS: TypeTest = {
       [draw.pick(['SADD', 'SREM']), INTEGERS, ...several(draw, integer)],
       ['SMEMBERS', INTEGERS],
     ];
-    // The servers pop different members, so it uses a key of its own.
+    // The servers pop different members, so it uses a key of its own. No member comes twice: Redis
+    // chooses the encoding by the number of words.
     const spop = (): Words[] => [
-      ['SADD', 's:new', ...several(draw, draw.pick([one, integer]))],
+      ['SADD', 's:new', ...new Set(several(draw, draw.pick([one, integer])))],
       ['OBJECT', 'ENCODING', 's:new'],
       ['SPOP', 's:new', ...draw.pick([[], [draw.integer(...SAMPLE_COUNTS)]])],
       ['SCARD', 's:new'],

@@ -27,6 +27,9 @@ import { Retries } from './retries.ts';
 const NO_KEY = new Uint8Array(0);
 const SESSION_PERMILLE = 800;
 const ACKNOWLEDGING_PERMILLE = 100;
+/** In some runs it sends often, and mostly to large collections, so that their trees grow and split. */
+const GROWING_PERMILLE = 400;
+const GROWING_MS = 50;
 
 interface Call {
   readonly drawn: DrawnCall;
@@ -55,19 +58,23 @@ export class CallClient {
   readonly #open = new Set<Call>();
   readonly #revisions = new Map<string, number>();
   readonly #favourite: TypeCalls | null;
+  readonly #isGrowing: boolean;
 
   constructor(options: ClientOptions) {
     const { name, cluster } = options;
     this.#options = options;
     this.#stream = cluster.world.streams.stream(`calls:${name}`);
-    this.#favourite = this.#stream.permille(600) ? this.#stream.pick(TYPE_CALLS) : null;
+    const hasCommands = cluster.config.node.settings.featureLevel >= COMMANDS_LEVEL;
+    this.#isGrowing = hasCommands && this.#stream.permille(GROWING_PERMILLE);
+    const hasFavourite = this.#isGrowing || this.#stream.permille(600);
+    this.#favourite = hasFavourite ? this.#stream.pick(TYPE_CALLS) : null;
     this.#keys = new CheckedKeys(name, cluster, this.#stream);
     this.#pipeline = new Pipeline(options, this.#stream, () => this.#next());
   }
 
   /** Sends about every `meanMs`. 0: never. */
   start(meanMs: number): void {
-    this.#pipeline.start(meanMs);
+    this.#pipeline.start(this.#isGrowing && meanMs > 0 ? GROWING_MS : meanMs);
   }
 
   end(): void {
@@ -124,6 +131,7 @@ export class CallClient {
       mayFlush,
       isOneGroup,
       favourite: this.#favourite,
+      isGrowing: this.#isGrowing,
       scripts: scriptMixOf(cluster.config.node.settings),
     };
     const drawn = drawCall(stream, setting, isWrite);

@@ -121,6 +121,8 @@ const KEYS_PER_TYPE = 2;
 /** How often a command gets a key that was meant for another type, and how often the large keys. */
 const OTHER_KEY_PERMILLE = 80;
 const LARGE_PERMILLE = 150;
+const GROWING = { largePermille: 800, addingPermille: 400 };
+const ADDING = /^(HSET|[LR]PUSH|SADD|ZADD|XADD) .*many\*/;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
 /** Between entries these count from a time that no checker knows. So only writes have them. */
@@ -140,6 +142,8 @@ export interface CallSetting extends Pick<TransactionSetting, 'prefix' | 'wall'>
   readonly isLarge?: boolean;
   /** The type of most commands. Consumer groups, for one, need many commands on the same key. */
   readonly favourite?: TypeCalls | null;
+  /** Most commands are on the large collections, and many add to them. */
+  readonly isGrowing?: boolean;
 }
 
 interface Condition {
@@ -177,13 +181,16 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
     const revision = stream.permille(300) ? null : (setting.revisions.get(nameOf(usual, key)) ?? 0);
     return { database: usual, key, revision };
   });
+  const largePermille = setting.isGrowing ? GROWING.largePermille : LARGE_PERMILLE;
   const commands = Array.from({ length: stream.pick([1, 1, 2, 3, 6]) }, (): Command => {
     const database = stream.permille(750) ? usual : drawDatabase(stream);
     const command = (own: CallSetting): string[] => {
       let template: string;
       const isFavoured = own.favourite && stream.permille(FAVOURITE_PERMILLE);
       const all = own.isLarge ? LARGE_TEMPLATES : TEMPLATES;
-      do template = stream.pick(isFavoured ? own.favourite.templates : all);
+      const isAdding = isWrite && own.isGrowing && stream.permille(GROWING.addingPermille);
+      const some = isFavoured ? own.favourite.templates : all;
+      do template = stream.pick(isAdding ? some.filter((it) => ADDING.test(it)) : some);
       while (!(isWrite || READS.has(template)) || !isAllowed(stream, own, template, database));
       return expand(stream, own, template);
     };
@@ -195,7 +202,7 @@ export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean)
           expand: (template) => expand(stream, setting, template),
           command: () => command(insideScript(stream, setting)),
         })
-      : command({ ...setting, isLarge: stream.permille(LARGE_PERMILLE) });
+      : command({ ...setting, isLarge: stream.permille(largePermille) });
     return { database, protocol: stream.pick([2, 3]), words };
   });
   if (isWrite && !commands.some(({ words }) => mayWrite(words))) {

@@ -10,6 +10,7 @@
  */
 
 import { BLOCK_BYTES, BLOCK_UNITS } from '../../../src/core/store/blocks.ts';
+import { ChangeLane } from '../../../src/core/store/change-lane.ts';
 import { PAGE_UNITS } from '../../../src/core/store/slab.ts';
 import type { StoreState } from '../../../src/core/store/state.ts';
 import type { NodeState } from '../../../src/node/state.ts';
@@ -58,6 +59,8 @@ function largestCollection(node: object): Collection {
     if (size > largest.size) largest = { path, size };
     for (const [name, inner] of partsOf(value)) {
       if (typeof inner !== 'object' || inner === null || CONTENT.has(name)) continue;
+      // Its columns keep the size of the busiest turn.
+      if (inner instanceof ChangeLane && inner.count <= ITEMS_MAX) continue;
       if (NUMBER_COLUMNS.has(name) && Array.isArray(inner) && typeof inner[0] === 'number')
         continue;
       open.push({ value: inner, path: `${path}.${name}` });

@@ -3,7 +3,11 @@ import type { Millis } from '../../../src/base/units.ts';
 import type { NodeState } from '../../../src/node/state.ts';
 import { BusyLoopCheck } from './no-busy-loop.ts';
 
-const IDLE = { storeBudget: { spent: 0 }, connections: { intake: { budget: { spent: 0 } } } };
+const IDLE = {
+  waiters: { laterAt: Number.POSITIVE_INFINITY },
+  storeBudget: { spent: 0 },
+  connections: { intake: { budget: { spent: 0 } } },
+};
 
 /** Runs one turn per millisecond. `dueIn` is the time to the node's next deadline. */
 function run(turns: number, dueIn: number, group: object = {}): void {

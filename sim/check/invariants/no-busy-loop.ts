@@ -17,6 +17,8 @@ const MOMENTS_MAX = 32;
 export class BusyLoopCheck {
   #moments = 0;
   #lastTurn = 0;
+  /** When waiters try again. A slow process may find that due in each of its turns. */
+  #retryAt = Number.POSITIVE_INFINITY;
 
   restarted(): void {
     this.#moments = 0;
@@ -26,7 +28,9 @@ export class BusyLoopCheck {
   afterTurn(node: NodeState, dueAt: Millis): void {
     const before = this.#lastTurn;
     this.#lastTurn = node.now;
-    if (dueAt > before + NEAR_MS || hasWork(node)) this.#moments = 0;
+    const hasRetried = this.#retryAt > before + NEAR_MS && this.#retryAt <= node.now;
+    this.#retryAt = node.waiters.laterAt;
+    if (dueAt > before + NEAR_MS || hasRetried || hasWork(node)) this.#moments = 0;
     else if (node.now > before) this.#moments++;
     if (this.#moments <= MOMENTS_MAX) return;
     violate('queue-bound', `node ${node.config.id} keeps waking up with nothing to do`);

@@ -30,9 +30,17 @@ const ON_ALL_KEYS = ['DBSIZE', 'KEYS', 'SCAN', 'FLUSHDB', 'FLUSHALL'];
 
 export const shaOf = (source: string): string => sha1Hex(bytesOf(source), 0, source.length);
 
+/** Where the workloads put a wrong number of keys before real keys. */
+const COUNT_AT: Readonly<Record<string, number>> = { LMPOP: 1, BLMPOP: 2, SINTERCARD: 1 };
+
 /** The workloads' keys and channels start with a tag, and no other word does. */
-const keysIn = (words: readonly string[]): string[] =>
-  words[0]!.endsWith('PUBLISH') ? [] : words.filter((word) => /^\{[a-z]\}/.test(word));
+function keysIn(words: readonly string[]): string[] {
+  if (words[0]!.endsWith('PUBLISH')) return [];
+  const at = COUNT_AT[words[0]!];
+  if (at === undefined) return words.filter((word) => /^\{[a-z]\}/.test(word));
+  const end = at + 1 + Number(words[at]);
+  return end <= words.length ? words.slice(at + 1, end) : [];
+}
 
 function compiled(source: string): Known {
   const known = BY_SOURCE.get(source);

@@ -121,7 +121,7 @@ const KEYS_PER_TYPE = 2;
 /** How often a command gets a key that was meant for another type, and how often the large keys. */
 const OTHER_KEY_PERMILLE = 80;
 const LARGE_PERMILLE = 150;
-const GROWING = { largePermille: 800, addingPermille: 400 };
+const GROWING = { largePermille: 800, addingPermille: 400, counts: [1, 3, 40, 100, 140] };
 const ADDING = /^(HSET|[LR]PUSH|SADD|ZADD|XADD) .*many\*/;
 const MANY = [1, 2, 3, 40, 140];
 const TIMES_MS = [-5, 0, 20, 400, 1_400, 3_000];
@@ -175,7 +175,7 @@ const READS = new Set(
 );
 
 export function drawCall(stream: Stream, setting: CallSetting, isWrite: boolean): DrawnCall {
-  const usual = drawDatabase(stream);
+  const usual = setting.isGrowing ? 0 : drawDatabase(stream);
   const conditions = Array.from({ length: stream.pick([0, 0, 0, 1, 2]) }, () => {
     const [key] = expand(stream, setting, 'key') as [string];
     const revision = stream.permille(300) ? null : (setting.revisions.get(nameOf(usual, key)) ?? 0);
@@ -243,7 +243,8 @@ function expand(stream: Stream, setting: CallSetting, template: string): string[
     if (word === 'key' || word.startsWith('key:')) return [drawKey(stream, setting, word.slice(4))];
     if (word === 'serial') return [`${stream.below(setting.isLarge ? 400 : 8)}`];
     if (word.startsWith('many*')) {
-      const length = setting.isLarge ? stream.pick(MANY) : 1 + stream.below(3);
+      const counts = setting.isGrowing ? GROWING.counts : MANY;
+      const length = setting.isLarge ? stream.pick(counts) : 1 + stream.below(3);
       return Array.from({ length }, () => expand(stream, setting, word.slice(5))).flat();
     }
     if (word === 'unix-ms') return [`${setting.wall + stream.pick(TIMES_MS)}`];

@@ -4,6 +4,7 @@ import './styles/shell.css';
 import './styles/parts.css';
 import './styles/pages.css';
 import './styles/keys.css';
+import './styles/collections.css';
 import './styles/console.css';
 import './styles/simulator.css';
 import { render } from 'preact';

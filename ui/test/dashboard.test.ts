@@ -2,6 +2,7 @@
 import { after, suite } from 'node:test';
 import { Site } from './browser.ts';
 import { clusterTests, failureTests } from './cluster.ts';
+import { collectionTests } from './collections.ts';
 import { consoleTests } from './console.ts';
 import { keyTests } from './keys.ts';
 import { loginTests } from './login.ts';
@@ -14,6 +15,7 @@ after(() => site.close());
 
 suite('overview, ring, latency and logs', () => clusterTests(site));
 suite('console', () => consoleTests(site));
+suite('collections', () => collectionTests(site));
 suite('behind nginx', () => proxyTests(site));
 suite('login', () => loginTests(site));
 suite('simulator', () => simulatorTests(site));

@@ -91,7 +91,7 @@ export function keyTests(site: Site): void {
       await page.goto(site.url(2, 'keys'));
       await link(page, 'app/ 4').click();
       await link(page, 'user: 3').click();
-      const names = () => page.locator('.list li').allInnerTexts();
+      const names = () => page.locator('.list li a').allInnerTexts();
       await until(async () => `${await names()}` === 'app/user:1,app/user:2,app/user:10');
       await link(page, 'app/user:2').click();
       assert.match(

@@ -38,6 +38,7 @@ export function refusal(status: number, code: ErrorCode, detail: string): Answer
   return json(status, errorBody(code, detail));
 }
 
+export const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
 export const LOGIN_ENDED = refusal(401, 'AUTH_REQUIRED', 'the login has ended');
 
 export function withHeaders(answer: Answer, headers: Headers): Answer {

@@ -227,12 +227,14 @@ const preflight = (methods: string): Answer =>
 function keyRoutes(keys: Keys, links: Links): Route[] {
   const methods = [...READING, 'PUT', 'DELETE'];
   const by =
-    (name: 'count' | 'list' | 'one'): Route['answer'] =>
+    (name: keyof Keys): Route['answer'] =>
     (exchange, caller) =>
       keys[name]({ ...exchange, link: links.of(caller!), isAllowed: caller!.isValid });
   return [
     { ...DATA, path: '/api/v1/databases', answer: by('count') },
     { ...DATA, path: '/api/v1/keys', answer: by('list') },
+    { ...DATA, path: '/api/v1/describe', methods: ['POST'], answer: by('describe') },
+    { ...DATA, path: '/api/v1/elements', methods: [...READING, 'POST'], answer: by('elements') },
     { ...DATA, path: '/api/v1/kv/*', methods, answer: by('one') },
   ];
 }

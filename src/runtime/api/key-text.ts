@@ -13,6 +13,12 @@ export function encodeKey(key: Uint8Array): string {
   return text;
 }
 
+/** URLSearchParams would replace bytes that are not UTF-8. */
+export function bytesParameter(search: string, name: string): Uint8Array | null {
+  const text = new RegExp(`[?&]${name}=([^&]*)`).exec(search)?.[1];
+  return text === undefined ? null : decodeKey(text.replaceAll('+', ' '));
+}
+
 /** A `%` without two hexadecimal digits stands for itself, as in any URL. */
 export function decodeKey(text: string): Uint8Array {
   const bytes = text

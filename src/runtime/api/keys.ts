@@ -1,5 +1,5 @@
 /**
- * /api/v1/kv/KEY, /api/v1/keys and /api/v1/databases: the store over HTTP.
+ * /api/v1/kv/KEY, /api/v1/keys, /api/v1/databases and the routes in collections/: the store over HTTP.
  *
  * 1. Requests go through the JavaScript client to this node, as the caller's user. So they are
  *    linearizable, forwarded, checked and limited like all others.
@@ -18,9 +18,10 @@ import { countKeys } from '../../client/databases.ts';
 import type { Link } from '../../client/link.ts';
 import { COMMANDS_LEVEL } from '../../core/settings.ts';
 import { DATABASES, VALUE_BYTES_MAX } from '../../core/types.ts';
-import { type Answer, json, LOGIN_ENDED, refusal, withHeaders } from './answer.ts';
+import { type Answer, json, LOGIN_ENDED, MISSING, refusal, withHeaders } from './answer.ts';
 import type { Exchange } from './api.ts';
-import { decodeKey, encodeKey } from './key-text.ts';
+import { describeKeys, elements } from './collections/routes.ts';
+import { bytesParameter, decodeKey, encodeKey } from './key-text.ts';
 import type { BodyLimit } from './transfer.ts';
 import type { DatabaseCounts, KeyPage } from './types.ts';
 
@@ -79,6 +80,14 @@ export class Keys {
     });
   }
 
+  describe(exchange: KeyExchange): Promise<Answer> {
+    return this.#inDatabase(exchange, (db) => describeKeys(exchange, db));
+  }
+
+  elements(exchange: KeyExchange): Promise<Answer> {
+    return this.#inDatabase(exchange, (db) => elements(exchange, db));
+  }
+
   count({ link }: KeyExchange): Promise<Answer> {
     return this.#guarded(async () => {
       const databases = this.#featureLevel() < COMMANDS_LEVEL ? 1 : DATABASES;
@@ -96,6 +105,7 @@ export class Keys {
       { db },
     );
     const [entry, ttl] = results;
+    if (entry?.type) return refusal(409, 'WRONG_TYPE', `the key holds a ${entry.type}`);
     if (!entry?.value) return MISSING;
     const ttlMs = Number(ttl?.value);
     const headers = {
@@ -155,14 +165,6 @@ export class Keys {
   }
 }
 
-const MISSING = refusal(404, 'NOT_FOUND', 'the key does not exist');
-
-/** URLSearchParams would replace bytes that are not UTF-8. */
-function bytesParameter(search: string, name: string): Uint8Array | null {
-  const text = new RegExp(`[?&]${name}=([^&]*)`).exec(search)?.[1];
-  return text === undefined ? null : decodeKey(text.replaceAll('+', ' '));
-}
-
 /** A string says what is wrong. A condition that we cannot check must not be ignored. */
 function conditionOf(headers: IncomingHttpHeaders): Condition | string | null {
   const { 'if-match': match, 'if-none-match': noneMatch } = headers;
@@ -188,5 +190,10 @@ function refusalOf({ code, detail }: ApexError): Answer {
   if (isErrorCode(code))
     return refusal(STATUS_OF_EXIT.get(errorRow(code).exit) ?? 400, code, detail);
   if (code === 'BAD_ARGUMENT') return refusal(400, 'MALFORMED', detail);
+  if (code === 'COMMAND_FAILED') {
+    const [, word, text = detail] = /^(\S+) (.*)/s.exec(detail) ?? [];
+    if (word === 'WRONGTYPE') return refusal(409, 'WRONG_TYPE', 'the key holds another type');
+    return word === 'NOPERM' ? refusal(403, 'FORBIDDEN', text) : refusal(400, 'MALFORMED', text);
+  }
   return refusal(503, 'UNAVAILABLE', detail);
 }

@@ -1,14 +1,25 @@
-/** Edits one key. A change applies only to the revision that the user saw. */
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+/** Edits one string. A change applies only to the revision that the user saw. */
+import { useEffect, useState } from 'preact/hooks';
 import { VALUE_BYTES_MAX } from '../../../src/core/types.ts';
 import { errorBody } from '../../../src/runtime/api/answer.ts';
 import type { ErrorBody } from '../../../src/runtime/api/types.ts';
 import { errorBodyOf } from '../api.ts';
-import { count, duration, size } from '../format.ts';
-import { Empty, Failure, FileButton, Notice, Select } from '../parts/basics.tsx';
-import { linkWith, replaceQuery } from '../route.ts';
-import { plainKey, shownKey, typedKey } from './names.ts';
-import { ABSENT, type Bytes, type Entry, read, remove, type Ttl, write } from './store.ts';
+import { count, size } from '../format.ts';
+import { Empty, Failure, FileButton, Notice } from '../parts/basics.tsx';
+import { replaceQuery } from '../route.ts';
+import { DeleteButton, download, Expiry } from './controls.tsx';
+import { shownKey } from './names.ts';
+import {
+  ABSENT,
+  type Bytes,
+  type Entry,
+  type Place,
+  read,
+  remove,
+  type Ttl,
+  write,
+} from './store.ts';
+import { unsavedEdits } from './unsaved.ts';
 import { Preview, Value } from './value.tsx';
 
 interface Draft {
@@ -27,22 +38,23 @@ const draftOf = (base: Entry): Draft => ({
 const isChanged = ({ base, value, ttl }: Draft): boolean =>
   value !== base.value || ttl !== draftOf(base).ttl;
 
-/** Edits that are not saved yet, by database and key. They survive a visit to another key or page. */
-const unsaved = new Map<string, Draft>();
-addEventListener('beforeunload', (event) => unsaved.size > 0 && event.preventDefault());
+/** By database and key. */
+const unsaved = unsavedEdits<Draft>();
 
 interface EditorProps {
-  readonly db: number;
-  /** Null: a new key, which the user names. */
-  readonly name: string | null;
-  readonly prefix: string;
+  readonly place: Place;
+  /** The user is naming it. */
+  readonly isNew: boolean;
+  readonly canSave: boolean;
   readonly onChange: (key: string, exists: boolean) => void;
+  /** The key turns out to hold a collection. */
+  readonly onCollection: () => void;
 }
 
-function useEditing({ db, name, onChange }: EditorProps, key: string) {
-  const place = { db, key };
-  const slot = JSON.stringify([db, name]);
-  const [draft, setDraft] = useState(unsaved.get(slot) ?? (name === null ? draftOf(ABSENT) : null));
+function useEditing({ place, isNew, onChange, onCollection }: EditorProps) {
+  const { db, key } = place;
+  const slot = JSON.stringify([db, isNew ? null : key]);
+  const [draft, setDraft] = useState(unsaved.get(slot) ?? (isNew ? draftOf(ABSENT) : null));
   /** The key as it is now, after a change was refused. */
   const [conflict, setConflict] = useState<Entry | null>(null);
   const [error, setError] = useState<ErrorBody | null>(null);
@@ -59,7 +71,16 @@ function useEditing({ db, name, onChange }: EditorProps, key: string) {
     const result = await work().catch((failure) => setError(errorBodyOf(failure)));
     setState(result === 'saved' ? result : 'idle');
   };
-  const load = () => attempt(async () => edit(draftOf(name === null ? ABSENT : await read(place))));
+  const load = () =>
+    attempt(async () => {
+      try {
+        edit(draftOf(isNew ? ABSENT : await read(place)));
+      } catch (failure) {
+        if (errorBodyOf(failure).code !== 'WRONG_TYPE') throw failure;
+        unsaved.delete(slot);
+        onCollection();
+      }
+    });
   useEffect(() => void (draft === null && load()), []);
   const save = ({ revision, expiresAt: kept }: Entry) =>
     attempt(async () => {
@@ -69,7 +90,7 @@ function useEditing({ db, name, onChange }: EditorProps, key: string) {
       const expiresAt = ttl === 'keep' ? kept : ttl && Date.now() + ttl;
       edit(draftOf({ value, revision: saved, expiresAt }));
       onChange(key, true);
-      if (name === null) replaceQuery({ key, new: null });
+      if (isNew) replaceQuery({ key, new: null });
       return 'saved';
     });
   const erase = () =>
@@ -81,7 +102,7 @@ function useEditing({ db, name, onChange }: EditorProps, key: string) {
     });
   const takeTheirs = (theirs: Entry): void => {
     edit(draftOf(theirs));
-    if (name === null) replaceQuery({ key, new: null });
+    if (isNew) replaceQuery({ key, new: null });
   };
   const upload = async (file: File): Promise<void> => {
     const isTooLarge = file.size > VALUE_BYTES_MAX;
@@ -92,33 +113,10 @@ function useEditing({ db, name, onChange }: EditorProps, key: string) {
 }
 
 export function Editor(props: EditorProps) {
-  const { name, prefix } = props;
-  const [typed, setTyped] = useState(plainKey(prefix));
-  const key = name ?? typedKey(typed);
-  const editing = useEditing(props, key);
+  const editing = useEditing(props);
   const { draft, conflict, error, state, edit } = editing;
-  const nameField = useRef<HTMLInputElement>(null);
-  useLayoutEffect(() => nameField.current?.focus(), [name]);
   return (
     <>
-      <div class="editor-head">
-        {name === null ? (
-          <input
-            ref={nameField}
-            class="mono grow"
-            aria-label="Name of the new key"
-            placeholder="Name of the new key"
-            spellcheck={false}
-            value={typed}
-            onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-          />
-        ) : (
-          <h2 class="mono">{shownKey(name)}</h2>
-        )}
-        <a class="button" href={linkWith({ key: null, new: null })}>
-          Close
-        </a>
-      </div>
       {error !== null && <Failure error={error} />}
       {draft === null && error === null && <Empty title="Reading…" />}
       {draft !== null && conflict !== null && (
@@ -136,14 +134,15 @@ export function Editor(props: EditorProps) {
             <Value value={draft.value} onEdit={(value) => edit({ ...draft, value })} />
             <Expiry
               key={draft.base.revision}
-              draft={draft}
+              expiresAt={draft.base.expiresAt}
+              ttl={draft.ttl}
               onChange={(ttl) => edit({ ...draft, ttl })}
             />
             <Actions
-              name={key}
+              name={props.place.key}
               draft={draft}
               editing={editing}
-              canSave={name !== null || typed !== ''}
+              canSave={props.canSave}
             />
           </fieldset>
         </>
@@ -166,13 +165,8 @@ function Actions(props: {
   canSave: boolean;
 }) {
   const { name, draft, editing, canSave } = props;
-  const question = useRef<HTMLDialogElement>(null);
   const exists = draft.base.revision !== 0;
   const isWorthSaving = canSave && (isChanged(draft) || !exists) && !Number.isNaN(draft.ttl);
-  const answer = (isYes: boolean) => () => {
-    question.current?.close();
-    if (isYes) void editing.erase();
-  };
   return (
     <div class="toolbar actions">
       <button
@@ -194,83 +188,8 @@ function Actions(props: {
           <button type="button" onClick={() => download(name, draft.value)}>
             Download
           </button>
-          <button type="button" class="risky" onClick={() => question.current?.showModal()}>
-            Delete
-          </button>
+          <DeleteButton what="key" name={shownKey(name)} onDelete={editing.erase} />
         </>
-      )}
-      <dialog ref={question} class="card" aria-label="Delete this key?">
-        <strong>Delete this key?</strong>
-        <p class="mono">{shownKey(name)}</p>
-        <small>It is deleted on every node. This cannot be undone.</small>
-        <div class="toolbar">
-          <button type="button" onClick={answer(false)}>
-            Cancel
-          </button>
-          <button type="button" class="danger" onClick={answer(true)}>
-            Delete the key
-          </button>
-        </div>
-      </dialog>
-    </div>
-  );
-}
-
-function download(key: string, value: Bytes): void {
-  const href = URL.createObjectURL(new Blob([value], { type: 'application/octet-stream' }));
-  Object.assign(document.createElement('a'), {
-    href,
-    download: key.slice(0, 100) || 'value',
-  }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
-}
-
-const UNITS = [
-  [1000, 'Expires in seconds'],
-  [60_000, 'Expires in minutes'],
-  [3_600_000, 'Expires in hours'],
-  [86_400_000, 'Expires in days'],
-] as const;
-
-/** An amount that is not positive gives NaN, which cannot be saved. */
-function Expiry({
-  draft: { base, ttl },
-  onChange,
-}: {
-  draft: Draft;
-  onChange: (ttl: Ttl) => void;
-}) {
-  const [unit, setUnit] = useState(1000);
-  const [amount, setAmount] = useState(typeof ttl === 'number' ? `${ttl / 1000}` : '60');
-  const set = (nextUnit: number, nextAmount: string): void => {
-    setUnit(nextUnit);
-    setAmount(nextAmount);
-    onChange(Number(nextAmount) > 0 ? Math.ceil(Number(nextAmount) * nextUnit) : Number.NaN);
-  };
-  const left = (base.expiresAt ?? 0) - Date.now();
-  const kept =
-    base.expiresAt === null
-      ? []
-      : [['keep', left > 0 ? `Expires in ${duration(left)}` : 'Has expired'] as const];
-  return (
-    <div class="toolbar">
-      <Select<Ttl>
-        label="Time to live"
-        value={typeof ttl === 'number' ? unit : ttl}
-        options={[...kept, [null, 'Never expires'], ...UNITS]}
-        onChange={(next) => (typeof next === 'number' ? set(next, amount) : onChange(next))}
-      />
-      {typeof ttl === 'number' && (
-        <input
-          type="number"
-          class="seed"
-          aria-label="Amount of time"
-          aria-invalid={Number.isNaN(ttl)}
-          min="0"
-          step="any"
-          value={amount}
-          onInput={({ currentTarget }) => set(unit, currentTarget.value)}
-        />
       )}
     </div>
   );

@@ -7,9 +7,10 @@ import { Card, Empty, Failure, Pager } from '../parts/basics.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { linkWith, replaceQuery } from '../route.ts';
 import { DatabaseSelect, useKeyCounts } from './databases.tsx';
-import { Editor } from './editor.tsx';
+import { Facts, useFacts } from './facts.tsx';
 import { KEYS_MAX, type Listing, useListing } from './listing.ts';
 import { type Branch, branchesOf, plainKey, shownKey, typedKey } from './names.ts';
+import { OpenKey } from './open-key.tsx';
 import { ReadableKeys, useReadable } from './readable.tsx';
 
 /** Together with the tree's rows, at most 200 are in the document. */
@@ -66,11 +67,12 @@ export function KeysPage({ view, query }: PageProps) {
         />
         <section class="card editor" aria-label="Value">
           {isEditing ? (
-            <Editor
+            <OpenKey
               key={JSON.stringify([db, key])}
               db={db}
               name={key}
               prefix={prefix}
+              hasCollections={counts.length !== 1}
               onChange={note}
             />
           ) : (
@@ -125,6 +127,8 @@ function List(props: {
   const { prefix, keys, cursor, visited, isBusy, error } = listing;
   const [page, setPage] = useState(0);
   const first = Math.min(page, Math.max(0, Math.ceil(keys.length / LIST_ROWS) - 1)) * LIST_ROWS;
+  const shown = useMemo(() => keys.slice(first, first + LIST_ROWS), [keys, first]);
+  const facts = useFacts(listing.db, shown);
   const share = Math.min(99, (100 * visited) / Math.max(1, total));
   return (
     <Card
@@ -137,12 +141,20 @@ function List(props: {
           title={prefix === '' ? `Database ${listing.db} is empty` : 'No key has this prefix'}
         />
       )}
+      {keys.length > 0 && (
+        <div class="key-facts heads" aria-hidden="true">
+          <small>Type</small>
+          <small>Size</small>
+          <small>TTL</small>
+        </div>
+      )}
       <ul class="rows" key={first}>
-        {keys.slice(first, first + LIST_ROWS).map((key) => (
+        {shown.map((key) => (
           <li key={key}>
             <a href={linkWith({ key, new: null })} aria-current={key === current}>
               <span>{shownKey(key)}</span>
             </a>
+            <Facts facts={facts.get(key)} />
           </li>
         ))}
       </ul>

@@ -1,4 +1,5 @@
 /** The page's calls to the store. Keys are percent-encoded throughout. */
+import type { Descriptions } from '../../../src/runtime/api/collections/types.ts';
 import type { KeyPage } from '../../../src/runtime/api/types.ts';
 import { ApiError, call, callJson } from '../api.ts';
 
@@ -63,10 +64,16 @@ export async function write(
   return answer?.revision ?? null;
 }
 
-/** False if the key no longer has `revision`. */
-export function remove(place: Place, revision: number): Promise<boolean> {
-  const request = { method: 'DELETE', headers: { 'if-match': `"${revision}"` } } as const;
+/** False if the key no longer has `revision`. Null stands for any. */
+export function remove(place: Place, revision: number | null): Promise<boolean> {
+  const match = revision === null ? '*' : `"${revision}"`;
+  const request = { method: 'DELETE', headers: { 'if-match': match } } as const;
   return call(pathOf(place), request).then(() => true, unless('CONDITION_FAILED', false));
+}
+
+export async function describe(db: number, keys: readonly string[]) {
+  const request = { method: 'POST', body: JSON.stringify({ keys }) } as const;
+  return (await callJson<Descriptions>(`describe?db=${db}`, request)).keys;
 }
 
 export function scan(

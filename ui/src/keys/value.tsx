@@ -24,7 +24,8 @@ const DUMP_BYTES = 1024;
 
 interface ValueProps {
   readonly value: Bytes;
-  readonly onEdit: (value: Bytes) => void;
+  /** Null: it cannot change. */
+  readonly onEdit: ((value: Bytes) => void) | null;
 }
 
 export function Value({ value, onEdit }: ValueProps) {
@@ -41,7 +42,7 @@ export function Value({ value, onEdit }: ValueProps) {
         {form === 'bytes' && (
           <Pager first={first} size={DUMP_BYTES} total={value.length} onPage={setPage} />
         )}
-        {form === 'json' && <small>To edit it, choose Text</small>}
+        {form === 'json' && onEdit !== null && <small>To edit it, choose Text</small>}
       </div>
       {form === 'text' && <Text value={value} onEdit={onEdit} />}
       {form === 'json' && <Json value={value} />}
@@ -60,6 +61,7 @@ function Text({ value, onEdit }: ValueProps) {
   /** What the user typed stays editable, whatever it is. */
   const [typed, setTyped] = useState<{ value: Bytes; text: string } | null>(null);
   const text = useMemo(() => (typed?.value === value ? typed.text : editableText(value)), [value]);
+  if (onEdit === null) return <Preview title="Value as text" value={value} />;
   const edit = (next: string): void => {
     const bytes = new TextEncoder().encode(next);
     setTyped({ value: bytes, text: next });

@@ -1,0 +1,87 @@
+/** /api/v1/describe and /api/v1/elements. keys.ts has the rules that all routes for keys share. */
+import { type Answer, json, LOGIN_ENDED, MISSING, refusal } from '../answer.ts';
+import { bytesParameter, decodeKey } from '../key-text.ts';
+import type { KeyExchange } from '../keys.ts';
+import type { BodyLimit } from '../transfer.ts';
+import { applyChange, CHANGED, NO_COLLECTION } from './changes.ts';
+import { elementOf, findAgain, isStart, readGroups, readPage } from './reading.ts';
+import { StoredKey } from './stored-key.ts';
+import {
+  DESCRIBED_KEYS_MAX,
+  type Descriptions,
+  type ElementChange,
+  type ElementPage,
+} from './types.ts';
+
+const MIB = 1024 * 1024;
+const NAMES_LIMIT: BodyLimit = { bytesMax: MIB, code: 'MALFORMED', detail: 'send at most 1 MiB' };
+/** 8 MiB in base64, and a name. */
+const CHANGE_LIMIT: BodyLimit = {
+  bytesMax: 12 * MIB,
+  code: 'VALUE_TOO_LARGE',
+  detail: 'an element has at most 8 MiB',
+};
+
+export async function describeKeys(exchange: KeyExchange, db: number): Promise<Answer> {
+  const read = await readJson(exchange, NAMES_LIMIT);
+  if ('status' in read) return read;
+  const { keys } = read.sent as { keys?: unknown };
+  const isValid = Array.isArray(keys) && keys.every((key) => typeof key === 'string');
+  if (!isValid || keys.length > DESCRIBED_KEYS_MAX) {
+    return refusal(400, 'MALFORMED', `keys is a list of at most ${DESCRIBED_KEYS_MAX} names`);
+  }
+  const { client } = exchange.link;
+  const facts = keys.map((key) => new StoredKey(client, db, decodeKey(key)).facts());
+  return json(200, { keys: await Promise.all(facts) } satisfies Descriptions);
+}
+
+export async function elements(exchange: KeyExchange, db: number): Promise<Answer> {
+  const { request, search, query, link } = exchange;
+  const name = bytesParameter(search, 'key');
+  if (name === null) return refusal(400, 'MALFORMED', 'name a key with ?key=');
+  const match = bytesParameter(search, 'match');
+  if (request.method !== 'POST')
+    return await read(new StoredKey(link.client, db, name), query, match);
+  const body = await readJson(exchange, CHANGE_LIMIT);
+  if ('status' in body) return body;
+  return await applyChange(new StoredKey(link.client, db, name), body.sent as ElementChange, match);
+}
+
+async function read(key: StoredKey, query: URLSearchParams, match: Uint8Array | null) {
+  const facts = await key.facts();
+  if (facts === null) return MISSING;
+  const { type, size } = facts;
+  if (type === 'string') return NO_COLLECTION;
+  const [ref, from] = [query.get('ref'), query.get('from')];
+  if (ref !== null) {
+    const found = await findAgain(key, { type, match }, { ref, digest: query.get('digest') ?? '' });
+    return found === null ? CHANGED : json(200, elementOf(type, found, true));
+  }
+  if (from !== null && !isStart(type, from)) {
+    const start = type === 'stream' ? 'an id, such as 1700000000000-0' : 'a whole number from 0 on';
+    return refusal(400, 'MALFORMED', `a page starts at ${start}`);
+  }
+  const { found, next } = await readPage(key, { type, from, match });
+  const isEnd = found.length >= size || found.at(-1)?.position === `${size - 1}`;
+  return json(200, {
+    ...facts,
+    type,
+    elements: found.map((each) => elementOf(type, each, false)),
+    next: isEnd ? null : next,
+    groups: type === 'stream' ? await readGroups(key) : [],
+  } satisfies ElementPage);
+}
+
+async function readJson(
+  { transfer, isAllowed }: KeyExchange,
+  limit: BodyLimit,
+): Promise<{ sent: object } | Answer> {
+  const body = await transfer.readBody(limit);
+  if ('status' in body) return body;
+  if (!isAllowed()) return LOGIN_ENDED;
+  try {
+    return { sent: Object(JSON.parse(body.toString())) };
+  } catch {
+    return refusal(400, 'MALFORMED', 'the body is not JSON');
+  }
+}

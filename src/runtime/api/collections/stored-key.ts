@@ -1,0 +1,50 @@
+/** One key of the store, as one user sees it. */
+import type { ApexClient, RawReply, Word } from '../../../../clients/js/apex_kv.mjs';
+import type { CollectionType, KeyFacts } from './types.ts';
+
+const LENGTHS = { hash: 'HLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD', stream: 'XLEN' };
+
+export class StoredKey {
+  readonly name: Uint8Array;
+  readonly #client: ApexClient;
+  readonly #db: number;
+
+  constructor(client: ApexClient, db: number, name: Uint8Array) {
+    this.#client = client;
+    this.#db = db;
+    this.name = name;
+  }
+
+  /** Null: it is missing. It needs feature level 4 only for a collection. */
+  async facts(): Promise<KeyFacts | null> {
+    const key = this.name;
+    const reads = (['length', 'ttl'] as const).map((op) => ({ op, key }));
+    const [length, ttl] = (await this.#client.transaction([], reads, { db: this.#db })).results;
+    if (length!.status === 'NOT_FOUND') return null;
+    const type = length!.type as CollectionType | undefined;
+    const size = Number(type === undefined ? length!.value : await this.call([LENGTHS[type], key]));
+    const ttlMs = Number(ttl!.value);
+    return {
+      type: type ?? 'string',
+      size,
+      ttlMs: ttlMs > 0 ? ttlMs : null,
+      revision: ttl!.revision,
+    };
+  }
+
+  call(words: readonly Word[]): Promise<RawReply> {
+    return this.#client.call(words, { db: this.#db, raw: true });
+  }
+
+  /** Null: the key no longer has `revision`. Throws the first error among the replies. */
+  async change(
+    commands: readonly (readonly Word[])[],
+    revision: number | null,
+  ): Promise<RawReply[] | null> {
+    const conditions = revision === null ? [] : [{ key: this.name, revision }];
+    const replies = await this.#client.callAll(commands, { db: this.#db, conditions, raw: true });
+    const error = replies?.find((reply) => reply instanceof Error);
+    if (error !== undefined) throw error;
+    return replies;
+  }
+}

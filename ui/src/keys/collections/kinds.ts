@@ -1,0 +1,16 @@
+/** What the page calls each type and its elements. */
+import type { KeyFacts } from '../../../../src/runtime/api/collections/types.ts';
+import { plural } from '../../format.ts';
+
+// biome-ignore format: a table
+export const KINDS = {
+  string: { title: 'String', colour: 'idle', one: 'byte', many: 'bytes', columns: [] },
+  hash: { title: 'Hash', colour: 'series-0', one: 'field', many: 'fields', columns: ['Field', 'Value'] },
+  list: { title: 'List', colour: 'series-4', one: 'element', many: 'elements', columns: ['Index', 'Element'] },
+  set: { title: 'Set', colour: 'series-5', one: 'member', many: 'members', columns: ['Member'] },
+  zset: { title: 'Sorted set', colour: 'series-3', one: 'member', many: 'members', columns: ['Rank', 'Member', 'Score'] },
+  stream: { title: 'Stream', colour: 'warn', one: 'entry', many: 'entries', columns: ['Id', 'Fields'] },
+} as const;
+
+export const sizeText = ({ type, size }: KeyFacts): string =>
+  plural(size, KINDS[type].one, KINDS[type].many);

@@ -46,9 +46,22 @@ export function equalRanges(
   if (length >= BY_WORD_BYTES_MIN) {
     const leftWords = new DataView(left.buffer, left.byteOffset + leftAt, length);
     const rightWords = new DataView(right.buffer, right.byteOffset + rightAt, length);
-    for (; at + 4 <= length; at += 4) {
-      if (leftWords.getInt32(at, true) !== rightWords.getInt32(at, true)) return false;
+    for (; at + 16 <= length; at += 16) {
+      const difference =
+        (leftWords.getInt32(at, true) ^ rightWords.getInt32(at, true)) |
+        (leftWords.getInt32(at + 4, true) ^ rightWords.getInt32(at + 4, true)) |
+        (leftWords.getInt32(at + 8, true) ^ rightWords.getInt32(at + 8, true)) |
+        (leftWords.getInt32(at + 12, true) ^ rightWords.getInt32(at + 12, true));
+      if (difference !== 0) return false;
     }
+  }
+  for (; at + 4 <= length; at += 4) {
+    const difference =
+      (left[leftAt + at]! ^ right[rightAt + at]!) |
+      (left[leftAt + at + 1]! ^ right[rightAt + at + 1]!) |
+      (left[leftAt + at + 2]! ^ right[rightAt + at + 2]!) |
+      (left[leftAt + at + 3]! ^ right[rightAt + at + 3]!);
+    if (difference !== 0) return false;
   }
   for (; at < length; at++) if (left[leftAt + at] !== right[rightAt + at]) return false;
   return true;

@@ -20,6 +20,7 @@ import { quotaOfTyped } from './collections/typed-value.ts';
 import { Element, Sum } from './digest.ts';
 import { ExpiryHeap } from './expiry.ts';
 import { LookAhead } from './look-ahead.ts';
+import { PageAddresses } from './page-addresses.ts';
 import {
   NO_DEADLINE,
   newRecordView,
@@ -109,10 +110,13 @@ export class Table {
   readonly #record = newRecordView();
   /** Keys that will be located soon: see `lookAhead`. */
   readonly ahead = new LookAhead();
+  /** Only table PAGES has them. */
+  readonly pageAddresses: PageAddresses | null;
 
   constructor(slab: Slab, hash: KeyHash, database = 0) {
     this.database = database;
     this.slab = slab;
+    this.pageAddresses = database === PAGES ? new PageAddresses() : null;
     this.#hash = hash;
     const order = (left: number, right: number): number => this.#compareRecords(left, right);
     // One allocation for all shards: small tables are created often, and 64 arrays cost more.
@@ -272,6 +276,7 @@ export class Table {
     if (before !== 0) {
       this.#untrackRecord(shard, before);
       this.slab.free(before);
+      this.pageAddresses?.forget(this.hashHigh);
       shard.slots[2 * this.slot + 1] = address;
     } else {
       if (shard.shouldGrow()) {
@@ -322,6 +327,7 @@ export class Table {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     this.#untrackRecord(shard, address);
     shard.remove(this.slot);
+    this.pageAddresses?.forget(this.hashHigh);
     this.keys--;
     this.address = 0;
     return address;
@@ -333,6 +339,7 @@ export class Table {
     const shard = this.shards[shardOf(this.hashHigh)]!;
     shard.slots[2 * this.slot + 1] = to;
     this.address = to;
+    this.pageAddresses?.forget(this.hashHigh);
     readRecord(this.slab.bytesAt(to), this.slab.offsetAt(to), this.#record);
     if (this.#record.deadline !== NO_DEADLINE) shard.expiry.moved(from, to);
     return true;

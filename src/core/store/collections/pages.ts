@@ -99,12 +99,19 @@ export class Pages {
 
   /** 0: there is no such record. */
   addressOf(id: number): number {
+    const table = this.#table;
+    return table.pageAddresses!.get(id) || this.#search(table, id);
+  }
+
+  #search({ shards, pageAddresses }: Table, id: number): number {
     const high = PageHash.highOf(id);
-    const shard = this.#table.shards[shardOf(high)]!;
+    const shard = shards[shardOf(high)]!;
     const { slots } = shard;
     let at = 2 * shard.home(high);
     while (at < slots.length && slots[at + 1] !== 0 && slots[at]! < high) at += 2;
-    return at < slots.length && slots[at] === high ? slots[at + 1]! : 0;
+    const address = at < slots.length && slots[at] === high ? slots[at + 1]! : 0;
+    pageAddresses!.set(id, address);
+    return address;
   }
 
   idAt(address: number): number {

@@ -13,6 +13,12 @@ const MACHINES = [
   'sim/{budgets,check,mutants,run,scenarios,swim,world}/**/*.test.ts',
 ];
 
+/** Slow tests of the developers' own tools. Only `npm run ci` runs them. */
+const TOOLS = ['sim/cli/{canaries,kills,twice}.test.ts', 'test/{dev-run,engines}.test.ts'];
+
+/** For the processes that tests start. bin/kv uses the same folder. */
+const env = { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') };
+
 export default defineConfig({
   // MUTANT=id injects a known bug into the tests (docs/simulator.md).
   plugins: [mutantPlugin(MUTANT)],
@@ -43,11 +49,11 @@ export default defineConfig({
         test: {
           name: 'isolated',
           include: ALL,
-          exclude: [...defaultExclude, ...MACHINES],
-          // For the processes that tests start. bin/kv uses the same folder.
-          env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/kv') },
+          exclude: [...defaultExclude, ...MACHINES, ...TOOLS],
+          env,
         },
       },
+      { extends: true, test: { name: 'tools', include: TOOLS, env } },
     ],
   },
 });

@@ -41,6 +41,7 @@ const ADDON = 'native/build/apex.node';
 
 /** These tests stay green when src/runtime and native are deleted. */
 const CORE_TESTS = ['--project', 'machines'];
+const PRODUCT_TESTS = [...CORE_TESTS, '--project', 'isolated'];
 
 export type ListName = 'test' | 'core' | 'ci';
 
@@ -60,12 +61,13 @@ export function stagesOf(list: ListName): readonly Stage[] {
         lint,
         fileSizes,
         importRules,
-        vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', []),
+        vitest(existsSync(ADDON) ? 'all' : 'all, no native helper', PRODUCT_TESTS),
         ...simulator(),
       ];
     case 'ci':
       return [
         ...stagesOf('test'),
+        vitest('tools', ['--project', 'tools']),
         tool('deployment files', ['scripts/deploy/lint.sh']),
         ...native(),
         exclusive('native faults', ['scripts/native-faults.sh']),

@@ -18,7 +18,7 @@ const rows: readonly MutantRow[] = [
   },
   {
     id: 'ACL2',
-    tier: 2,
+    tier: 'directed',
     violates: [],
     also: ['access'],
     note: 'a node keeps its users when it loads a snapshot',

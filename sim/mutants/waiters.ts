@@ -4,7 +4,7 @@ import { type Mutant, type MutantRow, newMutant } from './mutant.ts';
 const rows: readonly MutantRow[] = [
   {
     id: 'BL1',
-    tier: 2,
+    tier: 'directed',
     violates: [],
     also: ['delivery'],
     note: 'what was popped for a client that has gone is not put back',

@@ -26,8 +26,9 @@ function hasData(frame: Uint8Array, bytes: number): boolean {
   return false;
 }
 
-function start() {
-  const scenario = startScenario(3, { electionTimeoutMs: 1000, heartbeatMs: 200 }, { clients: 0 });
+function start(knobs = {}) {
+  const timing = { electionTimeoutMs: 1000, heartbeatMs: 200 };
+  const scenario = startScenario(3, { ...timing, ...knobs }, { clients: 0 });
   scenario.converge();
   const leader = scenario.awaitLeader();
   const follower = scenario.others(leader)[0]!;
@@ -135,6 +136,25 @@ test.each(['SET k stolen', 'BLPOP q 0'])('a held %s does not outlast its right',
   expect(user.texts(1)).toEqual([error('(CLUSTERDOWN|NOPERM)')]);
   scenario.converge();
   expect(admin.ask('GET k', 'LLEN q')).toEqual(['$-1\r\n', ':1\r\n']);
+});
+
+test('a node takes the users of a snapshot that it installs', () => {
+  const { scenario, follower, at, admin, close } = start({ trailingEntries: 0 });
+  close();
+  admin.ask('ACL SETUSER app reset on >pw ~* &* +@all');
+  scenario.converge();
+  const user = at(follower);
+  expect(user.ask('AUTH app pw', 'SET k v')).toEqual([OK, OK]);
+  scenario.isolate(follower);
+  expect(admin.ask('ACL SETUSER app reset on >pw ~app:* &* +@all')).toEqual([OK]);
+  const leader = scenario.awaitLeader();
+  scenario.snapshot(leader);
+  scenario.until(() => scenario.snapshotIndex(leader) > 0);
+  scenario.pass(500);
+  scenario.heal();
+  scenario.converge();
+  expect(scenario.snapshotIndex(follower)).toBeGreaterThan(0);
+  expect(user.ask('SET k stolen')).toEqual([error('NOPERM')]);
 });
 
 test('a request is held no longer than the usual deadline', () => {

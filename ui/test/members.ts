@@ -30,7 +30,8 @@ export function memberTests(site: Site): void {
         page.waitForEvent('load'),
         member('add', `${added}`, addressOf(added), '--learner', '--no-wait'),
       ]);
-      await see(page, 'Added, and has not called yet to be a learner');
+      await page.getByRole('row', { name: 'learner Added, and has not called yet' }).waitFor();
+      await see(page, 'Start it with --join and an empty directory');
       await see(page, `Start node ${added} at ${addressOf(added)} with --join`);
       await checkView(page, 'overview-changing');
 

@@ -50,7 +50,15 @@ test('an event of the largest cluster fits in 64 kB, with old counters and many 
   const histogram = { counts: new Array(17).fill(large), sumMicros: large };
   const stages = Object.fromEntries(STAGES.map((stage) => [stage, histogram]));
   const [own, ...others] = ids.map((node) => {
-    const group = { group: 0, role: 'follower', leader: 1, term: large, voters: ids, lags: {} };
+    const group = {
+      group: 0,
+      role: 'follower',
+      leader: 1,
+      term: large,
+      voters: ids,
+      learners: [],
+      lags: {},
+    };
     const problem = {
       severity: 'error',
       nodes: [node],

@@ -79,7 +79,8 @@ export function clusterProblems(
 ): Problem[] {
   const down = hasReadyQuorum(view) ? DOWN : DOWN_WITHOUT_QUORUM;
   const found = view.nodes.flatMap((node) => {
-    const all = node.state === 'down' ? [down] : findings(node, view.settings);
+    const absent = isAwaited(node, view) ? AWAITED : down;
+    const all = node.state === 'down' ? [absent] : findings(node, view.settings);
     return all.map((words) => problem('warning', [node.node], words));
   });
   const merged = Map.groupBy([...reported, ...found], ({ code, detail }) => `${code} ${detail}`);
@@ -88,6 +89,13 @@ export function clusterProblems(
     .sort((left, right) => left.severity.localeCompare(right.severity))
     .slice(0, PROBLEMS_MAX);
 }
+
+/** It is added, and no group has it yet. */
+const isAwaited = ({ node }: NodeView, { groups }: Pick<ClusterView, 'groups'>): boolean =>
+  groups.length > 0 &&
+  groups.every(
+    ({ voters, learners }) => voters.length > 0 && ![...voters, ...learners].includes(node),
+  );
 
 /** Only then may a node be emptied. A node that gives no status is not known to be ready. */
 function hasReadyQuorum({ nodes, groups }: Pick<ClusterView, 'nodes' | 'groups'>): boolean {
@@ -118,6 +126,12 @@ const DOWN_WITHOUT_QUORUM: Words = {
   ...DOWN,
   remedy:
     'Start it on its data directory, or repair the network. Do not empty any directory while no majority is ready: an empty node cannot vote.',
+};
+
+const AWAITED: Words = {
+  ...DOWN,
+  detail: 'the node is added, and has not called yet',
+  remedy: 'Start it with --join and an empty directory, or take it out with `kv member remove`.',
 };
 
 const SILENT: Words = {

@@ -12,7 +12,7 @@ import { live } from '../live.ts';
 import { Card, Head, Prose, Scroll } from '../parts/basics.tsx';
 
 const ANSWER_WITHIN_MS = 8000;
-const COLUMNS = ['Node', 'Address', 'Step', 'Lag', 'Copied'];
+const COLUMNS = ['Node', 'Address', 'Becomes', 'Step', 'Lag', 'Copied'];
 
 const STEPS: Readonly<Record<MemberState, string>> = {
   active: 'Done',
@@ -70,15 +70,12 @@ export function Change({ members: { members, survives, blocked } }: { members: M
 }
 
 function Row({ member: { id, address, role, state, lag, progress } }: { member: MemberView }) {
-  const isJoining = state === 'waiting' || state === 'catching-up';
   return (
     <tr>
       <th scope="row">{id}</th>
       <td class="mono">{address}</td>
-      <td>
-        {STEPS[state]}
-        {isJoining && <small> to be a {role}</small>}
-      </td>
+      <td>{state === 'leaving' || state === 'moving' ? NONE : role}</td>
+      <td>{STEPS[state]}</td>
       <td>{count(lag)}</td>
       <td>
         {progress === null || progress.bytesTotal === 0 ? (

@@ -208,36 +208,39 @@ class Clinic {
 
 async function halfUpgraded(lab: Lab): Promise<void> {
   const release = RELEASES.at(-1)!;
-  lab.start(4, peersOf([4, 5]), await unpackRelease(release, lab.folder));
-  lab.start(5, peersOf([4, 5]));
-  await untilReady([4, 5]);
+  lab.start(5, peersOf([5, 6]), await unpackRelease(release, lab.folder));
+  lab.start(6, peersOf([5, 6]));
+  await untilReady([5, 6]);
   const level = new RegExp(`level is ${release.featureLevel}`);
   await expect(
-    [LAUNCHER, 'doctor', addressesOf([4, 5])],
+    [LAUNCHER, 'doctor', addressesOf([5, 6])],
     [
-      ['VERSIONS_DIFFER', null, /an older build of \S+ on 4; .* on 5$/],
+      ['VERSIONS_DIFFER', null, /an older build of \S+ on 5; .* on 6$/],
       ['LEVEL_LOW', null, level],
     ],
   );
-  const flags = ['--id', '6', '--listen', '0.0.0.0', '--wal-dir', lab.folder];
+  const flags = ['--id', '7', '--listen', '0.0.0.0', '--wal-dir', lab.folder];
   await expect(
-    [LAUNCHER, 'doctor', 'machine', ...flags, '--join', addressOf(4)],
+    [LAUNCHER, 'doctor', 'machine', ...flags, '--join', addressOf(5)],
     [
-      ['VERSIONS_DIFFER', 6, /10\.0\.0\.14:7001 runs an older build/],
+      ['VERSIONS_DIFFER', 7, /10\.0\.0\.15:7001 runs an older build/],
       ['LEVEL_LOW', null, /joining needs 4/],
     ],
   );
+  await lab.end([5, 6], 'SIGKILL');
 }
 
 const tools = ['nft', 'strace', 'prlimit', 'taskset', 'unshare'];
-await inLab({ machines: 5, tools }, async (lab) => {
+await inLab({ machines: 6, tools }, async (lab) => {
   const clinic = new Clinic(lab, await TestAuthority.create(join(lab.folder, 'tls')));
   await step('a healthy cluster', () => clinic.healthy());
-  await step('machines that want to join', () => clinic.joiners());
-  await step('a machine with every flaw', () => clinic.poorMachine());
-  await step('members with flaws', () => clinic.poorMembers());
-  await step('members that are down', () => clinic.lostMembers());
-  await step('an upgrade that has not ended', () => halfUpgraded(lab));
+  const worsen = async (): Promise<void> => {
+    await step('machines that want to join', () => clinic.joiners());
+    await step('a machine with every flaw', () => clinic.poorMachine());
+    await step('members with flaws', () => clinic.poorMembers());
+    await step('members that are down', () => clinic.lostMembers());
+  };
+  await Promise.all([worsen(), step('an upgrade that has not ended', () => halfUpgraded(lab))]);
   const codes = Object.keys(FINDINGS) as Code[];
   const page = readFileSync(join(REPOSITORY, 'docs/doctor.md'), 'utf8');
   const uncaused = codes.filter((code) => !caused.has(code));

@@ -19,15 +19,19 @@ export const grow = (release: Release): Scenario => ({
     return [released, released, released];
   },
   async run({ cluster, load }) {
+    await until('an acknowledged write', WITHIN_MS, async () => load.ledger.acknowledged.size > 0);
+    // The scenario `upgrade` restarts nodes under load.
+    await load.restAndVerify();
     const added = [await cluster.addNode(1), await cluster.addNode(2)];
     const add = ['add', ...added.flatMap((id) => [`${id}`, addressText(cluster.address(id))])];
     const advice = [await demandAdvice(cluster, add, /First upgrade every node/)];
-    for (const id of [1, 2]) await upgradeNode(cluster, id);
+    await upgradeNodes(cluster, [1, 2]);
     advice.push(await demandAdvice(cluster, add, /First upgrade node 3, which runs an older/));
-    await upgradeNode(cluster, 3);
+    await upgradeNodes(cluster, [3]);
     advice.push(await demandAdvice(cluster, add, /First run `kv config set feature-level 4`/));
     for (const id of added) cluster.start(id);
     await raiseLevel(cluster, release.featureLevel);
+    load.work();
     await demandDone(cluster, add);
     await cluster.untilReady(cluster.ids, WITHIN_MS);
     await demandVoters(cluster);
@@ -71,11 +75,13 @@ function demandDone(cluster: Cluster, args: string[]): Promise<void> {
   });
 }
 
-async function upgradeNode(cluster: Cluster, id: number): Promise<void> {
-  await cluster.end(id, 'SIGTERM');
-  cluster.member(id).program = CURRENT;
-  cluster.start(id);
-  await cluster.untilReady([1, 2, 3]);
+async function upgradeNodes(cluster: Cluster, ids: readonly number[]): Promise<void> {
+  for (const id of ids) {
+    await cluster.end(id, 'SIGTERM');
+    cluster.member(id).program = CURRENT;
+  }
+  for (const id of ids) cluster.start(id);
+  await cluster.untilReady([1, 2, 3], WITHIN_MS);
 }
 
 function demandVoters(cluster: Cluster): Promise<void> {

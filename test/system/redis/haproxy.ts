@@ -78,8 +78,8 @@ async function check(cluster: Cluster, ports: { clients: number; statistics: num
   await untilPool(cluster.ids);
 }
 
-/** Boots a cluster of its own, with proxied links, below the folder of the given one. */
-export async function behindHaproxy({ folder }: Cluster): Promise<string> {
+/** Boots a cluster of its own, with proxied links. */
+export async function behindHaproxy(folder: string): Promise<string> {
   await output(['haproxy', '-v']);
   const cluster = await Cluster.boot({ name: 'haproxy', folder: join(folder, 'haproxy') }, true);
   const taken = new Set<number>();

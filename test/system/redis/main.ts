@@ -2,7 +2,7 @@
  * Tests Redis' protocol on a cluster of three real nodes. Ends with 0 if everything held.
  *
  *   node scripts/redis/main.ts [differential] [pubsub] [import] [import-collections] [import-setups]
- *                              [programs] [haproxy] [exporter] [logins] [lua]
+ *                              [lua] [exporter] [haproxy] [logins] [programs]
  *                              [--seed N] [--commands N] [--level 3|4] [--nodes 1|3]
  *
  * The differential test sends that many commands at the given level. Without one it sends them at
@@ -87,11 +87,14 @@ const PARTS = new Map<string, () => Promise<string>>([
   ['import', () => shared().then(importFromRedis)],
   ['import-collections', collectionImports],
   ['import-setups', () => shared().then(importFromSetups)],
-  ['programs', () => shared().then(programs)],
-  ['haproxy', () => shared().then(behindHaproxy)],
   ['exporter', () => shared().then(exporter)],
+  ['haproxy', () => behindHaproxy(folder)],
   ['logins', () => logins(folder)],
+  ['programs', () => programs(folder)],
 ]);
+
+/** These run beside the other parts. */
+const WITH_OWN_CLUSTER = ['haproxy', 'logins', 'programs'];
 
 const names = positionals.length > 0 ? positionals : [...PARTS.keys()];
 if (!names.every((name) => PARTS.has(name))) {
@@ -110,18 +113,28 @@ if (needsRedis && spawnSync('redis-server', ['--version']).status !== 0) {
 
 const folder = mkdtempSync(join(tmpdir(), 'apex-kv-redis-'));
 let failed = 0;
-// It goes on beside the first parts. Those that need it report a failure.
-if (names.includes('programs')) install(folder).catch(() => {});
-for (const name of names) {
-  const since = performance.now();
-  try {
-    const outcome = await PARTS.get(name)!();
-    console.log(`ok    ${name} (${Math.round((performance.now() - since) / 1000)} s): ${outcome}`);
-  } catch (error) {
-    failed++;
-    console.log(`FAIL  ${name}: ${(error as Error).stack}`);
+
+async function runInTurn(parts: readonly string[]): Promise<void> {
+  for (const name of parts) {
+    const since = performance.now();
+    try {
+      const outcome = await PARTS.get(name)!();
+      console.log(
+        `ok    ${name} (${Math.round((performance.now() - since) / 1000)} s): ${outcome}`,
+      );
+    } catch (error) {
+      failed++;
+      console.log(`FAIL  ${name}: ${(error as Error).stack}`);
+    }
   }
 }
+
+// It goes on beside the first parts. Those that need it report a failure.
+if (names.includes('programs')) install(folder).catch(() => {});
+await Promise.all([
+  runInTurn(names.filter((name) => !WITH_OWN_CLUSTER.includes(name))),
+  runInTurn(names.filter((name) => WITH_OWN_CLUSTER.includes(name))),
+]);
 await (await booted)?.close();
 if (failed === 0) rmSync(folder, { recursive: true });
 else console.log(`The nodes' logs are in ${folder}.`);

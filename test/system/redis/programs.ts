@@ -9,10 +9,11 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
 import { textOf } from '../../../src/core/protocol/resp/client.ts';
-import { type Cluster, until } from '../harness/cluster.ts';
+import { Cluster, until } from '../harness/cluster.ts';
 import { connect, PATIENCE_MS } from '../harness/redis-server.ts';
 import { CLIENTS, type Installed, install } from './install.ts';
 import { type CommandLine, output } from './run.ts';
@@ -61,6 +62,10 @@ class Writer {
     );
   }
 
+  setRunning(isRunning: boolean): void {
+    this.#child.kill(isRunning ? 'SIGCONT' : 'SIGSTOP');
+  }
+
   async stop(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.#closed;
@@ -78,22 +83,28 @@ const writersOf = ({ goWriter }: Installed) =>
     ['redis-cli', ['sh', 'writer.sh']],
   ]);
 
-export async function programs(cluster: Cluster): Promise<string> {
-  const installed = await install(cluster.folder);
+/** It has a new cluster, so that a restarted node has little to replay. */
+export async function programs(folder: string): Promise<string> {
+  const installed = await install(folder);
+  const cluster = await Cluster.boot({ name: 'programs', folder: join(folder, 'programs') }, false);
+  return await checkAll(cluster, installed).finally(() => cluster.close());
+}
+
+async function checkAll(cluster: Cluster, installed: Installed): Promise<string> {
   const commands = writersOf(installed);
   const { port } = cluster.member(cluster.others(await cluster.untilLeader())[0]!);
   await checkCli(port);
   await checkBenchmark(port);
   const ports = cluster.members.map((member) => `${member.port}`);
   await output([process.execPath, 'socket-io.mjs', ...ports], { cwd: CLIENTS });
+  const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
+  const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
+  const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
   const writes = await writeThroughKill(cluster, commands, installed.python);
   for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
     await countThrough(cluster, installed.goCounter, signal);
   }
   for (const pipeline of [1, 64]) await benchmarkThroughKill(cluster, pipeline);
-  const env = { APEX_REDIS_PORT: `${port}`, NO_COLOR: '1' };
-  const suite = await output(['npx', '--no', 'vitest', 'run'], { cwd: CLIENTS, env });
-  const passed = /Tests +(\d+) passed/.exec(suite)?.[1] ?? assert.fail(suite);
   const names = [...commands.keys(), 'redis-benchmark'].join(', ');
   return `${names}: all ${writes} acknowledged writes survive a kill; ${passed} tests of Keyv pass; Socket.IO spans the nodes`;
 }
@@ -112,7 +123,10 @@ async function writeThroughKill(
         writers.push(new Writer(command, cluster.member(id).port, `${name}@${id}`, python));
       }
       await Promise.all(writers.slice(-2).map((writer) => writer.untilMoreAcks()));
+      for (const writer of writers.slice(-2)) writer.setRunning(false);
     }
+    for (const writer of writers) writer.setRunning(true);
+    await Promise.all(writers.map((writer) => writer.untilMoreAcks()));
     const leader = await cluster.untilLeader();
     await cluster.end(leader, 'SIGKILL');
     await cluster.untilLeader(cluster.others(leader));

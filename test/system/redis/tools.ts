@@ -9,7 +9,8 @@ import { output, run } from './run.ts';
 /** The key that redis-benchmark increments. */
 const COUNTER = 'counter:__rand_int__';
 const PIPED_KEYS = 2000;
-const ROUND_TRIPS = 4000;
+/** A run must last long after the kill. A round trip with a long pipeline is much slower. */
+const roundTripsOf = (pipeline: number): number => (pipeline === 1 ? 4000 : 1500);
 /** More requests than a run will make. redis-benchmark counts in 32 bits. */
 const ENDLESS = 2_000_000_000;
 
@@ -56,7 +57,7 @@ export async function benchmarkThroughKill(cluster: Cluster, pipeline: number): 
   try {
     await connection.call('SET', COUNTER, '0');
     const endless = ['ping', 'set', 'get', 'mset'].map((test) => start(test, ENDLESS));
-    const increments = ROUND_TRIPS * pipeline;
+    const increments = roundTripsOf(pipeline) * pipeline;
     const counting = start('incr', increments);
     let seen = 0;
     await until('redis-benchmark counts', PATIENCE_MS, async () => {

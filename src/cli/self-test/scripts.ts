@@ -36,7 +36,7 @@ const VECTORS: readonly (readonly [script: string, hash: string, fuel: number])[
     `return {2^63, -2^64, 0/0, bit.tobit(2^60), ('%d %x %.17g'):format(2^70, -1, 0.1), {double = 1/3},
        redis.call('echo', 0.1 + 0.2), cjson.encode(cjson.decode('{"a":[1e23,5e-324,"\\\\u20ac"]}'))}`,
     '9a51c3cbf2f30e76',
-    7904,
+    8904,
   ],
   [
     `local function f() return 1 + f() end local _, deep = pcall(f)

@@ -21,7 +21,7 @@ import { CheckFailed, demand } from './verdict.ts';
 const ANSWER_WITHIN_MS = 1000;
 const POLL_EVERY_MS = 25;
 const READY_WITHIN_MS = 30_000;
-/** Only catches hangs: a first start may run under an emulator, or on a busy machine. */
+/** Only catches hangs: a start may run under an emulator, or on a busy machine. */
 const BOOT_WITHIN_MS = 100_000;
 
 export interface Member {
@@ -201,7 +201,7 @@ export class Cluster {
   /** Starts nodes that have ended, and waits until the whole cluster is ready. */
   async bringBack(...ids: number[]): Promise<void> {
     for (const id of ids) this.start(id);
-    await this.untilReady();
+    await this.untilReady(this.ids, BOOT_WITHIN_MS);
   }
 
   /** The node does not listen yet when this returns. */

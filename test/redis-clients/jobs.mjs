@@ -8,6 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
 
 const PRODUCERS = 8;
+const PAGE = 250;
 const host = '127.0.0.1';
 const [count, ...ports] = process.argv.slice(2).map(Number);
 
@@ -68,7 +69,11 @@ async function produce() {
 
 await Promise.all(Array.from({ length: PRODUCERS }, produce));
 while ((await insist(() => queue.getCompletedCount())) < count) await sleep(100);
-const completed = await insist(() => queue.getCompleted(0, -1));
+const completed = [];
+// One script reads a page. All jobs at once would exceed its budget.
+for (let at = 0; at < count; at += PAGE) {
+  completed.push(...(await insist(() => queue.getCompleted(at, at + PAGE - 1))));
+}
 const right = new Set(completed.filter((job) => job.returnvalue === -job.data).map(({ id }) => id));
 console.log(`${right.size} of ${count} jobs completed in ${runs} runs`);
 process.exit(right.size === count ? 0 : 1);

@@ -133,8 +133,8 @@ try {
   ];
   for (const load of [...LOADS, BULLMQ]) {
     if (!isWanted(load.words[0]!)) continue;
-    console.error(`measuring ${load.words[0]}`);
     rows.push(await compare(load, servers));
+    console.error(`measured ${rows.at(-1)!.join(' ')}`);
   }
   console.log(tableOf(rows));
   if (isWanted('memory')) console.log(tableOf(await memoryRows(servers[1]!)));

@@ -30,9 +30,14 @@ export function checkTrees({ pages, tables }: StoreState): void {
     seen.push(id);
     addOwned(pages, id, left, seen);
   }
-  const { keys } = tables.find(({ database }) => database === PAGES)!;
+  const table = tables.find(({ database }) => database === PAGES)!;
+  const walk = new TableIterator(table);
+  for (walk.seek(0, 0); walk.address !== 0; walk.next()) {
+    const isCurrent = pages.addressOf(pages.idAt(walk.address)) === walk.address;
+    assert(isCurrent, 'internal', 'a page is remembered at an old address');
+  }
   assert(new Set(seen).size === seen.length, 'internal', 'a page has two owners');
-  assert(seen.length === keys, 'memory-bound', 'a page has no owner');
+  assert(seen.length === table.keys, 'memory-bound', 'a page has no owner');
 }
 
 function rootsIn(table: Table | undefined): Set<number> {

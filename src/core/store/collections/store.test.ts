@@ -194,6 +194,24 @@ test('a script that runs out of fuel inside a command leaves the collection as i
   checkWholeStore(replica.state);
 });
 
+test('a list keeps its elements when compaction moves its pages', () => {
+  const replica = withList(0);
+  const elements = names(4000, 230);
+  for (let from = 0; from < elements.length; from += 4) {
+    const four = elements.slice(from, from + 4);
+    reply(replica, ['RPUSH', 'k', ...four], ['RPUSH', 'gone', ...four, ...four]);
+  }
+  const { pages } = replica.state;
+  const addresses = () => Array.from({ length: 3000 }, (_, id) => pages.addressOf(id + 1));
+  const before = addresses();
+  reply(replica, 'DEL gone');
+  while (hasGarbage(replica.state)) reply(replica, 'DEL gone');
+  replica.step({ kind: 'background', budget: 10_000 });
+  expect(addresses().some((address, n) => address !== 0 && address !== before[n])).toBe(true);
+  checkWholeStore(replica.state);
+  expect(reply(replica, 'LRANGE k 0 -1').match(/m+\d+/g)).toEqual(elements);
+});
+
 test('random members are evenly spread, and distinct for a positive count', () => {
   const replica = Replica.formed();
   reply(replica, ['SADD', 's', ...names(200)]);

@@ -9,14 +9,13 @@
  * The row BullMQ counts `--jobs` jobs, which one program adds and completes, 50 at a time.
  */
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { RespConnection } from '../src/client/resp-connection.ts';
 import { textOf } from '../src/core/protocol/resp/client.ts';
-import { CLIENTS } from '../test/system/redis/programs.ts';
+import { CLIENTS, installPackages } from '../test/system/redis/install.ts';
 import { ELEMENTS, LOADS, type Load } from './collection-loads.ts';
 import { type LocalContestant, NO_NATIVE_LOAD, nativeLoad } from './compare/contestant.ts';
 import { startNodes } from './compare/nodes.ts';
@@ -113,9 +112,7 @@ async function memoryRows(server: LocalContestant): Promise<string[][]> {
 
 const isWanted = (name: string): boolean => values.only?.split(',').includes(name) !== false;
 
-if (isWanted('BullMQ') && !existsSync(join(CLIENTS, 'node_modules/bullmq'))) {
-  await promisify(execFile)('npm', ['ci', '--ignore-scripts', '--prefix', CLIENTS]);
-}
+if (isWanted('BullMQ')) await installPackages();
 const folder = await mkdtemp(join(tmpdir(), 'apex-kv-bench-'));
 const servers: LocalContestant[] = [];
 try {
